@@ -37,7 +37,7 @@ type exchange struct {
 	// The request body, line by line.
 	lines    chan []byte
 	response chan *http.Response
-	stream   *io.PipeWriter
+	stream   io.WriteCloser
 }
 
 // scenario runs a test on a virtual clock, with a client for the given hosts.
@@ -90,6 +90,8 @@ func (n *network) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	e := &exchange{Request: request, t: n.t, lines: make(chan []byte, 1000), response: make(chan *http.Response, 1)}
 	switch {
+	case request.Header.Get("Upgrade") != "":
+		n.requests <- e
 	case request.URL.Path != "/v1/isleader":
 		go e.readBody()
 		n.requests <- e
@@ -138,17 +140,6 @@ func problem(status int, code string) object {
 }
 
 func (e *exchange) refuse(status int, code string) { e.reply(status, problem(status, code)) }
-
-// send writes a response line.
-func (e *exchange) send(line object) {
-	if e.stream == nil {
-		var body *io.PipeReader
-		body, e.stream = io.Pipe()
-		context.AfterFunc(e.Context(), func() { e.stream.CloseWithError(context.Cause(e.Context())) })
-		e.response <- &http.Response{StatusCode: 200, Body: body}
-	}
-	e.stream.Write(append(mustMarshal(line), '\n'))
-}
 
 type result[T any] struct {
 	value T

@@ -52,12 +52,31 @@ func startWorker[P any](n *network, handler Handler[P, any], options *WorkOption
 	return &peer{network: n, t: n.t, shutDown: shutDown, ended: ended}
 }
 
-// streamingWorker starts a worker and reads the first line of its stream.
+// streamingWorker starts a worker and admits its stream.
 func streamingWorker[P any](n *network, handler Handler[P, any], options *WorkOptions) *peer {
 	p := startWorker(n, handler, options)
-	p.poll("a", object{})
-	p.open("POST a/v1/work/stream")
+	p.connect("a")
+	p.admit()
 	return p
+}
+
+// connect accepts a stream, and reads its first line.
+func (p *peer) connect(host string) sentCall {
+	p.t.Helper()
+	p.exchange = p.expect("GET " + host + "/v1/work/stream").acceptSocket()
+	return p.read()
+}
+
+// admit answers the first line, and the line that echoes the place.
+func (p *peer) admit() {
+	p.t.Helper()
+	p.answer(object{})
+	synctest.Wait()
+	for len(p.lines) > 0 {
+		p.read()
+	}
+	p.answer(object{})
+	synctest.Wait()
 }
 
 func (p *peer) open(route string) sentCall {
@@ -69,7 +88,7 @@ func (p *peer) open(route string) sentCall {
 func (p *peer) poll(host string, answer object) sentCall {
 	p.t.Helper()
 	call := p.open("POST " + host + "/v1/work")
-	full := object{"place": "p", "valid_ms": 7000, "stream": true}
+	full := object{"place": "p", "valid_ms": 7000}
 	for name, value := range answer {
 		full[name] = value
 	}
@@ -121,7 +140,7 @@ func (p *peer) ends(count int) map[string]sentReport {
 
 // untilCancelled returns a handler, and the causes for which its contexts end.
 func untilCancelled() (Handler[any, any], chan error) {
-	causes := make(chan error, 10)
+	causes := make(chan error, 100)
 	return func(ctx context.Context, _ *Task[any]) (any, error) {
 		<-ctx.Done()
 		causes <- context.Cause(ctx)
@@ -268,15 +287,15 @@ func TestANewStreamRepeatsWhatWasNotAcknowledgedAndStartsNothingTwice(t *testing
 		lost := p.read()
 
 		p.send(object{"problem": problem(503, "no-leader")})
-		first := p.open("POST b/v1/work/stream")
+		first := p.connect("b")
 
 		equal(t, first.Runs, lost.Runs)
 		equal(t, first.Runs[0].Output, "second\n")
 		equal(t, first.Runs[0].Progress, &Progress{100, "almost"})
 		equal(t, []any{first.Seq, first.Place, len(first.Worker)}, []any{lost.Seq + 1, "p", 32})
 		p.answer(object{"done": []string{"e0"}})
-		p.stream.Close()
-		equal(t, len(p.open("POST b/v1/work/stream").Runs), 0)
+		p.closeNormally()
+		equal(t, len(p.connect("b").Runs), 0)
 		p.answer(tasks(1))
 		synctest.Wait()
 		equal(t, starts.Load(), 1)
@@ -292,7 +311,7 @@ func TestTasksThatArriveTooLateStartOnlyOnTheNextStream(t *testing.T) {
 
 		p.send(late)
 
-		equal(t, len(p.open("POST a/v1/work/stream").Runs), 0)
+		equal(t, len(p.connect("a").Runs), 0)
 		p.answer(tasks(1))
 		equal(t, string(p.ends(1)["e0"].Result), "1")
 	})
@@ -330,7 +349,7 @@ func TestOnlyAttemptsThatAreRetriedElsewhereStopWhenTheirLeasesExpire(t *testing
 		}
 		n.set("")
 		handedBack := map[string]string{}
-		for _, report := range p.open("POST a/v1/work/stream").Runs {
+		for _, report := range p.connect("a").Runs {
 			handedBack[report.Execution] = report.HandBack
 		}
 		equal(t, handedBack, map[string]string{"long": "lease-expired", "short": "lease-expired", "once": ""})
@@ -398,10 +417,10 @@ func TestAWorkerOutlastsADeletedJobAndThenStreamsAgain(t *testing.T) {
 		p := streamingWorker(n, echo, nil)
 
 		p.send(object{"problem": problem(404, "not-found")})
-		n.expect("POST a/v1/work").refuse(404, "not-found")
-		n.expect("POST a/v1/work").refuse(409, "conflict")
-		p.poll("a", object{})
-		p.open("POST a/v1/work/stream")
+		p.connect("a")
+		p.send(object{"problem": problem(409, "conflict")})
+		p.connect("a")
+		p.admit()
 
 		for _, want := range []string{"detail of not-found", "detail of conflict", "reconnected"} {
 			contains(t, n.logged(), want)
@@ -429,12 +448,13 @@ func TestAWorkerTriesTheNextServerAfterAnyErrorFromAProxy(t *testing.T) {
 		for _, body := range []any{"a proxy's page", object{"code": "denied", "message": "by a gateway"}} {
 			scenario(t, "a b", func(t *testing.T, n *network) {
 				p := startWorker(n, echo, nil)
-				p.open("POST a/v1/work")
 
-				p.reply(status, body)
+				n.expect("GET a/v1/work/stream").reply(status, body)
+				if status < 500 {
+					n.expect("POST a/v1/work").reply(status, body)
+				}
 
-				p.poll("b", object{})
-				p.open("POST b/v1/work/stream")
+				p.connect("b")
 				p.answer(tasks(7))
 				equal(t, string(p.ends(1)["e0"].Result), "7")
 			})
@@ -442,44 +462,18 @@ func TestAWorkerTriesTheNextServerAfterAnyErrorFromAProxy(t *testing.T) {
 	}
 }
 
-func TestAWorkerPollsWhereStreamsDoNotWorkAndTriesAgainLater(t *testing.T) {
-	for name, block := range map[string]func(*peer){
-		"buffered":    func(p *peer) { p.open("POST a/v1/work/stream") },
-		"unsupported": func(p *peer) { p.reply(411, nil) },
-		"rejected":    func(p *peer) { p.reply(400, "a proxy's page") },
-	} {
-		t.Run(name, func(t *testing.T) {
-			scenario(t, "a", func(t *testing.T, n *network) {
-				p := streamingWorker(n, echo, nil)
-
-				block(p)
-				p.poll("a", tasks(7))
-				reported := p.poll("a", object{"done": []string{"e0"}})
-
-				equal(t, string(reported.Runs[0].Result), "7")
-				for range 30 {
-					equal(t, p.open("POST a/v1/work").Wait, "10000ms")
-					time.Sleep(10 * time.Second)
-					p.reply(200, object{"stream": true})
-				}
-				p.open("POST a/v1/work/stream")
-				p.open("POST a/v1/work")
-			})
-		})
-	}
-}
-
 func TestShutdownInterruptsALongPollToAnOlderServer(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		p := startWorker(n, echo, nil)
-		p.poll("a", object{"stream": nil})
+		n.expect("GET a/v1/work/stream").refuse(404, "not-found")
+		p.poll("a", object{})
 		p.open("POST a/v1/work")
 
 		p.shutDown()
 
 		// It cannot take an attempt back, so the worker still runs it.
-		equal(t, p.poll("a", object{"stream": nil, "start": []object{{"execution": "e0", "input": 7}}}).Leaving, true)
-		equal(t, string(p.poll("a", object{"stream": nil, "done": []string{"e0"}}).Runs[0].Result), "7")
+		equal(t, p.poll("a", object{"start": []object{{"execution": "e0", "input": 7}}}).Leaving, true)
+		equal(t, string(p.poll("a", object{"done": []string{"e0"}}).Runs[0].Result), "7")
 		must(t, (<-p.ended).err)
 	})
 }

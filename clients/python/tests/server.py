@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import carillon
+from carillon._websocket import accept_key
 
 PATIENCE = 30
 
@@ -26,6 +27,15 @@ def answer(**fields):
     return {"place": "s.1", "start": [], "stop": [], "done": [], "valid_ms": 15_000, **fields}
 
 
+def read_frame(file):
+    first, size = file.read(2)
+    size -= 0x80
+    if size >= 126:
+        size = int.from_bytes(file.read(2 if size == 126 else 8), "big")
+    mask = file.read(4)
+    return first, bytes(byte ^ mask[index % 4] for index, byte in enumerate(file.read(size)))
+
+
 class Request(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -35,11 +45,10 @@ class Request(BaseHTTPRequestHandler):
         self.connection.settimeout(PATIENCE)
         data = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.body = json.loads(data) if data else None
-        self.is_streaming = False
         if self.path == "/v1/isleader":
             self.respond({}, 200 if self.server.is_leader else 404)
         else:
-            self.server.requests.put(self)
+            (self.server.upgrades if self.path == "/v1/stream" else self.server.requests).put(self)
             self.finished.wait(PATIENCE)
 
     do_GET = do_POST = do_PUT = serve
@@ -72,9 +81,28 @@ class Request(BaseHTTPRequestHandler):
             self.connection.shutdown(socket.SHUT_RDWR)
         self.finished.set()
 
+    def upgrade(self):
+        self.send_response(101)
+        self.send_header("Sec-WebSocket-Accept", accept_key(self.headers["Sec-WebSocket-Key"]))
+        self.end_headers()
+
+    def synchronize(self):
+        """Returns once the client has read everything. It must not have sent anything meanwhile."""
+        self.wfile.write(b"\x89\x00")
+        assert read_frame(self.rfile) == (0x8A, b"")
+
+    def write_message(self, data):
+        self.wfile.write(b"\x81\x7f" + len(data).to_bytes(8, "big") + data)
+
+    def read_call(self):
+        return [json.loads(part) for part in read_frame(self.rfile)[1].split(b"\n")]
+
+    def answer_call(self, call, status, body):
+        header = {"id": call["id"], "status": status, "headers": {}}
+        self.write_message(f"{json.dumps(header)}\n{json.dumps(body)}".encode())
+
     def read_line(self):
-        data = self.rfile.read(int(self.rfile.readline(), 16) + 2)
-        self.line = json.loads(data)
+        self.line = json.loads(read_frame(self.rfile)[1])
         return self.line
 
     def read_until(self, condition):
@@ -86,15 +114,10 @@ class Request(BaseHTTPRequestHandler):
         return self.read_until(lambda line: any(run.get("ended") for run in line["runs"]))["runs"][0]
 
     def write_line(self, **fields):
-        if not self.is_streaming:
-            self.is_streaming = True
-            self.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
-        data = json.dumps(answer(**{"seq": self.line["seq"], **fields})).encode() + b"\n"
-        # A line may span chunks.
-        self.wfile.write(b"".join(b"%x\r\n%b\r\n" % (len(part), part) for part in (data[:9], data[9:])))
+        self.write_message(json.dumps(answer(**{"seq": self.line["seq"], **fields})).encode())
 
     def end_stream(self):
-        self.wfile.write(b"0\r\n\r\n")
+        self.wfile.write(b"\x88\x02\x03\xe8")
 
 
 class Server(ThreadingHTTPServer):
@@ -106,6 +129,8 @@ class Server(ThreadingHTTPServer):
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         self.requests = queue.Queue()
+        # Request streams open in the background, so they have no fixed position among the requests.
+        self.upgrades = queue.Queue()
         self.is_leader = False
         self._taken = []
         threading.Thread(target=self.serve_forever, args=(0.005,), daemon=True).start()
@@ -120,7 +145,15 @@ class Server(ThreadingHTTPServer):
     def take_stream(self):
         stream = self.take()
         assert stream.path == "/v1/work/stream", stream.path
+        stream.upgrade()
         stream.read_line()
+        return stream
+
+    def take_request_stream(self):
+        stream = self.upgrades.get(timeout=PATIENCE)
+        self._taken.append(stream)
+        stream.upgrade()
+        stream.synchronize()
         return stream
 
     def stop(self):
@@ -128,7 +161,7 @@ class Server(ThreadingHTTPServer):
         self.server_close()
         while not self.requests.empty():
             self.take()
-        for request in self._taken:
+        for request in (*self._taken, *self.upgrades.queue):
             request.drop()
 
 

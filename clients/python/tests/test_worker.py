@@ -24,6 +24,7 @@ def let_leave(stream, done=()):
     stream.write_line(done=list(done))
 
 
+@mock.patch("carillon._session.idle_backoff_seconds", lambda _: 0)
 class WorkerTest(ServerTest):
     def work(self, handler, **options):
         worker = self.mail.work(handler, **options)
@@ -116,9 +117,10 @@ class WorkerTest(ServerTest):
     def test_a_missing_job_is_logged_and_retried_but_a_bad_token_ends_the_worker(self):
         with self.assertLogs("carillon", "WARNING") as logs:
             worker = self.work(echo)
-            self.server.take_stream().refuse(404, "not-found", "there is no job 'mail'")
-            self.server.take_stream().refuse(409, "conflict")
-            self.server.take_stream().refuse(401, "unauthorized", "unknown token")
+            self.server.take_stream().write_line(problem={"code": "not-found", "detail": "there is no job 'mail'"})
+            self.server.take_stream().write_line(problem={"code": "conflict"})
+            for _upgrade_and_poll in range(2):
+                self.server.take().refuse(401, "unauthorized", "unknown token")
 
             self.assertRaisesRegex(carillon.CarillonError, "unknown token", self.call(worker.run))
         self.assertTrue(any("there is no job 'mail'" in line for line in logs.output))
@@ -136,10 +138,14 @@ class WorkerTest(ServerTest):
         for status in (404, 521, 200, 302, 400, 401, 403, 413):
             for body in ("a page", {"detail": "no route"}, {"code": "forbidden"}) * 2:
                 request = self.server.take()
-                sent = request.body or request.read_line()
-                self.assertEqual(sent["runs"][0]["result"], 7)
+                if request.command == "POST":
+                    self.assertEqual(request.body["runs"][0]["result"], 7)
                 request.respond(body, status, {"Connection": "close"})
-        self.server.take().refuse(401, "unauthorized", "unknown token")
+        if (request := self.server.take()).command == "GET":
+            request.refuse(401, "unauthorized", "unknown token")
+            request = self.server.take()
+        self.assertEqual(request.body["runs"][0]["result"], 7)
+        request.refuse(401, "unauthorized", "unknown token")
 
         self.assertRaisesRegex(carillon.CarillonError, "unknown token", self.call(worker.wait))
 
@@ -148,16 +154,16 @@ class WorkerTest(ServerTest):
         self.mail = self.connect([self.server.url, other.url]).get_queue("mail")
         self.work(echo)
 
-        self.server.take_stream().respond("no route", 404, {"Connection": "close"})
+        self.server.take().respond("no route", 404, {"Connection": "close"})
         self.server.take().respond("no route", 404)
 
         self.assertEqual(other.take_stream().line["jobs"], ["mail"])
 
-    def test_it_polls_if_the_stream_is_refused_or_fails_twice(self):
-        for act, times in ((lambda stream: stream.refuse(501, "internal"), 1), (lambda stream: stream.drop(), 2)):
+    def test_it_polls_if_the_stream_is_refused_or_dropped_while_plain_requests_work(self):
+        for act, times in ((lambda stream: stream.refuse(501, "internal"), 1), (lambda stream: stream.drop(), 3)):
             worker = self.work(echo)
             for _ in range(times):
-                act(self.server.take_stream())
+                act(self.server.take())
 
             self.server.take().respond(answer(start=[task("a", 7)]))
             while not (poll := self.server.take()).body["runs"][0].get("ended"):
@@ -173,7 +179,7 @@ class WorkerTest(ServerTest):
     @mock.patch("carillon._session.FULL_PAUSE_SECONDS", 3600)
     def test_a_polling_worker_without_a_free_slot_reports_a_result_in_its_next_request(self):
         self.work(echo)
-        self.server.take_stream().refuse(501, "internal")
+        self.server.take().refuse(501, "internal")
 
         self.server.take().respond(answer(start=[task("a", 7)]))
 
@@ -185,8 +191,8 @@ class WorkerTest(ServerTest):
         stream.write_line(start=[task("a")])
         stream.end_stream()
 
-        with mock.patch("carillon._session.POLLING_SECONDS", 0):
-            self.server.take_stream().refuse(501, "internal")
+        with mock.patch("carillon._session.FALLBACK_SECONDS", 0):
+            self.server.take().refuse(501, "internal")
 
             self.assertEqual(self.server.take_stream().line["runs"], [{"execution": "a"}])
 
@@ -256,13 +262,16 @@ FORKING = """
 import carillon, os, sys
 client = carillon.Client()
 mail = client.get_queue("mail")
-mail.enqueue("before")
+for _ in range(3):
+    mail.enqueue("before")
+client.request("GET", "/v1/ready")
 if os.fork() == 0:
     mail.enqueue("child")
     client.close()
     sys.exit()
 assert os.wait()[1] == 0
 mail.enqueue("parent")
+client.request("GET", "/v1/done")
 """
 
 
@@ -292,13 +301,21 @@ class ProcessTest(ServerTest):
 
     def test_a_forked_child_has_its_own_connection_and_leaves_the_parents_alone(self):
         process = self.spawn(FORKING)
-
-        ports = {}
         for _ in range(3):
-            request = self.server.take()
-            ports[request.body["runs"][0]["payload"]] = request.client_address[1]
-            request.accept()
+            self.server.take().accept()
+        stream = self.server.take_request_stream()
+        before = self.server.take()
+        before.respond({})
 
-        self.assertEqual(process.wait(PATIENCE), 0)
-        self.assertEqual(ports["before"], ports["parent"])
-        self.assertNotEqual(ports["before"], ports["child"])
+        child = self.server.take()
+        child_key = child.headers["Idempotency-Key"]
+        child.accept()
+        call, body = stream.read_call()
+        stream.answer_call(call, 202, {"runs": [{"id": "r"}]})
+        parent = self.server.take()
+        parent.respond({})
+
+        self.assertEqual((body["runs"], process.wait(PATIENCE)), ([{"payload": "parent"}], 0))
+        self.assertEqual(before.client_address, parent.client_address)
+        self.assertNotEqual(before.client_address, child.client_address)
+        self.assertEqual((child_key[-2:], call["key"][-2:]), (":1", ":4"))

@@ -95,11 +95,12 @@ class RequestStream:
                 pause = FALLBACK_SECONDS
         except (CarillonError, *NETWORK_ERRORS) as cause:
             error = cause
-        except asyncio.CancelledError:
-            pass
-        # Not in a `finally` block, which would also run when a forked child collects its parent's task.
-        if connection is not None:
-            connection.close()
+        finally:
+            if connection is not None:
+                connection.close()
+            self._reset(pause, error)
+
+    def _reset(self, pause: float, error: Exception | None) -> None:
         self._task, self._socket, self._streak, self._reopen_at = None, None, 0, time.monotonic() + pause
         for reply in (call.reply for call in self._calls.values() if not call.reply.done()):
             if error is None:

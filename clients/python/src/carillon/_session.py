@@ -60,6 +60,7 @@ class Session:
         self._updated: set[Context] = set()
         self._stream: WorkerStream | None = None
         self._flush_handle: asyncio.Handle | None = None
+        self._timer: asyncio.TimerHandle | None = None
         self._hand_back_at = math.inf
         self._polling_until = -math.inf
         self._silent_streams = 0
@@ -93,7 +94,9 @@ class Session:
         self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
 
     def _on_served(self, task: asyncio.Task[None]) -> None:
-        self._timer.cancel()
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
         for context in self._contexts.values():
             self._launcher.cancel(context)
         self._launcher.close()
@@ -119,7 +122,7 @@ class Session:
             self._flush_soon()
 
     def _tick_soon(self) -> None:
-        if not self._timer.cancelled() and self._timer.when() > self._loop.time() + TICK_SECONDS:
+        if self._timer is not None and self._timer.when() > self._loop.time() + TICK_SECONDS:
             self._timer.cancel()
             self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
 

@@ -1,0 +1,183 @@
+import asyncio
+import io
+import time
+import unittest
+from unittest import mock
+
+import carillon
+from carillon._sequences import Sequences
+from carillon._websocket import WebSocket
+
+from .server import PATIENCE, ServerTest, read_frame, task
+
+
+class FramingTest(unittest.TestCase):
+    def socket(self, received=b""):
+        source, self.sent = io.BytesIO(received), []
+        return WebSocket(mock.Mock(read_exactly=mock.AsyncMock(side_effect=source.read), write=self.sent.append), None)
+
+    def test_a_fragmented_message_is_joined_and_a_ping_is_answered(self):
+        socket = self.socket(b"\x01\x03Hel" + b"\x89\x02hi" + b"\x80\x7e\x01\x00" + b"x" * 256)
+
+        self.assertEqual(asyncio.run(socket.receive()), b"Hel" + b"x" * 256)
+        self.assertEqual(read_frame(io.BytesIO(self.sent[0])), (0x8A, b"hi"))
+
+    def test_messages_of_each_length_encoding_are_written(self):
+        for size in (0, 125, 126, 65535, 65536):
+            self.socket().send(b"x" * size)
+
+            self.assertEqual(read_frame(io.BytesIO(self.sent[0])), (0x81, b"x" * size))
+
+    def test_invalid_frames_and_abnormal_closes_are_errors(self):
+        for frame in (b"\x81\x81", b"\x82\x00", b"\x80\x00", b"\xc1\x00", b"\x89\x7e", b"\x81\x7f" + b"\xff" * 8):
+            self.assertRaisesRegex(ValueError, "invalid|exceeds", asyncio.run, self.socket(frame).receive())
+        self.assertRaises(EOFError, asyncio.run, self.socket(b"\x88\x02\x03\xe9").receive())
+
+
+@mock.patch("carillon._session.idle_backoff_seconds", lambda _: 0)
+@mock.patch("carillon._worker_stream.IDLE_HEARTBEAT_SECONDS", 3600)
+@mock.patch("carillon._worker_stream.HEARTBEAT_SECONDS", 0.001)
+class WorkerStreamTest(ServerTest):
+    def admitted_stream(self):
+        self.addCleanup(self.mail.work(lambda _, context: context.sleep("1h"), slots=30).stop, 0)
+        stream = self.server.take_stream()
+        stream.write_line()
+        self.assertEqual(stream.read_line(), {"seq": 2, "place": "s.1", "runs": []})
+        stream.write_line()
+        stream.synchronize()
+        return stream
+
+    def test_a_new_place_is_echoed_once_and_heartbeats_start_with_an_attempt(self):
+        stream = self.admitted_stream()
+
+        stream.write_line(place="s.2")
+        echo = stream.read_line()
+        stream.write_line(place="s.2", start=[task("a")])
+
+        self.assertEqual([echo, stream.read_line()], [{"seq": 3, "place": "s.2", "runs": []}, {"seq": 4, "runs": []}])
+
+    def test_a_failed_request_makes_an_idle_worker_check_its_server(self):
+        self.mail = self.connect(self.server.url, retry_for=0).get_queue("mail")
+        stream = self.admitted_stream()
+
+        with mock.patch("carillon._worker_stream.ANSWER_SECONDS", 0.01):
+            self.call(self.mail.enqueue, 1)
+            self.server.take().drop()
+
+            self.assertEqual([stream.read_line()["seq"], self.server.take_stream().line["seq"]], [3, 4])
+
+    def test_idle_workers_reconnect_two_at_a_time(self):
+        for stream in [self.admitted_stream() for _ in range(3)]:
+            stream.drop()
+
+        first, second = self.server.take_stream(), self.server.take_stream()
+        second.synchronize()
+
+        self.assertTrue(self.server.requests.empty())
+        first.write_line()
+        self.server.take_stream()
+
+    def test_an_idle_worker_honours_retry_after_and_does_not_poll(self):
+        with mock.patch("asyncio.sleep") as sleep:
+            self.addCleanup(self.mail.work(print).stop, 0)
+
+            self.server.take().respond({"code": "overloaded", "detail": "full"}, 429, {"Retry-After": "7"})
+
+            self.server.take_stream()
+        sleep.assert_any_call(7)
+
+    @mock.patch("carillon._cluster._SEARCH_INTERVAL_SECONDS", 0)
+    def test_a_busy_worker_moves_to_the_leader(self):
+        leader = self.start_server()
+        self.mail = self.connect([self.server.url, leader.url]).get_queue("mail")
+        stream = self.admitted_stream()
+        leader.is_leader = True
+        tasks = [task(str(number)) for number in range(21)]
+
+        stream.write_line(start=tasks)
+        while read_frame(stream.rfile)[1]:
+            stream.write_line(start=tasks)
+        stream.end_stream()
+
+        self.assertEqual(len(leader.take_stream().line["runs"]), 21)
+
+
+class RequestStreamTest(ServerTest):
+    def enqueue_plainly(self, count):
+        for _ in range(count):
+            run = self.call(self.mail.enqueue, 1)
+            self.server.take().accept()
+            run()
+
+    def open_stream(self):
+        self.enqueue_plainly(3)
+        return self.server.take_request_stream()
+
+    def test_frequent_enqueues_use_a_stream_until_the_client_is_closed(self):
+        stream = self.open_stream()
+
+        accepted = self.call(self.mail.enqueue, 7)
+        header, body = stream.read_call()
+        stream.answer_call({"id": 99}, 500, {})
+        stream.answer_call(header, 202, {"runs": [{"id": "r"}]})
+        refused = self.call(self.mail.enqueue, 8)
+        stream.answer_call(stream.read_call()[0], 404, {"code": "not-found", "detail": "no job"})
+        self.client.close()
+
+        self.assertEqual((header["name"], body, accepted().id), ("mail", {"runs": [{"payload": 7}]}, "r"))
+        self.assertRaisesRegex(carillon.CarillonError, "no job", refused)
+        self.assertEqual(stream.rfile.read(), b"")
+
+    def test_an_unanswered_call_is_repeated_with_its_key(self):
+        other = self.start_server()
+        self.server.is_leader = True
+        for end, server, tick in (
+            (lambda stream: stream.end_stream(), self.server, PATIENCE),
+            (lambda stream: stream.drop(), other, PATIENCE),
+            (lambda stream: stream.write_message(b"[]"), other, PATIENCE),
+            (lambda stream: self.assertEqual(read_frame(stream.rfile)[0], 0x89), other, 0.01),
+        ):
+            with mock.patch("carillon._request_stream._TICK_SECONDS", tick):
+                self.mail = self.connect([self.server.url, other.url]).get_queue("mail")
+                stream = self.open_stream()
+                run = self.call(self.mail.enqueue, 7)
+                header, _ = stream.read_call()
+
+                end(stream)
+
+                again = server.take()
+                self.assertEqual(again.headers["Idempotency-Key"], header["key"])
+                again.accept()
+                self.assertEqual(run().id, "7")
+
+    def test_a_stream_is_not_used_after_a_pause_and_then_closed(self):
+        stream = self.open_stream()
+
+        with mock.patch("time.time", return_value=time.time() + 11):
+            self.enqueue_plainly(1)
+
+            self.assertEqual(stream.rfile.read(), b"")
+
+    def test_a_refused_stream_is_not_requested_again_at_once(self):
+        self.enqueue_plainly(3)
+
+        self.server.upgrades.get(timeout=PATIENCE).refuse(426, "invalid")
+        self.enqueue_plainly(10)
+
+        self.assertTrue(self.server.upgrades.empty())
+
+    def test_a_key_sequence_ends_with_a_failure_or_a_pause(self):
+        sequences, keys = Sequences(), []
+
+        def send(request=lambda: None):
+            with sequences.next_key("mail") as key:
+                keys.append(key.split(":"))
+                request()
+
+        send()
+        self.assertRaises(OSError, send, mock.Mock(side_effect=OSError))
+        send()
+        with mock.patch("time.time", return_value=time.time() + 11):
+            send()
+
+        self.assertEqual(([key[2] for key in keys], len({key[1] for key in keys})), (["1", "2", "1", "1"], 3))
