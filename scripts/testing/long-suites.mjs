@@ -29,8 +29,8 @@ export const SUITES = {
   },
   page: { about: 'the web UI in Chromium', command: filesOf('page'), debian: ['chromium'] },
   clients: {
-    about: 'installing the client libraries, the outbox recipe, a generated client',
-    command: `${filesOf('clients')} && node scripts/generated-client.mjs`,
+    about: 'installing the client libraries, the outbox recipe, a generated client, the released libraries',
+    command: `${filesOf('clients')} && node scripts/generated-client.mjs && CARILLON_LIBRARIES_FROM=release ${TEST} clients/conformance`,
     debian: ['postgresql', 'python3-venv'],
   },
   chaos: {

@@ -5,11 +5,12 @@ import { Cluster } from '../helpers/cluster.ts';
 import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { Barrier } from './barrier.ts';
-import { DRIVERS } from './driver-programs.ts';
+import { DRIVERS, HAS_WEBSOCKETS } from './driver-programs.ts';
 import { HANDLER_SCENARIOS } from './scenarios/handler.ts';
 import { NETWORK_SCENARIOS } from './scenarios/network.ts';
 import { CLUSTER_SCENARIOS, RESTART_SCENARIOS } from './scenarios/outage.ts';
 import { PRODUCER_SCENARIOS } from './scenarios/producer.ts';
+import { REQUEST_STREAM_SCENARIOS } from './scenarios/request-stream.ts';
 import { WORKER_SCENARIOS } from './scenarios/worker.ts';
 import { type Scenarios, Scene } from './scene.ts';
 
@@ -31,7 +32,12 @@ const drivers = await Promise.all(
 let sceneCount = 0;
 
 describe('client libraries', { concurrency: true }, () => {
-  suite('on a faulty network', NETWORK_SCENARIOS, 4, oneNode);
+  suite(
+    'on a faulty network',
+    { ...NETWORK_SCENARIOS, ...(HAS_WEBSOCKETS ? REQUEST_STREAM_SCENARIOS : {}) },
+    4,
+    oneNode,
+  );
   describe('in turn', { concurrency: 1 }, () => {
     suite('on one node', { ...PRODUCER_SCENARIOS, ...HANDLER_SCENARIOS, ...WORKER_SCENARIOS }, 2, oneNode);
     suite('on a node that restarts', RESTART_SCENARIOS, 1, restartableNode);

@@ -1,7 +1,11 @@
 /** How each driver is built and started. */
+import { existsSync } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { releasedBuild } from '../helpers/released-build.ts';
 import { runProgram } from './programs.ts';
 
 export interface DriverProgram {
@@ -9,12 +13,17 @@ export interface DriverProgram {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-const ROOT = projectRoot();
+const FROM = process.env['CARILLON_LIBRARIES_FROM'];
+/** The checkout whose libraries are tested. */
+const ROOT = FROM === undefined ? projectRoot() : await releasedBuild(FROM === 'release' ? undefined : FROM);
 const SOURCES = join(ROOT, 'test/clients/drivers');
+
+/** Older workers stream over a duplex request, and older producers do not stream. */
+export const HAS_WEBSOCKETS = existsSync(join(ROOT, 'clients/go/websocket.go'));
 
 export const DRIVERS: Readonly<Record<string, () => Promise<DriverProgram>>> = {
   typescript: async () => ({
-    command: [process.execPath, join(ROOT, 'dist/test/clients/drivers/typescript.js')],
+    command: [process.execPath, await typescriptDriver()],
     environment: {},
   }),
   python: () => python('python_sync.py'),
@@ -25,6 +34,20 @@ export const DRIVERS: Readonly<Record<string, () => Promise<DriverProgram>>> = {
     return { command: [program], environment: {} };
   },
 };
+
+/** A released build has no compiled tests, so its library gets a copy of this checkout's driver. */
+async function typescriptDriver(): Promise<string> {
+  const path = 'dist/test/clients/drivers/typescript.js';
+  const own = join(projectRoot(), path);
+  if (FROM === undefined) return own;
+  const source = (await readFile(own, 'utf8')).replace(/(?<=from ['"])\.[^'"]+/g, (specifier) => {
+    const importer = specifier.includes('/src/') ? join(ROOT, path) : own;
+    return new URL(specifier, pathToFileURL(importer)).href;
+  });
+  const copy = join(await temporaryDirectory(), 'driver.mjs');
+  await writeFile(copy, source);
+  return copy;
+}
 
 async function python(file: string): Promise<DriverProgram> {
   // `python3` may be a version manager's shim, which is slow and needs its environment.

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer as createHttpServer, request } from 'node:http';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import { trafficDecoder } from './client-traffic.ts';
 
 export interface Address {
   readonly url: string;
@@ -10,7 +11,7 @@ export interface Address {
 }
 
 export interface Proxy extends Address {
-  /** How often the pattern occurs in what clients have sent. */
+  /** How often the pattern occurs in what clients have sent, including WebSocket messages. */
   count(pattern: RegExp): number;
 }
 
@@ -24,32 +25,37 @@ export interface Cut {
 export interface TcpProxy extends Proxy {
   /** Each is applied once, and then removed. */
   readonly cuts: Cut[];
-  /** The open connections stay open but carry nothing more, as when a NAT gateway forgets them. */
-  freeze(): void;
+  /**
+   * The open connections stay open but carry nothing more, as when a NAT gateway forgets them. A pattern selects
+   * connections by what their clients have sent.
+   */
+  freeze(pattern?: RegExp): void;
 }
 
 export async function openTcpProxy(target: string): Promise<TcpProxy> {
   const cuts: Cut[] = [];
   const connections: { sent: string; isFrozen: boolean }[] = [];
-  const takeCut = (lose: Cut['lose'], data: Buffer): boolean => {
-    const index = cuts.findIndex((cut) => cut.lose === lose && cut.pattern.test(data.toString('latin1')));
+  const takeCut = (lose: Cut['lose'], text: string): boolean => {
+    const index = cuts.findIndex((cut) => cut.lose === lose && cut.pattern.test(text));
     return index !== -1 && cuts.splice(index, 1).length > 0;
   };
   const server = createServer({ noDelay: true }, (client) => {
     const upstream = connect({ host: '127.0.0.1', port: Number(new URL(target).port), noDelay: true });
     const connection = { sent: '', isFrozen: false };
     connections.push(connection);
+    const decode = trafficDecoder();
     let losesResponse = false;
     client.on('data', (data: Buffer) => {
       if (connection.isFrozen) return;
-      if (takeCut('request', data)) return void client.destroy();
-      connection.sent += data.toString('latin1');
-      losesResponse ||= takeCut('response-to', data);
+      const text = decode(data);
+      if (takeCut('request', text)) return void client.destroy();
+      connection.sent += text;
+      losesResponse ||= takeCut('response-to', text);
       upstream.write(data);
     });
     upstream.on('data', (data: Buffer) => {
       if (connection.isFrozen) return;
-      if (losesResponse || takeCut('response', data)) client.destroy();
+      if (losesResponse || takeCut('response', data.toString('latin1'))) client.destroy();
       else client.write(data);
     });
     client.on('close', () => upstream.destroy());
@@ -59,19 +65,24 @@ export async function openTcpProxy(target: string): Promise<TcpProxy> {
     ...(await listen(server)),
     cuts,
     count: (pattern) => countIn(connections.map(({ sent }) => sent).join('\n'), pattern),
-    freeze() {
-      for (const connection of connections) connection.isFrozen = true;
+    freeze(pattern) {
+      for (const connection of connections) connection.isFrozen ||= pattern?.test(connection.sent) ?? true;
     },
   };
 }
 
-/** Forwards a request only when it is complete, as nginx does by default. It may refuse chunked requests with 411. */
-export async function openBufferingProxy(target: string, chunked: 'buffer' | 'refuse'): Promise<Proxy> {
+/**
+ * Forwards a request only when it is complete, and without its upgrade, as nginx does by default. It may instead refuse
+ * upgrades with 403, and chunked requests with 411.
+ */
+export async function openBufferingProxy(target: string, streams: 'buffer' | 'refuse'): Promise<Proxy> {
   let forwarded = '';
   const server = createHttpServer((incoming, outgoing) => {
     const { method = '', url = '' } = incoming;
-    const { 'transfer-encoding': encoding, ...headers } = incoming.headers;
-    if (encoding !== undefined && chunked === 'refuse')
+    const { 'transfer-encoding': encoding, upgrade, ...headers } = incoming.headers;
+    if (upgrade !== undefined && streams === 'refuse') return void outgoing.writeHead(403).end('Forbidden');
+    if (upgrade !== undefined) headers.connection = 'close';
+    if (encoding !== undefined && streams === 'refuse')
       return void outgoing.writeHead(411, { 'Content-Type': 'text/html', Connection: 'close' }).end('Length Required');
     const forward = (body: Buffer): void => {
       forwarded += `${method} ${url} HTTP/1.1\n`;

@@ -18,8 +18,9 @@ interface SceneOptions {
   readonly together: (action: () => Promise<unknown>) => Promise<void>;
 }
 
-/** The request lines of the operations that enqueue. */
-export const ENQUEUE = /POST \/v1\/(queues|jobs)\/[^/ ]+\/runs?\b/;
+export const STREAMED_ENQUEUE = /"operation":"enqueue"/;
+/** The requests that enqueue, over HTTP or a stream. */
+export const ENQUEUE = new RegExp(`POST /v1/(queues|jobs)/[^/ ]+/runs?\\b|${STREAMED_ENQUEUE.source}`);
 
 export class Scene {
   /** A name that no other scene uses. */

@@ -2,14 +2,15 @@
 import assert from 'node:assert/strict';
 import { type DevNode, until } from '../../helpers/dev-node.ts';
 import { WAIT_MS_MAX } from '../driver.ts';
+import { HAS_WEBSOCKETS } from '../driver-programs.ts';
 import { openBufferingProxy, openRefusingAddress, openSilentAddress, openTcpProxy } from '../proxies.ts';
 import { ENQUEUE, range, type Scenarios, type Scene } from '../scene.ts';
 
-const STREAM = /POST \/v1\/work\/stream /;
+const STREAM = HAS_WEBSOCKETS ? /GET \/v1\/work\/stream / : /POST \/v1\/work\/stream /;
 const POLL = /POST \/v1\/work[ ?]/;
 /** The shortest that a job can have. */
 const LEASE_MS = 15_000;
-/** Also longer than a server keeps one stream open. */
+/** Also longer than a server keeps a duplex request open. */
 const BLOCK_MS = 25_000;
 const LONG_LEASE_MS = 600_000;
 
@@ -32,7 +33,7 @@ export const NETWORK_SCENARIOS: Scenarios = {
     const worker = scene.driver([proxy]);
     await worker.call('work', { queue, slots: 1 });
     await until('the worker opens a stream', async () => proxy.count(STREAM) || undefined, WAIT_MS_MAX);
-    const polls = proxy.count(POLL);
+    const polls = HAS_WEBSOCKETS ? 0 : proxy.count(POLL);
     const run = await producer.enqueue(queue, { do: 'wait' });
     await worker.untilEvent({ event: 'started', run });
     assert.equal(proxy.count(POLL), polls);
@@ -47,7 +48,7 @@ export const NETWORK_SCENARIOS: Scenarios = {
   'a worker falls back to polling behind a proxy that buffers requests': (scene, node) =>
     worksByPolling(scene, node, 'buffer'),
 
-  'a worker falls back to polling behind a proxy that refuses chunked requests': (scene, node) =>
+  'a worker falls back to polling behind a proxy that refuses streams': (scene, node) =>
     worksByPolling(scene, node, 'refuse'),
 
   async 'a first address that refuses connections is skipped'(scene, node) {
@@ -102,9 +103,9 @@ export const NETWORK_SCENARIOS: Scenarios = {
   },
 };
 
-async function worksByPolling(scene: Scene, node: DevNode, chunked: 'buffer' | 'refuse'): Promise<void> {
+async function worksByPolling(scene: Scene, node: DevNode, streams: 'buffer' | 'refuse'): Promise<void> {
   const { queue } = scene;
-  const proxy = await scene.use(openBufferingProxy(node.url, chunked));
+  const proxy = await scene.use(openBufferingProxy(node.url, streams));
   const driver = await scene.worker({ slots: 4, retries: 0 }, [proxy]);
   const cancelled = await driver.enqueue(queue, { do: 'wait' });
   await driver.untilEvent({ event: 'started', run: cancelled });
