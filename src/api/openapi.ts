@@ -121,6 +121,8 @@ function operation(definition: OperationDefinition, { id, url, everywhere, compo
     tags: [nats?.split('.')[0] ?? 'cluster'],
     parameters: [...inPath, ...parameters({ ...query, ...everywhere })],
     ...(sent === undefined ? {} : { requestBody: sent }),
+    // OpenAPI has no field for what a client sends on a socket.
+    ...(body && definition.isSocket && { 'x-message': reference(body.schema, components) }),
     responses: {
       [status]: {
         description: definition.isSocket === true ? 'a WebSocket with these messages' : 'done',
