@@ -6,6 +6,7 @@ import type { Log, Metrics } from '../base/telemetry.ts';
 import type { LinkSummary } from '../cluster/discovery/link-report.ts';
 import type { Survey } from '../cluster/nats/nats-survey.ts';
 import type { SecretBox } from '../cluster/secret-box.ts';
+import type { AttachStream } from '../executors/workers/stream-messages.ts';
 import type { WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';
 import type { Caller } from '../jobs/caller.ts';
 import type { ExecutorKind } from '../jobs/executor-kinds/executor-kind.ts';
@@ -128,11 +129,12 @@ export interface SecretKey {
   readonly warnings: readonly string[];
 }
 
-/** Passes a worker's poll to the worker registry. `call` rejects only if there are too many workers. */
+/** Passes a worker's polls and streams to the worker registry. `call` rejects only if there are too many workers. */
 export interface WorkerPort {
   readonly call: (call: WorkerCall) => Promise<WorkerAnswer>;
   /** Reports that the response to a call is not sent, so that its tasks count as undelivered. */
   readonly abandon: (call: WorkerCall) => void;
+  readonly attach: AttachStream;
 }
 
 export interface NotificationPort {

@@ -15,12 +15,14 @@ import type { Clock } from '../base/clock.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { FromNode, ToNode } from '../executors/protocol.ts';
 import { refusedFinish } from '../executors/results/finishes.ts';
+import type { Finish } from '../jobs/execution.ts';
 import type { RaftAnswer } from '../raft/model/raft-protocol.ts';
 import { isAppended } from '../scheduler/leader/client-requests.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
+import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { runLacking } from '../scheduler/state/runs/stored-results.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
 import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts';
@@ -54,6 +56,8 @@ const BEAT_LOOSE_MS = 60;
 const INITIAL_BEACONS = 4;
 /** Delay of the review after a session opens or closes, so that simultaneous changes share one. */
 const REVIEW_MS = 20;
+/** A review examines every node, so a large cluster has fewer. */
+const REVIEW_MS_PER_NODE = 0.05;
 /** Base interval of the exponential backoff for resending orders. */
 const REPEAT_MS = 5_000;
 /** How long results may be deferred in favour of a burst of due jobs. */
@@ -172,6 +176,8 @@ export class Dispatcher implements Dispatching<FromNode> {
           if (message.held !== undefined) this.#leader.cache.roster.boundOrphans(node, message.boot, message.held);
         }
         return this.#refreshNode(node);
+      case 'leases':
+        return this.#onLeases(message);
       case 'leave':
         this.#sessions.leave(message);
         return this.#refreshNode(node);
@@ -183,29 +189,39 @@ export class Dispatcher implements Dispatching<FromNode> {
         this.#sessions.heard(node);
         for (const finish of message.finishes) {
           this.#finishes.take(node, finish);
-          this.#leader.cache.roster.closed(node, finish.execution);
+          this.#leader.cache.releaseSlot(node, finish.execution);
         }
         this.#hasFreedSlots = true;
         return this.#flushSoon();
     }
   }
 
+  #onLeases(message: Extract<FromNode, { readonly type: 'leases' }>): void {
+    const { roster } = this.#leader.cache;
+    this.#sessions.renewLeases(message, (node) => roster.row(node));
+    for (const [node, session, held] of message.workers) {
+      const row = roster.row(node);
+      if (row?.session !== session) continue;
+      roster.boundOrphans(row.node, row.boot, held);
+      if (this.#updateLiveness(row)) this.#leader.pollSoon();
+    }
+  }
+
   #refreshNode(node: string): void {
-    if (this.#updateLiveness(node)) this.#leader.pollSoon();
+    const row = this.#sessions.row(node);
+    if (row !== undefined && this.#updateLiveness(row)) this.#leader.pollSoon();
   }
 
   /** Polls the liveness of all nodes, since a node that goes silent triggers no event. */
   #refreshAllNodes(): void {
-    const changed = this.#leader.cache.roster.rows.filter(({ node }) => this.#updateLiveness(node));
+    const changed = this.#leader.cache.roster.rows.filter((row) => row.isOpen && this.#updateLiveness(row));
     if (changed.length > 0) this.#leader.fillSlots();
   }
 
   /** Returns true if the node's liveness in the leader's cache changed. */
-  #updateLiveness(node: string): boolean {
-    const row = this.#sessions.row(node);
-    if (row === undefined) return false;
+  #updateLiveness(row: NodeRow): boolean {
     const more = { isAwaited: this.#sessions.isAwaited(row), isFull: this.#sessions.isFull(row) };
-    return this.#leader.cache.roster.setLive(node, this.#sessions.isLive(row), more);
+    return this.#leader.cache.roster.setLive(row.node, this.#sessions.isLive(row), more);
   }
 
   #flushSoon(): void {
@@ -219,15 +235,25 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#outgoing.send((node, executions) =>
       this.#leader.bindToActor(() => this.#handleUndelivered(node, executions)),
     );
-    // Refill freed slots now, so that the new assignments share a log batch with the finishes that freed them.
-    if (this.#hasFreedSlots) this.#leader.fillSlots();
+    // Fill freed slots now, so that the new assignments share a log batch with the finishes that freed them.
+    const hasFreedSlots = this.#hasFreedSlots;
+    const isDueFirst = this.#leader.cache.due.nextMs <= this.#leader.nowMs;
     this.#hasFreedSlots = false;
-    if (this.#shouldDeferResults()) return;
-    for (const finishes of this.#finishes.toPropose()) {
-      this.#leader.propose({ type: 'finish', nowMs: this.#leader.nowMs, finishes }, (outcome) => {
-        if (!isAppended(outcome)) this.#finishes.notAppended(finishes);
-      });
-    }
+    if (hasFreedSlots && isDueFirst) this.#leader.fillSlots();
+    if (!this.#shouldDeferResults()) for (const finishes of this.#finishes.toPropose()) this.#proposeFinishes(finishes);
+    if (hasFreedSlots && !isDueFirst) this.#leader.fillSlots();
+  }
+
+  #proposeFinishes(finishes: readonly Finish[]): void {
+    const offers = this.#leader.refill(finishes);
+    this.#leader.propose(
+      { type: 'finish', nowMs: this.#leader.nowMs, finishes, ...(offers.length > 0 && { offers }) },
+      (outcome) => {
+        if (isAppended(outcome)) return;
+        this.#finishes.notAppended(finishes);
+        this.#leader.cache.releaseOffers(offers);
+      },
+    );
   }
 
   /** Whether to defer results because due jobs with free slots are still unplanned. Starting those takes precedence. */
@@ -312,7 +338,9 @@ export class Dispatcher implements Dispatching<FromNode> {
   #reviewSoon(): void {
     if (!this.#mayReview) return;
     this.#mayReview = false;
-    this.#leader.after(REVIEW_MS, () => this.review(false));
+    this.#leader.after(REVIEW_MS + Math.floor(REVIEW_MS_PER_NODE * this.#leader.cache.roster.size), () =>
+      this.review(false),
+    );
   }
 
   /** The periodic check: closes the sessions of silent nodes and resends messages that may have been lost. */
@@ -322,8 +350,9 @@ export class Dispatcher implements Dispatching<FromNode> {
     raiseLevel(this.#options, this.#sessions, this.#leader);
     this.#transferIfDiskFull();
     const nodes = roster.rows;
-    this.#sessions.closeSilent(nodes);
-    this.#sessions.forgetGone(nodes, new Set([...open.values()].map(({ node }) => node)));
+    const busy = new Set([...open.values()].map(({ node }) => node));
+    this.#sessions.closeSilent(nodes, busy);
+    this.#sessions.forgetGone(nodes, busy);
     this.#orders.keep(open);
     this.#repeatOpen(isFirst);
     this.#refreshAllNodes();

@@ -72,6 +72,8 @@ const FAILED_KEPT_MS = 24 * 3_600_000;
 const DRAINED_KEPT_MS = 7 * 24 * 3_600_000;
 /** Any further nodes are forgotten by the next periodic review. */
 const FORGOTTEN_PER_COMMAND = 100;
+/** A dead server may have hosted thousands of workers. Each closed session prompts another review. */
+const IDLE_CLOSED_PER_REVIEW = 100;
 
 export class Sessions {
   readonly #options: SessionsOptions;
@@ -131,6 +133,29 @@ export class Sessions {
     if (!row.isOpen) return this.#open(row, message);
     this.#recordExecutors(row, message);
     if (message.isContent !== true) this.#welcome(row, sentAtMs);
+  }
+
+  /** Handles the heartbeats of a server's workers. `rowOf` spares a state read for each. */
+  renewLeases(
+    { node: server, boot, report, workers }: NodeMessage<'leases'>,
+    rowOf: (node: string) => NodeRow | undefined,
+  ): void {
+    const { node: leader, mayGrant, keptMs, toNode } = this.#options;
+    const monotonicMs = this.#monotonicMs;
+    const declined: number[] = [];
+    workers.forEach(([node, session, , presence], position) => {
+      const row = rowOf(node) ?? this.row(node);
+      if (row?.session !== session || !row.isOpen || this.#isClosing(row)) {
+        declined.push(position);
+        return;
+      }
+      this.#detector.heard(row.node, monotonicMs);
+      if (presence === 'leaving') this.#draining.set(row.node, row.boot);
+      if (presence === 'away') this.#away.add(row.node);
+      else this.#away.delete(row.node);
+    });
+    if (mayGrant())
+      toNode(server, { type: 'leases-renewed', leader, boot, report, nowMs: this.#nowMs, keptMs: keptMs(), declined });
   }
 
   leave({ node, boot, session }: NodeMessage<'leave'>): void {
@@ -212,13 +237,15 @@ export class Sessions {
     return row.isOpen && !this.#isClosing(row) && this.#detector.isAwaited(row.node, this.#monotonicMs);
   }
 
-  closeSilent(rows: readonly NodeRow[]): void {
+  /** `busy` lists the nodes with active executions. Only some of the others are closed per call. */
+  closeSilent(rows: readonly NodeRow[], busy: ReadonlySet<string>): void {
+    let idleLeft = IDLE_CLOSED_PER_REVIEW;
     for (const row of rows) {
       const closing = this.#closing.get(row.node);
       const isClosing = closing?.session === row.session;
       // An earlier `close-session` may have been dropped, so propose it again.
       if (!row.isOpen || !(isClosing || this.#detector.isDown(row.node, this.#monotonicMs))) continue;
-      this.#close(row, isClosing && closing.hasLeft);
+      if (busy.has(row.node) || idleLeft-- > 0) this.#close(row, isClosing && closing.hasLeft);
     }
     this.#prune(new Set(rows.map((row) => row.node)));
   }

@@ -17,7 +17,7 @@ import { NODE_STALLED_STOP } from './endings.ts';
 import type { Ending, Executor, OutputPart } from './executor.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
 import type { Membership } from './membership.ts';
-import type { ExecuteItem, Finish, PartRequest } from './protocol.ts';
+import { type ExecuteItem, type Finish, type PartRequest, partResponse } from './protocol.ts';
 import {
   cancelledFinish,
   finishOfEnding,
@@ -53,8 +53,6 @@ interface Running extends Pick<Waiting, 'executor'> {
 /** Maximum wait for a slot. Slots may be taken by work the leader no longer tracks, such as that of a deleted job. */
 const SLOT_WAIT_MS = 2_000;
 const QUEUE_MAX = 10_000;
-
-const NO_PART: OutputPart = { from: 0, bytes: new Uint8Array(0), writtenBytes: 0 };
 
 export class Attempts {
   readonly #options: AttemptsOptions;
@@ -146,7 +144,7 @@ export class Attempts {
   /** Answers a server's request for a range of output. */
   read({ server, question, ...wanted }: PartRequest): void {
     const answer = (part: OutputPart | null): void => {
-      this.#options.toServer(server, { type: 'part', question, isThere: part !== null, ...(part ?? NO_PART) });
+      this.#options.toServer(server, partResponse({ question }, part));
     };
     const running = this.#running.get(wanted.execution)?.executor;
     // For a finished execution, try every executor: only the one that ran it knows it.
@@ -264,7 +262,7 @@ export class Attempts {
    * deferred, the rest are dropped and the leader resends them.
    */
   #isAlreadyHandled(execution: string, session: number, again: () => void): boolean {
-    const { outbox, isResumedWhole } = this.#options;
+    const { outbox } = this.#options;
     if (this.#running.has(execution) || this.#waiting.has(execution) || this.#detached.has(execution)) return true;
     if (outbox.resendOutcome(execution)) return true;
     if (this.#firstSession === null) {
@@ -272,8 +270,6 @@ export class Attempts {
       return true;
     }
     if (session >= this.#firstSession) return false;
-    // A worker may not have listed all its running attempts yet. Stay silent until it has: the leader asks again.
-    if (isResumedWhole !== undefined) return !isResumedWhole();
     this.#context.log.info('execution lost: it may have run before this node was restarted', { execution });
     outbox.owe(lostFinish({ execution, startedAtMs: null }, 'node-restarted', this.#context.clock.now()));
     return true;

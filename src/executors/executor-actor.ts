@@ -51,6 +51,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
   receive(message: ExecutorMessage, reply: Reply<ExecutorReply>): void {
     switch (message.type) {
       case 'for-worker':
+      case 'leases-renewed':
         return this.#options.toWorkers?.(message);
       case 'beacon':
         this.#options.toWorkers?.(message);
@@ -70,8 +71,10 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
         for (const { execution, session } of message.executions) this.#attempts.reconcile(execution, session);
         return;
       case 'acknowledge':
+        this.#options.toWorkers?.(message);
         return this.#outbox.acknowledge(message.executions);
       case 'output-stored':
+        this.#options.toWorkers?.(message);
         return this.#outbox.stored(message.execution, message.server);
       case 'part-wanted':
         return this.#attempts.read(message);
@@ -96,8 +99,6 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
         return this.#membership.leave(reply);
       case 'leave-again':
         return this.#membership.leaveAgain();
-      case 'beat':
-        return this.#membership.beat(this.#load);
       case 'inspect':
         return reply(this.#state());
       default:

@@ -12,6 +12,7 @@ import type {
   PartRequest,
   PartResponse,
   ToNode,
+  ToWorkerHost,
 } from './protocol.ts';
 import type { NodeStoreState } from './results/node-store.ts';
 import type { TaskOptions } from './task-of-item.ts';
@@ -29,8 +30,6 @@ export type ExecutorMessage =
   | { readonly type: 'end-running' }
   /** After `drained`: closes the session so that the leader need not await expiry. Replies `left` within 1.5 s. */
   | { readonly type: 'leave' }
-  /** Sends a heartbeat now, because the value of `isAway` has changed. */
-  | { readonly type: 'beat' }
   | { readonly type: 'inspect' }
   // Internal messages.
   | { readonly type: 'tick' }
@@ -62,7 +61,7 @@ export type ExecutorReply =
 
 export interface ExecutorActorOptions
   extends Required<Omit<NodeFacts, 'machine' | 'outlivedMs' | 'via'>>,
-    Pick<NodeFacts, 'machine' | 'outlivedMs' | 'via'>,
+    Pick<NodeFacts, 'machine' | 'outlivedMs'>,
     TaskOptions {
   readonly executors: ReadonlyMap<string, Executor>;
   /** Names of the executors whose required programs and packages are installed. Default: all. */
@@ -74,17 +73,13 @@ export interface ExecutorActorOptions
   readonly resumed?: readonly Resumed[];
   /** Set if `resumed` and `stored` list every unacknowledged attempt that was started in this or a later session. */
   readonly firstSession?: number | undefined;
-  /** For workers only: whether `resumed` is known to list every attempt that was started in earlier sessions. */
-  readonly isResumedWhole?: () => boolean;
-  /** For workers only: whether the worker should get no new work for now. */
-  readonly isAway?: () => boolean;
   /** Delivery is not guaranteed, as with all messages between nodes. */
   readonly toLeader: (leader: string, message: FromNode) => void;
   readonly toServer: (server: string, message: OutputChunk | PartResponse) => void;
   /** IDs of the servers known to this node; never empty. */
   readonly servers: () => readonly string[];
-  /** On a server: forwards messages to the workers that it proxies. */
-  readonly toWorkers?: (message: Extract<ExecutorMessage, { readonly type: 'beacon' | 'for-worker' }>) => void;
+  /** On a server: forwards messages to the workers that it hosts. */
+  readonly toWorkers?: (message: ToWorkerHost) => void;
   /** Checks free disk space and returns null if there is enough. Default: always enough. */
   readonly pollDiskSpace?: () => Shortage | null;
   /** How long after sending an answered heartbeat the node may start attempts. Default 5,000. */

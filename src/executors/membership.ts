@@ -102,13 +102,11 @@ export class Membership {
   beat({ held, outbox, isTriedAgain }: Load): void {
     const { leader, session } = this.#lease;
     if (this.#hasLeft || leader === null || session === null) return;
-    const { node, boot, via } = this.#options;
+    const { node, boot } = this.#options;
     // `isContent` tells the leader that it need not answer. It is never set while an attempt could be retried
     // elsewhere, because each answer extends the time for which that attempt may outlive the node.
     const isContent = this.#lease.isFresh(this.#awakeMs()) && !isTriedAgain;
-    // A worker's executors are its jobs, which an edit can change at any time.
-    const executors = isContent && via === undefined ? {} : this.#availableExecutors();
-    const load = { session, held, outbox, ...(isContent ? { isContent } : {}), ...executors };
+    const load = { session, held, outbox, ...(isContent ? { isContent } : this.#availableExecutors()) };
     this.#options.toLeader(leader, { type: 'heartbeat', node, boot, ...load, ...this.#state() });
   }
 
@@ -153,12 +151,11 @@ export class Membership {
   #sendHello(leader: string): void {
     if (this.#hasLeft) return;
     const { node, boot, name, isServer, tags, slots, version, knownLevel, address } = this.#options;
-    const { machine, outlivedMs, via } = this.#options;
-    if (!this.#isDraining || via !== undefined) this.#hasAskedForSession = true;
+    const { machine, outlivedMs } = this.#options;
+    if (!this.#isDraining) this.#hasAskedForSession = true;
     const known = {
       ...(machine === undefined ? {} : { machine }),
       ...(outlivedMs === undefined ? {} : { outlivedMs }),
-      ...(via === undefined ? {} : { via }),
     };
     const self = { node, boot, name, isServer, tags, slots, version, knownLevel, address, ...known };
     this.#options.toLeader(leader, { type: 'hello', ...self, ...this.#state(), ...this.#availableExecutors() });
@@ -171,8 +168,7 @@ export class Membership {
   #state(): NodeState {
     const { clock } = this.#context;
     const shortage = this.#shortage === null ? {} : { shortage: this.#shortage };
-    const away = this.#options.isAway?.() === true ? { isAway: true as const } : {};
-    return { isDraining: this.#isDraining, ...shortage, ...away, sentAtMs: clock.monotonic(), wallMs: clock.now() };
+    return { isDraining: this.#isDraining, ...shortage, sentAtMs: clock.monotonic(), wallMs: clock.now() };
   }
 
   /** Sends `leave` only while idle: attempts that arrived after the drain must first be refused and acknowledged. */

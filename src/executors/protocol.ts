@@ -45,6 +45,7 @@ export type ToNode =
       /** The session lasts at least this long after `echoMs`. Older builds omit it; the shorter lease applies. */
       readonly keptMs?: number;
     }
+  | LeasesRenewed
   | { readonly type: 'execute'; readonly leader: string; readonly items: readonly ExecuteItem[] }
   | {
       readonly type: 'cancel';
@@ -65,6 +66,26 @@ export type ToNode =
   | { readonly type: 'left'; readonly boot: number; readonly session: number }
   /** These finishes are committed, or their executions no longer exist. The node can discard them. */
   | { readonly type: 'acknowledge'; readonly executions: readonly string[] };
+
+/** The response to `leases`. It counts as a `welcome` for each listed worker. */
+export interface LeasesRenewed {
+  readonly type: 'leases-renewed';
+  readonly leader: string;
+  readonly boot: number;
+  readonly report: number;
+  readonly nowMs: number;
+  readonly keptMs: number;
+  /** The positions of the workers whose sessions are not open. */
+  readonly declined: readonly number[];
+}
+
+/** A worker's heartbeat. `held` is its number of attempts. */
+export type LeaseStatus = readonly [
+  node: string,
+  session: number,
+  held: number,
+  presence: 'ready' | 'away' | 'leaving',
+];
 
 /** Node attributes that are fixed until the node restarts. */
 export interface NodeFacts {
@@ -119,8 +140,16 @@ export type FromNode =
    * more, so anything still active in this session never started. Resent for a while, until `left` arrives.
    */
   | { readonly type: 'leave'; readonly node: string; readonly boot: number; readonly session: number }
+  /** From a server: the heartbeats of the workers that it hosts. */
+  | {
+      readonly type: 'leases';
+      readonly node: string;
+      readonly boot: number;
+      readonly report: number;
+      readonly workers: readonly LeaseStatus[];
+    }
   | { readonly type: 'result-part'; readonly node: string; readonly boot: number; readonly part: ResultPart }
-  /** Resent until acknowledged. */
+  /** Resent until acknowledged. A server also sends those of its workers. */
   | { readonly type: 'finish'; readonly node: string; readonly boot: number; readonly finishes: readonly Finish[] };
 
 /** Sent by a node to the servers: an attempt's whole output tail for them to store. It fits in one message. */
@@ -167,6 +196,13 @@ export interface ForWorker {
   readonly message: ToNode | OutputStored | PartRequest;
 }
 
+/** The messages to a server that also concern the workers that it hosts. */
+export type ToWorkerHost =
+  | Extract<ToNode, { readonly type: 'beacon' | 'acknowledge' }>
+  | LeasesRenewed
+  | OutputStored
+  | ForWorker;
+
 /** Addresses a message to a node, wrapping it for the proxy server `via` if there is one. */
 export function addressed<Message extends ForWorker['message']>(
   node: string,
@@ -182,6 +218,15 @@ export interface PartResponse extends OutputPart {
   readonly question: number;
   /** False if the execution is not running on the node and no output is kept from the requested offset. */
   readonly isThere: boolean;
+}
+
+export function partResponse({ question }: Pick<PartRequest, 'question'>, part: OutputPart | null): PartResponse {
+  return {
+    type: 'part',
+    question,
+    isThere: part !== null,
+    ...(part ?? { from: 0, bytes: new Uint8Array(0), writtenBytes: 0 }),
+  };
 }
 
 /** Messages with which one server fetches a stored output tail from another. */

@@ -18,6 +18,7 @@ import type {
   PartResponse,
   ToNode,
 } from '../executors/protocol.ts';
+import type { RelayedStreamMessage } from '../executors/workers/stream-messages.ts';
 import type { WorkerRelayMessage } from '../executors/workers/worker-call.ts';
 import type { StateNotesFrame } from '../scheduler/storage/comparison-actor.ts';
 import { routeAgentFrame } from './agent-frames.ts';
@@ -90,6 +91,7 @@ const REPORTS: Handlers<FromNode> = {
   hello: toScheduler,
   heartbeat: toScheduler,
   leave: toScheduler,
+  leases: toScheduler,
   'result-part': toScheduler,
   finish: toScheduler,
 };
@@ -102,10 +104,19 @@ const FORWARDS: Handlers<ForwardFrame | StateNotesFrame> = {
 };
 
 const WORK: Handlers<
-  ToNode | OutputStored | PartRequest | ForWorker | OutputPeerMessage | OutputChunk | PartResponse | WorkerRelayMessage
+  | ToNode
+  | OutputStored
+  | PartRequest
+  | ForWorker
+  | OutputPeerMessage
+  | OutputChunk
+  | PartResponse
+  | WorkerRelayMessage
+  | RelayedStreamMessage
 > = {
   beacon: toExecutor,
   welcome: toExecutor,
+  'leases-renewed': toExecutor,
   execute: toExecutor,
   cancel: toExecutor,
   reconcile: toExecutor,
@@ -117,6 +128,7 @@ const WORK: Handlers<
   'worker-call': ({ work }, message) => work?.workers?.onRelay(message),
   'worker-heard': ({ work }, message) => work?.workers?.onRelay(message),
   'worker-answer': ({ work }, message) => work?.workers?.onRelay(message),
+  'worker-stream': ({ work }, message) => work?.workers?.onRelay(message),
   'output-wanted': toOutput,
   'output-missing': toOutput,
   'output-copy': toOutput,

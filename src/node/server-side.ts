@@ -44,10 +44,10 @@ import { findAttempt } from '../scheduler/state/model/run-row.ts';
 import { acceptsLateResult } from '../scheduler/state/runs/redelivery.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
-import type { StartedAttempt } from './hosted-worker.ts';
 import type { ConsensusHandle, NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';
 import type { Work } from './work.ts';
+import type { StartedAttempt } from './workers/worker-orders.ts';
 
 export interface ServerSideOptions {
   readonly config: NodeConfig;

@@ -20,7 +20,7 @@ import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { Storage } from '../store/storage.ts';
 import type { NodeConfig, Platform } from './platform.ts';
 import type { Self, Timing } from './self.ts';
-import { WorkerRegistry, type WorkerRegistryOptions } from './worker-registry.ts';
+import { WorkerRegistry, type WorkerRegistryOptions } from './workers/worker-registry.ts';
 
 export interface WorkOptions
   extends Pick<NodeConfig, 'isServer' | 'tags' | 'slots' | 'version' | 'address' | 'firstSession'>,
@@ -40,7 +40,7 @@ export interface WorkOptions
   /** Resolves to whether the node was assigned the execution. Rejects if that is unknown, as without a leader. */
   readonly isAssignee: (execution: string, node: string) => Promise<boolean>;
   readonly assignedAttempts: WorkerRegistryOptions['begun'];
-  readonly platform: Pick<WorkerRegistryOptions, 'clock' | 'random' | 'turns' | 'onStopProcess'>;
+  readonly platform: Pick<WorkerRegistryOptions, 'clock' | 'turns' | 'onStopProcess'>;
   /** Returns this node's scheduler, or null on an agent. */
   readonly scheduler: () => ActorRef<SchedulerMessage<FromNode>, unknown> | null;
   /** Resolves once the node is able to reach a leader. */
@@ -137,7 +137,7 @@ function openWorkerRegistry(
     ...{ version, isTraced, transport, servers, knownLevel: self.knownLevel, leaseMs: timing.leaseMs },
     downMs: timing.leaseMs + timing.marginMs,
     ...(secretBox === undefined ? {} : { secretBox }),
-    ...{ ...platform, log: system.log, server: self.node, begun: assignedAttempts },
+    ...{ ...platform, log: system.log, server: self.node, boot: self.boot, begun: assignedAttempts },
     rowOf,
     ...to,
   });

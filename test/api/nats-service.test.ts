@@ -229,7 +229,11 @@ test('a stopping server tells a polling worker to retry', async () => {
   const isPolling = new Promise<void>((resolve) => {
     onPoll = resolve;
   });
-  const workers = { call: () => new Promise<never>(() => onPoll()), abandon() {} };
+  const workers = {
+    call: () => new Promise<never>(() => onPoll()),
+    attach: () => assert.fail('a stream'),
+    abandon() {},
+  };
   const { request, service, backend } = await setup({ workers });
   const view = jobView('a');
   backend.stored.set('a', { ...view, job: { ...view.job, executor: 'worker' } });

@@ -30,7 +30,7 @@ async function waitingServer(rights: object = { role: 'operator' }) {
   };
   const { call, backend, context } = setup({
     clock,
-    workers: { call: work, abandon: (call) => void abandoned.push(call) },
+    workers: { call: work, attach: () => assert.fail('a stream'), abandon: (call) => void abandoned.push(call) },
   });
   backend.gate = gate;
   const label = (team: string): void => {

@@ -23,7 +23,7 @@ function serverWithWorkers() {
     calls.push(call);
     return answer;
   };
-  const world = setup({ workers: { call: hear, abandon() {} } });
+  const world = setup({ workers: { call: hear, attach: () => assert.fail('a stream'), abandon() {} } });
   const view = jobView('resize');
   const job = { ...view, job: { ...view.job, executor: 'worker' } };
   return { ...world, calls, job };

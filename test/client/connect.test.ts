@@ -17,6 +17,7 @@ import { freePort } from '../helpers/free-port.ts';
 import { openLossyWay } from '../helpers/lossy-way.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { WorkerServers } from '../node/worker-servers.ts';
 
 const API_TOKEN = 'a-token-that-nobody-guesses';
 
@@ -55,6 +56,7 @@ test("a worker's poll is abandoned when its connection closes", async () => {
   const registry = new EventEmitter();
   const workers: ApiContext['workers'] = {
     call: ({ id }) => new Promise(() => registry.emit('call', id)),
+    attach: () => assert.fail('a stream'),
     abandon: ({ id }) => void registry.emit('abandon', id),
   };
   const { backend, url } = await serveHttp({ workers });
@@ -76,23 +78,8 @@ for (const [wire, serve] of [
   ['NATS', serveNats],
 ] as const) {
   test(`a connection over ${wire} that is closed ends its workers, and tells first what they have done`, async () => {
-    const told: unknown[] = [];
-    let isLeaving = false;
-    const task = {
-      ...{ execution: 'e', run: 'r', job: 'a', attempt: 1, fence: 1, scheduledAtMs: null, input: '', parents: [] },
-      ...{ timeoutMs: null, isTriedAgain: false },
-    };
-    const workers: ApiContext['workers'] = {
-      abandon() {},
-      async call(call) {
-        await new Promise((resolve) => setImmediate(resolve));
-        isLeaving ||= call.isLeaving;
-        const ended = call.runs.filter(({ end }) => end !== null);
-        told.push(...ended.map(({ end }) => end?.result));
-        return { place: 's.1', start: [task], stop: [], done: ended.map(({ execution }) => execution), validMs: 9_000 };
-      },
-    };
-    const { backend, url } = await serve({ workers });
+    const servers = new WorkerServers();
+    const { backend, url } = await serve({ workers: servers.on() });
     const view = jobView('a');
     backend.stored.set('a', { ...view, job: { ...view.job, executor: 'worker' } });
     const carillon = await connect(url, { token: API_TOKEN, cluster: 'dev' });
@@ -105,13 +92,15 @@ for (const [wire, serve] of [
         });
       });
     });
+    while (servers.rows.size === 0) await servers.advance(0);
+    servers.assign('e', null, [...servers.rows.keys()][0]);
     await begun;
 
     const closed = carillon.close();
     finish('done');
     await closed;
 
-    assert.deepEqual([told, isLeaving], [['"done"'], true]);
+    assert.deepEqual([servers.finishes.map(({ result }) => result), servers.presence], [['"done"'], 'leaving']);
   });
 
   test(`a program over ${wire} stores a job, runs it, reads its output and lists it, in whole answers`, async () => {

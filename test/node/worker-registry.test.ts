@@ -1,28 +1,29 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { seededRandom } from '../../src/base/random.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { decodeFrame } from '../../src/cluster/transport/json-frame.ts';
 import type { ForWorker, FromNode } from '../../src/executors/protocol.ts';
 import type { WorkerCall, WorkerRelayMessage } from '../../src/executors/workers/worker-call.ts';
-import type { StartedAttempt } from '../../src/node/hosted-worker.ts';
-import { WorkerRegistry, type WorkerRegistryOptions, workerNodeId } from '../../src/node/worker-registry.ts';
+import type { StartedAttempt } from '../../src/node/workers/worker-orders.ts';
+import { WorkerRegistry, type WorkerRegistryOptions, workerNodeId } from '../../src/node/workers/worker-registry.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 test('a server looks after so many workers, and refuses the next one', async () => {
   const begun = () => new Promise<never>(() => {});
   const desk = new WorkerRegistry({
     server: 's1',
+    clock: new VirtualClock(),
+    log: silentLog,
     transport: null,
     begun,
     rowOf: () => undefined,
   } as unknown as WorkerRegistryOptions);
   const call = { name: 'w', jobs: ['a'], slots: 1, tags: {}, place: null, runs: [], waitMs: 0, isLeaving: false };
   const ask = (worker: number): Promise<unknown> => desk.call({ ...call, worker: String(worker) } satisfies WorkerCall);
-  for (let worker = 0; worker < 10_000; worker += 1) void ask(worker);
+  for (let worker = 0; worker < 20_000; worker += 1) void ask(worker);
 
-  await assert.rejects(ask(10_000), { code: 'overloaded' });
+  await assert.rejects(ask(20_000), { code: 'overloaded' });
 });
 
 /** A server of a cluster whose worker another one looks after, and what it says to the others. */
@@ -38,7 +39,14 @@ async function askedServer(rowOf: WorkerRegistryOptions['rowOf'] = () => undefin
     taken.push(node);
     return new Promise<never>(() => {});
   };
-  const desk = new WorkerRegistry({ server: 's2', clock, transport, begun, rowOf } as unknown as WorkerRegistryOptions);
+  const desk = new WorkerRegistry({
+    server: 's2',
+    clock,
+    log: silentLog,
+    transport,
+    begun,
+    rowOf,
+  } as unknown as WorkerRegistryOptions);
   const call = { worker: 'w', name: 'w', jobs: ['a'], slots: 1, tags: {}, runs: [], waitMs: 10_000, isLeaving: false };
   void desk.call({ ...call, place: 's1.5' });
   await turn();
@@ -103,7 +111,7 @@ function takingServer(server: string, open: readonly StartedAttempt[] = []) {
   const stops: unknown[] = [];
   const clock = new VirtualClock();
   const desk = new WorkerRegistry({
-    ...{ server, clock, downMs: 8_000, random: seededRandom(1), log: silentLog, turns: { schedule: queueMicrotask } },
+    ...{ server, clock, downMs: 8_000, leaseMs: 5_000, log: silentLog, turns: { schedule: queueMicrotask } },
     servers: () => ['s3', 's1', 's2'],
     transport: { send: (to: string) => void asked.push(to) },
     toLeader(_leader: string, message: FromNode) {

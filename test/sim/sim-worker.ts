@@ -11,7 +11,7 @@ import { sha256Hex } from '../../src/base/hash.ts';
 import { type Random, randomInteger } from '../../src/base/random.ts';
 import type { Heartbeat, LineStream, StreamListener, WorkerPort } from '../../src/client/work/port.ts';
 import { type WorkContext, Worker } from '../../src/client/worker.ts';
-import { workerNodeId } from '../../src/node/worker-registry.ts';
+import { workerNodeId } from '../../src/node/workers/worker-registry.ts';
 import { between, chance, pick } from './draw.ts';
 import { Thread } from './life.ts';
 import type { SimNode } from './sim-node.ts';

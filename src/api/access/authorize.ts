@@ -89,10 +89,10 @@ export async function authorizeRequest(
   };
 }
 
-async function permissionsOf(
+export async function permissionsOf(
   { access, clock }: ApiContext,
   transport: ApiTransport,
-  { authorization }: ApiRequest,
+  { authorization }: Pick<ApiRequest, 'authorization'>,
 ): Promise<CallerPermissions> {
   const found = await authenticateCaller(authPolicyOf(access, transport), authorization, clock.now());
   if ('role' in found) return found;

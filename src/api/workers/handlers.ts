@@ -13,14 +13,14 @@ import { type JsonOut, RawJson, writeJson } from '../json.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, type WorkerPort, withWarnings } from '../request.ts';
 import { readResult } from '../view-json.ts';
 import { readWorkerCall } from './read-call.ts';
-import { isForbidden, ServedJobs } from './served-jobs.ts';
+import { ServedJobs } from './served-jobs.ts';
 
 export async function handleWorkerPoll(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { body, closed, responseBytesMax } = request;
   const workers = workersOf(context);
   const call = { ...readWorkerCall(body), id: context.makeRequestId() };
   const jobs = await ServedJobs.of(context.backend, call);
-  const send = (sent: WorkerCall) => awaitWork(context, sent, jobs, true);
+  const send = (sent: WorkerCall) => awaitWork(context, sent, jobs);
   try {
     const answer = await Promise.race([closed ?? new Promise<void>(() => {}), send(call)]);
     if (answer === undefined) throw new CodedError('conflict', 'the worker has closed its connection');
@@ -67,40 +67,26 @@ export function workersOf({ workers }: ApiContext): WorkerPort {
 /** Deregisters a rejected worker now, instead of when it times out. */
 export async function deregisterIfRejected(workers: WorkerPort, call: WorkerCall, error: unknown): Promise<void> {
   if (error instanceof CodedError && (error.code === 'unauthorized' || error.code === 'forbidden'))
-    await workers.call({ ...withoutOutput(call), waitMs: 0, isLeaving: true }).catch(() => {});
+    await workers.call({ ...withoutOutput(call), waitMs: 0, isLeaving: true, opens: 'anywhere' }).catch(() => {});
 }
 
 /** The token may be revoked, or a job may leave its scope, during the wait. */
-export function awaitWork(
-  context: ApiContext,
-  sent: WorkerCall,
-  jobs: ServedJobs,
-  checksScope: boolean,
-): Promise<WorkerAnswer> {
-  const { backend, unlessRevoked } = context;
+export async function awaitWork(context: ApiContext, sent: WorkerCall, jobs: ServedJobs): Promise<WorkerAnswer> {
   const workers = workersOf(context);
   const call = { ...sent, jobs: jobs.names };
-  const waiting = workers.call(call);
-  if (unlessRevoked === undefined) return waiting;
-  return unlessRevoked(waiting).then(async (answer) => {
-    if (!checksScope) return answer;
-    for (const job of new Set(answer.start.map((task) => task.job))) {
-      try {
-        await backend.jobToRun(job, false);
-      } catch (error) {
-        // A task that is offered although the call omits its job would be offered again without end.
-        if (!isForbidden(error) || !call.jobs.includes(job)) throw error;
-        await jobs.refresh(call.runs.length > 0);
-        workers.abandon(call);
-        return { ...answer, start: [] };
-      }
-    }
-    return answer;
-  });
+  if (context.unlessRevoked === undefined) return workers.call(call);
+  const answer = await context.unlessRevoked(workers.call(call));
+  if (await jobs.allows(answer.start, call.runs.length > 0)) return answer;
+  workers.abandon(call);
+  return { ...answer, start: [] };
 }
 
 /** Headroom in a NATS request beyond its result, for output and the list of attempts. */
 const REQUEST_RESERVE_BYTES = 340_000;
+
+export function writeAnswerLine(seq: number, answer: WorkerAnswer): string {
+  return `${writeJson({ seq, ...writeWorkerResponse(answer) })}\n`;
+}
 
 export function writeWorkerResponse(
   { place, start, stop, done, validMs }: WorkerAnswer,

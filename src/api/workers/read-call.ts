@@ -3,6 +3,7 @@ import type { ValidationError } from '../../base/errors.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { keepRawResult, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
+import type { StreamLine } from '../../executors/workers/stream-messages.ts';
 import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
 import { REASON_CHARACTERS_MAX, SNOOZED } from '../../jobs/execution.ts';
 import type { Json } from '../../jobs/job.ts';
@@ -13,11 +14,10 @@ import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { checkJson, parseBody, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import type { HandBack } from './definitions.ts';
-import type { StreamLine } from './stream-session.ts';
 
 const JOBS_MAX = 100;
 const SLOTS_MAX = 1_000;
-export const RUNS_MAX = 2 * SLOTS_MAX;
+const RUNS_MAX = 2 * SLOTS_MAX;
 const WAIT_MS_MAX = 10_000;
 const TAGS_MAX = 100;
 /** Maximum size of all tag names and values together. Tags are stored in the replicated state. */
@@ -39,20 +39,20 @@ export function readWorkerCall(bytes: Uint8Array): WorkerCall {
   return validate(bytes, readCall);
 }
 
-export function readFirstLine(bytes: Uint8Array): WorkerCall & StreamLine {
+export function readFirstLine(bytes: Uint8Array): WorkerCall & Pick<StreamLine, 'seq'> {
   return validate(bytes, (document, wrong) => ({
     ...readCall(document, wrong, bytes),
     seq: readSeq(document, wrong),
-    bytes: bytes.byteLength,
   }));
 }
 
 export function readLaterLine(bytes: Uint8Array): StreamLine {
   return validate(bytes, (document, wrong) => ({
+    type: 'line',
     seq: readSeq(document, wrong),
     runs: readRuns(document, wrong, bytes),
     isLeaving: document['leaving'] === true,
-    bytes: bytes.byteLength,
+    place: isId(document['place']) ? (document['place'] as string) : null,
   }));
 }
 

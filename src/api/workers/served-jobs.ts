@@ -4,11 +4,17 @@
  * rejected once it has neither a job nor an attempt left, so that no edit costs it a result.
  */
 import { CodedError, noSuch } from '../../base/errors.ts';
-import type { WorkerCall } from '../../executors/workers/worker-call.ts';
+import { lruSet } from '../../base/lru-map.ts';
+import type { WorkerCall, WorkerTask } from '../../executors/workers/worker-call.ts';
 import type { Backend } from '../backend/backend.ts';
 import { shorten } from '../json.ts';
 
 type Standing = 'new' | 'idle' | 'busy';
+
+/** By server: when a list of jobs was last found to qualify for a scope. */
+const confirmations = new WeakMap<object, Map<string, number>>();
+const CONFIRMED_MS = 1_000;
+const CONFIRMATIONS_MAX = 10_000;
 
 export class ServedJobs {
   /** As of the last check that passed. */
@@ -30,8 +36,32 @@ export class ServedJobs {
     return served;
   }
 
-  /** Throws if the worker is rejected. */
-  refresh(hasAttempts: boolean): Promise<void> {
+  /** Returns false, and narrows the list, if the job of a task has left the scope. Throws if the worker is rejected. */
+  async allows(tasks: readonly WorkerTask[], hasAttempts: boolean): Promise<boolean> {
+    for (const job of new Set(tasks.map((task) => task.job))) {
+      try {
+        await this.#backend.jobToRun(job, false);
+      } catch (error) {
+        // A task that is offered although its job is not served would be offered again without end.
+        if (!isForbidden(error) || !this.names.includes(job)) throw error;
+        await this.#refresh(hasAttempts);
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /** Checks the list again, unless the same check has just passed for another worker. Throws if this one is rejected. */
+  async refreshShared(server: object, scope: string, nowMs: number, hasAttempts: boolean): Promise<void> {
+    const confirmed = confirmations.get(server) ?? new Map<string, number>();
+    const key = `${scope} ${this.#wanted.join()}`;
+    if (this.warnings.length === 0 && nowMs - (confirmed.get(key) ?? Number.NEGATIVE_INFINITY) < CONFIRMED_MS) return;
+    confirmations.set(server, confirmed);
+    await this.#refresh(hasAttempts);
+    if (this.warnings.length === 0) lruSet(confirmed, key, nowMs, CONFIRMATIONS_MAX);
+  }
+
+  #refresh(hasAttempts: boolean): Promise<void> {
     return this.#check(hasAttempts ? 'busy' : 'idle', false);
   }
 
@@ -67,6 +97,6 @@ export class ServedJobs {
   }
 }
 
-export function isForbidden(error: unknown): error is CodedError {
+function isForbidden(error: unknown): error is CodedError {
   return error instanceof CodedError && error.code === 'forbidden';
 }

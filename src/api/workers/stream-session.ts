@@ -1,295 +1,153 @@
-/**
- * One worker's stream. Its lines carry only changes, so the session keeps the worker's full state and polls the worker
- * registry on its behalf. Hosting, forwarding and takeover therefore work as they do for a worker that polls itself.
- *
- *   request line ──► attempts ──► call, which replaces the open one ──► answer ──► what is new ──► response line
- *
- * Every call carries the `place` of the first line. A newer one would claim that the list of attempts is complete,
- * which only the worker knows: it may have moved to another stream. So a new `place` ends the stream instead.
- */
-import type { Clock, Timer } from '../../base/clock.ts';
-import { CodedError } from '../../base/errors.ts';
-import type { WorkerAnswer, WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
-import { RUNS_MAX } from './read-call.ts';
+/** The connection's end of a worker's stream: writes what the lease answers, as long as the worker's token allows it. */
 
-export interface StreamLine extends Pick<WorkerCall, 'runs' | 'isLeaving'> {
-  readonly seq: number;
-  readonly bytes: number;
-}
+import type { Timer } from '../../base/clock.ts';
+import { CodedError } from '../../base/errors.ts';
+import type {
+  ConnectionEvent,
+  StreamLine,
+  StreamOpening,
+  StreamReply,
+} from '../../executors/workers/stream-messages.ts';
+import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../executors/workers/worker-call.ts';
+import { permissionsOf } from '../access/authorize.ts';
+import { writeJson } from '../json.ts';
+import { problemOf } from '../problem.ts';
+import type { ApiContext, LineChannel } from '../request.ts';
+import { deregisterIfRejected, workersOf, writeAnswerLine } from './handlers.ts';
+import type { ServedJobs } from './served-jobs.ts';
 
 export interface SessionOptions {
-  readonly clock: Clock;
-  readonly id: string;
-  /** The first line. */
-  readonly first: WorkerCall & StreamLine;
-  readonly isLeader: boolean;
-  /** Monotonic time at which the request arrived. */
-  readonly openedMs: number;
-  readonly call: (call: WorkerCall) => Promise<WorkerAnswer>;
-  readonly abandon: (call: WorkerCall) => void;
-  /** Rejects if the worker has no attempts and may no longer process any of its jobs. */
-  readonly checkJobs: (hasAttempts: boolean) => Promise<void>;
-  /** Returns false if the worker is not keeping up; `drained` must then follow. */
-  readonly write: (seq: number, answer: WorkerAnswer) => boolean;
-  /** Called once. `error` is null for a clean end. */
-  readonly onEnd: (error: unknown) => void;
+  readonly context: ApiContext;
+  readonly channel: LineChannel;
+  readonly jobs: ServedJobs;
+  /** The first line, without its attempts. */
+  readonly call: WorkerCall;
+  /** Identifies the token if it has a scope, and is empty otherwise. */
+  readonly scope: string;
+  /** Set if the worker uses the token of `--api-token-file`, which may be rotated. */
+  readonly authorization: string | undefined;
 }
 
-interface ReceivedLine extends StreamLine {
-  readonly receivedMs: number;
-}
-
-/** With the time for the last call, this is below the server's request timeout of 30 s. */
+/** With the time for the first answer, this keeps a chunked request below the server's timeout of 30 s. */
 const LIFETIME_MS = 20_000;
-const TICK_MS = 1_000;
-const TICKS_PER_JOB_CHECK = 5;
-/** Longer than the interval of the worker's heartbeats, each of which replaces the open call. */
-const WAIT_MS = 1_500;
-/** An answer without tasks or stops is written only this long after the previous line. */
-const QUIET_MS = 500;
-/** Prevents a busy loop if calls are answered at once without news. */
-const PAUSE_MS = 20;
-const SILENT_MS_MAX = 5_000;
-/** A server that cannot renew the lease for this long may be cut off, so the worker should try another. */
-const UNLEASED_MS_MAX = 3_500;
-const OPEN_CALLS_MAX = 8;
-/** Bounds a call that is forwarded to another server. Only a single large result exceeds it. */
-const CALL_BYTES_MAX = 600_000;
-const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
-/** Added to the size of each queued line, so that tiny lines are bounded too. */
-const LINE_OVERHEAD_BYTES = 200;
+const CHECK_MS = 4_500;
 
 export class StreamSession {
   readonly #options: SessionOptions;
-  /** The attempts that the worker has listed or was sent, until they are done. Output is never kept here. */
-  readonly #runs = new Map<string, WorkerRun>();
-  readonly #stopped = new Set<string>();
-  /** Lines that no call has carried yet. */
-  readonly #queue: ReceivedLine[] = [];
-  #queuedBytes = 0;
-  /** The newest line that a call has carried. */
-  #applied: ReceivedLine;
-  readonly #openCalls = new Set<WorkerCall>();
-  /** A call was due while `OPEN_CALLS_MAX` were open, so the next answer must be followed by one. */
-  #isCallDeferred = false;
-  #lastCall: WorkerCall;
-  #callCount = 0;
-  /** No call may overtake this one: it is the first or the last, or it carries output. */
-  #exclusive: WorkerCall | null = null;
-  #newest: { readonly number: number; readonly seq: number; readonly answer: WorkerAnswer } | null = null;
-  #done: string[] = [];
-  #heardMs: number;
-  #writtenMs = Number.NEGATIVE_INFINITY;
-  #validUntilMs: number;
-  #isLeaving = false;
+  #toLease: (event: ConnectionEvent) => void = () => {};
+  /** Replies that wait for the permission check of the first one. */
+  readonly #replies: StreamReply[] = [];
+  #attempts = 0;
+  #checkedMs: number;
   #isCongested = false;
-  #state: 'open' | 'closing' | 'last-call' | 'ended' = 'open';
-  #ticks = 0;
-  #lastTick = Number.POSITIVE_INFINITY;
-  #tickTimer: Timer;
-  #pauseTimer: Timer | undefined;
+  #hasEnded = false;
+  #lifetime: Timer | undefined;
+  #stopWatchingToken: (() => void) | undefined;
 
   constructor(options: SessionOptions) {
-    const { clock, first } = options;
     this.#options = options;
-    this.#heardMs = clock.monotonic();
-    this.#validUntilMs = this.#heardMs;
-    this.#applied = { ...first, receivedMs: this.#heardMs };
-    this.#lastCall = first;
-    this.#tickTimer = clock.after(TICK_MS, () => this.#tick());
+    this.#checkedMs = options.context.clock.monotonic();
   }
 
-  /** Takes the lines that arrived together, starting with the first line of the stream. */
-  receive(lines: readonly StreamLine[]): void {
-    // The worker resends what the last response line does not acknowledge.
-    if (this.#state !== 'open') return;
-    this.#heardMs = this.#options.clock.monotonic();
-    for (const { seq, runs, isLeaving, bytes } of lines) {
-      this.#queue.push({ seq, runs, isLeaving, bytes, receivedMs: this.#heardMs });
-      this.#queuedBytes += bytes + LINE_OVERHEAD_BYTES;
-    }
-    if (this.#queuedBytes <= QUEUED_BYTES_MAX) return this.#call();
-    this.fail(new CodedError('overloaded', 'the worker sends output faster than this server can pass it on'));
+  open(opening: StreamOpening, first: WorkerAnswer): void {
+    const { context, channel } = this.#options;
+    if (!channel.isSocket)
+      this.#lifetime = context.clock.after(Math.max(0, LIFETIME_MS - opening.ageMs), () => this.close());
+    context
+      .unlessRevoked?.(new Promise<void>((resolve) => (this.#stopWatchingToken = resolve)))
+      .catch((error: unknown) => this.fail(error));
+    this.#attempts = opening.attempts.length;
+    this.#write(opening.seq, first);
+    this.#toLease = workersOf(context).attach(opening, (reply) => this.#onReply(reply));
+    if (this.#isCongested) this.#toLease({ type: 'congestion', isOn: true });
+  }
+
+  receive(line: StreamLine): void {
+    if (this.#hasEnded) return;
+    const nowMs = this.#options.context.clock.monotonic();
+    this.#toLease(line);
+    if (nowMs - this.#checkedMs < CHECK_MS) return;
+    this.#checkedMs = nowMs;
+    this.#checkJobs().catch((error: unknown) => this.fail(error));
   }
 
   drained(): void {
+    if (!this.#isCongested) return;
     this.#isCongested = false;
-    this.#call();
+    this.#toLease({ type: 'congestion', isOn: false });
   }
 
-  /** Ends the stream cleanly. The last call takes the place of the open one, so the worker does not count as away. */
+  /** Ends the stream after a last answer. */
   close(): void {
-    if (this.#state !== 'open') return;
-    this.#state = 'closing';
-    this.#lastTick = this.#ticks + 3;
-    this.#call();
+    if (!this.#hasEnded) this.#toLease({ type: 'close' });
   }
 
-  /** Ends the stream at once. The worker is away until it calls again. */
+  /** Ends the stream at once. The worker is away until it connects again. */
   fail(error: unknown): void {
-    if (this.#state === 'ended') return;
-    const { id: _id, ...answered } = this.#lastCall;
-    for (const call of this.#openCalls.size > 0 ? this.#openCalls : [answered]) this.#options.abandon(call);
-    this.#end(error);
+    if (this.#hasEnded) return;
+    const { context, channel, call, jobs } = this.#options;
+    channel.write(`${writeJson({ problem: problemOf(error, context.log, 'a stream failed').body })}\n`);
+    this.#end();
+    void deregisterIfRejected(workersOf(context), { ...call, jobs: jobs.names }, error);
   }
 
-  #end(error: unknown): void {
-    this.#state = 'ended';
-    this.#tickTimer.cancel();
-    this.#pauseTimer?.cancel();
-    this.#options.onEnd(error);
+  #end(): void {
+    this.#hasEnded = true;
+    this.#lifetime?.cancel();
+    this.#stopWatchingToken?.();
+    this.#options.channel.end();
+    this.#toLease({ type: 'abort' });
   }
 
-  #tick(): void {
-    const { clock, openedMs, checkJobs } = this.#options;
-    const nowMs = clock.monotonic();
-    this.#tickTimer = clock.after(TICK_MS, () => this.#tick());
-    this.#ticks += 1;
-    if (this.#ticks >= this.#lastTick || nowMs - this.#validUntilMs > UNLEASED_MS_MAX)
-      return this.fail(new CodedError('no-leader', "this server cannot renew the worker's lease: try another server"));
-    if (nowMs - this.#writtenMs >= TICK_MS && !this.#isCongested) this.#write([], []);
-    if (nowMs - openedMs >= LIFETIME_MS || nowMs - this.#heardMs >= SILENT_MS_MAX) this.close();
-    else if (this.#ticks % TICKS_PER_JOB_CHECK === 0)
-      checkJobs(this.#runs.size > 0).catch((error: unknown) => this.fail(error));
+  #onReply(reply: StreamReply): void {
+    const needsCheck = this.#options.context.unlessRevoked !== undefined && tasksOf(reply).length > 0;
+    if (!needsCheck && this.#replies.length === 0) this.#deliver(reply, true);
+    else if (this.#replies.push(reply) === 1) void this.#deliverChecked();
   }
 
-  #call(): void {
-    if (this.#state === 'ended' || this.#exclusive !== null) return;
-    this.#isCallDeferred = this.#openCalls.size >= OPEN_CALLS_MAX;
-    if (this.#isCallDeferred || (this.#isCongested && this.#state === 'open')) return;
-    const { clock, id, first, isLeader, call: send } = this.#options;
-    this.#pauseTimer?.cancel();
-    const { reports, bytes } = this.#takeLines();
-    if (this.#runs.size > 2 * RUNS_MAX)
-      return this.fail(new CodedError('invalid', `a worker can have at most ${2 * RUNS_MAX} attempts`));
-    const { runs, isTruncated } = this.#listRuns(reports, CALL_BYTES_MAX - bytes);
-    const { seq, receivedMs } = this.#applied;
-    this.#callCount += 1;
-    const number = this.#callCount;
-    if (this.#state === 'closing' && this.#queue.length === 0) this.#state = 'last-call';
-    const isExclusive = number === 1 || reports.size > 0 || this.#queue.length > 0 || this.#state !== 'open';
-    const call: WorkerCall = {
-      id: `${id}.${number}`,
-      worker: first.worker,
-      name: first.name,
-      jobs: first.jobs,
-      slots: first.slots,
-      tags: first.tags,
-      place: first.place,
-      runs,
-      waitMs: isExclusive ? 0 : WAIT_MS,
-      isLeaving: this.#isLeaving,
-      stream: {
-        id,
-        ageMs: clock.monotonic() - receivedMs,
-        awaitsDone: isTruncated || this.#isLeaving,
-        wantsMove: number === 1 && isLeader && !this.#isLeaving,
-      },
-    };
-    if (isExclusive) this.#exclusive = call;
-    this.#lastCall = call;
-    this.#openCalls.add(call);
-    send(call).then(
-      (answer) => this.#onAnswer(call, number, seq, receivedMs, answer),
-      (error: unknown) => this.fail(error),
-    );
-  }
-
-  /** Applies as many queued lines as fit in one call, and returns their output and progress by attempt. */
-  #takeLines(): { readonly reports: ReadonlyMap<string, WorkerRun>; readonly bytes: number } {
-    const reports = new Map<string, WorkerRun>();
-    let bytes = 0;
-    let count = 0;
-    for (const line of this.#queue) {
-      if (bytes > 0 && bytes + line.bytes > CALL_BYTES_MAX) break;
-      for (const run of line.runs) {
-        const { execution, output, progress, end } = run;
-        if (end !== null || !this.#runs.has(execution)) this.#runs.set(execution, listed(execution, end));
-        if (end?.isUnstarted === true) this.#isLeaving = true;
-        if (output === '' && progress === null) continue;
-        const earlier = reports.get(execution) ?? listed(execution, null);
-        reports.set(execution, { ...run, output: earlier.output + output, progress: progress ?? earlier.progress });
-      }
-      if (reports.size > 0) bytes += line.bytes;
-      count += 1;
-      this.#isLeaving ||= line.isLeaving;
-      this.#queuedBytes -= line.bytes + LINE_OVERHEAD_BYTES;
-      this.#applied = line;
+  async #deliverChecked(): Promise<void> {
+    for (let [reply] = this.#replies; reply !== undefined; [reply] = this.#replies) {
+      const isAllowed = await this.#mayReceive(tasksOf(reply)).catch((error: unknown) => this.fail(error));
+      this.#deliver(reply, isAllowed === true);
+      this.#replies.shift();
     }
-    this.#queue.splice(0, count);
-    return { reports, bytes };
   }
 
-  /** Lists all attempts. Ends are repeated until they are done; those that do not fit follow in later calls. */
-  #listRuns(
-    reports: ReadonlyMap<string, WorkerRun>,
-    bytesMax: number,
-  ): { readonly runs: readonly WorkerRun[]; readonly isTruncated: boolean } {
-    const runs: WorkerRun[] = [];
-    let bytes = 0;
-    let isTruncated = false;
-    for (const run of this.#runs.values()) {
-      let { end } = run;
-      if (end !== null) {
-        const isFirst = bytes === 0 && reports.size === 0;
-        // A character takes up to 3 bytes in a JSON text, and up to 6 as an escape.
-        bytes += 100 + 3 * (end.result?.length ?? 0) + 6 * (end.error?.length ?? 0);
-        if (bytes > bytesMax && !isFirst) end = null;
-        isTruncated ||= end === null;
-      }
-      const report = reports.get(run.execution) ?? run;
-      runs.push(report.end === end ? report : { ...report, end });
-    }
-    return { runs, isTruncated };
+  /** The token may have been revoked, or a job may have left its scope. */
+  async #mayReceive(tasks: readonly WorkerTask[]): Promise<boolean> {
+    const { context, jobs, scope } = this.#options;
+    await context.unlessRevoked?.(Promise.resolve());
+    if (scope === '' || (await jobs.allows(tasks, this.#attempts > 0))) return true;
+    this.#toLease({ type: 'jobs', jobs: jobs.names });
+    return false;
   }
 
-  #onAnswer(call: WorkerCall, number: number, seq: number, receivedMs: number, answer: WorkerAnswer): void {
-    if (this.#state === 'ended') return;
-    const { clock } = this.#options;
-    const nowMs = clock.monotonic();
-    const isExclusive = this.#exclusive === call;
-    this.#openCalls.delete(call);
-    if (isExclusive) this.#exclusive = null;
-    // An answer that was overtaken may offer attempts that are done by now.
-    if (number < (this.#newest?.number ?? 0)) return this.#isCallDeferred ? this.#call() : undefined;
-    const hasMoved = this.#newest !== null && this.#newest.answer.place !== answer.place;
-    const isRenewal = this.#validUntilMs <= nowMs && receivedMs + answer.validMs > nowMs;
-    if (this.#newest === null) this.#validUntilMs = nowMs;
-    this.#newest = { number, seq, answer };
-    if (answer.validMs > 0) this.#validUntilMs = Math.max(this.#validUntilMs, receivedMs + answer.validMs);
-
-    const start = answer.start.filter(({ execution }) => !this.#runs.has(execution));
-    for (const { execution } of start) this.#runs.set(execution, listed(execution, null));
-    const stop = answer.stop.filter((one) => this.#runs.get(one)?.end === null && !this.#stopped.has(one));
-    for (const execution of stop) this.#stopped.add(execution);
-    for (const execution of answer.done) {
-      if (this.#runs.delete(execution)) this.#done.push(execution);
-      this.#stopped.delete(execution);
-    }
-
-    const isOver = (isExclusive && this.#state === 'last-call') || (call.isLeaving && this.#runs.size === 0);
-    const hasNews = start.length + stop.length > 0 || (call.stream?.awaitsDone === true && answer.done.length > 0);
-    if (hasNews || isOver || isRenewal || nowMs - this.#writtenMs >= QUIET_MS) this.#write(start, stop);
-    if (isOver) return this.#end(null);
-    if (hasMoved && this.#state === 'open') return this.close();
-    if (isExclusive || this.#isCallDeferred) return this.#call();
-    if (call !== this.#lastCall) return;
-    if (hasNews || isRenewal) this.#call();
-    else this.#pauseTimer = clock.after(PAUSE_MS, () => this.#call());
+  async #checkJobs(): Promise<void> {
+    const { context, jobs, scope, authorization } = this.#options;
+    const { names } = jobs;
+    if (authorization !== undefined) await permissionsOf(context, 'http', { authorization });
+    await context.unlessRevoked?.(Promise.resolve());
+    await jobs.refreshShared(workersOf(context), scope, this.#checkedMs, this.#attempts > 0);
+    if (jobs.names !== names) this.#toLease({ type: 'jobs', jobs: jobs.names });
   }
 
-  /** Does nothing before the first answer. */
-  #write(start: WorkerAnswer['start'], stop: WorkerAnswer['stop']): void {
-    if (this.#newest === null) return;
-    const { seq, answer } = this.#newest;
-    const done = this.#done;
-    this.#done = [];
-    this.#writtenMs = this.#options.clock.monotonic();
-    if (!this.#options.write(seq, { place: answer.place, start, stop, done, validMs: answer.validMs }))
-      this.#isCongested = true;
+  #deliver(reply: StreamReply, isAllowed: boolean): void {
+    const unsent = isAllowed && !this.#hasEnded ? [] : tasksOf(reply);
+    if (unsent.length > 0) this.#toLease({ type: 'take-back', executions: unsent.map(({ execution }) => execution) });
+    if (this.#hasEnded) return;
+    if (reply.type === 'answer') this.#write(reply.seq, isAllowed ? reply.answer : { ...reply.answer, start: [] });
+    else if (reply.isClean) this.#end();
+    else this.fail(new CodedError('no-leader', "this server cannot renew the worker's lease: try another server"));
+  }
+
+  #write(seq: number, answer: WorkerAnswer): void {
+    this.#attempts = Math.max(0, this.#attempts + answer.start.length - answer.done.length);
+    if (this.#options.channel.write(writeAnswerLine(seq, answer))) return;
+    this.#isCongested = true;
+    this.#toLease({ type: 'congestion', isOn: true });
   }
 }
 
-function listed(execution: string, end: WorkerEnd | null): WorkerRun {
-  return { execution, output: '', progress: null, end };
+function tasksOf(reply: StreamReply): readonly WorkerTask[] {
+  return reply.type === 'answer' ? reply.answer.start : [];
 }

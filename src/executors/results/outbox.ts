@@ -13,10 +13,10 @@ import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../executor-message.ts';
 import { type Finish, outputMessage } from '../protocol.ts';
+import { approximateBytes, FinishSender, RESEND } from './finish-sender.ts';
 import { cancelledFinish, logEnd, lostFinish } from './finishes.ts';
 import { finishKey, type NodeStoreState, putFinish, startRecordKey, tailKey } from './node-store.ts';
-import { splitResult } from './result-parts.ts';
-import { TailCopies } from './tail-copies.ts';
+import { copiesWanted, TailCopies } from './tail-copies.ts';
 import type { WriteBehind } from './write-behind.ts';
 
 export interface Tombstone {
@@ -26,7 +26,7 @@ export interface Tombstone {
   readonly sinceMs: number;
 }
 
-const TOMBSTONE_LIMITS = { keepMs: 600_000, countMax: 200_000 } as const;
+export const TOMBSTONE_LIMITS = { keepMs: 600_000, countMax: 200_000 } as const;
 const SHARED_MS = 50;
 
 /** Remembers executions so that a late or duplicate `execute` starts nothing. When full, drops the older half. */
@@ -34,7 +34,7 @@ export class Tombstones {
   readonly #limits: { readonly keepMs: number; readonly countMax: number };
   /** Oldest first. */
   readonly #entries = new Map<string, Tombstone>();
-  /** Shared by the entries of `SHARED_MS`, since a busy worker adds thousands per second. */
+  /** Shared by the entries of `SHARED_MS`, since a busy node adds thousands per second. */
   #newest: Tombstone | undefined;
 
   constructor(limits: { readonly keepMs: number; readonly countMax: number }) {
@@ -67,15 +67,7 @@ export class Tombstones {
 
 const ENTRIES_MAX = 50_000;
 const BYTES_MAX = 256 * 1024 * 1024;
-/** Initial and maximum resend delay, with exponential backoff. */
-const RESEND = { resendMs: 2_000, resendMsMax: 30_000 } as const;
-const MESSAGE_FINISHES_MAX = 200;
-const MESSAGE_BYTES_MAX = 256 * 1024;
-/** Finish messages per burst. The rest follow with the next acknowledgement or tick. */
-const FINISH_BURST_MESSAGES = 5;
 const TAIL_BURST_BYTES = 4 * 1024 * 1024;
-/** Number of servers that must store a full output, if the cluster has that many. */
-const COPIES_WANTED = 2;
 /** A leader that still asks about a result this long after acknowledging it is assumed to have forgotten it. */
 const FORGOTTEN_MS = 10_000;
 const LINES_PER_MINUTE = 1;
@@ -89,16 +81,13 @@ export interface OutboxOptions extends ExecutorActorOptions {
 interface Entry {
   readonly finish: Finish;
   readonly finishBytes: number;
-  nextFinishMs: number;
-  finishDelayMs: number;
 }
 
 export class Outbox {
   readonly #options: OutboxOptions;
   readonly #context: ActorContext<ExecutorMessage, ExecutorReply>;
   readonly #entries = new Map<string, Entry>();
-  /** Least recently sent first. */
-  readonly #unacknowledged = new Map<string, Entry>();
+  readonly #unacknowledged: FinishSender;
   readonly #tails: TailCopies;
   readonly #spare = new Set<string>();
   readonly #tombstones: Tombstones;
@@ -110,6 +99,7 @@ export class Outbox {
   constructor(options: OutboxOptions) {
     this.#options = options;
     this.#context = options.context;
+    this.#unacknowledged = new FinishSender(options);
     this.#tails = new TailCopies(RESEND, options.isServer ? options.node : null);
     this.#log = rateLimited(this.#context.log, this.#context.clock, LINES_PER_MINUTE);
     this.#tombstones = new Tombstones(TOMBSTONE_LIMITS);
@@ -151,8 +141,7 @@ export class Outbox {
     const entry = this.#entries.get(execution);
     if (entry !== undefined) {
       // Servers restored from a backup may have lost it.
-      entry.nextFinishMs = 0;
-      this.#unacknowledged.set(execution, entry);
+      this.#unacknowledged.add(entry.finish);
       this.#spare.delete(execution);
       this.#scheduleSend();
       return true;
@@ -222,10 +211,7 @@ export class Outbox {
   }
 
   sendAllAgain(): void {
-    for (const entry of this.#unacknowledged.values()) {
-      entry.nextFinishMs = 0;
-      entry.finishDelayMs = RESEND.resendMs;
-    }
+    this.#unacknowledged.restart();
     this.#sendFinishes();
   }
 
@@ -242,16 +228,15 @@ export class Outbox {
   }
 
   get #copiesWanted(): number {
-    return Math.max(1, Math.min(COPIES_WANTED, this.#options.servers().length));
+    return copiesWanted(this.#options.servers());
   }
 
   #add(finish: Finish): void {
     const { execution, storedBytes } = finish;
     if (this.#entries.has(execution)) return;
     const finishBytes = approximateBytes(finish);
-    const entry = { finish, finishBytes, nextFinishMs: 0, finishDelayMs: RESEND.resendMs };
-    this.#entries.set(execution, entry);
-    this.#unacknowledged.set(execution, entry);
+    this.#entries.set(execution, { finish, finishBytes });
+    this.#unacknowledged.add(finish);
     if (storedBytes > 0) this.#tails.add(execution, storedBytes);
     this.#bytes += finishBytes + storedBytes;
   }
@@ -285,37 +270,7 @@ export class Outbox {
   }
 
   #sendFinishes(): void {
-    const { node, boot, toLeader } = this.#options;
-    const leader = this.#options.leader();
-    if (leader === null) return;
-    for (let message = 0; message < FINISH_BURST_MESSAGES; message += 1) {
-      const finishes = this.#takeDueFinishes(this.#context.clock.monotonic());
-      if (finishes.length === 0) return;
-      const split = finishes.map(splitResult);
-      for (const part of split.flatMap(({ parts }) => parts))
-        toLeader(leader, { type: 'result-part', node, boot, part });
-      toLeader(leader, { type: 'finish', node, boot, finishes: split.map(({ finish }) => finish) });
-    }
-  }
-
-  /** Returns one message's worth of due finishes (at least one if any is due) and marks them as sent. */
-  #takeDueFinishes(nowMs: number): readonly Finish[] {
-    const due: Entry[] = [];
-    let bytes = 0;
-    for (const entry of this.#unacknowledged.values()) {
-      if (entry.nextFinishMs > nowMs) continue;
-      bytes += entry.finishBytes;
-      if (due.length === MESSAGE_FINISHES_MAX || (due.length > 0 && bytes > MESSAGE_BYTES_MAX)) break;
-      due.push(entry);
-    }
-    for (const entry of due) {
-      const { execution } = entry.finish;
-      entry.nextFinishMs = nowMs + entry.finishDelayMs;
-      entry.finishDelayMs = Math.min(2 * entry.finishDelayMs, RESEND.resendMsMax);
-      this.#unacknowledged.delete(execution);
-      this.#unacknowledged.set(execution, entry);
-    }
-    return due.map(({ finish }) => finish);
+    this.#unacknowledged.send(this.#context.clock.monotonic());
   }
 
   #sendTails(): void {
@@ -335,9 +290,4 @@ export class Outbox {
       for (const server of due.servers) toServer(server, message);
     }
   }
-}
-
-/** Estimates the JSON size without serializing. Control characters expand sixfold but are rare in output. */
-function approximateBytes({ execution, reason, outputTail, result }: Finish): number {
-  return 256 + execution.length + reason.length + 2 * outputTail.length + (result?.length ?? 0);
 }

@@ -125,3 +125,8 @@ export class TailCopies {
     return chosen;
   }
 }
+
+/** Two servers must store a full output, if the cluster has that many. */
+export function copiesWanted(servers: readonly string[]): number {
+  return Math.max(1, Math.min(2, servers.length));
+}

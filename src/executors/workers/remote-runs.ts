@@ -1,5 +1,5 @@
 /**
- * The executor for one worker (an external program that polls for work): tracks attempts from its reports.
+ * The attempts of one worker (an application that processes runs), tracked from its reports.
  *
  *   undelivered ──in a response──► delivered ──► the worker's result · lost, if the worker stays silent
  *        │  ▲                          │
@@ -8,12 +8,13 @@
  */
 
 import type { Clock, Timer } from '../../base/clock.ts';
+import { lruSet } from '../../base/lru-map.ts';
 import { Mask } from '../../base/text/mask.ts';
-import { REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
+import { BLACKOUT, REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { readWorkerOptions } from '../../jobs/options/function-options.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
-import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
+import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
 import { keepRawResult, NO_RESULT } from '../result-limits.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { Tail } from '../tail.ts';
@@ -47,6 +48,9 @@ export interface Resuming
   readonly isLate?: true;
 }
 
+/** The IDs of the attempts that a worker has. */
+export type KnownAttempts = Pick<ReadonlySet<string>, 'has'>;
+
 type End = Pick<Ending, 'outcome' | 'reason'> & Partial<Ending>;
 
 const GONE: End = { outcome: 'lost', reason: 'its worker is gone', reasonCode: 'work-lost' };
@@ -58,15 +62,20 @@ const UNDELIVERED: End = {
 };
 /** A task that was in more responses than this counts as received. */
 const DELIVERIES_MAX = 8;
+/** More than one poll can list. */
+const SENT_STOPS_MAX = 4_000;
+const BLACKOUT_STOP: Stop = { outcome: 'timed-out', reason: BLACKOUT, reasonCode: BLACKOUT };
 const NO_SECRETS = new Mask([]);
 
-export class RemoteRuns implements Executor {
+export class RemoteRuns {
   readonly #clock: Clock;
   readonly #onChange: () => void;
   readonly #runs = new Map<string, RemoteRun>();
-  readonly #readers = new TailReaders((execution) => this.#runs.get(execution)?.tail);
-  /** Monotonic time before which no leader expires the worker's session. */
-  keptUntilMs = Number.NEGATIVE_INFINITY;
+  #readers: TailReaders | undefined;
+  /** The attempts that a poll's response has asked the worker to stop. */
+  #sentStops: Map<string, true> | undefined;
+  /** Grows whenever `mustStop` may have become true for an attempt. */
+  stops = 0;
 
   constructor(clock: Clock, onChange: () => void) {
     this.#clock = clock;
@@ -74,7 +83,7 @@ export class RemoteRuns implements Executor {
   }
 
   /** The tasks to offer a worker that has the attempts `known`. A suspect waits until the suspects before it have ended. */
-  tasksExcept(known: ReadonlySet<string>): readonly WorkerTask[] {
+  tasksExcept(known: KnownAttempts): readonly WorkerTask[] {
     const tasks: WorkerTask[] = [];
     let hasSuspect = false;
     for (const { task, stop, terms } of this.#runs.values()) {
@@ -86,13 +95,23 @@ export class RemoteRuns implements Executor {
   }
 
   /** Whether the worker should stop the attempt. The cluster considers attempts that are unknown here to be finished. */
-  mustStop({ execution, end }: WorkerRun): boolean {
+  mustStop(execution: string): boolean {
     const run = this.#runs.get(execution);
-    return run === undefined ? end === null : run.stop !== null || run.terms.isLate === true;
+    return run === undefined || run.stop !== null || run.terms.isLate === true;
+  }
+
+  /** Records that a poll's response carries these stops. Returns true if any of them is new. */
+  noteStops(executions: readonly string[]): boolean {
+    const unsent = executions.filter((execution) => this.#sentStops?.has(execution) !== true);
+    for (const execution of unsent) {
+      this.#sentStops ??= new Map();
+      lruSet(this.#sentStops, execution, true, SENT_STOPS_MAX);
+    }
+    return unsent.length > 0;
   }
 
   /** Whether another server could resume the attempts `known` without losing their output or delaying other tasks. */
-  canMove(known: ReadonlySet<string>): boolean {
+  canMove(known: KnownAttempts): boolean {
     return [...this.#runs].every(
       ([execution, run]) => !run.hasReported && run.stop === null && (known.has(execution) || !isDelivered(run)),
     );
@@ -116,7 +135,7 @@ export class RemoteRuns implements Executor {
     const read = readWorkerOptions(task.config, task.hasStoredPayload);
     if (read.type === 'faults') {
       const text = formatOptionErrors('worker', read.faults, task.masked);
-      return queueMicrotask(() => ended(failedEnding('bad configuration', text)));
+      return ended(failedEnding('bad configuration', text));
     }
     const { execution, run, job, attempt, fence, scheduledAtMs, parents = [], isTriedAgain = false } = task;
     const { input, timeoutMs } = read.options;
@@ -139,20 +158,17 @@ export class RemoteRuns implements Executor {
       ...(task.event === undefined ? {} : { event: task.event }),
     };
     this.#add({ ...task, startedAtMs: this.#clock.now(), timeoutMs }, work, ended);
-    this.#onChange();
   }
 
   /**
    * Tracks an attempt that is already running. The worker may stop it when responses cease, so it counts for
    * `isTriedAgain`.
    */
-  follow(resuming: Resuming): Promise<Ending> {
-    return new Promise((resolve) => {
-      const { execution, startedAtMs, graceMs, isLate } = resuming;
-      const run = this.#add(resuming, null, resolve);
-      if (isLate === true) run.timers.push(this.#clock.after(graceMs, () => this.#end(execution, GONE)));
-      else this.#limitTime(run, startedAtMs);
-    });
+  follow(resuming: Resuming, ended: (ending: Ending) => void): void {
+    const { execution, startedAtMs, graceMs, isLate } = resuming;
+    const run = this.#add(resuming, null, ended);
+    if (isLate === true) run.timers.push(this.#clock.after(graceMs, () => this.#end(execution, GONE)));
+    else this.#limitTime(run, startedAtMs);
   }
 
   /** Records that the response to a request carries these tasks. Their time limits start now. */
@@ -167,8 +183,11 @@ export class RemoteRuns implements Executor {
   }
 
   /** Records that the response to a request was not sent after all. */
-  notDelivered(request: string): void {
-    for (const { deliveries } of this.#runs.values()) if (deliveries !== 'received') deliveries.delete(request);
+  notDelivered(request: string, executions: Iterable<string> = this.#runs.keys()): void {
+    for (const execution of executions) {
+      const deliveries = this.#runs.get(execution)?.deliveries;
+      if (deliveries !== 'received') deliveries?.delete(request);
+    }
   }
 
   /** Refuses the attempts that were in no response. Newest first, since each returns to the front of its queue. */
@@ -177,22 +196,19 @@ export class RemoteRuns implements Executor {
       if (!isDelivered(run) && !exceptJobs.includes(run.task?.job ?? '')) this.#end(execution, UNDELIVERED);
   }
 
-  cancel(execution: string, graceMs: number): void {
-    this.#stop(execution, { outcome: 'cancelled', reason: '' }, graceMs);
+  cancel(execution: string, graceMs: number, isBlackout = false): void {
+    this.#stop(execution, isBlackout ? BLACKOUT_STOP : { outcome: 'cancelled', reason: '' }, graceMs);
   }
 
   read(wanted: OutputRange, answer: (part: OutputPart | null) => void): void {
+    this.#readers ??= new TailReaders((execution) => this.#runs.get(execution)?.tail);
     this.#readers.read(wanted, answer);
   }
 
-  keptUntil(untilMs: number): void {
-    const isNew = this.keptUntilMs <= this.#clock.monotonic();
-    this.keptUntilMs = untilMs;
-    if (isNew) this.#onChange();
-  }
-
-  async close(): Promise<void> {
-    for (const execution of [...this.#runs.keys()]) this.#end(execution, GONE);
+  /** Forgets all attempts without ending them, because another lease may resume them. */
+  discard(): void {
+    for (const { timers } of this.#runs.values()) for (const timer of timers) timer.cancel();
+    this.#runs.clear();
   }
 
   /** Applies the worker's report about one attempt. */
@@ -218,7 +234,7 @@ export class RemoteRuns implements Executor {
   }
 
   /** Ends resumed attempts that the worker no longer lists. Another server took their results; this frees the slots. */
-  loseForgotten(known: ReadonlySet<string>): void {
+  loseForgotten(known: KnownAttempts): void {
     for (const { task, terms } of this.#runs.values())
       if (task === null && !known.has(terms.execution)) this.#end(terms.execution, FORGOTTEN);
   }
@@ -267,6 +283,7 @@ export class RemoteRuns implements Executor {
     if (run === undefined) return;
     if (!isDelivered(run)) return this.#end(execution, UNDELIVERED);
     run.stop ??= stop;
+    this.stops += 1;
     run.timers.push(this.#clock.after(graceMs, () => this.#end(execution, stop)));
     this.#onChange();
   }
@@ -278,6 +295,7 @@ export class RemoteRuns implements Executor {
 
   #finish(execution: string, run: RemoteRun, end: End): void {
     this.#runs.delete(execution);
+    if (end.outcome === 'lost') this.stops += 1;
     for (const timer of run.timers) timer.cancel();
     run.ended(endingOf(run.tail.end(), end, run.mask));
   }

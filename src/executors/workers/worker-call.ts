@@ -25,19 +25,8 @@ export interface WorkerCall {
   readonly isLeaving: boolean;
   /** Only renews the lease: `runs` means nothing, and the worker gets no new work until its next ordinary call. */
   readonly isHeartbeat?: true;
-  /** Present if a server makes the call on behalf of the worker's stream. */
-  readonly stream?: StreamTerms;
-}
-
-export interface StreamTerms {
-  /** A call replaces the open calls of the same stream, which are then answered without tasks. */
-  readonly id: string;
-  /** How long ago the server received the worker's newest line in this call. The lease counts from then. */
-  readonly ageMs: number;
-  /** Otherwise `done` alone is no reason to answer. */
-  readonly awaitsDone: boolean;
-  /** The calling server is the leader, and would host the worker itself. */
-  readonly wantsMove: boolean;
+  /** The call gets no tasks, as a stream's first line. With `here`, the stream's server wants to host the worker. */
+  readonly opens?: 'here' | 'anywhere';
 }
 
 export interface WorkerRun {
@@ -73,7 +62,7 @@ export interface WorkerAnswer {
    * stops those with `isTriedAgain`, since another worker may have them by then.
    */
   readonly validMs: number;
-  /** The reply to `wantsMove`: this server has stopped giving work to the worker, and a takeover loses nothing. */
+  /** The reply to `opens: here`: this server has stopped giving work to the worker, and a takeover loses nothing. */
   readonly isReleased?: true;
 }
 
@@ -104,12 +93,20 @@ const WORK_BYTES_MAX = 400_000;
 
 /** Returns the tasks that fit in one response. The rest follow in later responses. */
 export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] {
+  if (tasks.reduce((sum, task) => sum + bytesAtMost(task), 0) <= WORK_BYTES_MAX) return tasks;
   let bytes = 0;
   const past = tasks.findIndex((task, index) => {
     bytes += Buffer.byteLength(JSON.stringify(task));
     return index > 0 && bytes > WORK_BYTES_MAX;
   });
   return past === -1 ? tasks : tasks.slice(0, past);
+}
+
+/** Saves serializing a task that has nothing but an input. */
+function bytesAtMost(task: WorkerTask): number {
+  const { input, parents, workflow, batch, headers, event } = task;
+  const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event) === undefined;
+  return isPlain ? 1_000 + 3 * input.length : Number.POSITIVE_INFINITY;
 }
 
 /** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */

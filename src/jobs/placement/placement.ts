@@ -100,6 +100,14 @@ export function runsOnAllNodes(
   return parsed.type === 'tags' && wantedTargets(parsed.count, targets, defaultTargets) === 'all';
 }
 
+export function hasOneTarget(
+  { tags, targets }: Pick<Job, 'tags' | 'targets'>,
+  defaultTargets: number | 'all',
+): boolean {
+  const parsed = parseTags(tags);
+  return parsed.type === 'tags' && wantedTargets(parsed.count, targets, defaultTargets) === 1;
+}
+
 const SELECTOR_SYNTAX = '<value>, <value>|<value>, !<value> or !<value>|<value>';
 const SHOWN_MAX = 200;
 

@@ -2,8 +2,9 @@
 
 import type { AskOutcome } from '../../actors/actor.ts';
 import { CodedError } from '../../base/errors.ts';
+import type { Finish } from '../../jobs/execution.ts';
 import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
-import type { Command } from '../state/model/command.ts';
+import type { Command, SlotOffer } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import type { WriteCall } from '../state/model/intent.ts';
 import type { EventsMessage, LeadingMessage } from '../storage/state-actor.ts';
@@ -40,6 +41,8 @@ export interface Leader {
   bindToActor(run: () => void): () => void;
   /** Gives freed slots to waiting runs first, then to due jobs. */
   fillSlots(): void;
+  /** Reserves the worker slots that `apply` should fill after these finishes. */
+  refill(finishes: readonly Finish[]): readonly SlotOffer[];
   /** Whether the job is in a blackout period, during which none of its runs may start. */
   isBlackout(uid: string): boolean;
   /** Schedules a scheduling pass. Calls are coalesced, since a pass may have to examine every node. */

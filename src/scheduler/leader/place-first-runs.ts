@@ -1,6 +1,6 @@
 /** Chooses nodes for a list of new runs while slots are free, so that they start in the entry that creates them. */
 import { startsLater, withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
-import { statusRow } from '../state/core/apply-context.ts';
+import { statusRow, withPlacement } from '../state/core/apply-context.ts';
 import { COMMAND_ITEMS_MAX, type Target } from '../state/model/command.ts';
 import type { ManyRuns } from '../state/model/intent.ts';
 import type { JobRow } from '../state/model/rows.ts';
@@ -23,7 +23,7 @@ export function placeFirstRuns(
   let attempts = 0;
   for (const [place, { change, scheduledAtMs }] of runs.entries()) {
     if (startsLater(options[place] ?? {}, nowMs) || scheduledAtMs !== undefined || attempts >= attemptsMax) break;
-    const placed = roster.place({ ...row.job, ...change }, state.meta.settings.defaultTargets, random);
+    const placed = roster.place(withPlacement(row.job, change), state.meta.settings.defaultTargets, random);
     if (placed.type !== 'placed') break;
     roster.reserve(placed.targets);
     chosen.push(placed.targets);

@@ -21,7 +21,13 @@ import type { Blocker } from '../../jobs/runs/blockers.ts';
 import { jobOfRun, statusRow, withPlacement } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
-import { type AssignItem, COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type Target } from '../state/model/command.ts';
+import {
+  type AssignItem,
+  COMMAND_ITEMS_MAX,
+  COMMAND_TARGETS_MAX,
+  type SlotOffer,
+  type Target,
+} from '../state/model/command.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { Wait } from '../state/model/run-row.ts';
@@ -35,6 +41,7 @@ import type { Placed } from './cache/roster.ts';
 import type { Head, Lane } from './cache/wait-queue.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
 import type { Schedules } from './planning/schedules.ts';
+import { type OfferRound, SlotOffers } from './slot-offers.ts';
 import { TargetSpread } from './target-spread.ts';
 
 export interface PlacingOptions {
@@ -47,6 +54,7 @@ export interface PlacingOptions {
 
 export interface PlacementResult {
   readonly items: readonly AssignItem[];
+  readonly offers: readonly SlotOffer[];
   /** When to run the next pass; null if only a change requires one. */
   readonly againMs: number | null;
   /** Free slots left for due jobs that have no wait row yet. */
@@ -55,8 +63,9 @@ export interface PlacementResult {
 
 type JobFacts = Pick<Circumstances, 'isBlackout' | 'status'>;
 
-interface PlacementPass {
-  readonly nowMs: number;
+interface PlacementPass extends OfferRound {
+  /** Due jobs may compete for any slot, so none is offered. */
+  readonly isAnyDue: boolean;
   readonly queues: number;
   /** By job uid: what does not change during a pass. */
   readonly jobs: Map<string, JobFacts>;
@@ -96,6 +105,7 @@ const SILENT_MS = 10_000;
 
 export class Placing {
   readonly #options: PlacingOptions;
+  readonly offers: SlotOffers;
   readonly #spread: TargetSpread;
   readonly #turns = new PriorityTurns();
   /** Before this time, a pass stops after `FAILED_STREAK_MAX` consecutive blocked lanes. */
@@ -103,6 +113,7 @@ export class Placing {
 
   constructor(options: PlacingOptions) {
     this.#options = options;
+    this.offers = new SlotOffers(options);
     this.#spread = new TargetSpread(options.state, options.cache.reservations);
   }
 
@@ -112,11 +123,15 @@ export class Placing {
     const { waiting, roster, reservations } = cache;
     const priorities = waiting.priorities(nowMs);
     let free = roster.freeSlots;
-    if (isDiskScarce(state) || free === 0) return { items: [], againMs: null, leftForDue: 0 };
+    if (isDiskScarce(state) || free === 0) return { items: [], offers: [], againMs: null, leftForDue: 0 };
     const { keptUnits } = roster;
     roster.keptUnits = [];
     const search: PlacementPass = {
       nowMs,
+      monotonicMs,
+      isAnyDue,
+      offers: [],
+      slots: 0,
       queues: priorities.length,
       jobs: new Map(),
       running: new Map(),
@@ -158,7 +173,8 @@ export class Placing {
     if (isShort) roster.keptUnits = keptUnits;
     const againMs = Math.min(search.rateMs, search.continueMs, isShort ? this.#fromMs : Number.POSITIVE_INFINITY);
     if (search.fruitless > 0 && !isShort) this.#fromMs = nowMs + FRUITLESS_PAUSE_MS;
-    return { items, againMs: againMs === Number.POSITIVE_INFINITY ? null : againMs, leftForDue };
+    for (const { uid } of search.offers) waiting.endTurns(uid);
+    return { items, offers: search.offers, againMs: againMs === Number.POSITIVE_INFINITY ? null : againMs, leftForDue };
   }
 
   /** Lazily places the waits of one priority, each against the slots that are free when it is requested. */
@@ -198,6 +214,8 @@ export class Placing {
     const { state } = this.#options;
     const { nowMs } = search;
     const { uid } = row;
+    // The lane gets all the slots that it can use in one offer, and so lacks further ones.
+    if (!search.isAnyDue && !search.jobs.has(uid) && this.offers.offer(search, uid)) return 'slot';
     const units = row.job.limits;
     const circumstances = {
       nowMs,

@@ -12,13 +12,14 @@
 
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../../actors/actor.ts';
 import type { Timer } from '../../base/clock.ts';
+import type { Finish } from '../../jobs/execution.ts';
 import type { NotifierRef } from '../../messages/notifier-actor.ts';
 import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
 import { isRestoring } from '../state/cluster/restore.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
-import type { Command } from '../state/model/command.ts';
+import type { Command, SlotOffer } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import type { CompleteAnswer } from '../state/model/intent.ts';
 import { keys } from '../state/model/row-keys.ts';
@@ -274,6 +275,12 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     if (!this.cache.waiting.isEmpty || this.#firing.wantsSlots(nowMs)) this.#fillSlots(nowMs);
   }
 
+  refill(finishes: readonly Finish[]): readonly SlotOffer[] {
+    const { nowMs } = this;
+    if (isRestoring(this.#options.state) || this.#firing.wantsSlots(nowMs)) return [];
+    return this.#placing.offers.refill(finishes, nowMs, this.#context.clock.monotonic());
+  }
+
   #poll(): void {
     this.#proposeGenesis();
     if (isRestoring(this.#options.state)) return;
@@ -316,10 +323,17 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   /** Returns the number of free slots left for due jobs. */
   #placeWaiting(nowMs: number): number {
     const isAnyDue = this.#firing.wantsSlots(nowMs) && !this.#dispatcher.isLeftToNext;
-    const { items, againMs, leftForDue } = this.#placing.place(nowMs, this.#context.clock.monotonic(), isAnyDue);
+    const { items, offers, againMs, leftForDue } = this.#placing.place(
+      nowMs,
+      this.#context.clock.monotonic(),
+      isAnyDue,
+    );
     if (againMs !== null) this.#wake(againMs);
-    if (items.length === 0) return leftForDue;
-    this.#proposals.proposeOr({ type: 'assign', nowMs, items }, () => this.cache.releaseAssignments(items));
+    if (items.length + offers.length === 0) return leftForDue;
+    this.#proposals.proposeOr({ type: 'assign', nowMs, items, ...(offers.length > 0 && { offers }) }, () => {
+      this.cache.releaseAssignments(items);
+      this.cache.releaseOffers(offers);
+    });
     return leftForDue;
   }
 

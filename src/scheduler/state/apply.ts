@@ -39,6 +39,7 @@ import { applyFireItem } from './runs/apply-fires.ts';
 import { continuePurge, purgeQueue } from './runs/apply-queue-purge.ts';
 import { assignWaiting } from './runs/apply-runs.ts';
 import { endDelays } from './runs/apply-timers.ts';
+import { fillSlots } from './runs/fill-slots.ts';
 import { purge } from './runs/purge.ts';
 import { retryWorkflow } from './runs/retry-workflow.ts';
 import { cancelWorkflow } from './runs/review-workflow.ts';
@@ -226,7 +227,7 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       return;
     case 'assign':
       for (const item of command.items) applyToWait(applying, item, () => assignWaiting(applying, item));
-      return;
+      return fillSlots(applying, command.offers);
     case 'end-delays':
       return endDelays(applying, command.ids);
     case 'expire':
@@ -241,7 +242,7 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
         if (!containUnlessSuspended(applying, uidOfExecution(execution), () => finishExecution(applying, finish)))
           events.push({ type: 'finish-deferred', execution });
       }
-      return;
+      return fillSlots(applying, command.offers);
     case 'stage-result':
       return void containUnlessSuspended(applying, uidOfExecution(command.execution), () =>
         stageResult(applying, command),

@@ -12,7 +12,7 @@ import { parseExecutionId, parseRunId } from '../../../jobs/ids.ts';
 import type { State } from '../../state/core/state.ts';
 import { attemptsOfJob } from '../../state/history/large-run.ts';
 import { holdsOrphanedUnits } from '../../state/limits/shared-limits.ts';
-import type { AssignItem } from '../../state/model/command.ts';
+import type { AssignItem, SlotOffer } from '../../state/model/command.ts';
 import type { StateEvent } from '../../state/model/event.ts';
 import type { Result } from '../../state/model/intent.ts';
 import { keys } from '../../state/model/row-keys.ts';
@@ -21,7 +21,7 @@ import { firstIn, headsOf, lanePrefix } from '../../state/model/run-index.ts';
 import type { Wait } from '../../state/model/run-row.ts';
 import type { StatusRow } from '../../state/model/status-row.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
-import { Reservations } from './reservations.ts';
+import { offerKey, Reservations } from './reservations.ts';
 import { Roster } from './roster.ts';
 import { type Lane, WaitQueue } from './wait-queue.ts';
 
@@ -87,6 +87,8 @@ export class LeaderCache {
         return waiting.add(event.wait);
       case 'wait-ended':
         return reservations.release(keys.wait(event.run, event.ordinal));
+      case 'offer-ended':
+        return reservations.release(offerKey(event.offer));
       case 'lane-closed':
         return waiting.close({ uid: event.uid, id: event.lane });
       case 'purge-continued':
@@ -156,6 +158,12 @@ export class LeaderCache {
     for (const [execution, { node }] of this.open) this.roster.opened(node, execution);
   }
 
+  /** Frees a slot as soon as its node, or the server that hosts its worker, has reported the attempt's end. */
+  releaseSlot(reporter: string, execution: string): void {
+    const node = this.open.get(execution)?.node ?? reporter;
+    if (node === reporter || this.roster.row(node)?.via === reporter) this.roster.closed(node, execution);
+  }
+
   /** Makes jobs due again after Raft rejected their fires. */
   releaseFires(uids: readonly string[]): void {
     for (const uid of uids) {
@@ -172,6 +180,10 @@ export class LeaderCache {
   /** Makes waits assignable again after Raft rejected their assignments. */
   releaseAssignments(items: readonly AssignItem[]): void {
     for (const { run, ordinal } of items) this.reservations.release(keys.wait(run, ordinal));
+  }
+
+  releaseOffers(offers: readonly SlotOffer[]): void {
+    for (const { id } of offers) this.reservations.release(offerKey(id));
   }
 
   /** Re-examines paused jobs after a pause may have changed: a few per turn, since there may be a million. */

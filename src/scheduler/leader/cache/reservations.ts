@@ -2,9 +2,15 @@
 import type { Target } from '../../state/model/command.ts';
 import type { Roster } from './roster.ts';
 
+interface Reservation {
+  readonly targets: readonly Target[];
+  readonly sinceMs: number;
+  readonly offeredTo: string | undefined;
+}
+
 export class Reservations {
   readonly #roster: Roster;
-  readonly #reservations = new Map<string, { readonly targets: readonly Target[]; readonly sinceMs: number }>();
+  readonly #reservations = new Map<string, Reservation>();
 
   constructor(roster: Roster) {
     this.#roster = roster;
@@ -19,17 +25,17 @@ export class Reservations {
     return this.#reservations.get(key)?.sinceMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  hold(key: string, targets: readonly Target[], nowMs: number): void {
+  hold(key: string, targets: readonly Target[], nowMs: number, offeredTo?: string): void {
     this.release(key);
-    this.#roster.reserve(targets);
-    this.#reservations.set(key, { targets, sinceMs: nowMs });
+    this.#roster.reserve(targets, offeredTo);
+    this.#reservations.set(key, { targets, sinceMs: nowMs, offeredTo });
   }
 
   release(key: string): void {
     const reservation = this.#reservations.get(key);
     if (reservation === undefined) return;
     this.#reservations.delete(key);
-    this.#roster.release(reservation.targets);
+    this.#roster.release(reservation.targets, reservation.offeredTo);
   }
 
   /** A safety net for leaked reservations, which would keep a job from ever firing again. */
@@ -40,4 +46,8 @@ export class Reservations {
   clear(): void {
     this.#reservations.clear();
   }
+}
+
+export function offerKey(id: number): string {
+  return `offer ${id}`;
 }

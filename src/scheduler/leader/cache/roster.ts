@@ -6,75 +6,22 @@
 import type { Random } from '../../../base/random.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasUnits, type SharedLimit, type Units, withRunStarted } from '../../../jobs/placement/concurrency-limit.ts';
-import { hasExecutor } from '../../../jobs/placement/node-executors.ts';
+import { hasExecutor, workerExecutorName } from '../../../jobs/placement/node-executors.ts';
 import {
   isCandidate,
   matchesTags,
-  type PlacementNode,
   parseTags,
   placeRun,
   type Tags,
-  tagsOfNode,
+  wantedTargets,
 } from '../../../jobs/placement/placement.ts';
 import type { JobOfRun, NodeShortage } from '../../../jobs/run.ts';
 import { jobOfRun } from '../../state/core/apply-context.ts';
 import type { State } from '../../state/core/state.ts';
 import type { Target } from '../../state/model/command.ts';
 import type { NodeRow } from '../../state/model/rows.ts';
-
-/** Implements `PlacementNode` directly: building a view of every node for each run would be too slow. */
-class NodeSlots implements PlacementNode {
-  readonly row: NodeRow;
-  readonly tags: Tags;
-  isLive: boolean;
-  isAwaited: boolean;
-  isFull = false;
-  /** Committed executions that have not finished. */
-  readonly open: Set<string>;
-  /** Slots in proposals that are not yet applied. */
-  reserved: number;
-  /** Executions of deleted jobs that may still be running. */
-  readonly orphans: Set<string>;
-  /** Upper bound on running orphans, from the node's own report. */
-  orphansMax: number;
-
-  constructor(
-    row: NodeRow,
-    { isLive, isAwaited }: Pick<PlacementNode, 'isLive' | 'isAwaited'>,
-    known: NodeSlots | undefined,
-  ) {
-    this.row = row;
-    this.tags = tagsOfNode(row);
-    this.isLive = isLive;
-    this.isAwaited = isAwaited;
-    this.open = known?.open ?? new Set();
-    this.reserved = known?.reserved ?? 0;
-    this.orphans = known?.row.boot === row.boot ? known.orphans : new Set();
-    this.orphansMax = known?.orphansMax ?? 0;
-  }
-
-  get nodeId(): string {
-    return this.row.node;
-  }
-
-  get name(): string {
-    return this.row.name;
-  }
-
-  get slots(): number {
-    return this.row.slots;
-  }
-
-  /** The session is open and the node is not drained. */
-  get mayWork(): boolean {
-    return this.row.isOpen && this.row.isDrained !== true;
-  }
-
-  get freeSlots(): number {
-    const orphans = Math.min(this.orphans.size, this.orphansMax);
-    return Math.max(0, this.row.slots - this.open.size - this.reserved - orphans);
-  }
-}
+import { NodePool } from './node-pool.ts';
+import { NodeSlots } from './node-slots.ts';
 
 export type Placed =
   | { readonly type: 'placed'; readonly targets: readonly Target[] }
@@ -93,6 +40,12 @@ interface ReservedUnits {
 
 export class Roster {
   readonly #nodes = new Map<string, NodeSlots>();
+  /** By executor name, which for workers includes the queue. */
+  readonly #pools = new Map<string, NodePool>();
+  #workers = 0;
+  #freeSlots = 0;
+  /** By job uid: the slots in offers that are not yet applied. */
+  readonly #offered = new Map<string, number>();
   /** False until a new leader's first sweep has loaded the registry; nodes may be missing until then. */
   #isLoaded = true;
   readonly #onChange: () => void;
@@ -111,7 +64,9 @@ export class Roster {
     const entry = new NodeSlots(row, { isLive: isHeard, isAwaited: !isHeard }, known);
     entry.isLive &&= entry.mayWork;
     entry.isAwaited &&= entry.mayWork;
+    if (known !== undefined) this.#unlist(known);
     this.#nodes.set(row.node, entry);
+    this.#list(entry);
     this.#onChange();
   }
 
@@ -122,6 +77,8 @@ export class Roster {
   }
 
   forget(node: string): void {
+    const entry = this.#nodes.get(node);
+    if (entry !== undefined) this.#unlist(entry);
     this.#nodes.delete(node);
   }
 
@@ -138,16 +95,19 @@ export class Roster {
     entry.isAwaited = isAwaited && entry.mayWork;
     entry.isFull = isFull;
     const hasChanged = entry.isLive !== wasLive || entry.isAwaited !== wasAwaited;
+    this.#recount(entry);
     if (hasChanged) this.#onChange();
     return hasChanged;
   }
 
   opened(node: string, execution: string): void {
-    this.#nodes.get(node)?.open.add(execution);
+    const entry = this.#nodes.get(node);
+    if (entry?.open.add(execution)) this.#recount(entry);
   }
 
   closed(node: string, execution: string): void {
-    this.#nodes.get(node)?.open.delete(execution);
+    const entry = this.#nodes.get(node);
+    if (entry?.open.delete(execution)) this.#recount(entry);
   }
 
   /** Keeps counting the slots of a deleted job's executions, whose rows are about to be purged. */
@@ -158,20 +118,23 @@ export class Roster {
         entry.open.delete(execution);
         entry.orphans.add(execution);
         entry.orphansMax = Number.POSITIVE_INFINITY;
+        this.#recount(entry);
       }
     }
   }
 
   orphanEnded(execution: string): void {
-    for (const entry of this.#nodes.values()) entry.orphans.delete(execution);
+    for (const entry of this.#nodes.values())
+      if (entry.orphans.size > 0 && entry.orphans.delete(execution)) this.#recount(entry);
   }
 
   /** Caps the orphans by the execution count that the node reports (`held`), since some may never have reached it. */
   boundOrphans(node: string, boot: number, held: number): void {
     const entry = this.#nodes.get(node);
-    if (entry?.row.boot !== boot) return;
+    if (entry?.row.boot !== boot || entry.orphans.size === 0) return;
     entry.orphansMax = Math.max(0, held - entry.open.size);
     if (held === 0) entry.orphans.clear();
+    this.#recount(entry);
   }
 
   /** Whether a new run can acquire its units without taking those reserved for older runs. */
@@ -183,24 +146,42 @@ export class Roster {
     return hasUnits(left, wanted, nowMs, targets);
   }
 
-  reserve(targets: readonly Target[]): void {
-    for (const { node } of targets) {
-      const entry = this.#nodes.get(node);
-      if (entry !== undefined) entry.reserved += 1;
-    }
+  /** `offeredTo` is the job's uid if the slots are offered to it rather than to particular runs. */
+  reserve(targets: readonly Target[], offeredTo?: string): void {
+    this.#changeReserved(targets, 1, offeredTo);
   }
 
-  release(targets: readonly Target[]): void {
-    for (const { node } of targets) {
-      const entry = this.#nodes.get(node);
-      if (entry !== undefined) entry.reserved = Math.max(0, entry.reserved - 1);
+  release(targets: readonly Target[], offeredTo?: string): void {
+    this.#changeReserved(targets, -1, offeredTo);
+  }
+
+  offeredTo(uid: string): number {
+    return this.#offered.get(uid) ?? 0;
+  }
+
+  /** Returns up to `count` free slots, or null if the job has no live worker, or shares one with another job. */
+  freeWorkerSlots(job: JobOfRun, count: number): readonly Target[] | null {
+    const pool = this.#poolOf(job);
+    const tags = parseTags(job.tags);
+    if (pool === undefined || pool.shared > 0 || tags.type === 'fault' || !this.#isLoaded) return null;
+    const isMatch = (worker: NodeSlots): boolean => job.tags === null || matchesTags(worker, tags.conditions);
+    const targets: Target[] = [];
+    let worker = pool.emptiest(isMatch);
+    for (; worker !== undefined && worker.freeSlots > 0 && targets.length < count; worker = pool.emptiest(isMatch)) {
+      targets.push({ node: worker.nodeId, session: worker.row.session });
+      worker.reserved += 1;
+      this.#recount(worker);
     }
+    this.release(targets);
+    return worker === undefined ? null : targets;
   }
 
   /** Chooses nodes for a whole run, by tags, `targets` and free slots. */
   place(job: JobOfRun, defaultTargets: 'all' | number, random: Random): Placed {
     const tags = parseTags(job.tags);
     if (tags.type === 'fault' || !this.#isLoaded) return { type: 'no-target' };
+    if (job.executor === 'worker' && wantedTargets(tags.count, job.targets, defaultTargets) === 1)
+      return this.#placeOnWorker(job, tags.conditions);
     const nodes = this.#withExecutor(job);
     const placement = placeRun({ nodes, tags, targets: job.targets, defaultTargets, random });
     if (placement.type !== 'placed') return { type: placement.type };
@@ -211,6 +192,7 @@ export class Roster {
   placeOne(job: JobOfRun, node: string | null, random: Random, isTaken = (_: string) => false): Placed {
     const tags = parseTags(job.tags);
     if (tags.type === 'fault' || !this.#isLoaded) return { type: 'no-target' };
+    if (job.executor === 'worker' && node === null) return this.#placeOnWorker(job, tags.conditions, isTaken);
     const nodes =
       node === null
         ? this.#withExecutor(job).filter(({ nodeId }) => !isTaken(nodeId))
@@ -285,15 +267,13 @@ export class Roster {
     return this.#nodes.get(node)?.row;
   }
 
-  /** Each placement examines all nodes, so a turn allows few in a large cluster. */
+  /** A placement examines all agents, and rarely many workers, so a turn allows few in a large cluster. */
   get placementsPerTurn(): number {
-    return Math.ceil(NODES_PER_TURN / Math.max(1, this.#nodes.size));
+    return Math.ceil(NODES_PER_TURN / Math.max(1, this.#nodes.size - 0.95 * this.#workers));
   }
 
   get freeSlots(): number {
-    let free = 0;
-    for (const entry of this.#nodes.values()) if (entry.isLive) free += entry.freeSlots;
-    return free;
+    return this.#freeSlots;
   }
 
   /** No node takes work, and the leader is no longer waiting for any node's first heartbeat. */
@@ -307,6 +287,10 @@ export class Roster {
     return [...this.#nodes.values()].filter(({ row, slots }) => row.isOpen && slots > 0);
   }
 
+  get size(): number {
+    return this.#nodes.size;
+  }
+
   get rows(): readonly NodeRow[] {
     return [...this.#nodes.values()].map((entry) => entry.row);
   }
@@ -314,12 +298,74 @@ export class Roster {
   /** Forgets all nodes until a new leader has loaded the registry. */
   clear(): void {
     this.#nodes.clear();
+    this.#pools.clear();
+    this.#offered.clear();
+    this.#workers = 0;
+    this.#freeSlots = 0;
     this.keptUnits = [];
     this.#isLoaded = false;
   }
 
+  #changeReserved(targets: readonly Target[], sign: 1 | -1, offeredTo: string | undefined): void {
+    targets.forEach(({ node }, position) => {
+      const entry = this.#nodes.get(node);
+      if (entry === undefined) return;
+      entry.reserved = Math.max(0, entry.reserved + sign);
+      if (targets[position + 1]?.node !== node) this.#recount(entry);
+    });
+    if (offeredTo === undefined) return;
+    const offered = this.offeredTo(offeredTo) + sign * targets.length;
+    if (offered > 0) this.#offered.set(offeredTo, offered);
+    else this.#offered.delete(offeredTo);
+  }
+
+  #list(entry: NodeSlots): void {
+    if (entry.isWorker) this.#workers += 1;
+    for (const executor of entry.executors) {
+      const pool = this.#pools.get(executor) ?? new NodePool();
+      this.#pools.set(executor, pool);
+      pool.nodes.add(entry);
+      if (entry.executors.length > 1) pool.shared += 1;
+    }
+    this.#recount(entry);
+  }
+
+  #unlist(entry: NodeSlots): void {
+    if (entry.isWorker) this.#workers -= 1;
+    entry.isLive = false;
+    this.#recount(entry);
+    for (const executor of entry.executors) {
+      const pool = this.#pools.get(executor) as NodePool;
+      pool.nodes.delete(entry);
+      if (entry.executors.length > 1) pool.shared -= 1;
+      if (pool.nodes.size === 0) this.#pools.delete(executor);
+    }
+  }
+
+  /** Call after any change to a node's liveness or free slots. */
+  #recount(entry: NodeSlots): void {
+    const free = entry.isLive ? entry.freeSlots : null;
+    if (free === entry.counted) return;
+    this.#freeSlots += (free ?? 0) - (entry.counted ?? 0);
+    if (entry.isWorker)
+      for (const executor of entry.executors) this.#pools.get(executor)?.move(entry, entry.counted, free);
+    entry.counted = free;
+  }
+
+  #placeOnWorker(job: JobOfRun, conditions: Tags, isTaken = (_: string) => false): Placed {
+    const isMatch = (one: NodeSlots): boolean =>
+      matchesPin(one.row, job) && matchesTags(one, conditions) && !isTaken(one.nodeId);
+    const worker = this.#poolOf(job)?.emptiest(isMatch);
+    if (worker === undefined) return { type: 'no-target' };
+    return worker.freeSlots > 0 ? { type: 'placed', targets: [this.#target(worker.nodeId)] } : { type: 'no-slot' };
+  }
+
+  #poolOf({ executor, name }: JobOfRun): NodePool | undefined {
+    return this.#pools.get(executor === 'worker' ? workerExecutorName(name) : executor);
+  }
+
   #withExecutor(job: JobOfRun): readonly NodeSlots[] {
-    return [...this.#nodes.values()].filter(({ row }) => matchesPin(row, job) && hasExecutor(row, job));
+    return [...(this.#poolOf(job)?.nodes ?? [])].filter(({ row }) => matchesPin(row, job) && hasExecutor(row, job));
   }
 
   #target(node: string): Target {

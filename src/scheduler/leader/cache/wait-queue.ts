@@ -142,6 +142,14 @@ export class WaitQueue {
     jobs.set(uid, ids);
   }
 
+  /** The same in every priority. */
+  endTurns(uid: string): void {
+    for (const jobs of this.#awake.values()) {
+      const [id] = jobs.get(uid) ?? [];
+      if (id !== undefined) this.endTurn({ uid, id });
+    }
+  }
+
   /** Moves the jobs up to and including this lane's behind the others, so that the next pass reaches those. */
   continueAfter(lane: Lane): void {
     const jobs = this.#awake.get(priorityOf(lane));

@@ -174,7 +174,7 @@ type InternalChange =
   /** Requests for runs that arrived together. Each is applied as if it had its own entry. */
   | { readonly type: 'gathered'; readonly commands: readonly RunCommand[] }
   | { readonly type: 'fire'; readonly items: readonly FireItem[] }
-  | { readonly type: 'assign'; readonly items: readonly AssignItem[] }
+  | { readonly type: 'assign'; readonly items: readonly AssignItem[]; readonly offers?: readonly SlotOffer[] }
   /** Fires these timers (`timers.ts`). */
   | { readonly type: 'end-delays'; readonly ids: readonly string[] }
   /** Ends or extends the waits of runs and targets that have found no slot by their deadline. */
@@ -186,7 +186,7 @@ type InternalChange =
     }
   /** All runs that were active in the backup have been ended. */
   | { readonly type: 'end-restore' }
-  | { readonly type: 'finish'; readonly finishes: readonly Finish[] }
+  | { readonly type: 'finish'; readonly finishes: readonly Finish[]; readonly offers?: readonly SlotOffer[] }
   | ({ readonly type: 'stage-result' } & ResultPart)
   | ({ readonly type: 'open-session' } & NodeDescription)
   /** Updates the executors of an open session. */
@@ -261,4 +261,14 @@ export function decodeCommand(data: Uint8Array): Command {
   const [version, command] = JSON.parse(text) as [number, Command];
   checkVersion('command', version, COMMAND_VERSION);
   return command;
+}
+
+/** Free worker slots, which `apply` fills with a job's first waiting runs. From feature level 12. */
+export interface SlotOffer {
+  /** Identifies the leader's reservation of the slots. */
+  readonly id: number;
+  readonly uid: string;
+  /** The version of the job that the workers match. */
+  readonly modifiedIndex: number;
+  readonly workers: readonly (Target & { readonly slots: number })[];
 }

@@ -30,6 +30,7 @@ export type StateEvent =
   | { readonly type: 'delays-ended' }
   /** The last wait has left one of a job's lanes. */
   | { readonly type: 'lane-closed'; readonly uid: string; readonly lane: string }
+  | { readonly type: 'offer-ended'; readonly offer: number }
   | { readonly type: 'wait-ended'; readonly run: string; readonly ordinal: number | null }
   | {
       readonly type: 'assigned';

@@ -1,31 +1,32 @@
 /**
- * The registry of the workers (external programs that poll for work) that this server hosts. Any server forwards a
- * worker's request to the hosting server, or takes the worker over if that server is gone.
+ * Finds or creates the lease for a worker's request. Any server forwards a request to the server that hosts the worker,
+ * or takes the worker over if that server is gone.
  */
-import { pauseOn } from '../base/clock.ts';
-import { CodedError } from '../base/errors.ts';
-import { sha256Hex } from '../base/hash.ts';
-import { lruSet } from '../base/lru-map.ts';
-import { fragmentsOf } from '../cluster/transport/fragments.ts';
-import { encodeFrame } from '../cluster/transport/json-frame.ts';
-import type { Transport } from '../cluster/transport/transport.ts';
-import type { ExecutorMessage } from '../executors/executor-message.ts';
+import { pauseOn } from '../../base/clock.ts';
+import { CodedError } from '../../base/errors.ts';
+import { sha256Hex } from '../../base/hash.ts';
+import { lruSet } from '../../base/lru-map.ts';
+import { fragmentsOf } from '../../cluster/transport/fragments.ts';
+import { encodeFrame } from '../../cluster/transport/json-frame.ts';
+import type { Transport } from '../../cluster/transport/transport.ts';
+import type { ToWorkerHost } from '../../executors/protocol.ts';
+import type { AttachStream, RelayedStreamMessage } from '../../executors/workers/stream-messages.ts';
 import {
-  isLargeTask,
   type WorkerAnswer,
   type WorkerCall,
   type WorkerRelayMessage,
   withoutOutput,
-} from '../executors/workers/worker-call.ts';
-import {
-  HostedWorker,
-  parseLocation,
-  type StartedAttempt,
-  type WorkerLocation,
-  type WorkerServices,
-} from './hosted-worker.ts';
+} from '../../executors/workers/worker-call.ts';
+import { parseLocation, type WorkerLocation } from './place-token.ts';
+import { StreamRelay } from './stream-relay.ts';
+import { WorkerAdmission } from './worker-admission.ts';
+import { WorkerHost, type WorkerHostOptions } from './worker-host.ts';
+import type { WorkerLease } from './worker-lease.ts';
+import type { StartedAttempt } from './worker-orders.ts';
+import { abandonPoll, heldMs, poll } from './worker-poll.ts';
+import { WorkerStream } from './worker-stream.ts';
 
-export interface WorkerRegistryOptions extends WorkerServices {
+export interface WorkerRegistryOptions extends WorkerHostOptions {
   readonly transport: Transport | null;
   /** Returns those of the given executions that are still assigned to `node` or may report a late result, according to the latest state. */
   readonly begun: (node: string, executions: readonly string[]) => Promise<readonly StartedAttempt[]>;
@@ -44,33 +45,37 @@ const RELEASE_MS = 250;
 const NOT_HOSTED: WorkerAnswer = { place: '', start: [], stop: [], done: [], validMs: 0 };
 const NODE_ID_LENGTH = 32;
 /** Guards against a program that sends a new worker id with every request. */
-const WORKERS_MAX = 10_000;
+const WORKERS_MAX = 20_000;
 /** An abandoned request must be remembered only until its handler next wakes. */
-const ABANDONED_MAX = 2 * WORKERS_MAX;
+const ABANDONED_MAX = WORKERS_MAX;
 
 export class WorkerRegistry {
   readonly #options: WorkerRegistryOptions;
-  readonly #workers = new Map<string, HostedWorker>();
+  readonly #host: WorkerHost;
+  readonly #admission: WorkerAdmission;
+  readonly #relay: StreamRelay;
   readonly #takeovers = new Map<string, Promise<void>>();
   /** The latest `boot` number given to each worker here. Each takeover assigns a higher one. */
   readonly #boots = new Map<string, number>();
   readonly #forwarded = new Map<number, ForwardedRequest>();
-  /** Saves a hash per call. */
-  readonly #nodeIds = new Map<string, string>();
   readonly #abandoned = new Map<string, true>();
   #lastRequestId = 0;
   #isClosed = false;
 
   constructor(options: WorkerRegistryOptions) {
     this.#options = options;
+    this.#host = new WorkerHost(options);
+    this.#admission = new WorkerAdmission(options.clock);
+    this.#relay = new StreamRelay({ ...options, attachHere: this.attach, send: (...sent) => this.#send(...sent) });
   }
 
   async call(call: WorkerCall): Promise<WorkerAnswer> {
-    const node = this.#nodeIdOf(call);
+    const node = workerNodeId(call.worker);
     for (let asked: WorkerLocation | null = null; ; ) {
       if (this.#isClosed) throw shuttingDown();
       const own = await this.#localWorker(node, call, parseLocation(call.place)?.boot ?? 0);
-      if (own !== undefined) return own.call(withoutMove(call));
+      if (own?.isDropped === true) continue;
+      if (own !== undefined) return poll(own, withoutMove(call), this.#isAbandoned(call));
       if (this.#isAbandoned(call)) throw new CodedError('no-leader', 'the worker has closed its connection');
       const place = this.#latestLocation(node, call);
       if (place === null || place.server === this.#options.server || place.boot === asked?.boot) {
@@ -89,26 +94,27 @@ export class WorkerRegistry {
 
   async #moveHere(node: string, call: WorkerCall, from: WorkerLocation): Promise<WorkerAnswer> {
     await pauseOn(this.#options.clock, RELEASE_MS);
-    const hasStayed = !this.#workers.has(node) && this.#latestLocation(node, call)?.boot === from.boot;
+    const hasStayed = !this.#host.leases.has(node) && this.#latestLocation(node, call)?.boot === from.boot;
     if (hasStayed && !this.#isAbandoned(call)) await this.#takeOverOnce(node, call, from);
     return this.call(call);
   }
 
-  #nodeIdOf({ worker }: WorkerCall): string {
-    let node = this.#nodeIds.get(worker);
-    if (node === undefined) {
-      node = workerNodeId(worker);
-      lruSet(this.#nodeIds, worker, node, WORKERS_MAX);
-    }
-    return node;
-  }
+  /** Attaches a stream to the lease that has answered its first line. */
+  readonly attach: AttachStream = (opening, reply) => {
+    const { server, boot } = parseLocation(opening.lease) as WorkerLocation;
+    if (server !== this.#options.server) return this.#relay.attach(server, opening, reply);
+    const lease = this.#host.leases.get(workerNodeId(opening.worker));
+    const stream = lease?.boot === boot ? new WorkerStream(lease, opening, reply) : undefined;
+    if (stream === undefined) reply({ type: 'end', isClean: true });
+    return (event) => stream?.receive(event);
+  };
 
   /** Reports that the response to `call` is not sent, whether or not it has been returned yet. */
   abandon(call: WorkerCall): void {
     const { server } = this.#options;
     const node = workerNodeId(call.worker);
     this.#abandonHere(call);
-    const place = this.#workers.has(node) ? null : this.#latestLocation(node, call);
+    const place = this.#host.leases.has(node) ? null : this.#latestLocation(node, call);
     if (place === null || place.server === server) return;
     const again = { ...withoutOutput(call), waitMs: 0 };
     this.#send(place.server, {
@@ -123,7 +129,8 @@ export class WorkerRegistry {
 
   #abandonHere(call: WorkerCall): void {
     if (call.id !== undefined) lruSet(this.#abandoned, call.id, true, ABANDONED_MAX);
-    this.#workers.get(workerNodeId(call.worker))?.abandon(call);
+    const lease = this.#host.leases.get(workerNodeId(call.worker));
+    if (lease !== undefined) abandonPoll(lease, call);
   }
 
   #isAbandoned({ id }: WorkerCall): boolean {
@@ -131,15 +138,15 @@ export class WorkerRegistry {
   }
 
   /** Returns the worker if it is still hosted here. `boot` is the latest incarnation that the caller knows of. */
-  async #localWorker(node: string, call: WorkerCall, boot: number): Promise<HostedWorker | undefined> {
-    const own = this.#workers.get(node);
+  async #localWorker(node: string, call: WorkerCall, boot: number): Promise<WorkerLease | undefined> {
+    const own = this.#host.leases.get(node);
     if (own === undefined) return undefined;
-    const unknown = own.unknownAttempts(call);
+    const unknown = call.runs.map(({ execution }) => execution).filter((execution) => own.isUnknown(execution));
     // If the worker has an active attempt that is unknown here, take it over again so that the attempt is resumed.
     const knowsAllAttempts = unknown.length === 0 || (await this.#options.begun(node, unknown)).length === 0;
-    if (this.#workers.get(node) !== own) return this.#localWorker(node, call, boot);
-    if (knowsAllAttempts && !own.isReplaced && !own.hasExpired && own.place.boot >= boot) return own;
-    own.drop();
+    if (this.#host.leases.get(node) !== own) return this.#localWorker(node, call, boot);
+    if (knowsAllAttempts && !own.isReplaced && !own.hasExpired && own.boot >= boot) return own;
+    this.#host.drop(own);
     return undefined;
   }
 
@@ -151,7 +158,7 @@ export class WorkerRegistry {
   }
 
   async #takeOverOnce(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {
-    if (this.#workers.size + this.#takeovers.size >= WORKERS_MAX && !this.#takeovers.has(node))
+    if (this.#host.leases.size + this.#takeovers.size >= WORKERS_MAX && !this.#takeovers.has(node))
       throw new CodedError('overloaded', `this server has reached its limit of ${WORKERS_MAX} workers`);
     const takeover = this.#takeovers.get(node) ?? this.#takeOver(node, call, last);
     this.#takeovers.set(node, takeover);
@@ -162,13 +169,12 @@ export class WorkerRegistry {
     }
   }
 
-  /** Delivers a message from the leader or another server to one worker, or a beacon to all of them. */
-  receive(message: Extract<ExecutorMessage, { readonly type: 'beacon' | 'for-worker' }>): void {
-    if (message.type === 'for-worker') return this.#workers.get(message.worker)?.receive(message.message);
-    for (const worker of this.#workers.values()) worker.receive(message);
+  receive(message: ToWorkerHost): void {
+    this.#host.receive(message);
   }
 
-  onRelay(message: WorkerRelayMessage): void {
+  onRelay(message: WorkerRelayMessage | RelayedStreamMessage): void {
+    if (message.type === 'worker-stream') return this.#isClosed ? undefined : this.#relay.receive(message);
     const { question } = message;
     if (message.type === 'worker-heard') return this.#forwarded.get(question)?.heard(message.heldMs);
     if (message.type === 'worker-answer') return this.#forwarded.get(question)?.end(message.answer);
@@ -183,15 +189,18 @@ export class WorkerRegistry {
     boot,
     call,
   }: Extract<WorkerRelayMessage, { readonly type: 'worker-call' }>): Promise<void> {
-    const worker = await this.#localWorker(this.#nodeIdOf(call), call, boot).catch(() => undefined);
-    if (worker !== undefined) this.#send(server, { type: 'worker-heard', question, heldMs: worker.heldMs(call) });
-    this.#send(server, { type: 'worker-answer', question, answer: (await worker?.call(call)) ?? null });
+    const worker = await this.#localWorker(workerNodeId(call.worker), call, boot).catch(() => undefined);
+    if (worker?.isDropped !== false) return this.#send(server, { type: 'worker-answer', question, answer: null });
+    this.#send(server, { type: 'worker-heard', question, heldMs: heldMs(worker, call) });
+    this.#send(server, { type: 'worker-answer', question, answer: await poll(worker, call, this.#isAbandoned(call)) });
   }
 
   /** Drops all workers on shutdown; other servers take them over. */
   close(): void {
     this.#isClosed = true;
-    for (const worker of [...this.#workers.values()]) worker.drop();
+    this.#host.close();
+    this.#relay.close();
+    this.#admission.close();
     for (const request of [...this.#forwarded.values()]) request.end(null);
   }
 
@@ -216,17 +225,15 @@ export class WorkerRegistry {
     });
   }
 
-  #send(server: string, message: WorkerRelayMessage, onUnheard?: () => void): void {
-    const { transport } = this.#options;
-    const [task] = (message.type === 'worker-answer' && message.answer?.start) || [];
-    const isLarge = message.type === 'worker-call' || (task !== undefined && isLargeTask(task));
-    const body = encodeFrame(message);
-    for (const [index, frame] of (isLarge ? fragmentsOf(body) : [body]).entries())
-      transport?.send(server, 'exec', frame, index === 0 ? onUnheard : undefined);
+  #send(server: string, message: WorkerRelayMessage | RelayedStreamMessage, onUnheard?: () => void): void {
+    for (const [index, frame] of fragmentsOf(encodeFrame(message)).entries())
+      this.#options.transport?.send(server, 'exec', frame, index === 0 ? onUnheard : undefined);
   }
 
   async #takeOver(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {
     const executions = call.runs.map(({ execution }) => execution);
+    await this.#admission.enter(executions.length > 0);
+    if (this.#isClosed || this.#isAbandoned(call)) return;
     // This fails without a leader, which prevents takeovers while the latest assignments are unknown.
     const begun = await this.#options.begun(node, executions);
     if (this.#isClosed) throw shuttingDown();
@@ -235,14 +242,8 @@ export class WorkerRegistry {
     const boot = this.#uniqueBoot(
       Math.max((last?.boot ?? 0) + 1, (this.#boots.get(node) ?? 0) + 1, this.#options.clock.now()),
     );
-    const worker: HostedWorker = new HostedWorker({
-      ...{ ...this.#options, node, boot, call, begun },
-      isAbandoned: (open) => this.#isAbandoned(open),
-      onGone: () => {
-        if (this.#workers.get(node) === worker) this.#workers.delete(node);
-      },
-    });
-    this.#workers.set(node, worker);
+    const { name, jobs, slots, tags, isLeaving } = call;
+    this.#host.open({ node, boot, name, jobs, slots, tags, isLeaving, started: begun });
     lruSet(this.#boots, node, boot, WORKERS_MAX);
   }
 
@@ -265,7 +266,7 @@ function shuttingDown(): CodedError {
 }
 
 function withoutMove(call: WorkerCall): WorkerCall {
-  return call.stream?.wantsMove === true ? { ...call, stream: { ...call.stream, wantsMove: false } } : call;
+  return call.opens === 'here' ? { ...call, opens: 'anywhere' } : call;
 }
 
 /** Derives a worker's node id by hashing, so that a worker cannot impersonate an existing node. */

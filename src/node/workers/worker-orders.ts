@@ -1,0 +1,176 @@
+/**
+ * Acts on the leader's orders for one worker, so that each attempt is offered to it in one lease only.
+ *
+ *   execute ──► known? session? deadline? ──► waiting ──slot, lease──► `RemoteRuns` ──► result
+ *                  └ refused                     └ refused, cancelled
+ */
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/telemetry.ts';
+import type { Ending } from '../../executors/executor.ts';
+import type { ExecuteItem } from '../../executors/protocol.ts';
+import {
+  cancelledFinish,
+  finishOfEnding,
+  logEnd,
+  refusedFinish,
+  unrunnableFinish,
+} from '../../executors/results/finishes.ts';
+import type { SessionLease } from '../../executors/session-lease.ts';
+import { type TaskOptions, taskOfItem } from '../../executors/task-of-item.ts';
+import type { RemoteRuns, Resuming } from '../../executors/workers/remote-runs.ts';
+import { type Finish, mayHaveStarted, type RefusalReason } from '../../jobs/execution.ts';
+import type { ResultOwner, WorkerResults } from './worker-results.ts';
+
+/** An attempt that the worker started in an earlier lease. */
+export interface StartedAttempt extends Resuming {
+  readonly job: string;
+  readonly run: string;
+}
+
+export interface OrderServices {
+  readonly options: TaskOptions & { readonly clock: Clock; readonly log: Log };
+  readonly results: WorkerResults;
+}
+
+export interface OrderHolder extends ResultOwner {
+  readonly slots: number;
+  readonly session: SessionLease;
+  readonly runs: RemoteRuns;
+  /** Returns why the worker takes no run of this job now, or null. */
+  refusalOf(job: string): RefusalReason | null;
+  onChange(): void;
+}
+
+interface Waiting {
+  readonly item: ExecuteItem;
+  readonly sinceMs: number;
+}
+
+/** Maximum wait for a slot. Slots may be taken by work the leader no longer tracks, such as that of a deleted job. */
+const SLOT_WAIT_MS = 2_000;
+/** Further waiting attempts are refused. The leader asks again about further undecided ones. */
+const QUEUE_MAX = 10_000;
+
+export class WorkerOrders {
+  readonly #services: OrderServices;
+  readonly #holder: OrderHolder;
+  readonly #waiting = new Map<string, Waiting>();
+  /** Orders that can be answered only once the lease has a session, or the worker has listed all its attempts. */
+  readonly #undecided = new Map<string, () => void>();
+  #firstSession: number | null = null;
+  /** The worker has listed every attempt that it started in earlier leases. */
+  isFullyResumed = false;
+
+  constructor(services: OrderServices, holder: OrderHolder) {
+    this.#services = services;
+    this.#holder = holder;
+  }
+
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
+  resume(attempt: StartedAttempt): void {
+    this.#holder.runs.follow(attempt, (ending) => this.#onEnded({ ...attempt, fence: 0 }, attempt.startedAtMs, ending));
+  }
+
+  onNewSession(session: number): void {
+    this.#firstSession ??= session;
+    this.#holder.runs.refuseUndelivered();
+    this.#decide();
+  }
+
+  onFullyResumed(): void {
+    this.isFullyResumed = true;
+    this.#decide();
+  }
+
+  execute(item: ExecuteItem, nowMs: number): void {
+    const { results } = this.#services;
+    if (!this.#isUnstarted(item, () => this.execute(item, nowMs))) return;
+    if (item.session !== this.#holder.session.session || results.mayHaveEnded(item)) this.#refuse(item, 'undelivered');
+    else if (results.isFull) this.#refuse(item, 'outbox-full');
+    else if (this.#waiting.size >= QUEUE_MAX) this.#refuse(item, 'no-slot');
+    else this.#waiting.set(item.execution, { item, sinceMs: nowMs });
+  }
+
+  /** Handles an execution that the leader believes the worker has. */
+  reconcile(order: Pick<ExecuteItem, 'execution' | 'session'>): void {
+    if (!this.#isUnstarted(order, () => this.reconcile(order))) return;
+    this.#report(refusedFinish(order.execution, 'never-started', this.#wallMs), null);
+  }
+
+  /** The leader sends `reconcile` too, which covers an order that has not arrived. */
+  cancel(execution: string, graceMs: number, isBlackout: boolean): void {
+    const item = this.#waiting.get(execution)?.item;
+    if (item === undefined) this.#holder.runs.cancel(execution, graceMs, isBlackout);
+    else if (isBlackout) this.#refuse(item, 'blackout');
+    else this.#report(cancelledFinish(execution, this.#wallMs), item.fence);
+  }
+
+  /** Starts waiting attempts while slots are free and the lease is valid, and refuses those that cannot wait. */
+  startDue(nowMs: number): void {
+    if (this.#waiting.size === 0) return;
+    const { session, runs, slots } = this.#holder;
+    const clusterMs = session.clusterMs(nowMs) ?? this.#wallMs;
+    for (const { item, sinceMs } of this.#waiting.values()) {
+      const refusal = this.#holder.refusalOf(item.job);
+      if (item.session !== session.session) this.#refuse(item, 'session');
+      else if (clusterMs > item.startByMs) this.#refuse(item, 'start-by');
+      // The job has changed its executor since the attempt was assigned.
+      else if (item.executor !== 'worker') this.#refuse(item, 'no-executor');
+      else if (refusal !== null) this.#refuse(item, refusal);
+      else if (runs.size < slots && session.mayStart(nowMs)) this.#start(item);
+      else if (runs.size >= slots && nowMs - sinceMs >= SLOT_WAIT_MS) this.#refuse(item, 'no-slot');
+    }
+  }
+
+  /** Whether the attempt is certainly not running. If that is not known yet, `again` is called later. */
+  #isUnstarted({ execution, session }: Pick<ExecuteItem, 'execution' | 'session'>, again: () => void): boolean {
+    const isKnown = this.#holder.runs.has(execution) || this.#waiting.has(execution);
+    if (isKnown || this.#services.results.ownerOf(execution) !== undefined) return false;
+    if (this.#firstSession !== null && (session >= this.#firstSession || this.isFullyResumed)) return true;
+    if (this.#undecided.size < QUEUE_MAX) this.#undecided.set(execution, again);
+    return false;
+  }
+
+  #decide(): void {
+    const undecided = [...this.#undecided.values()];
+    this.#undecided.clear();
+    for (const again of undecided) again();
+  }
+
+  #start(item: ExecuteItem): void {
+    const startedAtMs = this.#wallMs;
+    const task = taskOfItem(item, this.#services.options);
+    this.#waiting.delete(item.execution);
+    if (typeof task === 'string') this.#onFinished(item, unrunnableFinish(item.execution, task, startedAtMs));
+    else this.#holder.runs.start(task, (ending) => this.#onEnded(item, startedAtMs, ending));
+  }
+
+  #onEnded(attempt: Attempt, startedAtMs: number, ending: Ending): void {
+    const times = { startedAtMs: mayHaveStarted(ending.outcome) ? startedAtMs : null, finishedAtMs: this.#wallMs };
+    this.#onFinished(attempt, finishOfEnding(attempt.execution, ending, times), ending.output);
+  }
+
+  #onFinished({ job, run, fence }: Attempt, finish: Finish, output?: Uint8Array): void {
+    logEnd(this.#services.options.log, finish, job, run);
+    this.#report(finish, fence, output);
+  }
+
+  #refuse({ execution, fence }: ExecuteItem, reason: RefusalReason): void {
+    this.#report(refusedFinish(execution, reason, this.#wallMs), fence);
+  }
+
+  #report(finish: Finish, fence: number | null, output?: Uint8Array): void {
+    this.#waiting.delete(finish.execution);
+    this.#services.results.add(this.#holder, finish, fence, output);
+    this.#holder.onChange();
+  }
+
+  get #wallMs(): number {
+    return this.#services.options.clock.now();
+  }
+}
+
+type Attempt = Pick<ExecuteItem, 'execution' | 'job' | 'run' | 'fence'>;

@@ -1,0 +1,83 @@
+/**
+ * Offers free worker slots to `apply` (`fill-slots.ts`), which saves reading and reserving each run here. That is
+ * possible while nothing competes for the slots or for shared limits. Otherwise `placing.ts` weighs the competitors.
+ */
+
+import type { Finish } from '../../jobs/execution.ts';
+import { uidOfExecution } from '../../jobs/ids.ts';
+import { hasOneTarget } from '../../jobs/placement/placement.ts';
+import { jobRow, statusRow } from '../state/core/apply-context.ts';
+import { isDiskScarce } from '../state/limits/backpressure.ts';
+import { COMMAND_ITEMS_MAX, type SlotOffer, type Target } from '../state/model/command.ts';
+import { isAtLevel } from '../state/model/feature-level.ts';
+import type { JobRow } from '../state/model/rows.ts';
+import { fillableLane } from '../state/runs/fill-slots.ts';
+import { offerKey } from './cache/reservations.ts';
+import type { PlacingOptions } from './placing.ts';
+
+/** The offers for one command. */
+export interface OfferRound {
+  readonly nowMs: number;
+  readonly monotonicMs: number;
+  readonly offers: SlotOffer[];
+  slots: number;
+}
+
+export class SlotOffers {
+  readonly #options: PlacingOptions;
+  #lastId = 0;
+
+  constructor(options: PlacingOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the offers for the command that carries these finishes. */
+  refill(finishes: readonly Finish[], nowMs: number, monotonicMs: number): readonly SlotOffer[] {
+    const ending = new Map<string, number>();
+    for (const { execution } of finishes) {
+      const uid = uidOfExecution(execution);
+      if (uid !== undefined) ending.set(uid, (ending.get(uid) ?? 0) + 1);
+    }
+    const round: OfferRound = { nowMs, monotonicMs, offers: [], slots: 0 };
+    for (const [uid, ends] of ending) this.offer(round, uid, ends);
+    return round.offers;
+  }
+
+  /** Reserves the slots that a job can use once `ends` of its attempts have ended. Returns false if it needs placement. */
+  offer(round: OfferRound, uid: string, ends = 0): boolean {
+    const { state, cache, quarantine } = this.#options;
+    const row = jobRow(state, uid);
+    if (row?.job.executor !== 'worker' || !isAtLevel(state, 12) || isDiskScarce(state)) return false;
+    const wanted = quarantine.containUnlessSuspended(uid, 'place', () => this.#wantedSlots(row, ends, round.nowMs));
+    if (wanted === undefined) return false;
+    const targets = cache.roster.freeWorkerSlots(row.job, Math.min(wanted, COMMAND_ITEMS_MAX - round.slots));
+    if (targets === null || targets.length === 0) return targets !== null;
+    this.#lastId += 1;
+    cache.reservations.hold(offerKey(this.#lastId), targets, round.monotonicMs, uid);
+    round.offers.push({ id: this.#lastId, uid, modifiedIndex: row.modifiedIndex, workers: byWorker(targets) });
+    round.slots += targets.length;
+    return true;
+  }
+
+  /** Returns undefined if the job's runs need placement. */
+  #wantedSlots(row: JobRow, ends: number, nowMs: number): number | undefined {
+    const { state, schedules, cache } = this.#options;
+    const { uid, job } = row;
+    const isPlain =
+      job.limits === null && job.concurrency === 'allow' && hasOneTarget(job, state.meta.settings.defaultTargets);
+    if (!isPlain || schedules.isBlackout(row, nowMs)) return undefined;
+    const { waitingRuns, behindRuns } = statusRow(state, uid);
+    const isReady = waitingRuns > 0 ? fillableLane(state, row, nowMs) !== undefined : ends > 0;
+    return isReady ? Math.max(0, waitingRuns - cache.roster.offeredTo(uid)) + Math.min(ends, behindRuns) : undefined;
+  }
+}
+
+function byWorker(targets: readonly Target[]): SlotOffer['workers'] {
+  const workers = new Map<string, Target & { slots: number }>();
+  for (const { node, session } of targets) {
+    const worker = workers.get(node);
+    if (worker === undefined) workers.set(node, { node, session, slots: 1 });
+    else worker.slots += 1;
+  }
+  return [...workers.values()];
+}

@@ -1,0 +1,245 @@
+/** Leases, their streams, and what their server tells the leader. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import type { StreamLine, StreamReply } from '../../src/executors/workers/stream-messages.ts';
+import type { WorkerCall } from '../../src/executors/workers/worker-call.ts';
+import { workerNodeId } from '../../src/node/workers/worker-registry.ts';
+import { WORKER, WorkerServers } from './worker-servers.ts';
+
+const CALL: WorkerCall = {
+  worker: WORKER,
+  name: 'w',
+  jobs: ['resize'],
+  slots: 4,
+  tags: {},
+  place: null,
+  runs: [],
+  waitMs: 0,
+  isLeaving: false,
+};
+const running = (execution: string, output = '') => ({ execution, output, progress: null, end: null });
+const ended = (execution: string, output = '') => ({
+  ...running(execution, output),
+  end: { result: '1', error: null },
+});
+let streams = 0;
+
+async function connect(servers: WorkerServers, server = 's1', first: Partial<WorkerCall> = {}) {
+  const call: WorkerCall = { ...CALL, opens: 'here', ...first };
+  const answering = servers.on(server).call(call);
+  await servers.advance(300);
+  const { place, validMs } = await answering;
+  const replies: StreamReply[] = [];
+  const attempts = call.runs.map(({ execution }) => [execution, 'running'] as const);
+  const opening = {
+    ...call,
+    id: `stream ${++streams}`,
+    isSocket: true,
+    seq: 1,
+    ageMs: 300,
+    attempts,
+    lease: place,
+    validMs,
+  };
+  const send = servers.on(server).attach(opening, (reply) => replies.push(reply));
+  let seq = 1;
+  await turn();
+  const answers = () => replies.flatMap((reply) => (reply.type === 'answer' ? [reply.answer] : []));
+  return {
+    ...{ place, replies, answers, send },
+    tasks: () => answers().flatMap(({ start }) => start.map(({ execution }) => execution)),
+    line(line: Partial<StreamLine> = {}) {
+      send({ type: 'line', seq: ++seq, runs: [], isLeaving: false, place: null, ...line });
+      return turn();
+    },
+  };
+}
+
+test('a new worker gets work without waiting for a beacon or a tick', async () => {
+  const servers = new WorkerServers();
+  const polling = servers.on().call({ ...CALL, waitMs: 10_000 });
+  await turn();
+
+  servers.assign('a');
+
+  assert.equal((await polling).start[0]?.execution, 'a');
+});
+
+test('a server renews the leases of all its workers with one message per second', async () => {
+  const servers = new WorkerServers();
+  for (let worker = 0; worker < 200; worker += 1) void servers.on().call({ ...CALL, worker: String(worker) });
+  await servers.advance(1_000);
+  servers.received.length = 0;
+
+  await servers.advance(9_000);
+  servers.beacon();
+  const { validMs } = await servers.on().call({ ...CALL, worker: '7' });
+
+  assert.deepEqual(
+    servers.received.map((one) => one.type === 'leases' && one.workers.length),
+    Array(9).fill(200),
+  );
+  assert.equal(validMs, 7_000);
+});
+
+test('a leader that ignores bulk reports renews leases by hellos', async () => {
+  const servers = new WorkerServers();
+  servers.ignored = ['leases'];
+  await servers.on().call(CALL);
+
+  await servers.advance(10_000);
+  servers.beacon();
+  await turn();
+
+  assert.equal((await servers.on().call(CALL)).validMs, 7_000);
+});
+
+test('a worker whose session was closed gets no renewal until it has a new session', async () => {
+  const servers = new WorkerServers();
+  await servers.on().call(CALL);
+  await turn();
+  servers.rows.clear();
+
+  await servers.advance(8_000);
+  const closed = await servers.on().call(CALL);
+  servers.beacon();
+  await turn();
+
+  assert.deepEqual([closed.validMs, (await servers.on().call(CALL)).validMs], [0, 7_000]);
+});
+
+test('workers are admitted at a bounded rate, and those with attempts first', async () => {
+  const servers = new WorkerServers();
+  for (let worker = 0; worker < 1_000; worker += 1) void servers.on().call({ ...CALL, worker: String(worker) });
+  void servers.on().call({ ...CALL, runs: [running('a')] });
+
+  await servers.advance(50);
+  const isBusyAdmitted = servers.rows.has(workerNodeId(WORKER));
+  await servers.advance(900);
+
+  assert.deepEqual([isBusyAdmitted, servers.rows.size], [true, 501]);
+});
+
+for (const delayMs of [0, 3_000, 7_000])
+  test(`an order that is repeated ${delayMs} ms after its result does not start again`, async () => {
+    const servers = new WorkerServers();
+    const stream = await connect(servers);
+    const item = servers.assign('a');
+    await turn();
+    await stream.line({ runs: [ended('a')] });
+    await servers.advance(delayMs);
+
+    servers.tell({ type: 'execute', leader: 's3', items: [item] });
+    servers.assign('b');
+    await turn();
+
+    assert.deepEqual(stream.tasks(), ['a', 'b']);
+  });
+
+test('an order that arrives after it was reported as never started does not start', async () => {
+  const servers = new WorkerServers();
+  const stream = await connect(servers);
+  servers.tell({ type: 'reconcile', executions: [{ execution: 'a', session: 1 }] });
+  await servers.advance(7_000);
+
+  servers.assign('a');
+  await turn();
+
+  assert.deepEqual([stream.tasks(), servers.outcomes], [[], ['a refused']]);
+});
+
+test('a result is resent to a new leader, and is done only once it is committed', async () => {
+  const servers = new WorkerServers();
+  const stream = await connect(servers);
+  const done = () => stream.answers().flatMap((answer) => answer.done);
+  servers.ignored = ['finish'];
+  servers.assign('a');
+  await turn();
+  await stream.line({ runs: [ended('a')] });
+  await servers.advance(1_000);
+  const before = done();
+
+  servers.ignored = [];
+  servers.beacon(2);
+  await servers.advance(1_000);
+
+  assert.deepEqual([before, done()], [[], ['a']]);
+});
+
+test('an idle socket is sent nothing but the answers to its heartbeats', async () => {
+  const servers = new WorkerServers();
+  const stream = await connect(servers);
+  await stream.line({ place: stream.place });
+  stream.replies.length = 0;
+
+  for (let beat = 0; beat < 6; beat += 1) await servers.advance(5_000).then(() => stream.line());
+
+  assert.deepEqual(
+    stream.replies.map((reply) => reply.type === 'answer' && reply.seq),
+    [3, 4, 5, 6, 7, 8],
+  );
+});
+
+test('an attempt that the previous server never delivered is refused as soon as the worker echoes its new place', async () => {
+  const servers = new WorkerServers();
+  const old = await connect(servers);
+  const stream = await connect(servers, 's2', { place: old.place });
+  servers.tell({ type: 'reconcile', executions: [{ execution: 'a', session: 1 }] });
+  await stream.line({ place: old.place });
+  const before = servers.outcomes;
+
+  await stream.line({ place: stream.place });
+
+  assert.deepEqual([stream.place.slice(0, 2), before, servers.outcomes], ['s2', [], ['a refused']]);
+});
+
+test('a worker that does not read is sent nothing more until it does', async () => {
+  const servers = new WorkerServers();
+  const stream = await connect(servers);
+  stream.send({ type: 'congestion', isOn: true });
+  servers.assign('a');
+  await turn();
+  const before = stream.tasks();
+
+  stream.send({ type: 'congestion', isOn: false });
+  await turn();
+
+  assert.deepEqual([before, stream.tasks()], [[], ['a']]);
+});
+
+/** The lease stays on s1, which has the output of attempt `a`, while the worker is connected to s2. */
+async function relayed() {
+  const servers = new WorkerServers();
+  const old = await connect(servers);
+  servers.assign('a');
+  await turn();
+  await old.line({ runs: [running('a', 'one ')] });
+  return { servers, stream: await connect(servers, 's2', { place: old.place, runs: [running('a')] }) };
+}
+
+test('a stream is relayed to the server that has its output, and duplicate frames repeat nothing', async () => {
+  const { servers, stream } = await relayed();
+  servers.copies = () => 2;
+
+  await stream.line({ runs: [running('a', 'two ')] });
+  await stream.line({ runs: [ended('a', 'three')] });
+  servers.assign('b');
+  await turn();
+
+  assert.deepEqual([servers.finishes[0]?.outputTail, stream.tasks()], ['one two three', ['b']]);
+});
+
+test('a relayed stream ends after a lost line, and acknowledges nothing beyond it', async () => {
+  const { servers, stream } = await relayed();
+  servers.copies = () => 0;
+  await stream.line({ runs: [running('a', 'two ')] });
+  servers.copies = () => 1;
+
+  await stream.line({ runs: [ended('a')] });
+
+  assert.deepEqual(
+    [stream.replies.map((reply) => (reply.type === 'answer' ? reply.seq : 'end')), servers.finishes],
+    [[1, 'end'], []],
+  );
+});
