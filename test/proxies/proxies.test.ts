@@ -1,5 +1,7 @@
 /** The TypeScript library behind real reverse proxies. The node's request counters show which transport it used. */
 import assert from 'node:assert/strict';
+import { subscribe } from 'node:diagnostics_channel';
+import type { ClientRequest } from 'node:http';
 import { after, type TestContext, test } from 'node:test';
 import { connect } from '../../src/client/connect.ts';
 import { startDevNode, until } from '../helpers/dev-node.ts';
@@ -24,6 +26,10 @@ async function requestCount(operation: string): Promise<number> {
 }
 
 let queues = 0;
+let plainEnqueues = 0;
+subscribe('http.client.request.start', (message) => {
+  if ((message as { request: ClientRequest }).request.path.endsWith('/runs')) plainEnqueues += 1;
+});
 
 async function connectThrough(context: TestContext, setup: ProxySetup) {
   const proxy = await startProxy(setup, node.url);
@@ -70,5 +76,22 @@ for (const [name, setup, hasSockets] of [
     assert.equal((await requestCount('work')) === polls, hasSockets);
     assert.equal(warnings.length, hasSockets ? 0 : 1, warnings.join('\n'));
     for (const warning of warnings) assert.match(warning, /status 426.*proxy_set_header Upgrade/);
+  });
+
+  test(`behind ${name}, a producer ${hasSockets ? 'streams' : 'sends plain requests after one handshake'}`, async (context) => {
+    const { queue, warnings } = await connectThrough(context, setup);
+    const handshakes = await requestCount('stream');
+    const enqueueTen = async (): Promise<number> => {
+      const before = plainEnqueues;
+      for (let count = 0; count < 10; count += 1) await queue.enqueue(count);
+      return plainEnqueues - before;
+    };
+    await enqueueTen();
+    await until('the handshake arrives', async () => (await requestCount('stream')) > handshakes || undefined);
+    await enqueueTen();
+
+    const plainCount = await enqueueTen();
+
+    assert.deepEqual([plainCount, await requestCount('stream'), warnings], [hasSockets ? 0 : 10, handshakes + 1, []]);
   });
 }
