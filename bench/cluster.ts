@@ -37,11 +37,12 @@ export async function startCluster(
   processes.push({ name: 'nats', pid, monitorUrl: `http://127.0.0.1:${monitorPort}` });
   const common = ['--cluster', 'bench', '--nats-url', `nats://127.0.0.1:${natsPort}`, '--log-level', 'warn'];
   const worker = ['--tag', 'my_role=web', '--functions-dir', FUNCTIONS];
+  const program = shape.program ?? carillon(shape.runtimeFlags);
   const env = childEnvironment(shape.isFormat2);
   const start = (kind: 'server' | 'agent', name: string, own: readonly string[]) => {
     const directory = join(shape.dataDirectory ?? group.directory, name);
     const args = [kind, '--node-name', name, '--data-dir', directory, ...own, ...common];
-    group.start(name, limits.command(name, [...carillon(shape.runtimeFlags), ...args]), { env });
+    group.start(name, limits.command(name, [...program, ...args]), { env });
   };
   const serverSettings = shape.serverSettings ?? (shape.agents > 0 ? ['--slots', '0'] : worker);
   const { servers, agents } = nodeNames(shape);

@@ -13,6 +13,7 @@ export const MEASURES = [
   'ratio',
   'count',
   'megabytes',
+  'diskMegabytes',
   'switches',
   'messages',
   'syncedWrites',
@@ -35,6 +36,8 @@ export interface Figure {
   readonly measures: Readonly<Partial<Record<Measure, number>>>;
   /** What a reader must know to judge the line; a failure to measure is said here too. */
   readonly note?: string;
+  /** Fails the command, but keeps the other figures. */
+  readonly isFailure?: boolean;
 }
 
 export interface Floor {
@@ -139,13 +142,18 @@ export const DKRON_FLOORS: readonly Floor[] = [
     "32 clients: per second as a share of Dkron's",
     'sharePercent',
     'at least',
-    IS_OLDEST_NODE ? 400 : 600,
+    IS_OLDEST_NODE ? 400 : 700,
   ),
   floor('dkron', "1 client: p50Ms as a share of Dkron's", 'sharePercent', 'at most', 50),
   floor('dkron', "nothing to do, each second: nodeCpuUs as a share of Dkron's", 'sharePercent', 'at most', 100),
   floor('dkron', "32 clients: per second as a share of the shortest way's", 'sharePercent', 'at least', 50),
   floor('dkron', `Carillon, ${DKRON_MEMORY}`, 'megabytes', 'at most', SERVER_MEGABYTES_MAX),
 ];
+
+export function failureFigure(question: string, label: string, error: unknown): Figure {
+  const note = error instanceof Error ? error.message : String(error);
+  return { question, label, measures: {}, note, isFailure: true };
+}
 
 export interface Judged {
   readonly floor: Floor;

@@ -59,6 +59,18 @@ export interface Scale {
   readonly rounds: number;
   /** Of each timed figure in them. */
   readonly roundSeconds: number;
+  /** The systems and loads of a comparison. Null selects all. */
+  readonly sides: readonly string[] | null;
+  readonly loads: readonly string[] | null;
+  /** A built checkout of another version, to compare with. */
+  readonly baselineDirectory: string | null;
+  /** The results that a queue keeps, where retention is measured. */
+  readonly keptResults: number;
+  /** Override the duration and the runs per second of `production` and `soak`. */
+  readonly loadSeconds: number | null;
+  readonly loadRate: number | null;
+  readonly workers: number;
+  readonly agents: number;
 }
 
 export const FULL_SCALE: Scale = {
@@ -90,6 +102,14 @@ export const FULL_SCALE: Scale = {
   kills: 10,
   rounds: 3,
   roundSeconds: 2,
+  sides: null,
+  loads: null,
+  baselineDirectory: null,
+  keptResults: 100_000,
+  loadSeconds: null,
+  loadRate: null,
+  workers: 10_000,
+  agents: 1_000,
 };
 
 export interface MeasuredProcess {
@@ -107,7 +127,7 @@ export interface Target {
   /** That serve the load, as far as they are ours to look at: of one node, or of a whole cluster. */
   readonly processes: readonly MeasuredProcess[];
   /** Kills or stops a process by its name, and starts it again with its data; missing where they are not ours. */
-  readonly children?: Pick<ChildGroup, 'kill' | 'stop' | 'restart' | 'directory' | 'endedEarly'>;
+  readonly children?: Pick<ChildGroup, 'kill' | 'stop' | 'restart' | 'directory' | 'endedEarly' | 'words'>;
   close(): Promise<void>;
 }
 
@@ -124,6 +144,8 @@ export type Question = (context: BenchContext) => Promise<readonly Figure[]>;
 
 export interface NodeOptions {
   readonly args?: readonly string[];
+  /** The command that starts another build. */
+  readonly program?: readonly string[];
   /** With data that others have made, and that stays: by default it is new, and goes with the node. */
   readonly directory?: string;
 }
@@ -140,6 +162,27 @@ const WARM_UP_CLIENTS = 32;
 
 export function runningCluster(urls: readonly string[]): Target {
   return { urls, processes: [], close: () => Promise.resolve() };
+}
+
+export function isSelected(selection: readonly string[] | null, key: string): boolean {
+  return selection?.includes(key) ?? true;
+}
+
+/** Closes a target without waiting for a graceful shutdown. */
+export function discard(target: Target): Promise<void> {
+  for (const { name } of target.processes) target.children?.kill(name);
+  return target.close();
+}
+
+/** Returns whether the condition became true in time. */
+export async function waitFor(
+  isMet: () => boolean | Promise<boolean>,
+  timeoutMs: number,
+  pollMs = 100,
+): Promise<boolean> {
+  for (const endMs = performance.now() + timeoutMs; !(await isMet()); await pause(pollMs))
+    if (performance.now() > endMs) return false;
+  return true;
 }
 
 /** One connection for each client, spread over the target's URLs. */

@@ -2,11 +2,12 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { readArguments } from '../test/helpers/arguments.ts';
+import { agents } from './agents/agents.ts';
 import { backlog } from './backlog/backlog.ts';
 import { bulk } from './bulk.ts';
 import { startCluster } from './cluster.ts';
 import { cost } from './cost.ts';
-import { dkron } from './dkron.ts';
+import { DKRON_LOADS, DKRON_SIDES, dkron } from './dkron.ts';
 import { ENCRYPTION_FLOORS, encryption } from './encryption.ts';
 import { entries } from './entries.ts';
 import { etcd } from './etcd.ts';
@@ -29,9 +30,12 @@ import { list } from './list.ts';
 import { describeMachine, measureSync } from './machine.ts';
 import { startNode } from './node.ts';
 import { page } from './page.ts';
+import { PRODUCTION_FLOORS, PRODUCTION_LOADS, production } from './production/production.ts';
+import { SOAK_FLOORS, soak } from './production/soak.ts';
 import { createProgress } from './progress.ts';
 import { put } from './put.ts';
-import { delayed, QUEUE_FLOORS, queues } from './queues.ts';
+import { QUEUE_SIDES } from './queues/sides.ts';
+import { delayed, QUEUE_FLOORS, QUEUE_LOADS, queues } from './queues.ts';
 import { raft, raftSlowDisk } from './raft.ts';
 import { failover } from './raft-failover.ts';
 import { jobPut } from './raft-job-put.ts';
@@ -68,6 +72,9 @@ const QUESTIONS: ReadonlyMap<string, Question> = new Map([
   ['cost', cost],
   ['dkron', dkron],
   ['queues', queues],
+  ['production', production],
+  ['soak', soak],
+  ['agents', agents],
   ['delayed', delayed],
   ['encryption', encryption],
   ['way', way],
@@ -120,6 +127,8 @@ const floors = [
   ...formatSwitchFloors(scale),
   ...DKRON_FLOORS,
   ...QUEUE_FLOORS,
+  ...PRODUCTION_FLOORS,
+  ...SOAK_FLOORS,
   ...WORKFLOW_FLOORS,
   ...ENCRYPTION_FLOORS,
 ];
@@ -132,11 +141,12 @@ await writeFile(join(directory, 'report.md'), writeMarkdown(report));
 process.stdout.write(writeMarkdown(report));
 process.stderr.write(`\nwritten: ${join(directory, 'report.md')} and report.json\n`);
 // A floor that is not met is told, it is no failure of the program; a question without an answer is.
-process.exit(sections.some(({ error }) => error !== undefined) ? 1 : 0);
+const hasFailed = sections.some(({ error, figures }) => error !== undefined || figures.some((one) => one.isFailure));
+process.exit(hasFailed ? 1 : 0);
 
 function readQuestions() {
   const names = [...QUESTIONS.keys()].join(', ');
-  const usage = `npm run bench -- [QUESTION…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--backlogs N,…] [--runs N] [--servers N] [--prepared DIR [--fill-only]] [--rounds N] [--cluster] [--url URL,…] [--out DIR]; questions: ${names}`;
+  const usage = `npm run bench -- [QUESTION…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--backlogs N,…] [--runs N] [--servers N] [--prepared DIR [--fill-only]] [--rounds N] [--sides NAME,…] [--loads NAME,…] [--baseline DIR] [--keep N] [--rate N] [--workers N] [--agents N] [--cluster] [--url URL,…] [--out DIR]; questions: ${names}`;
   const read = readArguments('bench', usage, {
     allowPositionals: true,
     options: {
@@ -151,6 +161,13 @@ function readQuestions() {
       prepared: { type: 'string' },
       'fill-only': { type: 'boolean' },
       rounds: { type: 'string' },
+      sides: { type: 'string' },
+      loads: { type: 'string' },
+      baseline: { type: 'string' },
+      keep: { type: 'string' },
+      rate: { type: 'string' },
+      workers: { type: 'string' },
+      agents: { type: 'string' },
       cluster: { type: 'boolean' },
       url: { type: 'string' },
       out: { type: 'string' },
@@ -165,8 +182,19 @@ function readScale(): Scale {
   const rounds = FULL_SCALE.herdSeconds / FULL_SCALE.seconds;
   const isFillOnly = values['fill-only'] === true;
   if (isFillOnly && values.prepared === undefined) fail('--fill-only requires --prepared DIR');
+  const sides = selection('sides', values.sides, [...QUEUE_SIDES, ...DKRON_SIDES]);
+  if (values.baseline === undefined && sides?.some((side) => side.startsWith('baseline')))
+    fail('a baseline side requires --baseline DIR');
   return {
     ...FULL_SCALE,
+    sides,
+    loads: selection('loads', values.loads, [...QUEUE_LOADS, ...PRODUCTION_LOADS, ...DKRON_LOADS]),
+    baselineDirectory: values.baseline === undefined ? null : resolve(values.baseline),
+    keptResults: wholeNumber('keep', values.keep, FULL_SCALE.keptResults, 10_000_000),
+    loadSeconds: values.seconds === undefined ? null : seconds,
+    loadRate: values.rate === undefined ? null : wholeNumber('rate', values.rate, 0),
+    workers: wholeNumber('workers', values.workers, FULL_SCALE.workers, 100_000),
+    agents: wholeNumber('agents', values.agents, FULL_SCALE.agents, 5_000),
     seconds,
     warmUpSeconds: wholeNumber('warm-up', values['warm-up'], FULL_SCALE.warmUpSeconds),
     warmUpCalls: values['warm-up'] === undefined ? FULL_SCALE.warmUpCalls : Number.POSITIVE_INFINITY,
@@ -188,6 +216,13 @@ function wholeNumber(name: string, text: string | undefined, standard: number, m
   if (text === undefined) return standard;
   const isValid = /^[1-9][0-9]*$/.test(text) && Number(text) <= max;
   return isValid ? Number(text) : fail(`--${name} ${text}: a whole number from 1 to ${max}`);
+}
+
+function selection(name: string, list: string | undefined, known: readonly string[]): readonly string[] | null {
+  const allowed = [...new Set(known)].join(', ');
+  return (
+    list?.split(',').map((key) => (known.includes(key) ? key : fail(`--${name} ${key}: one of ${allowed}`))) ?? null
+  );
 }
 
 function sizes(name: string, list: string | undefined): readonly number[] | undefined {

@@ -12,14 +12,18 @@ const START_MS_MAX = 30_000;
 const POLL_MS = 2;
 const NAME = 'node process';
 
-export async function startNode({ args = [], directory }: NodeOptions = {}): Promise<NodeProcess> {
+export async function startNode({
+  args = [],
+  directory,
+  program = carillon(),
+}: NodeOptions = {}): Promise<NodeProcess> {
   const group = await ChildGroup.open();
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
   const own = ['--http-addr', `127.0.0.1:${port}`, '--data-dir', directory ?? join(group.directory, 'data')];
   const work = ['--functions-dir', FUNCTIONS, '--tag', 'my_role=web', '--log-level', 'warn'];
   const startedAtMs = performance.now();
-  const { pid } = group.start(NAME, [...carillon(), 'dev', ...own, ...work, ...args]);
+  const { pid } = group.start(NAME, [...program, 'dev', ...own, ...work, ...args]);
   try {
     while (!(await isLeading(url))) {
       if (group.endedEarly !== undefined) throw new Error('it ended');

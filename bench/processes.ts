@@ -54,6 +54,10 @@ export function anonymousBytes(pid: number): number {
   }
 }
 
+export function residentBytes(pid: number): number {
+  return readFacts(pid)?.residentBytes ?? 0;
+}
+
 /** The most resident memory that the process has had, including mapped files. */
 export function peakResidentBytes(pid: number): number {
   return 1_024 * sumOf(`/proc/${pid}/status`, /^VmHWM:\s+(\d+)/gm);

@@ -1,9 +1,14 @@
 /** Says on stderr what is being measured: one line that changes on a terminal, a line each where it is not one. */
+import type { Figure } from './figure.ts';
+import { writeLine } from './report.ts';
+
 export interface Progress {
   /** A new thing is being done. */
   step(text: string): void;
   /** The same thing goes on; only a terminal shows it. */
   detail(text: string): void;
+  /** Prints a partial result on a line of its own. */
+  result(figure: Figure): void;
   /** Leaves the terminal's line free. */
   done(): void;
 }
@@ -25,12 +30,15 @@ export function createProgress(stream: NodeJS.WriteStream): Progress {
     detail(text) {
       if (stream.isTTY) show(`${step}: ${text}`);
     },
+    result(figure) {
+      stream.write(`${stream.isTTY ? `\r${CLEAR_LINE}` : ''}${seconds()}    ${writeLine(figure)}\n`);
+    },
     done() {
       if (stream.isTTY) stream.write(`\r${CLEAR_LINE}`);
     },
   };
 }
 
-export const silentProgress: Progress = { step() {}, detail() {}, done() {} };
+export const silentProgress: Progress = { step() {}, detail() {}, result() {}, done() {} };
 
 const CLEAR_LINE = '\u001b[K';

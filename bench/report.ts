@@ -64,8 +64,8 @@ export function writeMarkdown({ machine, scale, sections, floors }: Report): str
 
 function writeSection({ question, sync, wakeUp, figures, error }: Section): string[] {
   const columns = MEASURES.filter((measure) => figures.some(({ measures }) => measures[measure] !== undefined));
-  const rows = figures.map(({ label, measures }) => [
-    label,
+  const rows = figures.map(({ label, measures, isFailure }) => [
+    isFailure ? `${label} (**failed**)` : label,
     ...columns.map((measure) => {
       const value = measures[measure];
       return value === undefined ? '' : writeNumber(value);
@@ -85,6 +85,14 @@ function writeSection({ question, sync, wakeUp, figures, error }: Section): stri
   return lines;
 }
 
+export function writeLine({ label, measures, note, isFailure }: Figure): string {
+  const values = MEASURES.flatMap((measure) => {
+    const value = measures[measure];
+    return value === undefined ? [] : `${TITLES[measure]} ${writeNumber(value)}`;
+  });
+  return `${isFailure ? 'FAILED ' : ''}${label}: ${[...values, ...(note === undefined ? [] : [note])].join('; ')}`;
+}
+
 const TITLES: Readonly<Record<Measure, string>> = {
   perSecond: 'per second',
   p50Ms: 'p50 ms',
@@ -94,9 +102,10 @@ const TITLES: Readonly<Record<Measure, string>> = {
   p999Ms: 'p99.9 ms',
   maxMs: 'max ms',
   sharePercent: 'share %',
-  ratio: 'ratio to baseline',
+  ratio: 'ratio',
   count: 'count',
   megabytes: 'MB',
+  diskMegabytes: 'MB on disk',
   switches: 'context switches',
   messages: 'NATS messages',
   syncedWrites: 'synced log writes',

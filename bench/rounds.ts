@@ -18,6 +18,10 @@ export class Rounds {
     else all.push(measures);
   }
 
+  has(label: string): boolean {
+    return this.#measured.has(label);
+  }
+
   /** Returns each label's median round by throughput. With an even number of rounds, averages the middle two. */
   medians(): Figure[] {
     return [...this.#measured].map(([label, all]) => {

@@ -9,6 +9,8 @@ export interface Shape {
   readonly limits?: Limits;
   /** Node's own flags for each node of Carillon. */
   readonly runtimeFlags?: readonly string[];
+  /** The command that starts another build. */
+  readonly program?: readonly string[];
   /** Each server of Carillon gets these, such as `--slots 8`, in place of its usual slots and tags. */
   readonly serverSettings?: readonly string[];
   /** Each agent of Carillon gets these beside its usual ones. */

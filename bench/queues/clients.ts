@@ -1,25 +1,33 @@
 /** The client libraries of other queues, from npm. They lie in a folder of the bench, installed when they are first needed. */
 import { execFile } from 'node:child_process';
-import { access, mkdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { projectRoot } from '../../test/helpers/project-root.ts';
 
-export const VERSIONS = { bullmq: '6.7.12', ioredis: '5.9.2', 'pg-boss': '12.40.0' } as const;
+export const VERSIONS = {
+  bullmq: '6.7.12',
+  ioredis: '5.9.2',
+  'pg-boss': '12.40.0',
+  '@nats-io/jetstream': '3.4.0',
+  '@nats-io/transport-node': '3.4.0',
+} as const;
 
-/** Exports what `queue.ts` uses of them. */
+/** Exports what `peers.ts` uses of them. */
 export const CLIENTS_FILE = join(projectRoot(), 'node_modules', '.cache', 'bench-queues', 'clients.mjs');
 
-const EXPORTS = "export { Queue, Worker } from 'bullmq';\nexport { PgBoss } from 'pg-boss';\n";
+const EXPORTS = `// ${JSON.stringify(VERSIONS)}
+export { Queue, Worker } from 'bullmq';
+export { Redis } from 'ioredis';
+export { PgBoss } from 'pg-boss';
+export { jetstream, jetstreamManager } from '@nats-io/jetstream';
+export { connect } from '@nats-io/transport-node';
+`;
 const INSTALL_MS_MAX = 120_000;
 
 /** Rejects if npm cannot have them. */
 export async function installClients(): Promise<void> {
-  const isThere = await access(CLIENTS_FILE).then(
-    () => true,
-    () => false,
-  );
-  if (isThere) return;
+  if ((await readFile(CLIENTS_FILE, 'utf8').catch(() => '')) === EXPORTS) return;
   const folder = dirname(CLIENTS_FILE);
   await rm(folder, { recursive: true, force: true });
   await mkdir(folder, { recursive: true });

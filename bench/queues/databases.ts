@@ -21,7 +21,7 @@ export async function startRedis({ path, environment }: Program): Promise<Databa
   const port = await freePort();
   const address = ['--bind', '127.0.0.1', '--port', String(port), '--dir', group.directory];
   const durable = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
-  group.start('redis', [path, ...address, ...durable], { env: environment });
+  group.start('redis', [path, ...address, ...durable, '--maxclients', '19000'], { env: environment });
   return started(group, 'redis', `redis://127.0.0.1:${port}`);
 }
 

@@ -7,7 +7,8 @@ import { type BenchContext, pause, type Target, watchCosts } from '../harness.ts
 import { startNode } from '../node.ts';
 import { memoryOf } from '../study/memory-parts.ts';
 import { type Database, untilReady } from './databases.ts';
-import { type Kind, nowMs, openQueue, payloadOf } from './queue.ts';
+import { openClient } from './open-client.ts';
+import { type Kind, nowMs, payloadOf } from './queue.ts';
 
 /** A body of Carillon's API may have 1 MiB. */
 const RUNS_PER_CALL = 5_000;
@@ -60,7 +61,8 @@ export async function measureDelayed({ scale, progress }: BenchContext, { name, 
 }
 
 async function submitDelayed(kind: Kind, target: Target, runs: number) {
-  const queue = await openQueue(kind, target.urls, 'later');
+  const client = await openClient({ kind, urls: target.urls });
+  const queue = await client.create('later');
   const costs = watchCosts(target);
   const beganMs = nowMs();
   const endMs = beganMs + SUBMIT_MS_MAX;
@@ -75,7 +77,7 @@ async function submitDelayed(kind: Kind, target: Target, runs: number) {
   };
   await Promise.all(Array.from({ length: CALLERS }, caller));
   const perSecond = (1_000 * count) / (nowMs() - beganMs);
-  await queue.close();
+  await client.close();
   return { count, perSecond, ...costs(count) };
 }
 

@@ -1,148 +1,58 @@
-/** The same work for each queue, by the client library that its programs use. */
-import { pathToFileURL } from 'node:url';
-import { connect } from '../../src/client/connect.ts';
-import { CLIENTS_FILE } from './clients.ts';
+/** The operations that the benchmarks need from a queue, whichever system provides it. */
 
-/** What a program gives to its worker. */
 export interface Payload {
+  /** Also serves as the run's sequence number. */
   readonly customer: number;
   readonly template: string;
   /** By `nowMs`. */
   readonly submittedMs: number;
 }
 
+export type Handler = (payload: Payload, signal?: AbortSignal) => void | Promise<void>;
+
 export interface Queue {
-  /** Fulfilled once the run is stored durably. */
+  /** Resolves once the run is stored durably. */
   submit(payload: Payload): Promise<unknown>;
-  /** Submits all runs in one call. Delayed runs are due in three days. */
+  /** Submits all runs in one call. Delayed runs are due after `DELAY_MS`. */
   submitMany(payloads: readonly Payload[], due: 'now' | 'delayed'): Promise<unknown>;
-  /** Begins to work, `slots` runs at a time. */
-  work(work: (payload: Payload) => void, slots: number): Promise<void>;
+  /** How many of the `finished` runs are still stored. Absent if the system cannot limit results by number. */
+  countResults?(finished: number): Promise<number>;
+  /** Only Carillon has it. */
+  status?(): Promise<QueueStatus>;
+}
+
+export interface QueueStatus {
+  readonly workers: number;
+  /** Runs that have not finished. */
+  readonly active: number;
+}
+
+/** An instance of a client library, with its own connections. */
+export interface Client {
+  /** Creates the queue unless it exists. Without `keptResults`, the system's default retention applies. */
+  create(name: string, keptResults?: number): Promise<Queue>;
+  /** Starts a worker for an existing queue. It runs until the process exits. */
+  work(name: string, handler: Handler, slots: number): Promise<void>;
   close(): Promise<void>;
 }
 
-type Role = 'producer' | 'worker';
+export type Kind = 'carillon' | 'bullmq' | 'pg-boss' | 'jetstream';
+export type Role = 'producer' | 'worker';
 
-export type Kind = 'carillon' | 'bullmq' | 'pg-boss';
-
-/** Creates the queue unless it exists. Each call returns a client instance with connections of its own. */
-export function openQueue(kind: Kind, urls: readonly string[], name: string, role: Role = 'producer'): Promise<Queue> {
-  return OPEN[kind](urls, name, role);
+export interface Endpoint {
+  readonly kind: Kind;
+  readonly urls: readonly string[];
+  /** The path of another Carillon build's client library. */
+  readonly library?: string | undefined;
 }
+
+export const DELAY_MS = 3 * 86_400_000;
 
 /** The same clock in all processes of this machine. */
 export function nowMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-export function payloadOf(customer: number): Payload {
-  return { customer, template: 'reminder', submittedMs: nowMs() };
-}
-
-const DELAY_DAYS = 3;
-const DELAY_MS = DELAY_DAYS * 86_400_000;
-
-const OPEN: Readonly<Record<Kind, (urls: readonly string[], name: string, role: Role) => Promise<Queue>>> = {
-  async carillon(urls, name) {
-    const carillon = await connect(urls);
-    const queue = await carillon.queue(name);
-    const workers: Closing[] = [];
-    return {
-      submit: (payload) => queue.enqueue(payload),
-      submitMany: (payloads, due) => {
-        const delay = due === 'now' ? {} : { delay: `${DELAY_DAYS}d` };
-        return queue.enqueueMany(payloads.map((payload) => ({ payload, ...delay })));
-      },
-      async work(work, slots) {
-        workers.push(queue.work((payload) => work(payload as Payload), { slots }));
-      },
-      async close() {
-        await Promise.all(workers.map((worker) => worker.close()));
-        await carillon.close();
-      },
-    };
-  },
-
-  async bullmq([url = ''], name) {
-    const { Queue: BullQueue, Worker } = await importClients();
-    const { hostname: host, port } = new URL(url);
-    const connection = { host, port: Number(port), maxRetriesPerRequest: null };
-    const queue = new BullQueue(name, { connection });
-    const workers: Closing[] = [];
-    return {
-      submit: (payload) => queue.add('remind', payload),
-      submitMany: (payloads, due) => {
-        const opts = due === 'now' ? {} : { delay: DELAY_MS };
-        return queue.addBulk(payloads.map((data) => ({ name: 'remind', data, opts })));
-      },
-      async work(work, concurrency) {
-        workers.push(new Worker(name, async ({ data }) => work(data), { connection, concurrency }));
-      },
-      async close() {
-        for (const one of [...workers, queue]) await one.close();
-      },
-    };
-  },
-
-  async 'pg-boss'([url = ''], name, role) {
-    const { PgBoss } = await importClients();
-    // Workers hear of a job at once, instead of asking each half second. Producers neither listen nor do maintenance.
-    const settings = role === 'worker' ? { useListenNotify: true } : { supervise: false, schedule: false };
-    const boss = new PgBoss({ connectionString: url, ...settings });
-    boss.on('error', () => {});
-    await boss.start();
-    await boss.createQueue(name, { notify: true });
-    return {
-      submit: (payload) => boss.send(name, payload),
-      submitMany: (payloads, due) => {
-        const delay = due === 'now' ? {} : { startAfter: new Date(Date.now() + DELAY_MS) };
-        return boss.insert(
-          name,
-          payloads.map((data) => ({ data, ...delay })),
-        );
-      },
-      async work(work, batchSize) {
-        const options = { batchSize, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 };
-        await boss.work(name, options, async (jobs) => {
-          for (const { data } of jobs) work(data);
-        });
-      },
-      close: () => boss.stop({ graceful: false }),
-    };
-  },
-};
-
-interface Closing {
-  close(): Promise<unknown>;
-}
-
-/** As much of the packages as is used here: they are no dependencies of Carillon. */
-interface Clients {
-  readonly Queue: new (
-    name: string,
-    options: object,
-  ) => Closing & {
-    add(name: string, data: Payload): Promise<unknown>;
-    addBulk(jobs: readonly object[]): Promise<unknown>;
-  };
-  readonly Worker: new (
-    name: string,
-    work: (job: { readonly data: Payload }) => Promise<void>,
-    options: object,
-  ) => Closing;
-  readonly PgBoss: new (
-    options: object,
-  ) => {
-    on(event: 'error', hear: (error: Error) => void): void;
-    start(): Promise<unknown>;
-    createQueue(name: string, options: object): Promise<void>;
-    send(name: string, data: Payload): Promise<unknown>;
-    insert(name: string, jobs: readonly object[]): Promise<unknown>;
-    work(name: string, options: object, work: (jobs: readonly { data: Payload }[]) => Promise<void>): Promise<unknown>;
-    stop(options: object): Promise<void>;
-  };
-}
-
-async function importClients(): Promise<Clients> {
-  return (await import(pathToFileURL(CLIENTS_FILE).href)) as Clients;
+export function payloadOf(customer: number, template = 'reminder'): Payload {
+  return { customer, template, submittedMs: nowMs() };
 }

@@ -1,130 +1,150 @@
-/** A queue with a program that works for it, and runs that are submitted to it. */
+/** The producers and the worker process of the queue comparison. One queue is under load at a time. */
 import { fileURLToPath } from 'node:url';
-import { ChildGroup } from '../child-group.ts';
-import { type MeasuredProcess, pause } from '../harness.ts';
+import type { ChildGroup } from '../child-group.ts';
+import { pause, waitFor } from '../harness.ts';
 import { Latencies } from '../latencies.ts';
-import { type Kind, nowMs, openQueue, payloadOf, type Queue } from './queue.ts';
+import { type Client, type Endpoint, nowMs, payloadOf, type Queue } from './queue.ts';
 
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url));
-const NAME = 'worked';
-const BACKLOG_NAME = 'backlog';
-const SLOTS = 32;
-const START_MS_MAX = 30_000;
-const DRAIN_MS_MAX = 180_000;
+const WAIT_MS_MAX = 180_000;
 const POLL_MS = 1;
 const RUNS_PER_CALL = 1_000;
+/** Producers pause while this many runs have not started. */
+const AHEAD_MAX = 1_000;
 
-export interface WorkedQueue {
-  /** Of the program that works. */
-  readonly process: MeasuredProcess;
-  /**
-   * Submits one run after another by each caller, never more than `aheadMax` ahead of the worker. Gives the time from each
-   * submission to the start of its run. The callers share one client, unless they are separate.
-   */
-  submitFor(load: {
-    readonly seconds: number;
-    readonly areSeparate: boolean;
-    readonly aheadMax: number;
-  }): Promise<Latencies>;
-  /** Submits a run each `everyMs`, whatever becomes of those before it. */
-  submitEach(load: { readonly seconds: number; readonly everyMs: number }): Promise<Latencies>;
-  /** Fills a second queue, once. The returned function starts the worker on it, and resolves when all runs have started. */
-  prepareBacklog(runs: number): Promise<() => Promise<void>>;
-  close(): Promise<void>;
+export interface WorkerProcess {
+  /** Time from enqueue to start. Each load replaces it. */
+  starts: Latencies;
+  work(queue: string): void;
+  /** Rejects after three minutes, or if the process has exited. */
+  until(isMet: () => boolean): Promise<void>;
 }
 
-/** Producers and the worker all get every address. */
-export async function openWorkedQueue(kind: Kind, urls: readonly string[], callers: number): Promise<WorkedQueue> {
-  const queue = await openQueue(kind, urls, NAME);
-  const shared = Array.from({ length: callers }, () => queue);
-  const separate: Queue[] = [];
-  const group = await ChildGroup.open();
-  const command = [process.execPath, WORKER, kind, urls.join(), NAME, BACKLOG_NAME, String(SLOTS)];
+export async function startWorker(group: ChildGroup, endpoint: Endpoint): Promise<WorkerProcess> {
+  const command = [process.execPath, WORKER, JSON.stringify(endpoint)];
   const { process: child } = group.start('worker', command, { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+  const worker: WorkerProcess = {
+    starts: new Latencies(),
+    work: (queue) => void child.send(queue),
+    async until(isMet) {
+      const isInTime = await waitFor(() => isMet() || group.endedEarly !== undefined, WAIT_MS_MAX, POLL_MS);
+      if (!isInTime || group.endedEarly !== undefined)
+        throw new Error(`the worker stalled or exited: ${group.words()}`);
+    },
+  };
   let isReady = false;
-  let starts = new Latencies();
   child.on('message', (waitedMs: readonly number[]) => {
     isReady = true;
-    for (const each of waitedMs) starts.add(each);
+    for (const each of waitedMs) worker.starts.add(each);
   });
-  const until = async (what: string, msMax: number, isSo: () => boolean) => {
-    for (const endMs = nowMs() + msMax; !isSo(); await pause(POLL_MS)) {
-      if (group.endedEarly !== undefined) throw new Error(`the worker ended: ${group.words()}`);
-      if (nowMs() > endMs) throw new Error(`${what} within ${msMax / 1_000} s`);
-    }
-  };
-  const close = async () => {
-    await group.close();
-    for (const client of [queue, ...separate]) await client.close();
-  };
-  try {
-    while (separate.length < callers) separate.push(await openQueue(kind, urls, NAME));
-    await until('the worker did not start', START_MS_MAX, () => isReady);
-  } catch (error) {
-    await close();
-    throw error;
+  await worker.until(() => isReady);
+  return worker;
+}
+
+/** A queue with a running worker. Each load resolves when all its runs have started, with their waiting times. */
+export class WorkedQueue {
+  readonly #worker: WorkerProcess;
+  readonly #shared: Queue;
+  /** One for each client. */
+  readonly #separate: readonly Queue[];
+  #submitted = 0;
+  #submittedBefore = 0;
+
+  private constructor(worker: WorkerProcess, [shared, ...separate]: readonly Queue[]) {
+    if (shared === undefined) throw new Error('a queue needs a client');
+    this.#worker = worker;
+    this.#shared = shared;
+    this.#separate = separate;
   }
-  const submitting = () => {
-    starts = new Latencies();
-    let submitted = 0;
-    return {
-      ahead: () => submitted - starts.count,
-      async submit(client: Queue) {
-        submitted += 1;
-        await client.submit(payloadOf(submitted));
-      },
-      async end(): Promise<Latencies> {
-        await until(`${submitted - starts.count} runs have not started`, DRAIN_MS_MAX, () => starts.count >= submitted);
-        return starts;
-      },
-    };
-  };
-  return {
-    process: group.measured('worker'),
-    async submitFor({ seconds, areSeparate, aheadMax }) {
-      const { ahead, submit, end } = submitting();
-      await callFor(seconds, areSeparate ? separate : shared, async (client) => {
-        while (ahead() >= aheadMax) await pause(POLL_MS);
-        await submit(client);
-      });
-      return end();
-    },
-    async submitEach({ seconds, everyMs }) {
-      const { submit, end } = submitting();
-      const calls: Promise<void>[] = [];
+
+  /** The first client is the shared one. */
+  static async open(
+    worker: WorkerProcess,
+    clients: readonly Client[],
+    name: string,
+    keptResults?: number,
+  ): Promise<WorkedQueue> {
+    const queues: Queue[] = [];
+    for (const client of clients) queues.push(await client.create(name, keptResults));
+    const queue = new WorkedQueue(worker, queues);
+    worker.work(name);
+    // Waits until the worker is connected.
+    await queue.fillTo(1);
+    return queue;
+  }
+
+  get hasRetention(): boolean {
+    return this.#shared.countResults !== undefined;
+  }
+
+  async countResults(): Promise<number> {
+    return (await this.#shared.countResults?.(this.#submitted)) ?? 0;
+  }
+
+  /** Closed loop: each caller waits for its response. */
+  submitFor(seconds: number, clients: 'shared' | 'separate'): Promise<Latencies> {
+    const queues = clients === 'separate' ? this.#separate : this.#separate.map(() => this.#shared);
+    return this.#measure(() =>
+      callFor(seconds, queues, async (queue) => {
+        if (this.#ahead >= AHEAD_MAX) await this.#worker.until(() => this.#ahead < AHEAD_MAX);
+        await queue.submit(payloadOf(this.#submitted++));
+      }),
+    );
+  }
+
+  /** Open loop: one run every `everyMs`. */
+  submitEach(seconds: number, everyMs: number): Promise<Latencies> {
+    return this.#measure(async () => {
+      const calls: Promise<unknown>[] = [];
       const beganMs = nowMs();
       for (let at = 0; at < seconds * 1_000; at += everyMs) {
         await pause(Math.max(0, beganMs + at - nowMs()));
-        calls.push(submit(queue));
+        calls.push(this.#shared.submit(payloadOf(this.#submitted++)));
       }
       await Promise.all(calls);
-      return end();
-    },
-    async prepareBacklog(runs) {
-      const backlog = await openQueue(kind, urls, BACKLOG_NAME);
-      for (let first = 0; first < runs; first += RUNS_PER_CALL) {
-        const length = Math.min(RUNS_PER_CALL, runs - first);
-        const payloads = Array.from({ length }, (_none, number) => payloadOf(first + number));
-        await backlog.submitMany(payloads, 'now');
+    });
+  }
+
+  /** Enqueues in bulk until the queue has had this many runs in total. */
+  fillTo(runs: number): Promise<Latencies> {
+    return this.#measure(async () => {
+      while (this.#submitted < runs) {
+        await this.#worker.until(() => this.#ahead < AHEAD_MAX);
+        const count = Math.min(RUNS_PER_CALL, runs - this.#submitted);
+        this.#submitted += count;
+        await submitBulk(this.#shared, count);
       }
-      await backlog.close();
-      return () => {
-        starts = new Latencies();
-        child.send('drain');
-        return until('the backlog was not drained', DRAIN_MS_MAX, () => starts.count >= runs);
-      };
-    },
-    close,
-  };
+    });
+  }
+
+  get #ahead(): number {
+    return this.#submitted - this.#submittedBefore - this.#worker.starts.count;
+  }
+
+  async #measure(load: () => Promise<void>): Promise<Latencies> {
+    this.#worker.starts = new Latencies();
+    this.#submittedBefore = this.#submitted;
+    await load();
+    await this.#worker.until(() => this.#ahead <= 0);
+    return this.#worker.starts;
+  }
 }
 
-/** Nobody works for this queue. */
+export async function submitBulk(queue: Queue, runs: number): Promise<void> {
+  for (let first = 0; first < runs; first += RUNS_PER_CALL) {
+    const length = Math.min(RUNS_PER_CALL, runs - first);
+    const payloads = Array.from({ length }, (_none, number) => payloadOf(first + number));
+    await queue.submitMany(payloads, 'now');
+  }
+}
+
+/** Returns the response times of a queue without a worker. */
 export async function submitOnly(queue: Queue, seconds: number, callers: number): Promise<Latencies> {
   const answers = new Latencies();
-  const clients = Array.from({ length: callers }, () => queue);
-  await callFor(seconds, clients, async (client) => {
+  const queues = Array.from({ length: callers }, () => queue);
+  await callFor(seconds, queues, async () => {
     const beganMs = nowMs();
-    await client.submit(payloadOf(answers.count));
+    await queue.submit(payloadOf(answers.count));
     answers.add(nowMs() - beganMs);
   });
   return answers;
@@ -132,12 +152,12 @@ export async function submitOnly(queue: Queue, seconds: number, callers: number)
 
 async function callFor(
   seconds: number,
-  clients: readonly Queue[],
-  call: (client: Queue) => Promise<void>,
+  queues: readonly Queue[],
+  call: (queue: Queue) => Promise<void>,
 ): Promise<void> {
   const endMs = nowMs() + seconds * 1_000;
-  const caller = async (client: Queue) => {
-    while (nowMs() < endMs) await call(client);
+  const caller = async (queue: Queue): Promise<void> => {
+    while (nowMs() < endMs) await call(queue);
   };
-  await Promise.all(clients.map(caller));
+  await Promise.all(queues.map(caller));
 }

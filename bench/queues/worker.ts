@@ -1,20 +1,18 @@
-/** A program that works for a queue. It tells the bench how long each run has waited from submission to start. */
-import { type Kind, nowMs, openQueue, type Payload } from './queue.ts';
+/** The worker process of the queue comparison. It reports how long each run waited between enqueue and start. */
+import { openClient } from './open-client.ts';
+import { type Endpoint, nowMs, type Payload } from './queue.ts';
 
-const TELL_MS = 10;
+const REPORT_MS = 10;
+const SLOTS = 32;
 
-const [kind = '', urls = '', name = '', backlogName = '', slots = ''] = process.argv.slice(2);
-const queue = await openQueue(kind as Kind, urls.split(','), name, 'worker');
-const backlog = await openQueue(kind as Kind, urls.split(','), backlogName, 'worker');
+const client = await openClient(JSON.parse(process.argv[2] ?? '') as Endpoint, 'worker');
 let waitedMs: number[] = [];
-const handle = ({ submittedMs }: Payload) => void waitedMs.push(nowMs() - submittedMs);
-await queue.work(handle, Number(slots));
-// The benchmark sends a message once it has filled the backlog.
-process.once('message', () => void backlog.work(handle, Number(slots)));
+const handle = ({ submittedMs }: Payload): void => void waitedMs.push(nowMs() - submittedMs);
+process.on('message', (queue: string) => void client.work(queue, handle, SLOTS));
 setInterval(() => {
   if (waitedMs.length === 0) return;
   process.send?.(waitedMs);
   waitedMs = [];
-}, TELL_MS);
+}, REPORT_MS);
 process.once('disconnect', () => process.exit());
 process.send?.([]);

@@ -1,0 +1,24 @@
+/** A process with many agents. Each starts as in `carillon agent`, with its own data directory and NATS connection. */
+import { join } from 'node:path';
+import { Command } from 'commander';
+import type { ServerSettings } from '../../src/cli/settings/read-settings.ts';
+import { startAgentNode } from '../../src/cli/startup/agent-node.ts';
+import { addSettingOptions, loadSettings } from '../../src/cli/startup/setting-options.ts';
+
+const PARALLEL_STARTS = 25;
+
+const [version = '', directory = '', names = '', ...flags] = process.argv.slice(2);
+const waiting = names.split(',');
+// Every agent listens for signals.
+process.setMaxListeners(0);
+process.once('disconnect', () => process.exit());
+await Promise.all(Array.from({ length: PARALLEL_STARTS }, startAgents));
+
+async function startAgents(): Promise<void> {
+  for (let name = waiting.pop(); name !== undefined; name = waiting.pop()) {
+    const words = ['--node-name', name, '--data-dir', join(directory, name), ...flags];
+    const options = addSettingOptions(new Command(), 'agent').parse(words, { from: 'user' }).opts();
+    const load = () => loadSettings<ServerSettings>('agent', options);
+    await startAgentNode(await load(), version, load);
+  }
+}

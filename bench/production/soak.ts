@@ -1,0 +1,145 @@
+/** Three servers under a constant load and recurring faults. Throughput, memory and disk usage must level off. */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { startCluster } from '../cluster.ts';
+import { type Figure, type Floor, failureFigure, floor } from '../figure.ts';
+import { type BenchContext, discard, pause } from '../harness.ts';
+import { Latencies } from '../latencies.ts';
+import { anonymousBytes, residentBytes } from '../processes.ts';
+import { CRON_SETTINGS, startCronJob } from './cron-job.ts';
+import { VERDICT } from './ledger.ts';
+import { Servers } from './servers.ts';
+import { Traffic } from './traffic.ts';
+
+const WORKLOAD = { seconds: 1_800, rate: 500, payloadBytes: 500, queues: 1, applications: 20, slots: 32, workMs: 100 };
+const FAULTS = ['kill', 'freeze', 'roll'] as const;
+const INTERVAL_SECONDS = 60;
+const OUTAGE_MS_MAX = 5_000;
+const SAMPLE_MS = 1_000;
+const TREND = 'last third relative to the middle third';
+
+/** Sizes are in MB, of the largest server. */
+type Sample = Readonly<Record<'resident memory' | 'anonymous memory' | 'disk usage', number>>;
+type Interval = Sample & { readonly throughput: number };
+
+const SIZES = ['resident memory', 'anonymous memory', 'disk usage'] as const;
+
+export const SOAK_FLOORS: readonly Floor[] = [
+  floor('soak', VERDICT, 'count', 'at most', 0),
+  floor('soak', `throughput, ${TREND}`, 'ratio', 'at least', 0.95),
+  ...SIZES.map((size) => floor('soak', `${size}, ${TREND}`, 'ratio', 'at most', 1.1)),
+];
+
+export async function soak({ scale, progress }: BenchContext): Promise<Figure[]> {
+  const question = 'soak';
+  const figures: Figure[] = [];
+  const report = (figure: Omit<Figure, 'question'>): void => {
+    figures.push({ ...figure, question });
+    progress.result({ ...figure, question });
+  };
+  const [seconds, rate] = [scale.loadSeconds ?? WORKLOAD.seconds, scale.loadRate ?? WORKLOAD.rate];
+  const count = 3 * Math.ceil(seconds / INTERVAL_SECONDS / 3);
+  const intervalMs = (1_000 * seconds) / count;
+  progress.step(`soak: ${rate} runs per second for ${seconds} s`);
+  const cluster = await startCluster({ servers: 3, agents: 0, serverSettings: CRON_SETTINGS });
+  const servers = new Servers(cluster);
+  const traffic = new Traffic({ kind: 'carillon', urls: cluster.urls }, { ...WORKLOAD, seconds, rate });
+  try {
+    await traffic.connect(scale.keptResults);
+    const readCron = await startCronJob(servers);
+    const [producing, beganMs] = [traffic.produce(), performance.now()];
+    const intervals: Interval[] = [];
+    for (let number = 1; number <= count; number += 1) {
+      const [fromMs, finished] = [performance.now(), traffic.ledger.finished];
+      const [sizes, fault] = await Promise.all([
+        meanSizes(servers, cluster.children.directory, beganMs + number * intervalMs),
+        injectFault(servers, number - 1, Math.min(OUTAGE_MS_MAX, intervalMs / 4)),
+      ]);
+      const throughput = (1_000 * (traffic.ledger.finished - finished)) / (performance.now() - fromMs);
+      intervals.push({ ...sizes, throughput });
+      const { p50Ms, p99Ms, maxMs } = traffic.starts.measures();
+      traffic.starts = new Latencies();
+      report({
+        label: `until ${Math.round((number * intervalMs) / 1_000)} s, ${fault}`,
+        measures: {
+          perSecond: throughput,
+          p50Ms,
+          p99Ms,
+          maxMs,
+          megabytes: sizes['resident memory'],
+          diskMegabytes: sizes['disk usage'],
+        },
+        note: `${Math.round(sizes['anonymous memory'])} MB anonymous; ${traffic.ledger.verdict().note}`,
+      });
+    }
+    for (const key of ['throughput', ...SIZES] as const)
+      report({ label: `${key}, ${TREND}`, measures: { ratio: trend(intervals.map((interval) => interval[key])) } });
+    await producing;
+    await traffic.finish();
+    report(traffic.ledger.verdict());
+    report({ label: 'peak resident memory', measures: { megabytes: servers.peakMegabytes() } });
+    report(await readCron());
+  } catch (error) {
+    report(failureFigure(question, 'aborted', error));
+  } finally {
+    await traffic.close();
+    await discard(cluster);
+  }
+  return figures;
+}
+
+/** The mean of the last third, divided by that of the middle third. In the first third, retention is still filling. */
+export function trend(values: readonly number[]): number {
+  const third = Math.floor(values.length / 3);
+  return mean(values.slice(-third)) / mean(values.slice(-2 * third, -third));
+}
+
+/** Never restarts the first server, because that would hide a memory leak. Returns a description. */
+async function injectFault(servers: Servers, number: number, outageMs: number): Promise<string> {
+  await pause(outageMs);
+  const [fault, leader, others] = [FAULTS[number % FAULTS.length], await servers.leader(), servers.all.slice(1)];
+  if (fault === 'roll') {
+    await servers.roll(others);
+    return 'rolling restart';
+  }
+  if (fault === 'freeze') {
+    servers.freeze(leader);
+    await pause(outageMs);
+    servers.thaw(leader);
+    return 'leader frozen';
+  }
+  const [victim = leader] = others.includes(leader) ? [leader] : others;
+  servers.kill(victim);
+  await pause(outageMs);
+  await servers.restart(victim);
+  return victim === leader ? 'leader killed' : 'follower killed';
+}
+
+async function meanSizes({ all }: Servers, directory: string, untilMs: number): Promise<Sample> {
+  const [resident, anonymous, disk]: [number[], number[], number[]] = [[], [], []];
+  do {
+    resident.push(Math.max(...all.map(({ pid }) => residentBytes(pid))));
+    anonymous.push(Math.max(...all.map(({ pid }) => anonymousBytes(pid))));
+    disk.push(await largestBytes(all.map(({ name }) => join(directory, name))));
+    await pause(Math.max(0, Math.min(SAMPLE_MS, untilMs - performance.now())));
+  } while (performance.now() < untilMs);
+  return {
+    'resident memory': mean(resident) / 1e6,
+    'anonymous memory': mean(anonymous) / 1e6,
+    'disk usage': mean(disk) / 1e6,
+  };
+}
+
+function largestBytes(directories: readonly string[]): Promise<number> {
+  return new Promise((resolve) => {
+    // `du` fails if a file is deleted meanwhile, but still prints the totals.
+    execFile('du', ['-sk', ...directories], (_error, output) => {
+      const lines = output.trim().split('\n');
+      resolve(1_024 * Math.max(...lines.map((line) => Number.parseInt(line, 10))));
+    });
+  });
+}
+
+function mean(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length;
+}

@@ -1,0 +1,61 @@
+/** Three NATS servers with JetStream on loopback, which sync every write. */
+import { execFile } from 'node:child_process';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { freePort } from '../../test/helpers/free-port.ts';
+import { findNatsServer } from '../../test/helpers/nats-server.ts';
+import { ChildGroup } from '../child-group.ts';
+import { type Target, waitFor } from '../harness.ts';
+
+const NAMES = ['n1', 'n2', 'n3'];
+const START_MS_MAX = 30_000;
+
+/** Returns undefined for a server older than 2.10, which lacks `sync_interval`. */
+export async function findJetStream(): Promise<string | undefined> {
+  const program = await findNatsServer();
+  const { stdout } = await promisify(execFile)(program, ['--version']);
+  return /v2\.\d\./.test(stdout) ? undefined : program;
+}
+
+export async function startJetStream(program: string): Promise<Target> {
+  const group = await ChildGroup.open();
+  const address = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
+  const servers: Record<'name' | 'listen' | 'route' | 'http', string>[] = [];
+  for (const name of NAMES)
+    servers.push({ name, listen: await address(), route: await address(), http: await address() });
+  const routes = servers.map(({ route }) => `nats://${route}`);
+  for (const { name, listen, route, http } of servers) {
+    const file = join(group.directory, `${name}.conf`);
+    const jetstream = { store_dir: join(group.directory, name), sync_interval: 'always' };
+    const cluster = { name: 'bench', listen: route, routes };
+    await writeFile(file, JSON.stringify({ server_name: name, listen, http, jetstream, cluster }, null, 2));
+    group.start(name, [program, '--config', file]);
+  }
+  const isReady = async (): Promise<boolean> =>
+    (await Promise.all(servers.map(({ http }) => leadsAll(http)))).includes(true);
+  if (!(await waitFor(isReady, START_MS_MAX))) {
+    const words = group.words();
+    await group.close();
+    throw new Error(`JetStream did not start:\n${words}`);
+  }
+  const urls = servers.map(({ listen }) => `nats://${listen}`);
+  return { urls, processes: NAMES.map((name) => group.measured(name)), children: group, close: () => group.close() };
+}
+
+interface Status {
+  readonly config: { readonly sync_always?: boolean };
+  /** Only the leader lists the replicas. */
+  readonly meta_cluster?: { readonly replicas?: readonly { readonly current: boolean }[] };
+}
+
+async function leadsAll(monitor: string): Promise<boolean> {
+  try {
+    const { config, meta_cluster } = (await (await fetch(`http://${monitor}/jsz`)).json()) as Status;
+    const followers = meta_cluster?.replicas?.filter(({ current }) => current);
+    return config.sync_always === true && followers?.length === NAMES.length - 1;
+  } catch {
+    // It is not listening yet.
+    return false;
+  }
+}

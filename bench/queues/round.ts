@@ -1,0 +1,98 @@
+/** One side's turn in the queue comparison: a fresh system takes the selected loads. */
+import { ChildGroup } from '../child-group.ts';
+import type { Figure } from '../figure.ts';
+import { discard, isSelected, type Scale, watchCosts } from '../harness.ts';
+import { Latencies } from '../latencies.ts';
+import { peakResidentBytes } from '../processes.ts';
+import type { Measures } from '../rounds.ts';
+import { openClient } from './open-client.ts';
+import type { Client } from './queue.ts';
+import type { Side } from './sides.ts';
+import { startWorker, submitBulk, submitOnly, WorkedQueue } from './worked-queue.ts';
+
+const CALLERS = 32;
+const PACE_MS = 5;
+const WARM_UP_SECONDS_MAX = 5;
+const BACKLOG_RUNS_MAX = 20_000;
+/** Trials shorter than the default get a smaller backlog. */
+const BACKLOG_RUNS_PER_SECOND = 10_000;
+/** The steady state is timed after this many times the retention limit, so that deletion is under way. */
+const OVERFILL = 1.1;
+
+/** By their keys for `--loads`. */
+export const ROWS = {
+  latency: `submit to start, ${1_000 / PACE_MS} a second`,
+  shared: `submit until begun, ${CALLERS} callers`,
+  separate: `submit until begun, ${CALLERS} separate producers`,
+  steady: 'steady state with retention',
+  drain: 'drain a prepared backlog',
+  enqueue: `submit, ${CALLERS} callers`,
+} as const;
+
+export type Row = keyof typeof ROWS;
+
+type Load = () => Promise<{ readonly count: number; measures(): Figure['measures'] }>;
+
+export async function measureRound(
+  side: Side,
+  scale: Scale,
+  add: (row: Row, measures: Measures) => void,
+): Promise<void> {
+  const { roundSeconds: seconds, keptResults } = scale;
+  const has = (row: Row): boolean => isSelected(scale.loads, row);
+  const target = await side.start(['--slots', '0']);
+  const endpoint = { kind: side.kind, library: side.library, urls: target.urls };
+  const group = await ChildGroup.open();
+  const clients: Client[] = [];
+  const time = async (load: Load): Promise<Measures> => {
+    const costs = watchCosts({ ...target, processes: [...target.processes, group.measured('worker')] });
+    const beganMs = performance.now();
+    const runs = await load();
+    const perSecond = (1_000 * runs.count) / (performance.now() - beganMs);
+    const megabytes = Math.max(...target.processes.map(({ pid }) => peakResidentBytes(pid))) / 1e6;
+    // PostgreSQL's memory is spread over its child processes.
+    return { perSecond, ...runs.measures(), ...costs(runs.count), ...(side.kind !== 'pg-boss' && { megabytes }) };
+  };
+  try {
+    const shared = await openClient(endpoint);
+    clients.push(shared);
+    while (clients.length <= CALLERS) clients.push(await openClient(endpoint));
+    const worker = await startWorker(group, endpoint);
+    const [fresh, steady] = [
+      await WorkedQueue.open(worker, clients, 'fresh'),
+      await WorkedQueue.open(worker, clients, 'steady', keptResults),
+    ];
+    // An explicit `--warm-up` is not capped. Its runs count towards the retention limit.
+    const warmUpSecondsMax = Number.isFinite(scale.warmUpCalls) ? WARM_UP_SECONDS_MAX : Number.POSITIVE_INFINITY;
+    for (const row of ['separate', 'shared'] as const)
+      await steady.submitFor(Math.min(warmUpSecondsMax, scale.warmUpSeconds) / 2, row);
+    if (has('latency')) add('latency', await time(() => fresh.submitEach(seconds, PACE_MS)));
+    for (const row of ['shared', 'separate'] as const)
+      if (has(row)) add(row, await time(() => fresh.submitFor(seconds, row)));
+    if (has('steady') && steady.hasRetention) {
+      await steady.fillTo(Math.ceil(OVERFILL * keptResults));
+      const measures = await time(() => steady.submitFor(seconds, 'shared'));
+      add('steady', { ...measures, count: await steady.countResults() });
+    }
+    if (has('drain')) {
+      const count = Math.min(BACKLOG_RUNS_MAX, Math.ceil(seconds * BACKLOG_RUNS_PER_SECOND));
+      await submitBulk(await shared.create('backlog'), count);
+      const drain: Load = async () => {
+        worker.starts = new Latencies();
+        worker.work('backlog');
+        await worker.until(() => worker.starts.count >= count);
+        return { count, measures: () => ({ count }) };
+      };
+      add('drain', await time(drain));
+    }
+    if (has('enqueue')) {
+      const idle = await shared.create('idle');
+      add('enqueue', await time(() => submitOnly(idle, seconds, CALLERS)));
+    }
+  } finally {
+    await group.close();
+    await Promise.allSettled(clients.map((client) => client.close()));
+    // A killed PostgreSQL would leave its shared memory behind.
+    await (side.kind === 'pg-boss' ? target.close() : discard(target));
+  }
+}

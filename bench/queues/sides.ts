@@ -1,0 +1,78 @@
+/** The systems that the queue benchmarks compare. Only the selected ones are installed. */
+import { findBaseline } from '../baseline.ts';
+import { startCluster } from '../cluster.ts';
+import { findPostgres, findRedis } from '../debian-programs.ts';
+import type { Figure } from '../figure.ts';
+import { isSelected, type Scale, type Target } from '../harness.ts';
+import { carillon, startNode } from '../node.ts';
+import { installClients } from './clients.ts';
+import { startPostgres, startRedis } from './databases.ts';
+import { findJetStream, startJetStream } from './jetstream.ts';
+import type { Endpoint } from './queue.ts';
+
+/** By their keys for `--sides`, in the order of a round. */
+export const SIDE_NAMES = {
+  'baseline-cluster': 'baseline, three servers',
+  cluster: 'Carillon, three servers',
+  bullmq: 'BullMQ',
+  node: 'Carillon, one node',
+  'baseline-node': 'baseline, one node',
+  jetstream: 'JetStream',
+  'pg-boss': 'pg-boss',
+} as const;
+
+export type SideKey = keyof typeof SIDE_NAMES;
+
+export const QUEUE_SIDES = Object.keys(SIDE_NAMES) as readonly SideKey[];
+
+export interface Side extends Omit<Endpoint, 'urls'> {
+  readonly key: SideKey;
+  readonly name: string;
+  /** The settings apply only to a Carillon cluster. */
+  start(serverSettings?: readonly string[]): Promise<Target>;
+}
+
+/** `missing` has a figure for each selected side that is unavailable. */
+export async function findSides(
+  question: string,
+  scale: Scale,
+  keys: readonly SideKey[],
+): Promise<{ readonly sides: readonly Side[]; readonly missing: readonly Figure[] }> {
+  const sides: Side[] = [];
+  const missing: Figure[] = [];
+  for (const key of keys.filter((one) => isSelected(scale.sides, one))) {
+    const [name, found] = [SIDE_NAMES[key], await find(key, scale)];
+    if (typeof found === 'string')
+      missing.push({ question, label: `${name}: not compared`, measures: {}, note: found });
+    else sides.push({ key, name, ...found });
+  }
+  return { sides, missing };
+}
+
+/** A string is the reason why the side is unavailable. */
+type Found = Omit<Side, 'key' | 'name'> | string;
+
+async function find(key: SideKey, scale: Scale): Promise<Found> {
+  if (key === 'bullmq') return peer(key, await findRedis(), startRedis, 'Redis');
+  if (key === 'pg-boss') return peer(key, await findPostgres(), startPostgres, 'PostgreSQL');
+  if (key === 'jetstream') return peer(key, await findJetStream(), startJetStream, 'nats-server 2.10 or later');
+  const build = key.startsWith('baseline') ? findBaseline(scale) : { program: carillon(), library: undefined };
+  if (build === undefined) return 'requires --baseline DIR';
+  const { program, library } = build;
+  const start: Side['start'] = (serverSettings = []) =>
+    key.endsWith('node') ? startNode({ program }) : startCluster({ servers: 3, agents: 0, serverSettings, program });
+  return { kind: 'carillon', library, start };
+}
+
+async function peer<Program>(
+  kind: Side['kind'],
+  program: Program | undefined,
+  start: (program: Program) => Promise<Target>,
+  required: string,
+): Promise<Found> {
+  if (program === undefined) return `requires ${required}`;
+  return installClients().then(
+    () => ({ kind, start: () => start(program) }),
+    () => 'npm could not install the client library',
+  );
+}
