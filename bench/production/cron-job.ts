@@ -11,7 +11,7 @@ export const CRON_LATENESS = 'cron job, scheduled time to start';
 export const CRON_SETTINGS: readonly string[] = ['--tag', 'cron=yes'];
 
 const JOB = { name: 'tick', schedule: '* * * * * *', command: 'true', tags: { cron: 'yes:1' }, keep_runs: 100_000 };
-const OUTCOME_MS_MAX = 20_000;
+const OUTCOME_MS_MAX = 3_000;
 
 /** The returned function reports on all scheduled times so far. */
 export async function startCronJob(servers: Servers): Promise<() => Promise<Omit<Figure, 'question'>>> {
@@ -22,13 +22,14 @@ export async function startCronJob(servers: Servers): Promise<() => Promise<Omit
     const read = () => onLeader(servers, (leader) => firesOf(leader, JOB.name, fromMs, toMs));
     await waitFor(async () => (await read()).every(({ outcome }) => outcome !== 'open'), OUTCOME_MS_MAX, 500);
     const lateness = new Latencies();
-    let others = 0;
+    let [missed, unknown] = [0, 0];
     for (const { outcome, lateness_ms: lateMs, count = 1 } of await read()) {
       if (outcome === 'ran' && typeof lateMs === 'number') lateness.add(lateMs);
-      else others += count;
+      else if (outcome === 'missed' || outcome === 'skipped') missed += count;
+      else unknown += count;
     }
-    const note = `${lateness.count} scheduled times ran, ${others} have no recorded start`;
-    return { label: CRON_LATENESS, measures: lateness.measures(), note };
+    const note = `${lateness.count} scheduled times ran, ${missed} were missed or skipped, ${unknown} are still active or were lost with their server`;
+    return { label: CRON_LATENESS, measures: { ...lateness.measures(), count: missed }, note };
   };
 }
 

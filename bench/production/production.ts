@@ -29,6 +29,7 @@ export const PRODUCTION_FLOORS: readonly Floor[] = [
   atMost('workers', IDLE, 'sharePercent', 25),
   atMost('workers', MEMORY, 'megabytes', (350 * 2 ** 20) / 1e6),
   atMost('workers', CRON_LATENESS, 'maxMs', 2_000),
+  atMost('workers', CRON_LATENESS, 'count', 0),
   atMost('roll', START, 'maxMs', 3_000),
   atMost('freeze', ENQUEUE, 'maxMs', 3_000),
   ...PRODUCTION_LOADS.map((load) => atMost(load, VERDICT, 'count', 0)),

@@ -58,10 +58,10 @@ export async function measureRound(
     clients.push(shared);
     while (clients.length <= CALLERS) clients.push(await openClient(endpoint));
     const worker = await startWorker(group, endpoint);
-    const [fresh, steady] = [
-      await WorkedQueue.open(worker, clients, 'fresh'),
-      await WorkedQueue.open(worker, clients, 'steady', keptResults),
-    ];
+    const [fresh, steady] = await Promise.all([
+      WorkedQueue.open(worker, clients, 'fresh'),
+      WorkedQueue.open(worker, clients, 'steady', keptResults),
+    ]);
     // An explicit `--warm-up` is not capped. Its runs count towards the retention limit.
     const warmUpSecondsMax = Number.isFinite(scale.warmUpCalls) ? WARM_UP_SECONDS_MAX : Number.POSITIVE_INFINITY;
     for (const row of ['separate', 'shared'] as const)

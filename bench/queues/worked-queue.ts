@@ -64,8 +64,9 @@ export class WorkedQueue {
     name: string,
     keptResults?: number,
   ): Promise<WorkedQueue> {
-    const queues: Queue[] = [];
-    for (const client of clients) queues.push(await client.create(name, keptResults));
+    // One client creates the queue, so that the others do not race to.
+    await clients[0]?.create(name, keptResults);
+    const queues = await Promise.all(clients.map((client) => client.create(name, keptResults)));
     const queue = new WorkedQueue(worker, queues);
     worker.work(name);
     // Waits until the worker is connected.

@@ -1,6 +1,7 @@
 /** Each question is asked for a moment on a real node. What matters here is that it answers, not what. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { agents } from '../../bench/agents/agents.ts';
 import { bulk } from '../../bench/bulk.ts';
 import { startCluster } from '../../bench/cluster.ts';
 import { cost } from '../../bench/cost.ts';
@@ -16,14 +17,18 @@ import { list } from '../../bench/list.ts';
 import { describeMachine, measureSync } from '../../bench/machine.ts';
 import { startNode } from '../../bench/node.ts';
 import { page } from '../../bench/page.ts';
+import { PRODUCTION_FLOORS, production } from '../../bench/production/production.ts';
+import { SOAK_FLOORS, soak } from '../../bench/production/soak.ts';
 import { silentProgress } from '../../bench/progress.ts';
 import { put } from '../../bench/put.ts';
+import { queues } from '../../bench/queues.ts';
 import { makeReport, writeMarkdown } from '../../bench/report.ts';
 import { runAndWait } from '../../bench/run-and-wait.ts';
 import type { Shape } from '../../bench/shape.ts';
 import { measureLoad } from '../../bench/study/loaded.ts';
 import { measureLoads } from '../../bench/study/stage-cells.ts';
 import { WORKFLOW_FLOORS, workflows } from '../../bench/workflows.ts';
+import { projectRoot } from '../helpers/project-root.ts';
 
 const QUESTIONS: readonly (readonly [string, Question])[] = [
   ['idle', idle],
@@ -38,6 +43,9 @@ const QUESTIONS: readonly (readonly [string, Question])[] = [
   ['format-switch', formatSwitch],
   ['herd', herd],
   ['cost', cost],
+  ['production', production],
+  ['soak', (context) => soak({ ...context, scale: { ...context.scale, loadSeconds: 12 } })],
+  ['agents', agents],
 ];
 
 const SMALL: BenchContext = {
@@ -63,22 +71,35 @@ const SMALL: BenchContext = {
     switchRuns: 300,
     switchServers: 1,
     idleSettleMs: 100,
+    sides: ['cluster'],
+    keptResults: 200,
+    loadSeconds: 3,
+    loadRate: 20,
+    workers: 20,
+    agents: 5,
   },
   progress: silentProgress,
   open: () => startNode(),
   startNode,
 };
 
+const OWN_PRODUCTION_FLOORS = PRODUCTION_FLOORS.filter(({ label }) => !label.includes('baseline'));
+
 for (const [question, ask] of QUESTIONS) {
   test(`the bench measures every floor of ${question}`, { timeout: 300_000 }, async () => {
-    const floors = [...FLOORS, ...WORKFLOW_FLOORS, ...formatSwitchFloors(SMALL.scale)].filter(
-      (floor) => floor.question === question,
-    );
+    const floors = [
+      ...FLOORS,
+      ...WORKFLOW_FLOORS,
+      ...OWN_PRODUCTION_FLOORS,
+      ...SOAK_FLOORS,
+      ...formatSwitchFloors(SMALL.scale),
+    ].filter((floor) => floor.question === question);
 
     const figures = await ask(SMALL);
 
     assert.ok(figures.every((figure) => figure.question === question));
-    for (const { measures, label } of figures) {
+    for (const { measures, label, note, isFailure } of figures) {
+      assert.ok(!isFailure, `${label}: ${note}`);
       const values = Object.entries(measures);
       assert.ok(values.length > 0, label);
       for (const [name, value] of values) assert.ok(Number.isFinite(value) && value >= 0, `${label}: ${name} ${value}`);
@@ -91,6 +112,25 @@ for (const [question, ask] of QUESTIONS) {
     );
   });
 }
+
+test('queues measures only the selected sides and loads, and compares with a baseline', {
+  timeout: 120_000,
+}, async () => {
+  const selection = { sides: ['node', 'baseline-node'], loads: ['steady'], baselineDirectory: projectRoot() };
+
+  const figures = await queues({ ...SMALL, scale: { ...SMALL.scale, ...selection, roundSeconds: 0.3 } });
+
+  assert.deepEqual(
+    figures.map(({ label }) => label),
+    [
+      'Carillon, one node: steady state with retention',
+      'baseline, one node: steady state with retention',
+      'Carillon, one node: peak resident memory under load',
+      'baseline, one node: peak resident memory under load',
+      "Carillon, one node: steady state with retention: per second as a share of the baseline's",
+    ],
+  );
+});
 
 test('the report says for every floor whether it is met, and on what machine', () => {
   const figures: readonly Figure[] = [

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Ledger } from '../../bench/production/ledger.ts';
+import { trend } from '../../bench/production/soak.ts';
+
+test('a run that finishes before its enqueue is answered is not lost', () => {
+  const ledger = new Ledger(1);
+
+  ledger.start(0);
+  ledger.finish(0);
+  ledger.accept(0);
+
+  assert.equal(ledger.verdict().isFailure, false);
+});
+
+test('a repeated run does not make up for a lost one', () => {
+  const ledger = new Ledger(3);
+  ledger.accept(0);
+  ledger.accept(1);
+  ledger.reject('no-leader');
+
+  for (const run of [0, 0]) {
+    ledger.start(run);
+    ledger.finish(run);
+  }
+
+  const { isFailure, measures, note } = ledger.verdict();
+  assert.deepEqual([isFailure, measures.count], [true, 3]);
+  assert.equal(note, '2 accepted, 1 unfinished, 1 repeated, 1 rejected (no-leader)');
+});
+
+test('a trend ignores growth in the first third, and shows later growth', () => {
+  assert.equal(trend([1, 5, 9, 11, 11, 9]), 1);
+  assert.equal(trend([1, 1, 3, 5, 7, 9]), 2);
+});
