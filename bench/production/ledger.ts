@@ -6,17 +6,13 @@ const STARTED = 2;
 const FINISHED = 4;
 
 export class Ledger {
-  readonly #flags: Uint8Array;
+  #flags: Uint8Array = new Uint8Array(0);
   readonly #errors = new Map<string, number>();
   accepted = 0;
   finished = 0;
   /** Accepted runs that no handler has finished. */
   unfinished = 0;
   repeated = 0;
-
-  constructor(runs: number) {
-    this.#flags = new Uint8Array(runs);
-  }
 
   accept(run: number): void {
     this.accepted += 1;
@@ -51,6 +47,7 @@ export class Ledger {
 
   /** Returns the previous flags. */
   #set(run: number, flag: number): number {
+    if (run >= this.#flags.length) this.#flags = Buffer.concat([this.#flags, Buffer.alloc(run + 1)]);
     const before = this.#flags[run] ?? 0;
     this.#flags[run] = before | flag;
     return before;

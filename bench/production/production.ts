@@ -10,6 +10,8 @@ import { Traffic, type Workload } from './traffic.ts';
 
 interface Load extends Workload {
   readonly name: string;
+  /** The load continues beyond this while a rolling restart is in progress. */
+  readonly seconds: number;
   /** Strikes after a third of the time. A killed or frozen leader stays down. */
   readonly fault?: 'kill' | 'freeze' | 'roll';
 }
@@ -96,7 +98,8 @@ async function measure({ kind, library, start }: Side, load: Load, scale: Scale,
     } else await pause(scale.idleSettleMs / 2);
     const readCron = kind === 'carillon' ? await startCronJob(servers) : undefined;
     const costs = watchCosts(target);
-    await Promise.all([traffic.produce(), kind === 'carillon' && injectFault(servers, load)]);
+    void traffic.produce();
+    await Promise.all([pause(1_000 * load.seconds), kind === 'carillon' && injectFault(servers, load)]);
     await traffic.finish();
     const { ledger, enqueues, starts } = traffic;
     report(ledger.verdict());

@@ -43,16 +43,17 @@ export async function soak({ scale, progress }: BenchContext): Promise<Figure[]>
   progress.step(`soak: ${rate} runs per second for ${seconds} s`);
   const cluster = await startCluster({ servers: 3, agents: 0, serverSettings: CRON_SETTINGS });
   const servers = new Servers(cluster);
-  const traffic = new Traffic({ kind: 'carillon', urls: cluster.urls }, { ...WORKLOAD, seconds, rate });
+  const traffic = new Traffic({ kind: 'carillon', urls: cluster.urls }, { ...WORKLOAD, rate });
   try {
     await traffic.connect(scale.keptResults);
     const readCron = await startCronJob(servers);
-    const [producing, beganMs] = [traffic.produce(), performance.now()];
+    const beganMs = performance.now();
+    void traffic.produce();
     const intervals: Interval[] = [];
     for (let number = 1; number <= count; number += 1) {
       const [fromMs, finished] = [performance.now(), traffic.ledger.finished];
       const [sizes, fault] = await Promise.all([
-        meanSizes(servers, cluster.children.directory, beganMs + number * intervalMs),
+        meanSizes(servers, cluster.children.directory, fromMs + intervalMs),
         injectFault(servers, number - 1, Math.min(OUTAGE_MS_MAX, intervalMs / 4)),
       ]);
       const throughput = (1_000 * (traffic.ledger.finished - finished)) / (performance.now() - fromMs);
@@ -60,7 +61,7 @@ export async function soak({ scale, progress }: BenchContext): Promise<Figure[]>
       const { p50Ms, p99Ms, maxMs } = traffic.starts.measures();
       traffic.starts = new Latencies();
       report({
-        label: `until ${Math.round((number * intervalMs) / 1_000)} s, ${fault}`,
+        label: `until ${Math.round((performance.now() - beganMs) / 1_000)} s, ${fault}`,
         measures: {
           perSecond: throughput,
           p50Ms,
@@ -74,7 +75,6 @@ export async function soak({ scale, progress }: BenchContext): Promise<Figure[]>
     }
     for (const key of ['throughput', ...SIZES] as const)
       report({ label: `${key}, ${TREND}`, measures: { ratio: trend(intervals.map((interval) => interval[key])) } });
-    await producing;
     await traffic.finish();
     report(traffic.ledger.verdict());
     report({ label: 'peak resident memory', measures: { megabytes: servers.peakMegabytes() } });

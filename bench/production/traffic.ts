@@ -10,7 +10,6 @@ import type { ApplicationSettings, WorkReport } from './applications.ts';
 import { Ledger } from './ledger.ts';
 
 export interface Workload {
-  readonly seconds: number;
   /** Runs per second, over all queues. */
   readonly rate: number;
   readonly payloadBytes: number;
@@ -29,7 +28,7 @@ const FINISH_MS_MAX = 60_000;
 const TICK_MS = 5;
 
 export class Traffic {
-  readonly ledger: Ledger;
+  readonly ledger = new Ledger();
   /** Time from the call to its response, and to the handler's start. Replace them to begin a new interval. */
   enqueues = new Latencies();
   starts = new Latencies();
@@ -40,13 +39,12 @@ export class Traffic {
   #group: ChildGroup | undefined;
   #producer: Client | undefined;
   #pendingCalls = 0;
-  #isClosed = false;
+  #isStopped = false;
 
   constructor(endpoint: Endpoint, workload: Workload) {
     this.#endpoint = endpoint;
     this.#workload = workload;
     this.#names = Array.from({ length: workload.queues }, (_none, number) => `q${number}`);
-    this.ledger = new Ledger(workload.seconds * workload.rate);
   }
 
   /** Creates the queues, and resolves when all workers are connected. */
@@ -78,18 +76,19 @@ export class Traffic {
       throw new Error(`not all workers connected within ${START_MS_MAX / 1_000} s`);
   }
 
-  /** Enqueues at the fixed rate, without waiting for responses. */
+  /** Enqueues at the fixed rate, without waiting for responses, until `finish` or `close`. */
   async produce(): Promise<void> {
-    const { seconds, rate } = this.#workload;
+    const { rate } = this.#workload;
     const beganMs = nowMs();
-    for (let run = 0; run < seconds * rate && !this.#isClosed; await pause(TICK_MS)) {
-      const due = Math.min(seconds, (nowMs() - beganMs) / 1_000) * rate;
+    for (let run = 0; !this.#isStopped; await pause(TICK_MS)) {
+      const due = ((nowMs() - beganMs) * rate) / 1_000;
       while (run < due) void this.#enqueue(run++);
     }
   }
 
   /** Waits for the handlers, and then for the servers: a run whose result was lost has yet to be repeated. */
   async finish(): Promise<void> {
+    this.#isStopped = true;
     const isDone = async (): Promise<boolean> =>
       this.#pendingCalls + this.ledger.unfinished === 0 && (await this.#allQueues(({ active }) => active === 0));
     const isInTime = await this.#waitFor(isDone, FINISH_MS_MAX);
@@ -100,7 +99,7 @@ export class Traffic {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#isStopped = true;
     await this.#producer?.close();
     await this.#group?.close();
   }

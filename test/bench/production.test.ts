@@ -4,7 +4,7 @@ import { Ledger } from '../../bench/production/ledger.ts';
 import { trend } from '../../bench/production/soak.ts';
 
 test('a run that finishes before its enqueue is answered is not lost', () => {
-  const ledger = new Ledger(1);
+  const ledger = new Ledger();
 
   ledger.start(0);
   ledger.finish(0);
@@ -14,7 +14,7 @@ test('a run that finishes before its enqueue is answered is not lost', () => {
 });
 
 test('a repeated run does not make up for a lost one', () => {
-  const ledger = new Ledger(3);
+  const ledger = new Ledger();
   ledger.accept(0);
   ledger.accept(1);
   ledger.reject('no-leader');
