@@ -8,6 +8,7 @@ import type { HttpEndpoint } from './client.ts';
 export interface SocketListener {
   readonly onOpen: (isLeader: boolean) => void;
   readonly onMessage: (text: string) => void;
+  readonly onPong?: () => void;
   /** Called once, also if the socket never opened, but not after `destroy`. */
   readonly onClose: (end: SocketEnd) => void;
 }
@@ -20,7 +21,7 @@ export type SocketEnd =
   | { readonly how: 'refused'; readonly status: number };
 
 const NORMAL_CLOSURE = 1000;
-const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
+export const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([408, 429, 502, 503, 504]);
 
 let library: Promise<typeof WebSocket> | undefined;
 
@@ -49,6 +50,10 @@ export class ClientSocket {
     this.#socket?.send(text);
   }
 
+  ping(): void {
+    this.#socket?.ping();
+  }
+
   /** Sets whether the open socket keeps the process alive, as it does at first. */
   keepProcessAlive(isKept: boolean): void {
     if (isKept) this.#connection?.ref();
@@ -72,6 +77,7 @@ export class ClientSocket {
     });
     socket.on('unexpected-response', (_request, response) => this.#end(refusalOf(response)));
     socket.on('message', (message) => this.#listener?.onMessage(message.toString()));
+    socket.on('pong', () => this.#listener?.onPong?.());
     socket.on('error', (cause) => this.#end({ how: 'unavailable', cause }));
     socket.on('close', (code) => this.#end({ how: code === NORMAL_CLOSURE ? 'clean' : 'unavailable' }));
   }
