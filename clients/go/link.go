@@ -208,7 +208,7 @@ func (l *link) poll(ctx context.Context) error {
 	}
 	if !l.fellBack {
 		l.fellBack = true
-		l.logger.InfoContext(ctx, fallbackNote, "cause", l.refusal)
+		l.logger.WarnContext(ctx, fallbackNote, "cause", l.refusal)
 	}
 	answer.Seq = seq
 	l.succeeded(ctx)

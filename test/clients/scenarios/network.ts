@@ -118,4 +118,6 @@ async function worksByPolling(scene: Scene, node: DevNode, streams: 'buffer' | '
   assert.deepEqual(results, range(10));
   assert.equal(driver.events({ event: 'started' }).length, 11);
   assert.ok(proxy.count(POLL) > 0);
+  const notes = driver.events({ event: 'warning' }).filter((event) => JSON.stringify(event).includes('WebSocket'));
+  assert.equal(notes.length, HAS_WEBSOCKETS ? 1 : 0);
 }

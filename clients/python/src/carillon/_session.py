@@ -296,7 +296,7 @@ class Session:
             raise
         if response is not None:
             if not self._has_polled:
-                logger.info(_FALLBACK_NOTE, self._spec.queue, self._refusal)
+                logger.warning(_FALLBACK_NOTE, self._spec.queue, self._refusal)
             self._has_polled = True
             self._apply(response)
 
