@@ -1,5 +1,6 @@
 /** One HTTP server of a client: its connections, and what all requests to it have in common. */
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
+import type { SecureContext } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { CALLER_HEADER } from '../api/http-constants.ts';
 import { CodedError } from '../base/errors.ts';
@@ -53,7 +54,7 @@ export class HttpTarget implements Target {
       keepAlive: true,
       keepAliveMsecs: KEEP_ALIVE_PROBE_MS,
       autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
-      ...trust,
+      ...(trust.ca === undefined ? {} : { secureContext: secureContextOf(trust.ca) }),
     });
     if (caPin !== undefined) pinAgent(agent, base, caPin);
     this.endpoint = { url: base.origin + this.#prefix, headers, agent, ...trust };
@@ -129,6 +130,15 @@ export class HttpTarget implements Target {
     request.on('error', (cause) => fail((isSent && isOpen ? unanswered : unreachable)(this, cause, timeoutMs)));
     request.end(body);
   }
+}
+
+const secureContexts = new WeakMap<readonly string[], SecureContext>();
+
+/** Given only `ca`, Node parses and stores all the certificates again for each connection. */
+function secureContextOf(ca: readonly string[]): SecureContext {
+  const context = secureContexts.get(ca) ?? process.getBuiltinModule('node:tls').createSecureContext({ ca: [...ca] });
+  secureContexts.set(ca, context);
+  return context;
 }
 
 function timeOut(request: ClientRequest): void {

@@ -22,11 +22,11 @@ const VALID_BITS = 20n;
 const SOURCE = `
 const { parentPort, workerData: pulse } = require('node:worker_threads');
 const workers = new Map();
-let ca;
+let trust = {};
 parentPort.on('message', (message) => {
-  if (message.id === undefined) ca = message.ca;
+  if (message.id === undefined) trust = message;
   else if (message.url === undefined) workers.delete(message.id);
-  else workers.set(message.id, { ...message, ca });
+  else workers.set(message.id, { ...message, trust });
 });
 let lastPulse = Atomics.load(pulse, 0);
 setInterval(() => {
@@ -45,10 +45,11 @@ setInterval(() => {
   }
 }, ${CHECK_MS});
 
-function renew({ url, headers, ca, body, renewal }) {
+function renew({ url, headers, trust, body, renewal }) {
   const sentMs = process.hrtime.bigint() / 1000000n;
   const { request } = url.startsWith('https:') ? require('node:https') : require('node:http');
-  const options = { method: 'POST', headers, ca, signal: AbortSignal.timeout(${REQUEST_TIMEOUT_MS}) };
+  trust.context ??= trust.ca && require('node:tls').createSecureContext(trust);
+  const options = { method: 'POST', headers, secureContext: trust.context, signal: AbortSignal.timeout(${REQUEST_TIMEOUT_MS}) };
   request(url, options, async (response) => {
     const { valid_ms: validMs } = await require('node:stream/consumers').json(response).catch(() => null) ?? {};
     if (!Number.isInteger(validMs) || validMs <= 0) return;
