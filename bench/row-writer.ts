@@ -1,7 +1,8 @@
 /** Adds rows to the states of stopped nodes, beside those that are there. */
 
+import { HASH_KEY, readRowHash } from '../src/scheduler/state/core/overlay.ts';
 import { hashRow } from '../src/scheduler/state/core/row-hash.ts';
-import { HASH_KEY, readMeta, readRowHash } from '../src/scheduler/state/core/state.ts';
+import { readMeta } from '../src/scheduler/state/core/state.ts';
 import { encodeRow } from '../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../src/scheduler/state/model/row-keys.ts';
 import type { Row, Storage, Write } from '../src/store/storage.ts';

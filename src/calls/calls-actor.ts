@@ -297,7 +297,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   }
 
   #onEvent(event: StateEvent): void {
-    if (event.type === 'run-ended') return this.#watchers.ended(event.run, event.finished);
+    if (event.type === 'run-ended') return this.#watchers.ended(event);
     if (event.type === 'job-deleted') return this.#watchers.onJobDeleted(event.uid);
     if (event.type !== 'answered') return;
     const pending = this.#pending.get(event.scope);

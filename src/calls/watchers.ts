@@ -2,8 +2,9 @@
 import { parseRunId, partsOfRun } from '../jobs/ids.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { isLarge, lastExecutions } from '../scheduler/state/history/large-run.ts';
+import type { StateEvent } from '../scheduler/state/model/event.ts';
 import type { FinishedRun } from '../scheduler/state/model/intent.ts';
-import { finishedRun } from '../scheduler/state/model/reader.ts';
+import { finishedRun, finishedRunOf } from '../scheduler/state/model/reader.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { hasEnded, type RunRow } from '../scheduler/state/model/run-row.ts';
 
@@ -43,9 +44,9 @@ export class Watchers {
     this.#size += 1;
   }
 
-  /** `fromEvent` is the finished run, if the event carries it. */
-  ended(run: string, fromEvent: FinishedRun | null): void {
-    if (this.#byRun.has(run)) this.#notify(run, fromEvent ?? this.#read(run) ?? null);
+  ended(event: Extract<StateEvent, { type: 'run-ended' }>): void {
+    const { run } = event;
+    if (this.#byRun.has(run)) this.#notify(run, finishedRunOf(this.#state, event) ?? this.#read(run) ?? null);
   }
 
   #notify(run: string, finished: FinishedRun | null): void {

@@ -6,7 +6,7 @@
  */
 
 import { CodedError } from '../base/errors.ts';
-import { readRowHash } from '../scheduler/state/core/state.ts';
+import { readRowHash } from '../scheduler/state/core/overlay.ts';
 import { FIRST_NAME, pointToState, readStateNames, replaceWithEmptyState } from '../scheduler/storage/state-names.ts';
 import { findCorruption, recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';

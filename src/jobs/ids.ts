@@ -93,20 +93,18 @@ export function orderedRunIdOf(
   cause: Cause | typeof WORKFLOW_LETTER,
   { createdMs, ordinal, index }: RunOrder,
 ): string {
-  const order = `${sortable(createdMs, TIME_LENGTH)}${sortable(ordinal, ORDINAL_LENGTH)}`;
   // The hash keeps a mistyped id from being that of another run.
-  let check = '';
-  let bits = mix32(createdMs) ^ mix32(index) ^ ordinal;
-  while (check.length < CHECK_LENGTH) {
-    bits = mix32(bits + index + 1);
-    check += sortable(bits, 5);
-  }
-  return `${uid}-${cause}${order}${check.slice(0, CHECK_LENGTH)}`;
+  const first = mix32((mix32(createdMs) ^ mix32(index) ^ ordinal) + index + 1);
+  const second = mix32(first + index + 1);
+  const third = mix32(second + index + 1);
+  const check = `${sortable(first, 5)}${sortable(second, 5)}${sortable(third >>> 10, 3)}`;
+  // Unlike a template, `join` gives a string in one piece, which `JSON.stringify` needs for its fast path.
+  return [uid, '-', cause, sortableTime(createdMs), sortable(ordinal, ORDINAL_LENGTH), check].join('');
 }
 
 /** Whether `orderedRunIdOf` made the id at `createdMs`. No other run, of any feature level, has ever had such an id. */
 export function isOrderedRunId(run: string, createdMs: number): boolean {
-  return run.startsWith(sortable(createdMs, TIME_LENGTH), run.length - HASH_LENGTH);
+  return run.startsWith(sortableTime(createdMs), run.length - HASH_LENGTH);
 }
 
 /** The creation time in an id from `orderedRunIdOf`, or a run's scheduled time. Meaningless for an older, hashed id. */
@@ -114,11 +112,13 @@ export function timeOfRunId({ key, nominalMs }: RunIdParts): number {
   return nominalMs ?? [...key.slice(0, TIME_LENGTH)].reduce((ms, char) => 32 * ms + SORTED_BASE32.indexOf(char), 0);
 }
 
+/** Returns the last `length` digits in base 32, at most five. */
 function sortable(value: number, length: number): string {
-  let text = '';
-  for (let rest = value; text.length < length; rest = Math.floor(rest / 32)) text = SORTED_BASE32[rest % 32] + text;
-  return text;
+  const digit = (place: number): number => SORTED_BASE32.charCodeAt((value >>> (5 * place)) & 31);
+  return String.fromCharCode(digit(4), digit(3), digit(2), digit(1), digit(0)).slice(5 - length);
 }
+
+const sortableTime = cacheLast((ms: number) => `${sortable(ms / 32 ** 5, TIME_LENGTH - 5)}${sortable(ms, 5)}`);
 
 export function parseRunId(text: string): RunIdParts | undefined {
   const match = RUN_ID.exec(text);
@@ -146,7 +146,7 @@ export function parseWorkflowId(text: string): string | undefined {
 
 /** Splits a valid run id into the job's uid and the row key `<cause><key>`. */
 export const partsOfRun = cacheLast((run): readonly [uid: string, key: string] => {
-  const cut = run.lastIndexOf('-');
+  const cut = endOfUid(run);
   const uid = run.slice(0, cut);
   // `keys` compares identical strings faster than equal ones.
   return [uid === memo.uid ? memo.uid : uid, run.slice(cut + 1)];
@@ -154,13 +154,21 @@ export const partsOfRun = cacheLast((run): readonly [uid: string, key: string] =
 
 /** `run` must be a valid run id. */
 export function causeOfRun(run: string): Cause {
-  return run[run.lastIndexOf('-') + 1] as Cause;
+  return run[endOfUid(run) + 1] as Cause;
+}
+
+/** Most IDs end with a hash, and `lastIndexOf` is slow. */
+function endOfUid(run: string): number {
+  const beforeHash = run.length - HASH_LENGTH - 2;
+  return beforeHash > 0 && run[beforeHash] === '-' && !run.includes('-', beforeHash + 1)
+    ? beforeHash
+    : run.lastIndexOf('-');
 }
 
 export function executionIdOf(run: string, ordinal: number, attempt: number): string {
-  assert(isIndex(ordinal, ORDINAL_MAX), `not an ordinal: ${ordinal}`);
-  assert(isIndex(attempt, ORDINAL_MAX) && attempt >= 1, `not an attempt: ${attempt}`);
-  return `${run}-${ordinal}-${attempt}`;
+  if (!isIndex(ordinal, ORDINAL_MAX)) assert.fail(`not an ordinal: ${ordinal}`);
+  if (!isIndex(attempt, ORDINAL_MAX) || attempt < 1) assert.fail(`not an attempt: ${attempt}`);
+  return [run, ordinal, attempt].join('-');
 }
 
 export const parseExecutionId = cacheLast(readExecutionId);
@@ -168,11 +176,10 @@ export const parseExecutionId = cacheLast(readExecutionId);
 function readExecutionId(text: string): ExecutionIdParts | undefined {
   const match = EXECUTION_ID.exec(text);
   if (match === null) return undefined;
-  const run = match[1] as string;
-  const ordinal = decimal(match[2] as string, ORDINAL_MAX);
-  const attempt = decimal(match[3] as string, ORDINAL_MAX);
-  if (ordinal === undefined || attempt === undefined || attempt < 1) return undefined;
-  return parseRunId(run) === undefined ? undefined : { run, ordinal, attempt };
+  const [, run = '', uid = '', scheduledMs] = match;
+  const [ordinal, attempt] = [Number(match[4]), Number(match[5])];
+  if (ordinal > ORDINAL_MAX || attempt > ORDINAL_MAX || Number(scheduledMs ?? 0) > TIME_MS_MAX) return undefined;
+  return uid === memo.uid || parseUid(uid) !== undefined ? { run, ordinal, attempt } : undefined;
 }
 
 export function uidOfExecution(text: string): string | undefined {
@@ -215,7 +222,6 @@ const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567';
 const SORTED_BASE32 = '234567abcdefghijklmnopqrstuvwxyz';
 const TIME_LENGTH = 9;
 const ORDINAL_LENGTH = 4;
-const CHECK_LENGTH = HASH_LENGTH - TIME_LENGTH - ORDINAL_LENGTH;
 /** The latest time that a `Date` can represent. */
 const TIME_MS_MAX = 8_640_000_000_000_000;
 const ORDINAL_MAX = 0xffff_ffff;
@@ -224,7 +230,9 @@ const BASE36 = '0|[1-9a-z][0-9a-z]{0,9}';
 const UID = new RegExp(`^(${BASE36})-(${BASE36})$`);
 const UID_KEY = /^[0-9a-z]{4}-[0-9a-z]{10}$/;
 const RUN_ID = new RegExp(`^([0-9a-z]{1,10}-[0-9a-z]{1,10})-([${Object.values(CAUSE).join('')}])([0-9a-z]{1,26})$`);
-const EXECUTION_ID = /^(.{1,64})-([0-9]{1,10})-([0-9]{1,10})$/;
+const DECIMAL = '0|[1-9][0-9]{0,15}';
+const RUN_KEY = `${CAUSE.schedule}(${DECIMAL})|(?!${CAUSE.schedule})[${Object.values(CAUSE).join('')}][a-z2-7]{26}`;
+const EXECUTION_ID = new RegExp(`^(([0-9a-z]{1,10}-[0-9a-z]{1,10})-(?:${RUN_KEY}))-(${DECIMAL})-([1-9][0-9]{0,9})$`);
 const HASH = /^[a-z2-7]{26}$/;
 
 function isIndex(value: number, max: number): boolean {

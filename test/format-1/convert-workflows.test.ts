@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { storeTriggerList } from '../../src/format-1/rows/convert-workflows.ts';
-import { HASH_KEY } from '../../src/scheduler/state/core/state.ts';
+import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
 import type { RestoredRow } from '../../src/scheduler/state/model/meta-fields.ts';
 import { FrozenMachine } from '../scheduler/frozen-machine.ts';
 import { checkState } from '../scheduler/invariants.ts';

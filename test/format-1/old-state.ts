@@ -1,7 +1,7 @@
 /** Converts a frozen machine's rows in each of the ways that a server can. */
 import assert from 'node:assert/strict';
 import type { OldState } from '../../src/format-1/contract.ts';
-import { HASH_KEY } from '../../src/scheduler/state/core/state.ts';
+import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
 import type { RestoredRow } from '../../src/scheduler/state/model/meta-fields.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import type { Row } from '../../src/store/storage.ts';

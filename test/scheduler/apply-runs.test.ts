@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { type ExecutionOutcome, UNKNOWN_FINISH } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { Target } from '../../src/scheduler/state/model/command.ts';
+import { finishedRunOf } from '../../src/scheduler/state/model/reader.ts';
 import type { Wait } from '../../src/scheduler/state/model/run-row.ts';
 import { checkState } from './invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from './machine.ts';
@@ -378,11 +379,14 @@ test('an ephemeral job goes with its first success, and says how its run ended',
   machine.finish(`${run}-0-2`, 'succeeded');
 
   const ended = machine.events.find((event) => event.type === 'run-ended');
-  assert.deepEqual(ended?.type === 'run-ended' && ended.finished?.executions.map(({ id, state }) => [id, state]), [
-    [`${run}-0-1`, 'failed'],
-    [`${run}-0-2`, 'succeeded'],
-  ]);
-  const job = ended?.type === 'run-ended' ? ended.finished?.job : null;
+  assert.deepEqual(
+    ended?.type === 'run-ended' && finishedRunOf(machine.state, ended)?.executions.map(({ id, state }) => [id, state]),
+    [
+      [`${run}-0-1`, 'failed'],
+      [`${run}-0-2`, 'succeeded'],
+    ],
+  );
+  const job = ended?.type === 'run-ended' ? finishedRunOf(machine.state, ended)?.job : null;
   assert.deepEqual([job?.successCount, job?.errorCount, job?.status], [1, 1, 'success']);
   assert.equal(machine.uid('job'), undefined);
   checkState(machine);

@@ -12,7 +12,8 @@ import { Schedules } from '../../src/scheduler/leader/planning/schedules.ts';
 import { apply } from '../../src/scheduler/state/apply.ts';
 import { jobRow, statusRow } from '../../src/scheduler/state/core/apply-context.ts';
 import { callOf, limitToFeatureLevel } from '../../src/scheduler/state/core/idempotency.ts';
-import { HASH_KEY, State } from '../../src/scheduler/state/core/state.ts';
+import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
+import { State } from '../../src/scheduler/state/core/state.ts';
 import {
   type Command,
   decodeCommand,

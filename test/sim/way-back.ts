@@ -6,7 +6,7 @@
  */
 
 import type { Random } from '../../src/base/random.ts';
-import { HASH_KEY } from '../../src/scheduler/state/core/state.ts';
+import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import type { RestoredRow, RestoreStep } from '../../src/scheduler/state/model/meta-fields.ts';

@@ -14,8 +14,9 @@ import {
   type Storage,
   type StorageSnapshot,
 } from '../../store/storage.ts';
+import { HASH_KEY, readRowHash } from '../state/core/overlay.ts';
 import { hashRow } from '../state/core/row-hash.ts';
-import { HASH_KEY, readMeta, readRowHash, type State } from '../state/core/state.ts';
+import { readMeta, type State } from '../state/core/state.ts';
 import { checkLevel, isOfFormat1 } from '../state/model/feature-level.ts';
 import { decodeRow } from '../state/model/row-bytes.ts';
 import { keys } from '../state/model/row-keys.ts';

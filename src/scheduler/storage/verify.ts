@@ -6,8 +6,9 @@ import { messageOf } from '../../base/errors.ts';
 import type { Disk } from '../../store/disk.ts';
 import { isCorruptionError } from '../../store/open-error.ts';
 import type { Storage, StorageSnapshot } from '../../store/storage.ts';
+import { HASH_KEY, readRowHash } from '../state/core/overlay.ts';
 import { hashRow } from '../state/core/row-hash.ts';
-import { HASH_KEY, readMeta, readRowHash } from '../state/core/state.ts';
+import { readMeta } from '../state/core/state.ts';
 import { keys } from '../state/model/row-keys.ts';
 
 /** Records the state's name, index and hash at a clean shutdown. Emptied at each start. */

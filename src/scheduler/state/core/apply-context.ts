@@ -76,7 +76,7 @@ export function statusRow(state: Pick<State, 'get'>, uid: string): StatusRow {
 
 /** Returns the entry's own copy, which later patches change in place. Take values from an earlier read before patching. */
 export function patchStatus(state: State, uid: string, change: Partial<StatusRow>): StatusRow {
-  return state.patch(keys.status(uid), statusRow(state, uid), change);
+  return Object.assign(state.editStatus(uid, statusRow(state, uid)), change);
 }
 
 /** Returns a run referenced by a row or an entry, which exists as long as its job does. */
@@ -157,7 +157,7 @@ export function secretsFlag(...parts: readonly unknown[]): Pick<JobRow, 'readsSe
 }
 
 export function countInMeta(state: State, counter: 'waits' | 'lanes' | 'later', sign: 1 | -1): void {
-  state.patch(keys.meta, state.meta, { [counter]: (state.meta[counter] ?? 0) + sign });
+  state.setMeta(counter, (state.meta[counter] ?? 0) + sign);
 }
 
 /** Returns what orders and identifies the job's next run or workflow run. */
@@ -169,10 +169,12 @@ export function nextRunOrder(
   const { groupMs, groupOrdinal } = status;
   const createdMs = Math.max(loggedMs, groupOrdinal + 1 >= 1_000_000 ? groupMs + 1 : groupMs);
   const ordinal = createdMs === groupMs ? groupOrdinal + 1 : 0;
-  state.patch(keys.status(uid), status, { groupMs: createdMs, groupOrdinal: ordinal });
+  const edited = state.editStatus(uid, status);
+  edited.groupMs = createdMs;
+  edited.groupOrdinal = ordinal;
   return { createdMs, ordinal, index };
 }
 
 export function groupOf({ createdMs, ordinal }: Omit<RunOrder, 'index'>): string {
-  return `${createdMs}${padded(ordinal, 6)}`;
+  return [createdMs, padded(ordinal, 6)].join('');
 }

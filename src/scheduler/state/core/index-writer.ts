@@ -1,9 +1,10 @@
 /** Changes a sorted index (`model/sorted-index.ts`). A log entry copies each page once, however often it changes it. */
 import { crc32Of, mix32 } from '../../../base/hash.ts';
-import { IndexReader, type IndexRow, type IndexSource, NO_PAGE, positionOf } from '../model/sorted-index.ts';
+import { IndexReader, type IndexRow, type IndexSource, type Leaf, NO_PAGE, positionOf } from '../model/sorted-index.ts';
 
 export interface PageStore extends IndexSource {
   put(key: string, row: IndexRow): void;
+  create(key: string, row: IndexRow, isUnique: true): void;
   delete(key: string): void;
   /** Registers how to undo a change that was made to a row in place. */
   onRollback(undo: () => void): void;
@@ -22,11 +23,43 @@ export class IndexWriter extends IndexReader {
 
   /** Returns false if the entry is there already. */
   add(entry: string): boolean {
-    const own = levelOf(entry);
+    const level = levelOf(entry);
+    const leaf = this.leafOf(entry);
+    const at = positionOf(leaf.list, entry);
+    if ((at < leaf.list.length ? leaf.list[at] : leaf.next) === entry) return false;
+    if (level > 0) this.#split(entry, level);
+    else if (leaf.isCopy) {
+      const list = leaf.list as string[];
+      if (at === list.length) list.push(entry);
+      else list.splice(at, 0, entry);
+      this.#store.onRollback(() => list.splice(at, 1));
+    } else this.#setLeaf(leaf, leaf.list.toSpliced(at, 0, entry));
+    return true;
+  }
+
+  /** Returns false if the entry is not there. */
+  delete(entry: string): boolean {
+    const leaf = this.leafOf(entry);
+    const at = leaf.list.indexOf(entry);
+    if (at === -1 && leaf.next !== entry) return false;
+    if (at === -1) this.#join(entry);
+    else if (leaf.isCopy && leaf.list.length > 1) {
+      const list = leaf.list as string[];
+      if (at === 0) list.shift();
+      else list.splice(at, 1);
+      this.#store.onRollback(() => list.splice(at, 0, entry));
+    } else this.#setLeaf(leaf, leaf.list.toSpliced(at, 1));
+    return true;
+  }
+
+  /** Adds an entry above level 0. The lower entries that follow it move to its page. */
+  #split(entry: string, own: number): void {
+    this.leaves = [];
+    // Saves a disk read.
+    this.pages.set(entry, NO_PAGE);
     for (let level = Math.max(own, this.levels - 1), owner = ''; level >= 0; level -= 1) {
       const list = this.list(owner, level);
       const at = positionOf(list, entry);
-      if (at < list.length && list[at] === entry) return false;
       if (level === own) this.#setList(owner, level, list.toSpliced(at, 0, entry));
       else if (level < own && at < list.length) {
         this.#setList(owner, level, list.slice(0, at));
@@ -34,11 +67,11 @@ export class IndexWriter extends IndexReader {
       }
       if (at > 0) owner = list[at - 1] as string;
     }
-    return true;
   }
 
-  /** Returns false if the entry is not there. */
-  delete(entry: string): boolean {
+  /** The reverse of `#split`. */
+  #join(entry: string): void {
+    this.leaves = [];
     let isFound = false;
     for (let level = this.levels - 1, owner = ''; level >= 0; level -= 1) {
       const list = this.list(owner, level);
@@ -52,7 +85,13 @@ export class IndexWriter extends IndexReader {
       }
       if (at > 0) owner = list[at - 1] as string;
     }
-    return isFound;
+  }
+
+  #setLeaf(leaf: Leaf, list: string[]): void {
+    this.#setList(leaf.owner, 0, list);
+    leaf.list = list;
+    // A page may drop an empty list.
+    leaf.isCopy = list.length > 0;
   }
 
   #setList(owner: string, level: number, list: readonly string[]): void {
@@ -72,7 +111,8 @@ export class IndexWriter extends IndexReader {
       const copy: IndexRow = { type: 'index', lists };
       this.#copies.add(copy);
       this.pages.set(owner, copy);
-      this.#store.put(this.keyOf(owner), copy);
+      if (page === NO_PAGE) this.#store.create(this.keyOf(owner), copy, true);
+      else this.#store.put(this.keyOf(owner), copy);
     }
   }
 }

@@ -1,28 +1,7 @@
-/** The row cache: a cell holds one row in memory, and clean cells are evicted with a second-chance policy. */
+/** The row cache: clean cells are evicted with a second-chance policy. */
 import { Ring } from '../../../actors/ring.ts';
 import type { StateRow } from '../model/rows.ts';
-
-export interface Cell {
-  readonly key: string;
-  /** Null if the row does not exist. Undefined if not decoded yet; many rows are deleted without being read. */
-  row: StateRow | null | undefined;
-  /** The row's last computed contribution to the row hash; 0 for no row. */
-  hash: number;
-  /** The stored or last encoded bytes; undefined once the row is changed or decoded. */
-  bytes: Uint8Array | null | undefined;
-  /** The changed row's encoding, if `State.seal` has computed it. */
-  sealed: { readonly bytes: Uint8Array; readonly hash: number } | undefined;
-  isDirty: boolean;
-  /** The current flush has not encoded this cell yet. */
-  isAwaited: boolean;
-  /** Whether the key exists on disk or is being written. If not, a delete need not be written. */
-  isStored: boolean;
-  /** Number of unfinished flushes that include this cell. */
-  writing: number;
-  /** Accessed since it was last considered for eviction. */
-  isUsed: boolean;
-  queue: Ring<Cell> | null;
-}
+import type { Cell } from './cell.ts';
 
 /** Capacity for rows that the next fire or finish reads: enough for 10,000 running jobs, at about 600 bytes each. */
 const LIVE_MAX = 60_000;
@@ -48,6 +27,13 @@ export class RowCache {
     if (cell.isDirty || cell.writing > 0) return;
     if (cell.queue === null) this.#push(cell);
     else if (cell.queue === this.#live && !isLive(cell.row)) this.#forget(cell);
+  }
+
+  /** After a flush. Sealed rows, and rows that were deleted without a read, are unlikely to be read again. */
+  keepWritten(cell: Cell): void {
+    if (cell.isDirty || cell.writing > 0) return;
+    if (cell.row === undefined || (cell.row === null && cell.queue === null)) this.#forget(cell);
+    else this.keep(cell);
   }
 
   evict(): void {
@@ -83,6 +69,7 @@ export class RowCache {
     this.#cells.delete(cell.key);
     // Free the row, since the queue may reference the cell for a long time.
     cell.row = null;
+    cell.bytes = undefined;
   }
 }
 

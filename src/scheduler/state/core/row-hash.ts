@@ -16,7 +16,8 @@ export function hashRow(key: string, value: Uint8Array): number {
   let hash = crc32Of(key) | 0;
   let sum = 0;
   let arrays = 0;
-  for (let at = 0; at < value.length; at += 1) {
+  const length = value.length | 0;
+  for (let at = 0; at < length; at += 1) {
     const byte = value[at] as number;
     if (byte === OPEN_OBJECT) {
       outer.push(hash, sum, arrays);
@@ -35,11 +36,12 @@ export function hashRow(key: string, value: Uint8Array): number {
       if (byte === OPEN_ARRAY) arrays += 1;
       else if (byte === CLOSE_ARRAY) arrays -= 1;
       hash = Math.imul(hash ^ byte, FNV_PRIME);
-      for (let isText = byte === QUOTE, isEscaped = false; isText && ++at < value.length; ) {
+      if (byte !== QUOTE) continue;
+      while (++at < length) {
         const next = value[at] as number;
         hash = Math.imul(hash ^ next, FNV_PRIME);
-        isText = isEscaped || next !== QUOTE;
-        isEscaped = !isEscaped && next === BACKSLASH;
+        if (next === QUOTE) break;
+        if (next === BACKSLASH && ++at < length) hash = Math.imul(hash ^ (value[at] as number), FNV_PRIME);
       }
     }
   }

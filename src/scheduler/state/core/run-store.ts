@@ -6,11 +6,18 @@
 import { type ExecutionIdParts, isOrderedRunId, parseExecutionId, partsOfRun, uidKey } from '../../../jobs/ids.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow } from '../model/rows.ts';
-import { countersOf, type RunCounter } from '../model/run-counts.ts';
+import { countRun } from '../model/run-counts.ts';
 import { historyEntry, historyText } from '../model/run-history.ts';
 import { type Listing, lanePrefix, listingsOfRun, listingsOfWait } from '../model/run-index.ts';
-import type { Ending, Run, RunNotes, RunRow, Wait, WaitRow } from '../model/run-row.ts';
-import type { StatusRow } from '../model/status-row.ts';
+import {
+  type Ending,
+  hasEnded,
+  type Run,
+  type RunNotes,
+  type RunRow,
+  type Wait,
+  type WaitRow,
+} from '../model/run-row.ts';
 import { countInMeta, findStatus, type Writing } from './apply-context.ts';
 import type { State } from './state.ts';
 import { changeTimer } from './timers.ts';
@@ -18,14 +25,14 @@ import { changeTimer } from './timers.ts';
 /** For `transitions.ts`, and for the conversion of older data. With `isNew`, throws if the run exists. */
 export function storeRun(applying: Writing, run: RunRow, isNew = false): void {
   const { state } = applying;
-  const key = keys.run(...partsOfRun(run.id));
+  const key = keys.runById(run.id);
   if (isNew) state.create(key, run, hasUniqueId(run));
   reindex(applying, isNew ? undefined : state.replace(key, run), run);
 }
 
 /** The caller removes the run's further rows, and its entry in the job's history. */
 export function deleteRun(applying: Writing, id: string): void {
-  const before = applying.state.replace<RunRow>(keys.run(...partsOfRun(id)), null);
+  const before = applying.state.replace<RunRow>(keys.runById(id), null);
   if (before !== undefined) reindex(applying, before, undefined);
 }
 
@@ -47,7 +54,7 @@ export function patchRun(state: State, uid: string, key: string, change: Patch):
   if (row === undefined) throw new Error(`job ${uidKey(uid)} has no run ${key}`);
   const listed = row.number === undefined ? undefined : historyEntry(state, uid, row.number);
   if (listed?.seal !== undefined) {
-    state.index(keys.history(uid)).delete(historyText(listed));
+    state.index(keys.history(uid)).delete(listed.text);
     state.index(keys.history(uid)).add(historyText({ number: listed.number, run: key }));
   }
   const changed = { ...row, ...change } as RunRow;
@@ -56,8 +63,12 @@ export function patchRun(state: State, uid: string, key: string, change: Patch):
 }
 
 /** Stores a new or ended attempt. Returns the run's fields that have changed with it, which the caller must store. */
-export function storeAttempt(state: State, run: Run, row: ExecutionRow): Pick<Run, 'attempts' | 'attempt'> {
-  const { ordinal, attempt } = parseExecutionId(row.id) as ExecutionIdParts;
+export function storeAttempt(
+  state: State,
+  run: Run,
+  row: ExecutionRow,
+  { ordinal, attempt }: Omit<ExecutionIdParts, 'run'> = parseExecutionId(row.id) as ExecutionIdParts,
+): Pick<Run, 'attempts' | 'attempt'> {
   const keyOf = (number: number): string => keys.execution(...partsOfRun(run.id), ordinal, number);
   const attempts = Math.max(run.attempts, attempt);
   const isNew = row.state === 'assigned';
@@ -81,16 +92,18 @@ function reindex(applying: Writing, before: RunRow | undefined, after: RunRow | 
   const [uid, key] = partsOfRun(((after ?? before) as RunRow).id);
   relist(applying, uid, before ? listingsOfRun(before) : [], after ? listingsOfRun(after) : []);
   announce(applying, before?.wait, after?.wait);
-  const status = findStatus(state, uid);
+  const stored = findStatus(state, uid);
   // A deleted job has no counters.
-  if (status === undefined) return;
-  const change: Partial<Record<RunCounter, number>> & { queued?: string | null } = {};
-  const [old, now] = [countersOf(before), countersOf(after)];
-  for (const name of old) if (!now.includes(name)) change[name] = status[name] - 1;
-  for (const name of now) if (!old.includes(name)) change[name] = status[name] + 1;
-  if (after?.on === 'overlap') change.queued = key;
-  else if (status.queued === key) change.queued = null;
-  if (old.length + now.length > 0) state.patch<StatusRow>(keys.status(uid), status, change);
+  if (stored === undefined || !(isActive(before) || isActive(after))) return;
+  const status = state.editStatus(uid, stored);
+  if (before !== undefined) countRun(status, before, -1);
+  if (after !== undefined) countRun(status, after, 1);
+  if (after?.on === 'overlap') status.queued = key;
+  else if (status.queued === key) status.queued = null;
+}
+
+function isActive(run: RunRow | undefined): boolean {
+  return run !== undefined && !hasEnded(run);
 }
 
 function relist(applying: Writing, uid: string, before: readonly Listing[], after: readonly Listing[]): void {

@@ -8,6 +8,7 @@
  * Each function stores `run` in its new phase, together with any other fields that the caller has changed.
  */
 import { RUN_PHASES, type RunEnd, type RunPhase } from '../../../jobs/run.ts';
+import { isAtLevel } from '../model/feature-level.ts';
 import {
   type EndedRun,
   type Ending,
@@ -21,6 +22,7 @@ import {
 import type { ApplyContext } from './apply-context.ts';
 import { trackForPurge } from './purged-runs.ts';
 import { storeRun, storeTargetWait } from './run-store.ts';
+import type { Mutable } from './state.ts';
 
 const SUCCESSORS: Readonly<Partial<Record<RunPhase, readonly RunPhase[]>>> = {
   delayed: ['delayed', 'waiting', 'cancelled', 'missed'],
@@ -69,10 +71,12 @@ export function markEnded(
   applying: ApplyContext,
   run: RunRow,
   phase: RunEnd,
-  ending: Pick<Ending, 'reason' | 'number'>,
+  { reason, number }: Required<Pick<Ending, 'reason' | 'number'>>,
 ): EndedRun {
   const ended = run.on === 'key' && run.wait === undefined ? { ...run, beginsMs: applying.loggedMs } : run;
-  return move(applying, ended, { phase, finishedMs: applying.loggedMs, ...ending }) as EndedRun;
+  const next: Mutable<Extract<Phase, Ending>> = { phase, finishedMs: applying.loggedMs, reason, number };
+  if (phase === 'succeeded' && run.targets * run.attempts === 1 && isAtLevel(applying.state, 12)) next.isPacked = true;
+  return move(applying, ended, next) as EndedRun;
 }
 
 export function keepPhase(applying: ApplyContext, run: RunRow): void {
@@ -80,10 +84,17 @@ export function keepPhase(applying: ApplyContext, run: RunRow): void {
 }
 
 function move(applying: ApplyContext, before: Run & Partial<Phase>, next: Phase): RunRow {
-  const { phase, on: _on, wait: _wait, tally: _tally, ...fields } = before;
+  const { phase } = before;
   if (phase !== undefined && SUCCESSORS[phase]?.includes(next.phase) !== true)
     throw new Error(`run ${before.id} is ${phase}, and cannot become ${next.phase}`);
-  const run = trackForPurge(applying.state, Object.assign(fields as Run, next), phase);
+  const run = trackForPurge(applying.state, Object.assign(copyForNextPhase(before), next), phase);
   storeRun(applying, run, phase === undefined);
   return run;
+}
+
+function copyForNextPhase(run: Run & Partial<Phase>): Run {
+  // A plain copy is many times faster than one that omits fields.
+  if ((run.on ?? run.wait ?? run.tally) === undefined) return { ...run };
+  const { on: _on, wait: _wait, tally: _tally, ...fields } = run;
+  return fields;
 }

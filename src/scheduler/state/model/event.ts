@@ -7,7 +7,9 @@ import type { ExecutionOutcome } from '../../../jobs/execution.ts';
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import type { FinishedRun, Result } from './intent.ts';
-import type { Wait } from './run-row.ts';
+import type { JobRow } from './rows.ts';
+import type { RunRow, Wait } from './run-row.ts';
+import type { StatusRow } from './status-row.ts';
 
 export type StateEvent =
   /** The job's next scheduled time. Also emitted after a rejected fire, so that the leader plans it again. */
@@ -59,9 +61,11 @@ export type StateEvent =
       readonly reason: string;
       /**
        * The final state for waiting clients, since the run or its job may be deleted before they are notified. Null for
-       * a large run (`large-run.ts`), whose rows they read instead.
+       * a large run (`large-run.ts`), whose rows they read instead, and if the event has `rows`.
        */
       readonly finished: FinishedRun | null;
+      /** For a plain success: the rows from which to build that state. */
+      readonly rows: { readonly run: RunRow; readonly job: JobRow; readonly status: StatusRow } | null;
     }
   | { readonly type: 'session-opened'; readonly node: string; readonly boot: number; readonly session: number }
   | { readonly type: 'session-closed'; readonly node: string; readonly session: number; readonly hasLeft: boolean }

@@ -2,6 +2,7 @@
 
 import { type Pause, pausesOf, type SharedPause } from '../../../jobs/pause.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
+import type { StateEvent } from './event.ts';
 import type { FinishedRun } from './intent.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow, FireRow, JobRow, MetaRow, NameRow, StateRow } from './rows.ts';
@@ -114,11 +115,6 @@ export function newestMiss(source: RowSource, uid: string, fireHead: number | nu
   return null;
 }
 
-const SHOWN = [
-  ...(['lack', 'leftOut', 'change', 'options', 'by', 'stoppedBy', 'updatedBy', 'retriedAs', 'isDiscarded'] as const),
-  ...(['holds', 'parents', 'needsSinceMs', 'workflow', 'beginsMs', 'priority'] as const),
-] satisfies (keyof RunRow & keyof RunView)[];
-
 export function runView(row: RunRow): RunView {
   const {
     id,
@@ -136,7 +132,22 @@ export function runView(row: RunRow): RunView {
   const [state, reason] = [stateOf(row), reasonOf(row)];
   const view = { id, job, cause, phase, state, reason, scheduledAtMs, createdMs, finishedMs, group, targets };
   const optional: Partial<Record<keyof RunView, unknown>> = view;
-  for (const field of SHOWN) if (row[field] !== undefined) optional[field] = row[field];
+  // A loop over the names would take several times as long, for each enqueued run.
+  if (row.lack !== undefined) optional.lack = row.lack;
+  if (row.leftOut !== undefined) optional.leftOut = row.leftOut;
+  if (row.change !== undefined) optional.change = row.change;
+  if (row.options !== undefined) optional.options = row.options;
+  if (row.by !== undefined) optional.by = row.by;
+  if (row.stoppedBy !== undefined) optional.stoppedBy = row.stoppedBy;
+  if (row.updatedBy !== undefined) optional.updatedBy = row.updatedBy;
+  if (row.retriedAs !== undefined) optional.retriedAs = row.retriedAs;
+  if (row.isDiscarded !== undefined) optional.isDiscarded = row.isDiscarded;
+  if (row.holds !== undefined) optional.holds = row.holds;
+  if (row.parents !== undefined) optional.parents = row.parents;
+  if (row.needsSinceMs !== undefined) optional.needsSinceMs = row.needsSinceMs;
+  if (row.workflow !== undefined) optional.workflow = row.workflow;
+  if (row.beginsMs !== undefined) optional.beginsMs = row.beginsMs;
+  if (row.priority !== undefined) optional.priority = row.priority;
   if (line !== '') optional.concurrencyKey = line;
   if (key !== '') optional.key = key;
   return view;
@@ -176,6 +187,16 @@ export function finishedRun(
 ): FinishedRun {
   const whole = executions.map((view) => withStoredResult(source, run, view));
   return { run: runView(run), executions: whole, job };
+}
+
+/** Returns null for a large run, which its event leaves out. */
+export function finishedRunOf(
+  source: RowSource,
+  { finished, rows }: Extract<StateEvent, { type: 'run-ended' }>,
+): FinishedRun | null {
+  if (rows === null) return finished;
+  const { run, job, status } = rows;
+  return finishedRun(source, job.uid, run, executionsOf(source, run), jobView(source, job, status));
 }
 
 function viewOfJob(source: RowSource, uid: string): JobView | null {

@@ -2,6 +2,7 @@
 import { withDefaults, withoutDefaults } from '../../../base/json/defaults.ts';
 import { fullJob, shortJob } from '../../../jobs/job.ts';
 import { checkVersion, type WrittenRow } from './feature-level.ts';
+import { type PackedRun, packRun, unpackRun } from './packed-run.ts';
 import type { StateRow } from './rows.ts';
 import { NEW_STATUS, type StatusRow } from './status-row.ts';
 
@@ -9,8 +10,11 @@ import { NEW_STATUS, type StatusRow } from './status-row.ts';
 const ROW_VERSION = 2;
 /** Servers of data format 1 read this row before they verify a directory or a snapshot, and stop at its version. */
 const META_VERSION = 3;
+const PACKED_RUN_VERSION = 4;
 
 export function encodeRow(row: StateRow): Uint8Array {
+  if (row.type === 'run' && row.isPacked === true)
+    return Buffer.from(JSON.stringify([PACKED_RUN_VERSION, packRun(row)]));
   return Buffer.from(JSON.stringify([row.type === 'meta' ? META_VERSION : ROW_VERSION, shortRow(row)]), 'utf8');
 }
 
@@ -29,6 +33,7 @@ export function decodeRow<Row extends StateRow>(bytes: Uint8Array): Row {
 }
 
 export function readRow<Row extends StateRow>([version, written]: WrittenRow): Row {
+  if (version === PACKED_RUN_VERSION && Array.isArray(written)) return unpackRun(written as object as PackedRun) as Row;
   const row = written as Row;
   if (version !== META_VERSION || row.type !== 'meta') checkVersion('row', version, ROW_VERSION);
   if (row.type === 'job') return { ...row, job: fullJob(row.job) };

@@ -25,13 +25,18 @@ export function runCounts(status: StatusRow): RunCounts {
   };
 }
 
-export type RunCounter = 'openRuns' | 'delayedRuns' | 'behindRuns' | 'waitingRuns' | 'backoffRuns' | 'backfills';
+type RunCounter = 'openRuns' | 'delayedRuns' | 'behindRuns' | 'waitingRuns' | 'backoffRuns' | 'backfills';
 
-/** Returns the counters that include the run. */
-export function countersOf(run: RunRow | undefined): readonly RunCounter[] {
-  if (run === undefined || hasEnded(run)) return [];
-  if (stateOf(run) === 'delayed') return run.on === 'key' ? ['delayedRuns', 'behindRuns'] : ['delayedRuns'];
-  const counters: RunCounter[] = run.cause === CAUSE.backfill ? ['openRuns', 'backfills'] : ['openRuns'];
-  if (run.wait !== undefined) counters.push(run.phase === 'retrying' ? 'backoffRuns' : 'waitingRuns');
-  return counters;
+/** Adds the run to the counters that include it, or subtracts it. */
+export function countRun(counters: Record<RunCounter, number>, run: RunRow, sign: 1 | -1): void {
+  if (hasEnded(run)) return;
+  if (stateOf(run) === 'delayed') {
+    counters.delayedRuns += sign;
+    if (run.on === 'key') counters.behindRuns += sign;
+    return;
+  }
+  counters.openRuns += sign;
+  if (run.cause === CAUSE.backfill) counters.backfills += sign;
+  if (run.phase === 'retrying') counters.backoffRuns += sign;
+  else if (run.wait !== undefined) counters.waitingRuns += sign;
 }

@@ -15,6 +15,8 @@ export interface HistoryEntry {
   /** As `<cause><key>`. */
   readonly run: string;
   readonly seal?: Seal;
+  /** As stored in the index. */
+  readonly text: string;
 }
 
 export interface Seal {
@@ -24,14 +26,18 @@ export interface Seal {
   readonly hash: number;
 }
 
-export function historyText({ number, run, seal }: HistoryEntry): string {
+export function historyText({ number, run, seal }: Omit<HistoryEntry, 'text'>): string {
   const text = `${prefixOf(number)}${run}`;
   return seal === undefined ? text : `${text}/${seal.finishedMs}/${Number(seal.isSubmitted)}/${seal.hash}`;
 }
 
 export function historyEntry(source: IndexSource, uid: string, number: number): HistoryEntry | undefined {
-  const text = readIndex(source, keys.history(uid), (index) => index.first(prefixOf(number)));
-  return text === undefined ? undefined : parse(text);
+  return readIndex(source, keys.history(uid), (index) => {
+    // Retention asks for the oldest several times per ended run.
+    const oldest = index.first();
+    const text = oldest === undefined || parse(oldest).number === number ? oldest : index.first(prefixOf(number));
+    return text === undefined ? undefined : parse(text);
+  });
 }
 
 /** Yields ended runs numbered below `before`, newest first, then older failures. Numbers may have gaps. */
@@ -69,9 +75,11 @@ function prefixOf(number: number): string {
   return `${padded(number, 12)}/`;
 }
 
+const ENTRY = /^(\d+)\/([^/]*)(?:\/([^/]*)\/(\d)\/(\d+))?/;
+
 const parse = cacheLast((text): HistoryEntry => {
-  const [number, run = '', finishedMs, isSubmitted, hash] = text.split('/');
-  if (hash === undefined) return { number: Number(number), run };
+  const [, number, run = '', finishedMs, isSubmitted, hash] = ENTRY.exec(text) ?? [];
+  if (hash === undefined) return { number: Number(number), run, text };
   const seal = { finishedMs: Number(finishedMs), isSubmitted: isSubmitted === '1', hash: Number(hash) };
-  return { number: Number(number), run, seal };
+  return { number: Number(number), run, text, seal };
 });

@@ -3,6 +3,7 @@
  * in step with it. An entry of `runs/<uid>` is `<section>/<order>/<run's key>`, with `.<ordinal>` for a target's wait.
  */
 
+import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { isRequestedCause, type RunEnd } from '../../../jobs/run.ts';
 import { keys, padded } from './row-keys.ts';
@@ -58,12 +59,11 @@ export function listingsOfWait(run: Run, wait: Wait): Listing[] {
   if (lane === undefined) return listings;
   const order = `${timeText(fromMs)}${timeText(beginsMs)}${group}`;
   const entry = `${lanePrefix(lane)}${order}/${partsOfRun(id)[1]}${ordinal === null ? '' : `.${ordinal}`}`;
-  return [...listings, { index: 'lane', entry, lane }];
+  listings.push({ index: 'lane', entry, lane });
+  return listings;
 }
 
-export function lanePrefix(lane: string): string {
-  return `${SECTION.lanes}${lane}/`;
-}
+export const lanePrefix = cacheLast((lane) => `${SECTION.lanes}${lane}/`);
 
 export function behindPrefix(hash: string): string {
   return `${SECTION.behind}${hash}/`;
@@ -155,11 +155,11 @@ const TIME_LENGTH = 10;
 const HALF = Number.parseInt('100000', 36);
 
 /** Converts two halves, because `toString` is slow beyond 32 bits. */
-function timeText(ms: number): string {
+const timeText = cacheLast((ms: number): string => {
   const half = (value: number): string => value.toString(36).padStart(TIME_LENGTH / 2, '0');
   const whole = Math.max(0, Math.ceil(ms));
   return `${half((whole / HALF) | 0)}${half((whole % HALF) | 0)}`;
-}
+});
 
 function timeOfText(text: string): number {
   return Number.parseInt(text.slice(0, TIME_LENGTH), 36);

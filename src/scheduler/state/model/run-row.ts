@@ -124,6 +124,8 @@ export interface Ending {
   /** The run that retries it. */
   readonly retriedAs?: string;
   readonly isDiscarded?: true;
+  /** Selects the encoding of `packed-run.ts`. It is part of the row, so that a restored row keeps its hash. */
+  readonly isPacked?: true;
 }
 
 /** Lets code read any phase's field without narrowing first: it is undefined in the other phases. */
@@ -175,12 +177,16 @@ type Source = { get<Row extends StateRow>(key: string): Row | undefined };
 
 /** `id` must be a valid run ID. */
 export function findRun(source: Source, id: string): RunRow | undefined {
-  const [uid, key] = partsOfRun(id);
-  return source.get<RunRow>(keys.run(uid, key));
+  return source.get<RunRow>(keys.runById(id));
 }
 
 export function hasEnded(run: RunRow): run is EndedRun {
   return run.finishedMs !== undefined;
+}
+
+/** Whether the run succeeded at its only attempt, and has no rows but its own. */
+export function isPlainSuccess({ phase, targets, attempts, change, resultRows }: RunRow): boolean {
+  return phase === 'succeeded' && targets * attempts === 1 && (change?.storedPayload ?? resultRows) === undefined;
 }
 
 /** The `state` of the API: a run is `running` between attempts, and `delayed` until the first turn of its key. */
@@ -233,6 +239,7 @@ export function findAttempt(
 ): { readonly run: RunRow; readonly row: ExecutionRow } | undefined {
   const parts = parseExecutionId(id);
   const run = parts && findRun(source, parts.run);
+  if (run?.attempt?.id === id && run.targets > 0) return { run, row: run.attempt };
   const row = parts && run && attemptOf(source, run, parts.ordinal, parts.attempt);
   return run && row && { run, row };
 }

@@ -28,12 +28,26 @@ export interface IndexSource {
 /** Sorts after every character of an entry. */
 export const LAST = '~';
 
+/** The entries of level 0 between two higher ones. */
+export interface Leaf {
+  readonly owner: string;
+  readonly next: string | undefined;
+  list: readonly string[];
+  /** The writer has copied the list, and may change it in place. */
+  isCopy: boolean;
+}
+
+/** Enough for both ends of a lane and of the running runs. */
+const LEAVES_MAX = 4;
+
 /** Reads each page once, so it must not outlive a change that is made elsewhere. */
 export class IndexReader {
   readonly #source: IndexSource;
   readonly #key: string;
   /** By the entry that a page follows; '' for the root. */
   protected readonly pages = new Map<string, IndexRow>();
+  /** The latest leaves found, since most operations are next to an earlier one. */
+  protected leaves: Leaf[] = [];
 
   constructor(source: IndexSource, key: string) {
     this.#source = source;
@@ -46,25 +60,34 @@ export class IndexReader {
 
   /** Returns the first entry with this prefix that is not before `from`. */
   first(prefix = '', from = prefix): string | undefined {
-    let found: string | undefined;
-    for (let level = this.levels - 1, owner = ''; level >= 0; level -= 1) {
-      const list = this.list(owner, level);
-      const at = positionOf(list, from);
-      if (at < list.length) found = list[at];
-      if (at > 0) owner = list[at - 1] as string;
-    }
-    return found?.startsWith(prefix) === true ? found : undefined;
+    const { list, next } = this.leafOf(from);
+    const at = positionOf(list, from);
+    const found = at < list.length ? list[at] : next;
+    return prefix === '' || found?.slice(0, prefix.length) === prefix ? found : undefined;
   }
 
   /** Returns the last entry with this prefix that is before `to`. */
   last(prefix = '', to = `${prefix}${LAST}`): string | undefined {
+    const { owner, list } = this.leafOf(to);
+    const found = list[positionOf(list, to) - 1] ?? owner;
+    return found !== '' && found.startsWith(prefix) ? found : undefined;
+  }
+
+  /** Returns the leaf with `owner < text <= next`. */
+  protected leafOf(text: string): Leaf {
+    for (const leaf of this.leaves)
+      if ((leaf.owner === '' || leaf.owner < text) && (leaf.next === undefined || text <= leaf.next)) return leaf;
     let owner = '';
-    for (let level = this.levels - 1; level >= 0; level -= 1) {
+    let next: string | undefined;
+    for (let level = this.levels - 1; level > 0; level -= 1) {
       const list = this.list(owner, level);
-      const at = positionOf(list, to);
+      const at = positionOf(list, text);
+      if (at < list.length) next = list[at];
       if (at > 0) owner = list[at - 1] as string;
     }
-    return owner !== '' && owner.startsWith(prefix) ? owner : undefined;
+    const leaf = { owner, next, list: this.list(owner, 0), isCopy: false };
+    if (this.leaves.unshift(leaf) > LEAVES_MAX) this.leaves.pop();
+    return leaf;
   }
 
   protected list(owner: string, level: number): readonly string[] {
@@ -89,7 +112,10 @@ export const NO_PAGE: IndexRow = { type: 'index', lists: [] };
 
 /** Returns how many entries of a sorted list are before `entry`. */
 export function positionOf(list: readonly string[], entry: string): number {
-  let [low, high] = [0, list.length];
+  // Queues change at their ends.
+  if (list.length === 0 || entry <= (list[0] as string)) return 0;
+  let [low, high] = [1, list.length - 1];
+  if ((list[high] as string) < entry) return list.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((list[middle] as string) < entry) low = middle + 1;

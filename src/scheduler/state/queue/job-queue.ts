@@ -14,13 +14,12 @@ import { laneOf } from './lanes.ts';
 import { withRecheck, withStartDeadline } from './start-deadlines.ts';
 
 /** Stores the run with a new or changed wait, which joins a lane unless it is in a backoff or behind its key. */
-export function setWait(applying: ApplyContext, row: JobRow, run: Run, { lane: _lane, ...wait }: Wait): RunRow {
-  const isReady = wait.isBehind === undefined && wait.fromMs <= applying.loggedMs;
-  return markWaiting(
-    applying,
-    run,
-    isReady ? Object.assign(wait, { lane: laneOf(applying.state, row, run, wait) }) : wait,
-  );
+export function setWait(applying: ApplyContext, row: JobRow, run: Run, given: Wait): RunRow {
+  const wait = { ...given };
+  if (wait.isBehind === undefined && wait.fromMs <= applying.loggedMs)
+    wait.lane = laneOf(applying.state, row, run, wait);
+  else if (wait.lane !== undefined) delete wait.lane;
+  return markWaiting(applying, run, wait);
 }
 
 /** Starts a run's first wait for a slot, and with it the time until its start deadline. */

@@ -22,7 +22,7 @@ export function laneOf(state: State, row: JobRow, run: Run, wait: Wait): string 
   const own = wait.ordinal === null ? run.leftOut && 'free nodes' : retryTraits(row.job, run, wait);
   const traits = [executor, node, tags, targets, latestPauseMs(state, row, run), own, purgeTrait(state, run)];
   const hash = traits.every((trait) => trait === undefined) ? '' : hashOfTraits(JSON.stringify(traits));
-  return `${run.cause}${run.priority ?? 0}${hash}`;
+  return [run.cause, run.priority ?? 0, hash].join('');
 }
 
 /** Consecutive runs usually join the same lane. */

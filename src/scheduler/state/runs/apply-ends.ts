@@ -16,16 +16,18 @@ import {
   statusRow,
 } from '../core/apply-context.ts';
 import { relistResponse } from '../core/idempotency.ts';
+import type { State } from '../core/state.ts';
 import { markEnded, markRunning } from '../core/transitions.ts';
 import { endBackfill, fireTimeOf, resolveFire } from '../history/fires.ts';
 import { affectsStatus, statusAfterRun } from '../history/job-status.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from '../history/large-run.ts';
 import { releaseUnits } from '../limits/shared-limits.ts';
 import type { Command } from '../model/command.ts';
+import type { StateEvent } from '../model/event.ts';
 import { executionsOf, finishedRun, jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
-import { type EndedRun, hasEnded, ONE_TARGET, type RunRow, stateOf, waitOf } from '../model/run-row.ts';
+import { type EndedRun, hasEnded, isPlainSuccess, ONE_TARGET, type RunRow, stateOf, waitOf } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { notifyEnd } from '../notifications/run-notifications.ts';
 import { countInBatch } from '../queue/batches.ts';
@@ -77,11 +79,10 @@ export function endRun(
   job = jobRow(applying.state, partsOfRun(before.id)[0]) as JobRow,
 ): void {
   const { state, events } = applying;
-  const { id } = before;
   const { uid } = job;
-  const stored = statusRow(state, uid);
-  const { finishedNext: number, children } = stored;
-  const status = state.patch(keys.status(uid), stored, { finishedNext: number + 1 });
+  const status = state.editStatus(uid, statusRow(state, uid));
+  const { finishedNext: number, children } = status;
+  status.finishedNext += 1;
   const run = markEnded(applying, children.length === 0 ? before : withWorkflow(applying, before), end, {
     reason,
     number,
@@ -92,17 +93,26 @@ export function endRun(
   countInBatch(applying, run);
   recordOutcome(applying, uid, run);
   retainRun(applying, job, status, run);
-  state.patch<StatusRow>(keys.status(uid), status, statusAfterRun(applying, job, status, run));
+  Object.assign(state.editStatus(uid, status), statusAfterRun(applying, job, status, run));
   if (status.queued !== null) overtakeLongWaits(applying, job, true);
   leaveKey(applying, job, run);
   notifyEnd(applying, job, run);
-  // Keep the entry cheap: a large run is left out of the event, and waiting clients read its rows instead.
-  const isKept = !job.job.ephemeral && (isLarge(run) || children.length > ATTEMPTS_PER_ENTRY_MAX);
-  const finished = isKept ? null : finishedRun(state, uid, run, executionsOf(state, run), jobView(state, job, status));
-  events.push({ type: 'run-ended', run: id, job: job.job.name, state: end, reason, finished });
+  events.push(endEvent(state, job, status, run));
   scheduleRemoval(state, job);
   endStepOfRun(applying, run);
   if (end === 'succeeded' && job.job.ephemeral && affectsStatus(run)) spendJob(applying, job);
+}
+
+/** Keeps the entry cheap: the views of a plain success, or of a large run, are built only if a client waits for it. */
+function endEvent(state: State, row: JobRow, status: StatusRow, run: EndedRun): StateEvent {
+  const { uid, job } = row;
+  const rows = !job.ephemeral && isPlainSuccess(run) ? { run, job: row, status } : null;
+  const isKept = !job.ephemeral && (isLarge(run) || status.children.length > ATTEMPTS_PER_ENTRY_MAX);
+  const finished =
+    rows !== null || isKept
+      ? null
+      : finishedRun(state, uid, run, executionsOf(state, run), jobView(state, row, status));
+  return { type: 'run-ended', run: run.id, job: job.name, state: run.phase, reason: run.reason, finished, rows };
 }
 
 /** A run that was created before an upgrade, or before its job had children, becomes a root when it ends. */

@@ -46,7 +46,8 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   const ended = finishedRow(row, finish);
   // An execution that was cancelled before it started reports no start time.
   const hasStarted = mayHaveStarted(finish.outcome) && (finish.outcome !== 'cancelled' || finish.startedAtMs !== null);
-  const run = { ...(free?.run ?? before), ...storeAttempt(state, before, ended), ...(hasStarted && { hasStarted }) };
+  const run = { ...(free?.run ?? before), ...storeAttempt(state, before, ended, parts) };
+  if (hasStarted) run.hasStarted = true;
   const latenessMs =
     run.scheduledAtMs === null || run.cause === CAUSE.backfill || finish.startedAtMs === null
       ? null
@@ -96,22 +97,25 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   if (isRetry) watchWait(applying, job, fromMs, untilMs);
 }
 
-function finishedRow({ reasonCode: _ofLoss, ...row }: ExecutionRow, finish: Finish): ExecutionRow {
-  return {
-    ...row,
+function finishedRow(before: ExecutionRow, finish: Finish): ExecutionRow {
+  const row = {
+    ...before,
     state: finish.outcome,
     reason: finish.reason,
-    ...(finish.reasonCode && { reasonCode: finish.reasonCode }),
     startedMs: finish.startedAtMs,
     finishedMs: finish.finishedAtMs,
     exitCode: finish.exitCode,
     signal: finish.signal,
     result: finish.result,
-    ...(finish.resultParts !== undefined && { resultParts: finish.resultParts }),
     outputTail: finish.outputTail,
     outputBytes: finish.outputBytes,
     storedBytes: finish.storedBytes,
   };
+  if (finish.resultParts !== undefined) row.resultParts = finish.resultParts;
+  if (finish.reasonCode) row.reasonCode = finish.reasonCode;
+  // A late result replaces a loss.
+  else if (row.reasonCode !== undefined) delete row.reasonCode;
+  return row;
 }
 
 /**
@@ -162,14 +166,13 @@ function wasCancelled(run: RunRow, { outcome }: Finish): boolean {
 
 /** As in Dkron, the counters count executions. Attempts that never started are not counted. */
 function countOutcome(state: State, uid: string, finish: Finish): void {
-  const status = statusRow(state, uid);
+  const status = state.editStatus(uid, statusRow(state, uid));
   if (finish.outcome === 'succeeded') {
-    state.patch(keys.status(uid), status, {
-      successCount: status.successCount + 1,
-      lastSuccessMs: finish.finishedAtMs,
-    });
+    status.successCount += 1;
+    status.lastSuccessMs = finish.finishedAtMs;
   } else {
-    state.patch(keys.status(uid), status, { errorCount: status.errorCount + 1, lastErrorMs: finish.finishedAtMs });
+    status.errorCount += 1;
+    status.lastErrorMs = finish.finishedAtMs;
   }
 }
 

@@ -5,13 +5,14 @@ import { isRetriedWhenLost } from '../../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../../jobs/runs/run-options.ts';
 import { type ApplyContext, groupOf, nextRunOrder, statusRow } from '../core/apply-context.ts';
 import { storeAttempt } from '../core/run-store.ts';
+import type { Mutable } from '../core/state.ts';
 import { markBehindKey, markDelayed, markQueued, markRunning } from '../core/transitions.ts';
 import { parentRunsSince } from '../dependencies/parent-runs.ts';
 import { holdPayload } from '../events/stored-payloads.ts';
 import { attemptsOfTarget } from '../history/large-run.ts';
 import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem } from '../model/command.ts';
-import { type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
+import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { ONE_TARGET, type Run, type RunNotes, type RunRequest, type RunRow } from '../model/run-row.ts';
 import { notifyStart } from '../notifications/run-notifications.ts';
 import { blockerOf, needsUnits } from '../queue/blocker.ts';
@@ -124,9 +125,10 @@ function assignTarget(
   { node, name, session }: NodeRow,
   { ordinal, tries, startByMs }: Record<'ordinal' | 'tries' | 'startByMs', number>,
 ): ReturnType<typeof storeAttempt> {
-  const id = executionIdOf(run.id, ordinal, attemptsOfTarget(state, run, ordinal) + 1);
+  const attempt = attemptsOfTarget(state, run, ordinal) + 1;
+  const id = executionIdOf(run.id, ordinal, attempt);
   events.push({ type: 'assigned', execution: id, node, session, term: state.meta.appliedTerm });
-  return storeAttempt(state, run, {
+  const row: Mutable<ExecutionRow> = {
     type: 'execution',
     id,
     node,
@@ -146,7 +148,8 @@ function assignTarget(
     outputTail: '',
     outputBytes: 0,
     storedBytes: 0,
-    ...(isRetriedWhenLost(withRunOptions(job, run.options), tries + 1) ? { isTriedAgain: true } : {}),
-    ...(job.executor === 'worker' && job.leaseMs !== null ? { leaseMs: job.leaseMs } : {}),
-  });
+  };
+  if (isRetriedWhenLost(withRunOptions(job, run.options), tries + 1)) row.isTriedAgain = true;
+  if (job.executor === 'worker' && job.leaseMs !== null) row.leaseMs = job.leaseMs;
+  return storeAttempt(state, run, row, { ordinal, attempt });
 }

@@ -20,7 +20,7 @@ import { orphanUnits } from '../limits/shared-limits.ts';
 import type { FailureRow } from '../model/failure-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow } from '../model/rows.ts';
-import { type HistoryEntry, historyEntry, historyText } from '../model/run-history.ts';
+import { type HistoryEntry, historyEntry } from '../model/run-history.ts';
 import { firstIn, waitIdOfEntry } from '../model/run-index.ts';
 import { findRun, hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
 import { takeChecks } from '../notifications/checks.ts';
@@ -196,7 +196,7 @@ export function deferToPurge(
 }
 
 export function unlistRun(state: State, uid: string, listed: HistoryEntry): void {
-  state.index(keys.history(uid)).delete(historyText(listed));
+  state.index(keys.history(uid)).delete(listed.text);
 }
 
 /** Removes an ended run that has left its job's lists, or any run of a deleted job. */

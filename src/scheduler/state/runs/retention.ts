@@ -26,7 +26,7 @@ import { keys } from '../model/row-keys.ts';
 import { type FinishedRow, type JobRow, NEVER_MS, type PurgeRow } from '../model/rows.ts';
 import { type HistoryEntry, historyEntry, historyText, type Seal } from '../model/run-history.ts';
 import { endedEntry } from '../model/run-index.ts';
-import { type EndedRun, type RunRow, stateOf } from '../model/run-row.ts';
+import { type EndedRun, isPlainSuccess, type RunRow, stateOf } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
 import { deferToPurge, dropRun, unlistRun } from './purge.ts';
@@ -44,10 +44,12 @@ const SLACK_SHARE = 0.1;
 export function retainRun(applying: ApplyContext, row: JobRow, status: StatusRow, run: EndedRun): void {
   const { state } = applying;
   const [uid, key] = partsOfRun(run.id);
-  const { number = 0, phase, targets, attempts, change, finishedMs } = run;
-  const isPlain =
-    phase === 'succeeded' && targets * attempts === 1 && (change?.storedPayload ?? run.resultRows) === undefined;
-  const seal = isPlain && { finishedMs, isSubmitted: isSubmitted(run), hash: state.seal(keys.run(uid, key)) };
+  const { number = 0, finishedMs } = run;
+  const seal = isPlainSuccess(run) && {
+    finishedMs,
+    isSubmitted: isSubmitted(run),
+    hash: state.seal(keys.runById(run.id)),
+  };
   state.index(keys.history(uid)).add(historyText(seal ? { number, run: key, seal } : { number, run: key }));
   if (isWorthKeeping(row.job, run) && retentionPolicy(row.job).failuresForMs > 0) addFailure(applying, run, number);
   trim(applying, row, status, TRIMMED_PER_RUN);
@@ -88,11 +90,11 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   }
   if (listed?.seal !== undefined) dropSealed(applying, uid, listed, listed.seal);
   else if (dropOrDefer(applying, uid, run, { finishedNext: number + 1 }) && listed) unlistRun(state, uid, listed);
-  return state.patch(keys.status(uid), status, {
-    finishedFirst: number + 1,
-    droppedResults: status.droppedResults + (isResult ? 1 : 0),
-    failuresSinceMs: Math.max(sinceMs, hasFailed ? (run.finishedMs ?? 0) : 0),
-  });
+  const trimmed = state.editStatus(uid, status);
+  trimmed.finishedFirst = number + 1;
+  if (isResult) trimmed.droppedResults += 1;
+  trimmed.failuresSinceMs = Math.max(sinceMs, hasFailed ? (run.finishedMs ?? 0) : 0);
+  return trimmed;
 }
 
 function trimOlderFailures(applying: ApplyContext, { uid, job }: JobRow, status: StatusRow): StatusRow | null {
