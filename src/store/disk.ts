@@ -11,7 +11,7 @@ export interface Disk {
   readonly label: string;
   /**
    * Opens or creates a store. Opening a name twice, even from different threads, shares one database. `memoryBytes`
-   * sizes both the write buffer and the read cache; default 8 MiB.
+   * sizes the write buffer, and a quarter of it the read cache; default 8 MiB.
    */
   openStorage(name: string, memoryBytes?: number): Promise<Storage>;
   /** Opens or creates a journal (an append-only store), which must not be open. It is listed and removed as a store. */

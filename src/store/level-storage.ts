@@ -20,7 +20,8 @@ export async function openLevelStorage(directory: string, memoryBytes = MEMORY_B
       valueEncoding: 'view',
       multithreading: true,
       writeBufferSize: memoryBytes,
-      cacheSize: memoryBytes,
+      // The operating system caches the files too, and the state has its own cache of rows.
+      cacheSize: memoryBytes / 4,
     });
   try {
     const { level, close } = await openHandle(directory, create);
@@ -132,7 +133,7 @@ class LevelStorage extends GroupCommit implements Storage {
 /** A large batch yields to the event loop after this many writes. */
 const WRITES_PER_TURN = 2_000;
 const SYNCED = { sync: true } as const;
-/** The size of the read cache and of each of up to two write buffers. Less would mean more compaction. */
+/** The size of each of up to two write buffers. Less would mean more compaction. */
 const MEMORY_BYTES = 8 * 1024 * 1024;
 /** Scans fetch rows in chunks of this size. Each chunk costs a thread switch, and the default is only 16 KiB. */
 const SCAN_BYTES = 256 * 1024;

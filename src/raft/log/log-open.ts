@@ -26,7 +26,7 @@ export interface LogStoreOptions {
   readonly clusterUuid: string;
   /** The last entry that the state machine has durably applied; index 0 if there is none. */
   readonly state: SnapshotMeta;
-  /** Default 8 MiB. */
+  /** Default 4 MiB. */
   readonly cacheBytesMax?: number;
 }
 
@@ -210,5 +210,5 @@ function writeAll(journal: Journal, batch: readonly Write[]): Promise<void> {
   return durable((done) => journal.write(batch, done));
 }
 
-const CACHE_BYTES_MAX = 8 * 1024 * 1024;
+const CACHE_BYTES_MAX = 4 * 1024 * 1024;
 const NOTHING = new Uint8Array(0);

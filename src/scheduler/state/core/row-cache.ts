@@ -7,6 +7,8 @@ import type { Cell } from './cell.ts';
 const LIVE_MAX = 60_000;
 /** Capacity for the parts of stored payloads, which have up to 192 KiB each. */
 const PAYLOADS_MAX = 100;
+/** Capacity for the further pages of indexes, at about 3 KB each. A queue uses only those at its ends. */
+const PAGES_MAX = 1_000;
 /** Capacity for all other rows. */
 const OTHERS_MAX = 10_000;
 
@@ -15,6 +17,7 @@ export class RowCache {
   /** Oldest first. May contain cells that have since been changed or removed. */
   readonly #live = new Ring<Cell>();
   readonly #payloads = new Ring<Cell>();
+  readonly #pages = new Ring<Cell>();
   readonly #others = new Ring<Cell>();
 
   constructor(cells: Map<string, Cell>) {
@@ -39,18 +42,26 @@ export class RowCache {
   evict(): void {
     this.#evictFrom(this.#live, LIVE_MAX);
     this.#evictFrom(this.#payloads, PAYLOADS_MAX);
+    this.#evictFrom(this.#pages, PAGES_MAX);
     this.#evictFrom(this.#others, OTHERS_MAX);
   }
 
   clear(): void {
     this.#live.clear();
     this.#payloads.clear();
+    this.#pages.clear();
     this.#others.clear();
   }
 
   #push(cell: Cell): void {
-    cell.queue = isLive(cell.row) ? this.#live : cell.key.startsWith('payload/') ? this.#payloads : this.#others;
+    cell.queue = this.#queueFor(cell);
     cell.queue.push(cell);
+  }
+
+  #queueFor({ key, row }: Cell): Ring<Cell> {
+    if (isLive(row)) return this.#live;
+    if (key.startsWith('page/')) return this.#pages;
+    return key.startsWith('payload/') ? this.#payloads : this.#others;
   }
 
   /** A recently used cell gets a second chance at the back of the queue. */
