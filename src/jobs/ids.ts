@@ -118,7 +118,7 @@ function sortable(value: number, length: number): string {
   return String.fromCharCode(digit(4), digit(3), digit(2), digit(1), digit(0)).slice(5 - length);
 }
 
-const sortableTime = cacheLast((ms: number) => `${sortable(ms / 32 ** 5, TIME_LENGTH - 5)}${sortable(ms, 5)}`);
+const sortableTime = cacheLast((ms: number) => `${sortable(ms / 2 ** 25, TIME_LENGTH - 5)}${sortable(ms, 5)}`);
 
 export function parseRunId(text: string): RunIdParts | undefined {
   const match = RUN_ID.exec(text);
