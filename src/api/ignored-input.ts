@@ -33,7 +33,11 @@ export function ignoredWarnings(
   const { fields = {}, body } = row;
   // A webhook's parameters depend on its job, so its handler warns about them.
   if (row.isOpen === true && row.changes === 'runs') return [];
-  if (request.body.byteLength === 0 && Object.keys(request.query).length === 0) return [];
+  if (Object.keys(request.query).length === 0) {
+    if (request.body.byteLength === 0) return [];
+    const sent = transport === 'http' && body === undefined ? jsonOf(request) : null;
+    if (isJsonMap(sent) && Object.keys(sent).every((name) => Object.hasOwn(fields, name))) return [];
+  }
   const query = Object.keys({ ...row.query, ...COMMON_QUERY });
   if (body !== undefined) return [...queryWarnings(request, query), ...schemaWarnings(body.schema, request)];
   // Over NATS, all fields arrive in one object.

@@ -43,14 +43,27 @@ export function parseJson(bytes: Uint8Array): Json {
 
 /** The caller must pass the result, whole or in parts, to {@link checkJson}. */
 export function parseBody(bytes: Uint8Array): Json {
+  return readBody(bytes).value;
+}
+
+/** Like `parseBody`, and also returns the source text. */
+export function readBody(bytes: Uint8Array): ParsedBody {
+  const known = PARSED.get(bytes);
+  if (known !== undefined) return known;
   checkBodySize(bytes, LARGE_BODY_BYTES_MAX);
-  const value = PARSED.get(bytes) ?? (parseJsonText(decodeText(bytes, 'the body'), 'the body') as Json);
-  PARSED.set(bytes, value);
-  return value;
+  const text = decodeText(bytes, 'the body');
+  const parsed = { text, value: parseJsonText(text, 'the body') as Json };
+  PARSED.set(bytes, parsed);
+  return parsed;
+}
+
+interface ParsedBody {
+  readonly text: string;
+  readonly value: Json;
 }
 
 /** Authorization, the handler and the check for unknown fields each read the body. */
-const PARSED = new WeakMap<Uint8Array, Json>();
+const PARSED = new WeakMap<Uint8Array, ParsedBody>();
 
 export function isJsonObject(bytes: Uint8Array): boolean {
   try {

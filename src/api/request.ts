@@ -177,7 +177,7 @@ export interface ApiRequest {
   /** ID of the run or execution; '' if none. */
   readonly id: string;
   readonly requestId?: string | undefined;
-  readonly by?: Caller;
+  readonly by?: Caller | undefined;
   /** The caller's permissions. If absent, `authorizeRequest` derives them from `authorization`. */
   readonly rights?: CallerPermissions;
   readonly authorization?: string | undefined;

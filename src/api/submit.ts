@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict';
 
+import type { Writable } from '../base/defined-fields.ts';
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
 import type { AuditNote } from '../scheduler/state/model/audit-rows.ts';
-import type { Intent, Result } from '../scheduler/state/model/intent.ts';
+import type { Intent, Result, Submission } from '../scheduler/state/model/intent.ts';
 import type { Failed, Submitted } from './backend/backend.ts';
 import { RefusalError } from './problem.ts';
 import type { ApiContext, ApiRequest } from './request.ts';
@@ -23,18 +24,14 @@ interface SubmitOptions {
 /** Submits an intent and returns its result once it has been applied. Throws if the submission failed. */
 export async function submit(
   context: ApiContext,
-  request: ApiRequest,
+  request: Pick<ApiRequest, 'requestId' | 'by'>,
   intent: Intent,
   { body = '', waitMs, again }: SubmitOptions = {},
 ): Promise<Submitted> {
   const requestId = requestIdOf(context, request);
-  const submission = {
-    requestId,
-    bodyHash: sha256Hex(body),
-    intent,
-    ...(request.by === undefined ? {} : { by: request.by }),
-    ...(again === undefined ? {} : { again }),
-  };
+  const submission: Writable<Submission> = { requestId, bodyHash: sha256Hex(body), intent };
+  if (request.by !== undefined) submission.by = request.by;
+  if (again !== undefined) submission.again = again;
   const result = await context.backend.submit(submission, waitMs);
   if (result.type === 'failed') throw new CodedError(result.code, result.message);
   return result;
@@ -51,7 +48,7 @@ export function isReusedId(error: unknown): boolean {
   return error instanceof CodedError && error.code === 'request-id-reused';
 }
 
-export function requestIdOf(context: ApiContext, request: ApiRequest): string {
+export function requestIdOf(context: ApiContext, request: Pick<ApiRequest, 'requestId'>): string {
   const requestId = request.requestId ?? context.makeRequestId();
   const sizeBytes = Buffer.byteLength(requestId, 'utf8');
   if (sizeBytes > 0 && sizeBytes <= REQUEST_ID_BYTES_MAX) return requestId;

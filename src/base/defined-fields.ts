@@ -7,3 +7,6 @@ export function definedFields<Fields extends object>(fields: Fields): Defined<Fi
     if (fields[name] !== undefined) defined[name] = fields[name];
   return defined as Defined<Fields>;
 }
+
+/** For building an object field by field, which on a hot path is several times cheaper than spreading. */
+export type Writable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };

@@ -309,7 +309,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     const isRefusedElsewhere = event.result.type === 'refused' && event.callId !== callId;
     if (event.isStale || isRefusedElsewhere) return this.#send(pending);
     const index = this.#options.state.meta.appliedIndex;
-    this.#finish(pending, { type: 'done', result: event.result, index }, true);
+    this.#finish(pending, { type: 'done', result: trimmed(event.result), index }, true);
   }
 
   /** Holds each result until this server has applied its index, so that clients can read their own writes. */
@@ -395,6 +395,17 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   ): void {
     this.#context.ask(ref, message, deadlineMs, (outcome) => ({ type: 'run', run: () => answered(outcome) }));
   }
+}
+
+/** A result is copied to the main thread, so a list's runs leave their payloads and other unused fields behind. */
+function trimmed(result: Result): Result {
+  if (result.type !== 'runs') return result;
+  const runs = result.runs.map((outcome) => {
+    if (outcome.type !== 'run') return outcome;
+    const { id, job, state } = outcome.run;
+    return { ...outcome, run: { id, job, state } };
+  });
+  return { type: 'runs', batch: result.batch, runs };
 }
 
 function keyOf(order: LeaderRequest): string | number {

@@ -57,7 +57,7 @@ export class Queue<Payload = unknown, Result = unknown> {
   async enqueue(payload: Payload, options: EnqueueOptions = {}): Promise<string> {
     checkOptions('enqueue(payload, options)', options, RUN_OPTIONS);
     const { requestId, ...given } = options;
-    return this.#connection.start(this.name, { ...given, payload }, { requestId });
+    return this.#connection.start(this.name, Object.assign(given, { payload }), { requestId });
   }
 
   /**

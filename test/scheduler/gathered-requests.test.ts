@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Caller } from '../../src/jobs/caller.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import type { AuditRow } from '../../src/scheduler/state/model/audit-rows.ts';
-import type { Intent, Result, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
+import type { Intent, ListedOutcome, Result } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState } from './invariants.ts';
 import { makeFinish, makeSubmission, SECOND_MS } from './machine.ts';
@@ -27,13 +27,13 @@ function setup({ slots = 8, job = {} } = {}) {
     }
     server.settle();
     checkState(server.machine);
-    return results.flatMap((result): readonly RunOutcome[] => {
+    return results.flatMap((result): readonly ListedOutcome[] => {
       if (result.type === 'runs') return result.runs;
       return result.type === 'run' || result.type === 'refused' ? [result] : [];
     });
   };
   const entries = () => server.proposed.map((one) => (one.type === 'gathered' ? one.commands.length : one.type));
-  const statesOf = (outcomes: readonly RunOutcome[]) =>
+  const statesOf = (outcomes: readonly ListedOutcome[]) =>
     outcomes.map((one) => (one.type === 'run' ? server.machine.run(one.run.id)?.state : one.code));
   return { server, uid, together, entries, statesOf };
 }
@@ -45,7 +45,7 @@ function list(...terms: EnqueueOptions[]) {
   return { ...BATCH, isUnbatched: true, runs: terms.map((one) => ({ terms: one })) } as const;
 }
 
-function idsOf(outcomes: readonly RunOutcome[]) {
+function idsOf(outcomes: readonly ListedOutcome[]) {
   return outcomes.map((one) => (one.type === 'run' ? one.run.id : one.removedRun));
 }
 

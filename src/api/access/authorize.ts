@@ -51,7 +51,7 @@ export async function authorizeRequest(
   if (operation.isOpen === true) return { context, call: { ...given, rights: { role: operation.role } } };
   const rights = given.rights ?? (await permissionsOf(context, transport, given));
   const by = withToken(given.by ?? { door: transport }, rights);
-  const request = { ...given, ...(given.by === undefined ? {} : { by }), rights };
+  const request = given.by === undefined ? { ...given, rights } : { ...given, by, rights };
   const noted = (refusal: CodedError): CodedError => {
     const about = request.name === '' ? request.id : request.name;
     if (rights.hasToken === true) context.refused({ by, operation: operation.name, about });

@@ -1,18 +1,18 @@
 /** Handlers that enqueue a list of runs. */
 
+import type { Writable } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { pause } from '../../base/system-clock.ts';
-import { decodeText } from '../../base/text/decode.ts';
-import { fullJob, type Json } from '../../jobs/job.ts';
+import type { Json } from '../../jobs/job.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
-import type { ManyRuns, RunOutcome } from '../../scheduler/state/model/intent.ts';
+import type { Intent, ListedOutcome, ManyRuns } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JobToRun } from '../backend/backend.ts';
 import { LEADER_HEADER } from '../http-constants.ts';
-import { checkJson, type JsonOut, parseBody } from '../json.ts';
+import { checkJson, type JsonOut, parseBody, readBody } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
@@ -20,19 +20,20 @@ import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
 import { readFollowUp, type WrittenFollowUp } from './follow-up.ts';
-import { mayBeOutdated, withJobToRun } from './job-to-run.ts';
+import { fullJobOf, mayBeOutdated, withJobToRun } from './job-to-run.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
 import { admitOverrides } from './payload-policy.ts';
 import { countRefusedRuns, listResponse } from './refused-runs.ts';
 import { releasedItem } from './released-requests.ts';
 import { type Part, splitAsReleased, splitRuns } from './split-runs.ts';
-import { storePayload } from './store-payload.ts';
+import { inlinePayload, storePayload } from './store-payload.ts';
 
 export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue };
 
 const RUNS_MAX = 10_000;
 /** Runs parsed before yielding to other requests. */
 const RUNS_PER_YIELD = 200;
+const RUN_FIELDS = Object.keys(BATCH_RUN_PARAMS);
 
 type Run = ManyRuns['runs'][number];
 
@@ -90,8 +91,8 @@ async function submitList(context: ApiContext, request: ApiRequest, kind: ListKi
   const requestId = requestIdOf(context, request);
   // The first part confirms the job's version for the whole request. Once it is stored, nothing may be repeated.
   const { list, batch, job } = await withJobToRun(context, request.name, async (found, version) => {
-    const read = await readList(context, request, { given, written, kind, found, followUp });
-    const list = { given, written, kind, found, requestId, followUp, ...read };
+    const { answers, runs, parts } = await readList(context, request, { given, written, kind, found, followUp });
+    const list = { given, written, kind, found, requestId, followUp, answers, runs, parts };
     try {
       return { list, job: found.job, batch: await submitPart(context, request, list, 0, version) };
     } catch (error) {
@@ -100,7 +101,7 @@ async function submitList(context: ApiContext, request: ApiRequest, kind: ListKi
       throw error;
     }
   });
-  const isWhole = await submitLaterParts(context, request, list, batch);
+  const isWhole = list.parts.length === 1 || (await submitLaterParts(context, request, list, batch));
   const { keepRuns = JOB_DEFAULTS.keepRuns, keepResults = JOB_DEFAULTS.keepResults } = job;
   const retainedMax = Math.max(keepRuns, keepResults);
   return { batch, runs: list.answers, followUp: followUp?.wanted.name, retainedMax, isWhole };
@@ -141,9 +142,9 @@ async function readList(
   request: ApiRequest,
   { given, written, kind, found, followUp }: WrittenList,
 ): Promise<Pick<RunList, 'answers' | 'runs' | 'parts'>> {
-  const view = { zone: found.zone, job: fullJob(found.job) };
+  const view = { zone: found.zone, job: fullJobOf(found) };
   const answers: JsonOut[] = given.map(() => null);
-  const runs = new Map<number, Run>();
+  const runs = new Map<number, Writable<Run>>();
   for (const [index, one] of given.entries()) {
     if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
@@ -156,9 +157,8 @@ async function readList(
     }
   }
   // A failed upload fails the whole request, so that a repeat is split in the same way.
-  for (const [index, run] of runs)
-    if (run.change !== undefined)
-      runs.set(index, { ...run, change: await storePayload(context, view.job, run.change) });
+  for (const run of runs.values())
+    run.change &&= inlinePayload(view.job, run.change) ?? (await storePayload(context, view.job, run.change));
   return { answers, runs, parts: splitRuns([...runs.keys()], (place) => written[place] ?? '', followUp?.text ?? '') };
 }
 
@@ -191,7 +191,7 @@ async function submitPart(
 
 /** The parts from `number` on, as a released build formed them, and as they were before an edit made runs invalid. */
 function earlierSplits({ written, found, followUp, runs, parts }: RunList, number: number): readonly Part[][] {
-  const job = fullJob(found.job);
+  const job = fullJobOf(found);
   const rest = [...written.keys()].slice((parts[number - 1]?.at(-1) ?? -1) + 1);
   const valid = rest.filter((place) => runs.has(place));
   const head = followUp === undefined ? '""' : releasedItem(followUp.job, followUp.wanted);
@@ -210,12 +210,14 @@ async function sendPart(
 ): Promise<string> {
   const places = parts[number] as Part;
   const isLookup = position.isLookup === true || places.some((place) => !valid.has(place));
-  const runs = isLookup ? { runs: [], isLookup } : { runs: places.map((place) => valid.get(place) as Run) };
+  const runs = isLookup ? [] : places.map((place) => valid.get(place) as Run);
   const isLast = number === parts.length - 1;
   const first = number === 0 ? followUp : undefined;
-  const next = first && { followUp: { ...first.wanted, invalidRuns: answers.filter((one) => one !== null).length } };
-  const intent = { type: 'run-jobs', name: request.name, ...runs, isLast, ...kind, ...position, ...next } as const;
-  const own = { ...request, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
+  const intent: Writable<Extract<Intent, ManyRuns>> = { type: 'run-jobs', name: request.name, runs, isLast };
+  Object.assign(intent, kind, position);
+  if (isLookup) intent.isLookup = true;
+  if (first) intent.followUp = { ...first.wanted, invalidRuns: answers.filter((one) => one !== null).length };
+  const own = { by: request.by, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
   // Hash the runs as written: a time of day would resolve differently on a retry.
   const body = JSON.stringify(places.map((index) => given[index])) + (first?.text ?? '');
   const result = expectResult(await submit(context, own, intent, { body }), 'runs');
@@ -242,7 +244,7 @@ function readRuns({ body }: ApiRequest, kind: ListKind): { readonly given: reado
 
 /** The original JSON text of a field, since parsing may round numbers in a payload. A bare list is `runs`. */
 function textOf({ body }: ApiRequest, field: string): string {
-  const text = decodeText(body, 'the body');
+  const { text } = readBody(body);
   return text.trimStart().startsWith('[') ? text : (membersOf(text).get(field) ?? '');
 }
 
@@ -252,29 +254,27 @@ function readRun(
   { job, zone }: Pick<JobView, 'job' | 'zone'>,
   { given, text }: { readonly given: Json; readonly text: string },
 ): Run {
-  const fields = Object.keys(BATCH_RUN_PARAMS);
-  const unknown = isJsonMap(given) ? Object.keys(given).find((field) => !fields.includes(field)) : '';
+  const unknown = isJsonMap(given) ? Object.keys(given).find((field) => !RUN_FIELDS.includes(field)) : '';
   if (!isJsonMap(given) || unknown !== undefined) {
-    const allowed = `an object with ${fields.join(', ')}`;
+    const allowed = `an object with ${RUN_FIELDS.join(', ')}`;
     throw invalid('the run', [{ field: unknown ?? '', value: null, allowed, message: 'is not allowed' }]);
   }
   const written = rawEnqueueOptions(given);
   const { payload, inputs = null } = withSuppliedTexts(job.inputs, given, () => text);
-  const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
+  const wanted: Record<string, Json> = payload === undefined ? {} : { payload };
+  if (inputs !== null) wanted['inputs'] = inputs;
   const parsed = parseOverrides(job, wanted, membersOf(text).get('payload'));
   const change = admitOverrides(context, request, { job, requested: wanted }, parsed);
-  return {
-    ...(Object.keys(change).length === 0 ? {} : { change }),
-    ...(Object.keys(written).length === 0
-      ? {}
-      : { terms: readEnqueueOptions(written, wallClockIn(context, zone), job, request.rights) }),
-  };
+  const run: Writable<Run> = Object.keys(change).length === 0 ? {} : { change };
+  if (Object.keys(written).length > 0)
+    run.terms = readEnqueueOptions(written, wallClockIn(context, zone), job, request.rights);
+  return run;
 }
 
-export function writeOutcome(outcome: RunOutcome) {
+export function writeOutcome(outcome: ListedOutcome) {
   if (outcome.type === 'refused') return refusal(new CodedError(outcome.code, outcome.message));
-  const { run, isRepeated } = outcome;
-  return { id: run.id, state: run.state, ...(isRepeated === true ? { repeated: true } : {}) };
+  const { id, state } = outcome.run;
+  return outcome.isRepeated === true ? { id, state, repeated: true } : { id, state };
 }
 
 export function refusal(error: unknown) {

@@ -3,6 +3,7 @@
  * quorum, so the server uses its cached copy and sends that version along. Only a rejection makes it read the job.
  */
 import { CodedError, type ErrorCode } from '../../base/errors.ts';
+import { fullJob, type Job } from '../../jobs/job.ts';
 import type { CheckedVersion } from '../../scheduler/state/model/intent.ts';
 import type { JobToRun } from '../backend/backend.ts';
 import { unknownJob } from '../problem.ts';
@@ -32,6 +33,14 @@ export async function withJobToRun<Answer>(
   const newest = await backend.jobToRun(name, true);
   if (newest === undefined) throw unknownJob(name);
   return submit(newest, {});
+}
+
+const FULL_JOBS = new WeakMap<JobToRun, Job>();
+
+/** Adds the job's defaults once for each cached version. */
+export function fullJobOf(found: JobToRun): Job {
+  if (!FULL_JOBS.has(found)) FULL_JOBS.set(found, fullJob(found.job));
+  return FULL_JOBS.get(found) as Job;
 }
 
 export function mayBeOutdated(error: unknown): boolean {

@@ -2,7 +2,6 @@
 
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
-import { decodeText } from '../../base/text/decode.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkOptions } from '../../jobs/job-check.ts';
@@ -22,7 +21,7 @@ import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.ts';
 import { asWrittenVariables, readInputs } from '../../jobs/values/inputs.ts';
 import { VARIABLE_NAME, VARIABLE_NAME_SYNTAX, type Variables, writeVariables } from '../../jobs/values/variables.ts';
-import { isJsonObject, parseJson, shortenValue } from '../json.ts';
+import { isJsonObject, parseJson, readBody, shortenValue } from '../json.ts';
 import { ENQUEUE_PARAMS } from '../operation-definition.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
@@ -53,7 +52,7 @@ export function readRequestedOverrides({ body }: Pick<ApiRequest, 'body'>): Requ
 
 /** The payload's original JSON text, since parsing may round numbers. */
 export function payloadText({ body }: Pick<ApiRequest, 'body'>): string | undefined {
-  return body.byteLength === 0 ? undefined : membersOf(decodeText(body, 'the body')).get('payload');
+  return body.byteLength === 0 ? undefined : membersOf(readBody(body).text).get('payload');
 }
 
 export function readBackfillTime(value: Json, { nowMs, zone }: WallClock): number {
@@ -70,6 +69,7 @@ export function parseOverrides(
   requested: RequestFields,
   written = JSON.stringify(requested['payload']),
 ): RunOverrides {
+  if (isPlainPayload(job, requested, written)) return { payload: compactJson(written), acceptedFor: job.executor };
   const { payload, ...others } = requested;
   checkSize(job, others, RUN_OVERRIDES_BYTES_MAX, 'all overrides of a run');
   if (payload !== undefined && Buffer.byteLength(written) > PAYLOAD_BYTES_MAX)
@@ -111,6 +111,12 @@ export function parseOverrides(
     ...(ownTags === null ? {} : { tags: ownTags }),
     ...(typeof node === 'string' ? { node, targets: 1 } : {}),
   };
+}
+
+/** The usual run of a queue: nothing but a JSON payload, for which there is only the size to check. */
+function isPlainPayload({ executor, inputs }: Job, requested: RequestFields, written: string): boolean {
+  if (inputs !== null || requested['payload'] === undefined || Object.keys(requested).length > 1) return false;
+  return takesJson(executor) && Buffer.byteLength(written) <= PAYLOAD_BYTES_MAX;
 }
 
 /** A command gets the digits of a number as they were written. */
@@ -171,9 +177,12 @@ function readTags(tags: Json, fail: Fail, faults: ValidationError[]): Job['tags'
 
 /** Returns the enqueue options unparsed. They are hashed to recognise retries, when `18:00` may parse differently. */
 export function rawEnqueueOptions(wanted: RequestFields): RequestFields {
-  const isTerm = ([name, value]: readonly [string, Json]) =>
-    Object.hasOwn(ENQUEUE_PARAMS, name) && value !== null && value !== '';
-  return Object.fromEntries(Object.entries(wanted).filter(isTerm));
+  const options: Record<string, Json> = {};
+  for (const name in wanted) {
+    const value = wanted[name] as Json;
+    if (Object.hasOwn(ENQUEUE_PARAMS, name) && value !== null && value !== '') options[name] = value;
+  }
+  return options;
 }
 
 export function readEnqueueOptions(

@@ -24,7 +24,9 @@ export function listResponse(
   fields: { readonly batch?: string; readonly follow_up?: string },
   otherWarnings: readonly string[] = [],
 ): ApiResponse {
-  const problems = runs.flatMap((run) => (run as { readonly problem?: RunProblem }).problem ?? []);
+  const problems = runs
+    .map((run) => (run as { readonly problem?: RunProblem }).problem)
+    .filter((one) => one !== undefined);
   for (const { code } of problems) countRefusedRuns(metrics, code, 1);
   const warnings = problems.length === 0 ? otherWarnings : [describeRefusals(problems, runs.length), ...otherWarnings];
   return withWarnings({ status: 202, headers: {}, body: { ...fields, runs, refused: problems.length } }, warnings);

@@ -8,11 +8,15 @@ import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
 export type Part = readonly number[];
 
 const PART_BYTES_MAX = 440_000;
+/** Of `entryBytesOf`: a character of valid JSON takes at most three bytes when it is quoted. */
+const ENTRY_BYTES_PER_CHARACTER_MAX = 9;
 const RELEASED_BYTES_MAX = 400_000;
 const RELEASED_CHARACTERS_MAX = 300_000;
 
 /** `textOf` returns a run as it was written. `head` is the text of a follow-up, which goes into the first part. */
 export function splitRuns(places: Part, textOf: (place: number) => string, head: string): Part[] {
+  const length = places.reduce((sum, place) => sum + textOf(place).length + 1, head.length + 1);
+  if (places.length <= COMMAND_ITEMS_MAX && length * ENTRY_BYTES_PER_CHARACTER_MAX <= PART_BYTES_MAX) return [places];
   const parts: number[][] = [[]];
   let bytes = head === '' ? 0 : entryBytesOf(head);
   for (const place of places) {

@@ -3,7 +3,7 @@ import { sha256Hex } from '../../base/hash.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Job } from '../../jobs/job.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
-import type { EventRun, Intent, RunOutcome } from '../../scheduler/state/model/intent.ts';
+import type { EventRun, Intent, ListedOutcome } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend/backend.ts';
 import { RefusalError } from '../problem.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
@@ -13,7 +13,7 @@ import type { RequestFields } from './overrides.ts';
 
 type Started = Extract<Submitted, { readonly type: 'run' }>;
 
-export function acceptedEvent({ run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): ApiResponse {
+export function acceptedEvent({ run, isRepeated }: Extract<ListedOutcome, { readonly type: 'run' }>): ApiResponse {
   const repeated = isRepeated === true ? { repeated: true } : {};
   return { status: 202, headers: {}, body: { job: run.job, run: { id: run.id, state: run.state }, ...repeated } };
 }
@@ -75,7 +75,7 @@ export interface JobEvent {
 }
 
 export type EventOutcome =
-  | Extract<RunOutcome, { readonly type: 'run' }>
+  | Extract<ListedOutcome, { readonly type: 'run' }>
   /** `isRepeated` means that the event already started a run, which is no longer retained. */
   | { readonly type: 'failed'; readonly error: unknown; readonly isRepeated?: true };
 

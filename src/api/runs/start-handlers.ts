@@ -16,7 +16,7 @@ import { invalidField, readRunQuery } from '../query.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, whileWaiting } from '../request.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
-import { withJobToRun } from './job-to-run.ts';
+import { fullJobOf, withJobToRun } from './job-to-run.ts';
 import {
   hasForeignBody,
   parseOverrides,
@@ -92,7 +92,7 @@ async function runWithOverrides(
       'cannot be used together with at, delay, priority or a key',
     );
   const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
-  const job = fullJob(view.job);
+  const job = fullJobOf(view);
   const exact = withSuppliedTexts(job.inputs, given, () => decodeText(request.body, 'the body'));
   const parsed = parseOverrides(job, exact, payload);
   const admitted = admitOverrides(context, request, { job, requested: exact }, parsed);

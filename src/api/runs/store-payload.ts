@@ -24,23 +24,29 @@ export async function storePayload(
   change: RunOverrides,
   isListed = false,
 ): Promise<RunOverrides> {
-  const { name, inputs } = job;
-  if (!isListed && fitsInRow(job, change))
-    return inputs === null ? change : withPayloadInputs(change, (field) => Object.hasOwn(inputs, field));
+  const { name } = job;
+  const inline = isListed ? undefined : inlinePayload(job, change);
+  if (inline !== undefined) return inline;
   const { payload = 'null', ...others } = change;
   const bytes = Buffer.byteLength(payload);
   if (bytes > EVENT_BYTES_MAX)
     throw new CodedError('too-large', `the payload has ${bytes} bytes as JSON, but the limit is ${EVENT_BYTES_MAX}`);
   const id = sha256Hex(context.makeRequestId()).slice(0, ID_LENGTH);
   const parts = packPayload(payload);
-  const request = { name, id: '', query: {}, body: new Uint8Array() };
   for (const [index, data] of parts.slice(0, -1).entries()) {
-    const { type } = await submit(context, request, { type: 'stage-payload', name, id, index, data });
+    const { type } = await submit(context, {}, { type: 'stage-payload', name, id, index, data });
     // The request is submitted all the same: it is refused for the same reason, unless it repeats an accepted one.
     if (type === 'refused') break;
   }
   const upload = { staged: parts.length - 1, last: parts.at(-1) as string };
   return { ...others, storedPayload: { id, bytes, ...(isListed && { count: 1 }), upload } };
+}
+
+/** Like `storePayload`, but returns undefined if the payload must be uploaded. */
+export function inlinePayload(job: Job, change: RunOverrides): RunOverrides | undefined {
+  const { inputs } = job;
+  if (!fitsInRow(job, change)) return undefined;
+  return inputs === null ? change : withPayloadInputs(change, (field) => Object.hasOwn(inputs, field));
 }
 
 /** Such a payload needs no quota, is shown by the API, and reaches nodes of every version. */

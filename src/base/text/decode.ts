@@ -3,13 +3,14 @@ import { CodedError, messageOf } from '../errors.ts';
 import { describeCompression, describeFormat } from './detect-format.ts';
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
+const OPENING_BRACE = 0x7b;
 
 /**
  * Decodes UTF-8 or UTF-16, with or without a byte-order mark. Other encodings throw `invalid` with the line and column,
  * because a wrong guess would store garbled text. `what` is the subject of the error message, such as `the body`.
  */
 export function decodeText(bytes: Uint8Array, what: string): string {
-  const packed = describeCompression(bytes);
+  const packed = bytes[0] === OPENING_BRACE ? undefined : describeCompression(bytes);
   if (packed !== undefined) throw new CodedError('invalid', `${what} ${packed}`);
   const encoding = encodingOf(bytes);
   try {
@@ -75,7 +76,7 @@ export function parseJsonTexts(text: string, what: string): readonly ParsedText[
 }
 
 /** Input starts with an ASCII character, so an adjacent zero byte indicates UTF-16 without a byte-order mark. */
-function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+function encodingOf({ 0: first, 1: second }: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';
   return 'utf-8';

@@ -20,7 +20,8 @@ export function readReferences(change: RunOverrides): RunOverrides {
 
 /** Whether the options that are built from the overrides can have references or escapes. */
 export function overridesMentionSecrets({ payload = '', executorConfig, inputValues }: RunOverrides): boolean {
-  return payload.includes('secret:') || mentionsSecrets(executorConfig, inputValues);
+  if (payload.includes('secret:')) return true;
+  return (executorConfig ?? inputValues) !== undefined && mentionsSecrets(executorConfig, inputValues);
 }
 
 export function secretsOfPayload({ payload = '', hasReferences, acceptedFor = '' }: RunOverrides): readonly string[] {

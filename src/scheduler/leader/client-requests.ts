@@ -67,7 +67,7 @@ export class ClientRequests {
   #complete(call: WriteCall, now: Pick<CompletionContext, 'nowMs' | 'isSettled'>): Completed {
     const { state, schedules, roster, random, onError } = this.#options;
     try {
-      return complete({ state, schedules, roster, random, ...now }, call);
+      return complete({ state, schedules, roster, random, nowMs: now.nowMs, isSettled: now.isSettled }, call);
     } catch (error) {
       if (isFatal(error)) throw error;
       onError(error, call.intent);

@@ -240,7 +240,7 @@ function completeRunList(
 ): Completed {
   const { state, roster, random, nowMs, isSettled } = completing;
   const { job, uid } = row;
-  const list = { ...intent, nowMs, request, uid, ...utcOffsetOf(completing.schedules, state, row, nowMs) };
+  const list = Object.assign({ nowMs, request, uid }, intent, utcOffsetOf(completing.schedules, state, row, nowMs));
   if (intent.isUnbatched !== true) return command(list);
   const targets = placeFirstRuns(completing, row, intent.runs);
   if (targets.length > 0) return command({ ...list, targets }, targets.flat());

@@ -26,7 +26,7 @@ import { setLimit } from './limits/shared-limits.ts';
 import type { AssignItem, ClientCommand, Command } from './model/command.ts';
 import type { StateEvent } from './model/event.ts';
 import { checkLevel, isAtLevel } from './model/feature-level.ts';
-import type { Result } from './model/intent.ts';
+import type { RequestKey, Result } from './model/intent.ts';
 import { settleNotifications } from './notifications/notification-queue.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
 import { setPause } from './queue/pauses.ts';
@@ -89,7 +89,7 @@ function applyContainedRequest(entry: ApplyContext, command: ClientCommand): voi
   if (contain(applying, uid, () => answerRequest(applying, command))) return;
   const result = failedRequest(uid === undefined ? undefined : jobRow(state, uid)?.job.name);
   contain(applying, undefined, () => storeResponse(applying, request, result));
-  events.push({ type: 'answered', ...request, result, isStale: false });
+  events.push(answered(request, result));
 }
 
 /** The uid of the one job that the command changes, if there is one. */
@@ -123,18 +123,22 @@ function answerRequest(applying: ApplyContext, command: ClientCommand): void {
   const { request } = command;
   const repeated = storedResponse(state, request);
   if (repeated !== undefined) {
-    events.push({ type: 'answered', ...request, result: repeated, isStale: false });
+    events.push(answered(request, repeated));
     return;
   }
   try {
     const { result, answer } = audited(applying, command, () => applyRequest(applying, command));
     storeResponse(applying, request, answer);
-    events.push({ type: 'answered', ...request, result, isStale: false });
+    events.push(answered(request, result));
   } catch (error) {
     // Thrown before anything was changed, identically on every server.
     if (!(error instanceof StaleCommand)) throw error;
-    events.push({ type: 'answered', ...request, result: STALE, isStale: true });
+    events.push(answered(request, STALE));
   }
+}
+
+function answered({ scope, bodyHash, callId }: RequestKey, result: Result): StateEvent {
+  return { type: 'answered', scope, bodyHash, callId, result, isStale: result === STALE };
 }
 
 const STALE: Result = { type: 'refused', code: 'conflict', message: 'the job changed at the same time: try again' };

@@ -7,6 +7,7 @@
  *
  *   oldest ──► … ──► newest     a row that is still valid when it reaches the old end is appended again
  */
+import type { Writable } from '../../../base/defined-fields.ts';
 import { sha256Hex } from '../../../base/hash.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { jobAtLevel } from '../../../jobs/job.ts';
@@ -53,7 +54,7 @@ const SUPERSEDED: Refusal = {
 
 export function callOf(submission: Submission, callId: string, awaitsEnd = false): WriteCall {
   const { requestId, bodyHash, intent, by, again, cap } = submission;
-  const request: { -readonly [Field in keyof RequestKey]: RequestKey[Field] } = {
+  const request: Writable<RequestKey> = {
     scope: scopeOf(submission),
     bodyHash: bodyHash.slice(0, 32),
     callId,

@@ -240,6 +240,11 @@ export type JobChange = 'created' | 'changed' | 'unchanged';
 
 export type RunOutcome = { readonly type: 'run'; readonly run: RunView; readonly isRepeated?: true } | Refusal;
 
+/** What the response to a list of runs needs of each. */
+export type ListedOutcome =
+  | { readonly type: 'run'; readonly run: Pick<RunView, 'id' | 'job' | 'state'>; readonly isRepeated?: true }
+  | Refusal;
+
 export interface Refusal {
   readonly type: 'refused';
   readonly code: ErrorCode;
@@ -258,7 +263,7 @@ export type Result =
   /** `isRepeated`: an earlier request with the same request id or key created the run. */
   | { readonly type: 'run'; readonly job: JobView; readonly run: RunView; readonly isRepeated?: true }
   /** In request order. */
-  | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly RunOutcome[] }
+  | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly ListedOutcome[] }
   | { readonly type: 'settings'; readonly settings: ClusterSettings }
   | { readonly type: 'node'; readonly node: string; readonly name: string }
   | { readonly type: 'pauses'; readonly pauses: readonly SharedPause[] }
