@@ -18,7 +18,14 @@ import { callOf, limitToFeatureLevel } from '../scheduler/state/core/idempotency
 import type { State } from '../scheduler/state/core/state.ts';
 import { refusalFor } from '../scheduler/state/limits/backpressure.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
-import type { CompleteAnswer, FinishedRun, Result, Submission, WriteCall } from '../scheduler/state/model/intent.ts';
+import type {
+  ClientResult,
+  CompleteAnswer,
+  FinishedRun,
+  Result,
+  Submission,
+  WriteCall,
+} from '../scheduler/state/model/intent.ts';
 import { Autopilot } from './autopilot.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer } from './calls-message.ts';
 import {
@@ -398,7 +405,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
 }
 
 /** A result is copied to the main thread, so a list's runs leave their payloads and other unused fields behind. */
-function trimmed(result: Result): Result {
+function trimmed(result: Result): ClientResult {
   if (result.type !== 'runs') return result;
   const runs = result.runs.map((outcome) => {
     if (outcome.type !== 'run') return outcome;

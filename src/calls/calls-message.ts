@@ -1,5 +1,5 @@
 /** Messages and replies of the calls actor, which forwards a server's client requests to the leader. */
-import type { FinishedRun, Result, Submission } from '../scheduler/state/model/intent.ts';
+import type { ClientResult, FinishedRun, Submission } from '../scheduler/state/model/intent.ts';
 import type { EventsMessage, Progress } from '../scheduler/storage/state-actor.ts';
 import type { ForwardedMessage } from './forwards.ts';
 import type { MembershipAnswer, MembershipRequest } from './membership-requests.ts';
@@ -22,7 +22,7 @@ export type CallsMessage =
 export type SubmitAnswer =
   | {
       readonly type: 'done';
-      readonly result: Result;
+      readonly result: ClientResult;
       readonly index: number;
       /** The awaited run. Null if it no longer exists; absent if the wait timed out. */
       readonly finished?: FinishedRun | null;

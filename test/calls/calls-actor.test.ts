@@ -478,7 +478,7 @@ test('clients that repeat an open call are bounded like all others, and make roo
 test('a follower answers a repeated request only after it has applied the original', () => {
   const leader = leadingServer();
   const [original] = leader.submit(PUT, 'one');
-  assert.ok(original?.type === 'done');
+  assert.ok(original?.type === 'done' && original.result.type === 'job');
   const server = follower();
   const answers = server.submit(PUT, 'one');
   const { scope, callId } = forwarded(server).request;

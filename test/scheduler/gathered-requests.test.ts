@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Caller } from '../../src/jobs/caller.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import type { AuditRow } from '../../src/scheduler/state/model/audit-rows.ts';
-import type { Intent, ListedOutcome, Result } from '../../src/scheduler/state/model/intent.ts';
+import type { ClientResult, Intent, ListedOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { checkState } from './invariants.ts';
 import { makeFinish, makeSubmission, SECOND_MS } from './machine.ts';
@@ -18,7 +18,7 @@ function setup({ slots = 8, job = {} } = {}) {
   server.proposed.length = 0;
   /** Submits the requests in one turn, and returns the outcomes of all their runs. */
   const together = (...requests: Request[]) => {
-    const results: Result[] = [];
+    const results: ClientResult[] = [];
     for (const [place, { requestId = server.machine.nextRequest(), by, ...intent }] of requests.entries()) {
       const submission = makeSubmission(intent, requestId, by === undefined ? {} : { by });
       server.calls.ask({ type: 'submit', submission }, 60_000, (outcome) => {
@@ -192,4 +192,12 @@ test('a repeated request gets the ID of a run that retention has removed, and cr
 
   assert.deepEqual(statesOf(repeated), ['not-found', 'succeeded']);
   assert.deepEqual(idsOf(repeated), ids);
+});
+
+test('the response to a list does not carry its payloads back', () => {
+  const { together } = setup();
+
+  const [outcome] = together({ ...list(), runs: [{ change: { payload: '"text"', acceptedFor: 'shell' } }] });
+
+  assert.deepEqual(outcome?.type === 'run' && Object.keys(outcome.run), ['id', 'job', 'state']);
 });

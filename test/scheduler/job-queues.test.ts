@@ -7,7 +7,7 @@ import { partsOfRun } from '../../src/jobs/ids.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
-import type { RunOutcome } from '../../src/scheduler/state/model/intent.ts';
+import type { ListedOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../src/scheduler/state/model/run-counts.ts';
 import { checkState } from './invariants.ts';
@@ -23,8 +23,8 @@ function setup({ slots = 1 } = {}): Server {
   return leadingServer(slots);
 }
 
-function submit(server: Server, name: string, runs: readonly Wanted[]): RunOutcome[] {
-  const outcomes: RunOutcome[] = [];
+function submit(server: Server, name: string, runs: readonly Wanted[]): ListedOutcome[] {
+  const outcomes: ListedOutcome[] = [];
   for (let from = 0; from < runs.length; from += 200) {
     const [answer] = server.submit({ type: 'run-jobs', name, runs: runs.slice(from, from + 200), isLast: true });
     assert.ok(answer?.type === 'done' && answer.result.type === 'runs', JSON.stringify(answer));

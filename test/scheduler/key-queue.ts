@@ -4,7 +4,7 @@ import type { ExecutionOutcome } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
-import type { Intent, Result } from '../../src/scheduler/state/model/intent.ts';
+import type { ClientResult, Intent } from '../../src/scheduler/state/model/intent.ts';
 import { checkState } from './invariants.ts';
 import { makeFinish, SECOND_MS } from './machine.ts';
 import { leadingServer, put } from './server.ts';
@@ -15,7 +15,7 @@ export function keyQueue(fields: Partial<Job> = {}, { slots = 8 } = {}) {
   const pass = (ms = SECOND_MS): void => server.advance(ms, ['n1']);
   const edit = (changes: Partial<Job>): string => put(server, { name: 'job', targets: 1, ...changes });
   const uid = edit(fields);
-  const submit = (intent: Intent): Result => {
+  const submit = (intent: Intent): ClientResult => {
     const answers = server.submit(intent);
     pass(0);
     const [answer] = answers;

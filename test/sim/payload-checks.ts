@@ -7,7 +7,7 @@ import { parseExecutionId, partsOfRun } from '../../src/jobs/ids.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import type { RunOverrides } from '../../src/jobs/run.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
-import type { Intent, ManyRuns, Result, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
+import type { ClientResult, Intent, ManyRuns, RunOutcome } from '../../src/scheduler/state/model/intent.ts';
 import { EVENT_PREFIX, payloadOf } from './event-checks.ts';
 import { check } from './violation.ts';
 
@@ -48,7 +48,7 @@ export class PayloadChecks {
   }
 
   /** What a client is told must match the committed entries. */
-  acknowledged(intent: Intent, result: Result): void {
+  acknowledged(intent: Intent, result: ClientResult): void {
     const outcomes = result.type === 'runs' ? result.runs : [result];
     for (const [place, { change }] of requestsOf(intent).entries()) {
       const [payload, outcome] = [payloadOf(change), outcomes[place]];

@@ -9,7 +9,7 @@ import type { SubmitAnswer } from '../../src/calls/calls-message.ts';
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
-import type { Intent, JobResult, Result, Submission } from '../../src/scheduler/state/model/intent.ts';
+import type { ClientResult, Intent, JobResult, Submission } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { between, chance, pick, SOURCES } from './draw.ts';
@@ -50,7 +50,7 @@ export class Workload extends Player {
   /** What the cluster has done at least once. */
   readonly done = new Set<Intent['type']>();
   /** First answers by scope and entry, to be compared with those to repeats. */
-  readonly #answers = new Map<string, Result>();
+  readonly #answers = new Map<string, ClientResult>();
   /** By scope, how often. */
   readonly #asked = new Map<string, number>();
   #recent: Recent[] = [];
@@ -236,7 +236,7 @@ export class Workload extends Player {
     const first = this.#answers.get(answered);
     check(
       first === undefined || isSame(first, result),
-      () => `${requestId}: answered ${resultText(first as Result)}, then ${resultText(result)}`,
+      () => `${requestId}: answered ${resultText(first as ClientResult)}, then ${resultText(result)}`,
     );
     if (first === undefined) this.#answers.set(answered, result);
   }
@@ -245,7 +245,7 @@ export class Workload extends Player {
 /** The answer may be that of before the call was done again. */
 function effectOf(
   newest: Effect | undefined,
-  { result, index }: { readonly result: Result; readonly index: number },
+  { result, index }: { readonly result: ClientResult; readonly index: number },
 ): Effect | undefined {
   for (let effect = newest; effect !== undefined; effect = effect.earlier)
     if (effect.index <= index && isSame(effect.result, result)) return effect;
@@ -259,7 +259,7 @@ function saysUndone(answer: SubmitAnswer): boolean {
 }
 
 /** Of a list, what was not done may be done by now, and what was done may be gone. */
-function isSame(first: Result, later: Result): boolean {
+function isSame(first: ClientResult, later: ClientResult): boolean {
   if (first.type !== 'jobs' || later.type !== 'jobs') return resultText(first) === resultText(later);
   return first.jobs.every((job, place) => {
     const other = later.jobs[place];
@@ -272,7 +272,7 @@ function jobText({ job, change }: Extract<JobResult, { readonly type: 'job' }>):
 }
 
 /** What must be the same in each answer to one call: which thing, not how it stands by now. */
-function resultText(result: Result): string {
+function resultText(result: ClientResult): string {
   switch (result.type) {
     case 'job':
       return `job ${result.job.uid} ${result.isNew}`;

@@ -15,7 +15,7 @@ import type { Staleness } from '../../jobs/staleness.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { AgentRow, JoinTokenRow } from '../../scheduler/state/model/agent-rows.ts';
 import type { ClusterLevel } from '../../scheduler/state/model/feature-level.ts';
-import type { FinishedRun, Result, Submission, WaitingCap } from '../../scheduler/state/model/intent.ts';
+import type { ClientResult, FinishedRun, Submission, WaitingCap } from '../../scheduler/state/model/intent.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import type { ClusterSettings } from '../../scheduler/state/model/settings.ts';
 import type { ExecutionView, FireView, JobView, NodeView, RunView } from '../../scheduler/state/model/views.ts';
@@ -45,7 +45,7 @@ export type Failed = {
 };
 
 /** The result of a submission, with the finished run if the caller waited for it. */
-export type Submitted = Result & {
+export type Submitted = ClientResult & {
   /** Null if the run's job was deleted. Absent if the caller did not wait for the run, or the wait timed out. */
   readonly finished?: FinishedRun | null;
 };

@@ -60,11 +60,8 @@ async function startByEvent(
   given: Pick<Extract<Intent, { type: 'run-job' }>, 'change' | 'terms'>,
 ): Promise<Started> {
   const intent = { type: 'run-job', name, isEvent: true, ...given } as const;
-  const own = requestId === undefined ? {} : { requestId: ownRequestId(requestId) };
-  return expectResult(
-    await submit(context, { ...EMPTY, name, body, ...own, ...(by && { by }) }, intent, { body }),
-    'run',
-  );
+  const own = { by, requestId: requestId === undefined ? undefined : ownRequestId(requestId) };
+  return expectResult(await submit(context, own, intent, { body }), 'run');
 }
 
 export interface JobEvent {
@@ -137,7 +134,7 @@ async function prepareBatch(
 
 /** Each event has its own request id, so a retry can be batched differently. */
 async function submitBatch(context: ApiContext, name: string, events: readonly EventRun[]): Promise<EventOutcome[]> {
-  const call = { ...EMPTY, name, body: NO_BODY, by: { door: 'nats' } } as const;
+  const call = { by: { door: 'nats' } } as const;
   try {
     const { runs } = expectResult(
       await submit(context, call, { type: 'run-jobs', name, runs: [], isLast: true, events }),
@@ -154,7 +151,6 @@ async function submitBatch(context: ApiContext, name: string, events: readonly E
   }
 }
 
-const EMPTY = { query: {}, id: '' };
 const NO_BODY = new Uint8Array();
 
 /** Accepts an ID of any length, and namespaces it so that it cannot collide with a client's request ID. */

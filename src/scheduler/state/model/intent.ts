@@ -263,7 +263,7 @@ export type Result =
   /** `isRepeated`: an earlier request with the same request id or key created the run. */
   | { readonly type: 'run'; readonly job: JobView; readonly run: RunView; readonly isRepeated?: true }
   /** In request order. */
-  | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly ListedOutcome[] }
+  | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly RunOutcome[] }
   | { readonly type: 'settings'; readonly settings: ClusterSettings }
   | { readonly type: 'node'; readonly node: string; readonly name: string }
   | { readonly type: 'pauses'; readonly pauses: readonly SharedPause[] }
@@ -274,6 +274,11 @@ export type Result =
   | Settled
   | { readonly type: 'restore'; readonly progress: RestoreProgress }
   | Refusal;
+
+/** A result as the API gets it. */
+export type ClientResult =
+  | Exclude<Result, { readonly type: 'runs' }>
+  | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly ListedOutcome[] };
 
 /** The leader's reply to a forwarded request: proposed, answered without an entry, or rejected. */
 export type CompleteAnswer =
