@@ -16,19 +16,22 @@ import type { Log } from '../base/telemetry.ts';
 import type { FromNode, ToNode } from '../executors/protocol.ts';
 import { refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
+import { unpackFinish } from '../jobs/packed-finish.ts';
 import type { RaftAnswer } from '../raft/model/raft-protocol.ts';
 import { isAppended } from '../scheduler/leader/client-requests.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
+import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { runLacking } from '../scheduler/state/runs/stored-results.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
 import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts';
 import { DiskShortages } from './disk-shortages.ts';
 import { LeaderLease } from './failure-detector.ts';
-import { abandonedFinish, Orders, Outgoing, rowsOf } from './orders.ts';
+import { abandonedFinish, Orders, rowsOf } from './orders.ts';
+import { Outgoing } from './outgoing.ts';
 import { raiseLevel } from './raise-level.ts';
 import { openNames, Sessions } from './sessions.ts';
 
@@ -185,9 +188,10 @@ export class Dispatcher implements Dispatching<FromNode> {
         if (runLacking(this.#options.state, message.part)?.attempt?.node === node)
           this.#leader.propose({ type: 'stage-result', nowMs: this.#leader.nowMs, ...message.part });
         return;
+      case 'packed-finish':
       case 'finish':
         this.#sessions.heard(node);
-        for (const finish of message.finishes) {
+        for (const finish of message.finishes.map(unpackFinish)) {
           this.#finishes.take(node, finish);
           this.#leader.cache.releaseSlot(node, finish.execution);
         }
@@ -246,8 +250,9 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   #proposeFinishes(finishes: readonly Finish[]): void {
     const offers = this.#leader.refill(finishes);
+    const isPacked = isAtLevel(this.#options.state, 12);
     this.#leader.propose(
-      { type: 'finish', nowMs: this.#leader.nowMs, finishes, ...(offers.length > 0 && { offers }) },
+      { type: 'finish', nowMs: this.#leader.nowMs, finishes, ...(isPacked && { offers, isPacked }) },
       (outcome) => {
         if (isAppended(outcome)) return;
         this.#finishes.notAppended(finishes);

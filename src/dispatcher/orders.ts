@@ -1,11 +1,11 @@
-/** Builds and buffers the leader's messages to nodes. An "order" is an `execute` item: it starts one attempt. */
+/** Builds and tracks the leader's orders. An "order" is an `execute` item: it starts one attempt. */
 import type { ParentRun, TaskWorkflow } from '../executors/executor.ts';
 import { orderedPayload } from '../executors/ordered-payload.ts';
-import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
+import type { ExecuteItem } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
-import { partsOfRun, uidOfExecution } from '../jobs/ids.ts';
+import { partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import { withRunOverrides } from '../jobs/runs/payload-options.ts';
 import { isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
@@ -14,7 +14,6 @@ import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { overridesMentionSecrets, withLiteralKeys } from '../jobs/secrets/payload-references.ts';
 import { resolveOptions, SECRETS_MAX, secretNames } from '../jobs/secrets/references.ts';
 import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.ts';
-import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
 import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
@@ -24,118 +23,6 @@ import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/row
 import { findAttempt, findRun, numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
 import type { StepRow } from '../scheduler/state/model/workflow-rows.ts';
-import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
-
-export interface OutgoingOptions {
-  /** The leader's node id. */
-  readonly node: string;
-  readonly state: State;
-  readonly orders: Orders;
-  readonly quarantine: Pick<LeaderQuarantine, 'contain'>;
-  /** Best-effort delivery. For `onUnheard`, see `Transport`. */
-  readonly toNode: (node: string, message: ToNode, onUnheard?: () => void) => void;
-}
-
-/** Stored payloads sent per beat of the dispatcher. A burst of them must not fill the NATS connection's window. */
-const PAYLOAD_BYTES_PER_BEAT = 8 * 1024 * 1024;
-
-export class Outgoing {
-  readonly #options: OutgoingOptions;
-  /** Executions by node. */
-  readonly #executes = new Map<string, string[]>();
-  readonly #cancels = new Map<string, string[]>();
-  readonly #acknowledges = new Map<string, string[]>();
-
-  /** The nodes of the executions whose orders have a stored payload and wait for their turn. */
-  readonly #deferred = new Map<string, string>();
-  #payloadBytes = 0;
-
-  constructor(options: OutgoingOptions) {
-    this.#options = options;
-  }
-
-  execute(node: string, execution: string): void {
-    add(this.#executes, node, execution);
-  }
-
-  /** Terminates the execution or prevents its start. Must be repeated until the execution has finished. */
-  cancel(node: string, execution: string): void {
-    add(this.#cancels, node, execution);
-  }
-
-  acknowledge(node: string, execution: string): void {
-    add(this.#acknowledges, node, execution);
-  }
-
-  /** Sends all buffered messages. `onUnheard` creates the callback for an order that reaches no subscriber. */
-  send(onUnheard: (node: string, executions: readonly string[]) => () => void): void {
-    const { node: leader, orders, toNode } = this.#options;
-    for (const [node, wanted] of this.#executes) {
-      const items = orders.send(wanted).flatMap((execution) => this.#build(node, execution, executeItem) ?? []);
-      for (const { execution, payload } of items) if (payload !== undefined) this.#deferred.set(execution, node);
-      for (const part of executeBatches(items.filter(({ payload }) => payload === undefined))) {
-        const executions = part.map(({ execution }) => execution);
-        toNode(node, { type: 'execute', leader, items: part }, onUnheard(node, executions));
-      }
-    }
-    for (const [execution, node] of this.#deferred) {
-      if (this.#payloadBytes >= PAYLOAD_BYTES_PER_BEAT) break;
-      this.#deferred.delete(execution);
-      const item = orders.isUndelivered(execution) ? undefined : this.#build(node, execution, itemWithPayload);
-      if (item?.payload === undefined) continue;
-      this.#payloadBytes += item.payload.parts.reduce((sum, part) => sum + part.length, 0);
-      toNode(node, { type: 'execute', leader, items: [item] }, onUnheard(node, [execution]));
-    }
-    for (const [node, executions] of this.#cancels) {
-      for (const execution of executions) this.#sendCancel(node, execution);
-    }
-    for (const [node, executions] of this.#acknowledges) {
-      for (const part of chunks(executions, ACKNOWLEDGES_PER_MESSAGE)) {
-        toNode(node, { type: 'acknowledge', executions: part });
-      }
-    }
-    this.#clearSent();
-  }
-
-  /** Renews the allowance for stored payloads. Returns true if orders are waiting for it. */
-  beat(): boolean {
-    this.#payloadBytes = 0;
-    return this.#deferred.size > 0;
-  }
-
-  clear(): void {
-    this.#deferred.clear();
-    this.#clearSent();
-  }
-
-  #clearSent(): void {
-    this.#executes.clear();
-    this.#cancels.clear();
-    this.#acknowledges.clear();
-  }
-
-  /**
-   * If building the order throws, sends `reconcile` instead. A node that has an earlier copy of the order continues.
-   * Otherwise it refuses the attempt, which frees the slot and returns the run to its queue.
-   */
-  #build(node: string, execution: string, itemOf: typeof executeItem): ExecuteItem | undefined {
-    const { state, quarantine, toNode } = this.#options;
-    const item = quarantine.contain(uidOfExecution(execution), 'dispatch', () => itemOf(state, execution) ?? null);
-    const session = item === undefined ? rowsOf(state, execution)?.row.session : undefined;
-    if (session !== undefined) toNode(node, { type: 'reconcile', executions: [{ execution, session }] });
-    return item ?? undefined;
-  }
-
-  /** Sends `reconcile` first: a node that never received the order reports that, and rejects the order from then on. */
-  #sendCancel(node: string, execution: string): void {
-    const { state, toNode } = this.#options;
-    const found = rowsOf(state, execution);
-    if (found === undefined) return;
-    toNode(node, { type: 'reconcile', executions: [{ execution, session: found.row.session }] });
-    const isBlackout = found.run.isStopped === true ? {} : { isBlackout: true as const };
-    toNode(node, { type: 'cancel', executions: [execution], graceMs: found.job.job.graceMs, ...isBlackout });
-  }
-}
 
 /** Minimum time for an order to reach its node and start, even if its start deadline is about to pass. */
 const START_WINDOW_MS_MIN = 1_000;
@@ -187,11 +74,15 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     ...(job.job.background === 'wait' ? { waitsForOutput: true } : {}),
     session: row.session,
     notBeforeMs: 0,
-    startByMs: Math.max(row.startByMs, row.assignedMs + START_WINDOW_MS_MIN),
+    startByMs: startByMsOf(row),
   };
 }
 
-function itemWithPayload(state: State, execution: string): ExecuteItem | undefined {
+export function startByMsOf({ startByMs, assignedMs }: ExecutionRow): number {
+  return Math.max(startByMs, assignedMs + START_WINDOW_MS_MIN);
+}
+
+export function itemWithPayload(state: State, execution: string): ExecuteItem | undefined {
   const item = executeItem(state, execution);
   if (item?.payload === undefined) return undefined;
   const parts = payloadParts(state, partsOfRun(item.run)[0], item.payload.id);
@@ -254,7 +145,7 @@ export function isTriedAgain(state: State, execution: string): boolean {
   return found?.row.isTriedAgain === true;
 }
 
-interface ExecutionRows {
+export interface ExecutionRows {
   readonly row: ExecutionRow;
   readonly run: RunRow;
   readonly job: JobRow;

@@ -1,5 +1,6 @@
 /** Builds an `Ending`, the record of how an attempt ended. A `Stop` is a reason to terminate an attempt early. */
 
+import { definedFields } from '../base/defined-fields.ts';
 import { Mask } from '../base/text/mask.ts';
 import type { ReasonCode } from '../jobs/execution.ts';
 import type { Ending } from './executor.ts';
@@ -44,19 +45,19 @@ export function endingOf(
   end: Pick<Ending, 'outcome' | 'reason'> & Partial<Ending>,
   mask: Mask = NO_MASK,
 ): Ending {
-  const { reason, result = null } = end;
-  const redacted = { reason: mask.text(reason), result: result === null ? null : mask.json(result) };
+  const { outcome, reason, result = null, exitCode = null, signal = null, retryInMs, excuse } = end;
   // Job code may have chosen the text of a failure, so no code must be inferred from it.
-  const code = end.outcome === 'failed' && reason !== '' ? { reasonCode: 'other' as const } : {};
-  return {
-    exitCode: null,
-    signal: null,
-    ...code,
-    ...end,
-    ...redacted,
+  const { reasonCode = outcome === 'failed' && reason !== '' ? 'other' : undefined } = end;
+  const ending = {
+    outcome,
+    reason: mask.text(reason),
+    exitCode,
+    signal,
+    result: result === null ? null : mask.json(result),
     output: tail.read(),
     outputBytes: tail.totalBytes,
   };
+  return Object.assign(ending, definedFields({ reasonCode, retryInMs, excuse }));
 }
 
 const NO_MASK = new Mask([]);

@@ -6,6 +6,7 @@
 import { crc32Of } from '../base/hash.ts';
 import type { Finish, ResultPart } from '../jobs/execution.ts';
 import type { MachineStart } from '../jobs/machine-boot.ts';
+import type { PackedFinish } from '../jobs/packed-finish.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { OutputPart, OutputRange, Task } from './executor.ts';
 import type { OrderedPayload } from './ordered-payload.ts';
@@ -27,7 +28,12 @@ export interface ExecuteItem
   readonly notBeforeMs: number;
   /** Cluster time after which the attempt must not start. */
   readonly startByMs: number;
+  /** Further orders that are otherwise like this one. Sent only to workers whose server supports feature level 12. */
+  readonly alike?: readonly AlikeOrder[];
 }
+
+/** `input` is JSON text. */
+export type AlikeOrder = readonly [execution: string, fence: number, startByMs: number, input: string];
 
 export type ToNode =
   /** Broadcast every second to announce the leader. Unlike `welcome`, it does not allow a node to start work. */
@@ -149,6 +155,13 @@ export type FromNode =
       readonly workers: readonly LeaseStatus[];
     }
   | { readonly type: 'result-part'; readonly node: string; readonly boot: number; readonly part: ResultPart }
+  /** Like `finish`, to a leader that has answered `leases`. */
+  | {
+      readonly type: 'packed-finish';
+      readonly node: string;
+      readonly boot: number;
+      readonly finishes: readonly PackedFinish[];
+    }
   /** Resent until acknowledged. A server also sends those of its workers. */
   | { readonly type: 'finish'; readonly node: string; readonly boot: number; readonly finishes: readonly Finish[] };
 

@@ -4,6 +4,7 @@ import type { OutputPart } from './executor.ts';
 
 /** Chunks are merged beyond this count, so that many small writes do not cost one object each. */
 const CHUNKS_MAX = 256;
+const NO_BYTES = Buffer.alloc(0);
 
 /** The tail of an output: keeps its last `bytesMax` bytes and counts the total. Old data is dropped in chunks. */
 export class Tail {
@@ -71,6 +72,7 @@ export class Tail {
 
   /** Returns a copy of the kept bytes. */
   read(): Uint8Array {
+    if (this.#keptBytes === 0) return NO_BYTES;
     const joined = Buffer.concat(this.#chunks);
     return joined.subarray(Math.max(0, joined.length - this.#bytesMax));
   }

@@ -94,6 +94,7 @@ const REPORTS: Handlers<FromNode> = {
   leases: toScheduler,
   'result-part': toScheduler,
   finish: toScheduler,
+  'packed-finish': toScheduler,
 };
 
 const FORWARDS: Handlers<ForwardFrame | StateNotesFrame> = {

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { createHash, createHmac } from 'node:crypto';
 import { DeliveryRecorder, RECORD_EVERY_MS } from '../../src/api/webhooks/delivery-recorder.ts';
-import { Orders, Outgoing } from '../../src/dispatcher/orders.ts';
+import { Orders } from '../../src/dispatcher/orders.ts';
+import { Outgoing } from '../../src/dispatcher/outgoing.ts';
 import type { Task } from '../../src/executors/executor.ts';
 import { functionCallOf } from '../../src/executors/functions/function-executor.ts';
 import type { ExecuteItem } from '../../src/executors/protocol.ts';

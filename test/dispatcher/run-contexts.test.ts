@@ -108,7 +108,7 @@ test('orders with large inputs or parent results are split into messages that NA
 test("a worker's handler gets the workflow run and the batch", async () => {
   const runs = new RemoteRuns(new VirtualClock(0), () => {});
   const order = orderOf({ workflow, afterBatch: batch });
-  runs.start({ ...order, config: {}, graceMs: 0, outputBytesMax: 100 }, () => {});
+  runs.prepare({ ...order, config: {}, graceMs: 0, outputBytesMax: 100 })(order, () => {});
 
   const response = writeWorkerResponse({
     place: '',

@@ -6,6 +6,7 @@ import { decodeFrame } from '../../src/cluster/transport/json-frame.ts';
 import type { Transport } from '../../src/cluster/transport/transport.ts';
 import type { ExecuteItem, ForWorker, FromNode } from '../../src/executors/protocol.ts';
 import type { Finish } from '../../src/jobs/execution.ts';
+import { unpackFinish } from '../../src/jobs/packed-finish.ts';
 import type { Json } from '../../src/jobs/values/field-types.ts';
 import type { StartedAttempt } from '../../src/node/workers/worker-orders.ts';
 import { WorkerRegistry, workerNodeId } from '../../src/node/workers/worker-registry.ts';
@@ -96,7 +97,9 @@ export class WorkerServers {
     });
   }
 
-  #lead(via: string, message: FromNode): void {
+  #lead(via: string, sent: FromNode): void {
+    const message: FromNode =
+      sent.type === 'packed-finish' ? { ...sent, type: 'finish', finishes: sent.finishes.map(unpackFinish) } : sent;
     this.received.push(message);
     if (this.ignored.includes(message.type)) return;
     const { node, boot } = message;

@@ -13,7 +13,7 @@ const WITHOUT_BUDGET: readonly Omit<Mistake, 'seedsMax'>[] = [
   {
     name: 'a task that was in no response counts as delivered',
     file: 'executors/workers/remote-runs.js',
-    find: "return deliveries === 'received' || deliveries.size > 0;",
+    find: "return deliveries === 'received' || deliveries.length > 0;",
     replace: 'return true;',
   },
   {

@@ -99,7 +99,14 @@ export function writeWorkerResponse(
 
 function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
   const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = task;
-  const { workflow, batch } = task;
+  const { workflow, batch, event, headers, leaseMs } = task;
+  // Most tasks have no context, and are written several times faster as text.
+  if ((scheduledAtMs ?? parents[0] ?? workflow ?? batch ?? event ?? headers) === undefined && leaseMs !== undefined)
+    return new RawJson(
+      `{"execution":"${execution}","run":"${run}","job":${JSON.stringify(job)},"attempt":${attempt},"fence":${fence},` +
+        `"scheduled_at":null,"input":${input || null},"parents":[],"timeout_ms":${timeoutMs},` +
+        `"max_result_bytes":${resultBytesMax},"again":${isTriedAgain},"lease_ms":${leaseMs}}`,
+    );
   return {
     execution,
     run,
@@ -119,8 +126,8 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
     timeout_ms: timeoutMs,
     max_result_bytes: resultBytesMax,
     again: isTriedAgain,
-    lease_ms: task.leaseMs,
-    event: task.event,
-    headers: task.headers,
+    lease_ms: leaseMs,
+    event,
+    headers,
   };
 }

@@ -31,6 +31,8 @@ const HAND_BACKS: Readonly<Record<HandBack, WorkerEnd>> = {
   'lease-expired': { result: null, error: 'its lease expired', excuse: 'shared-loss' },
 };
 
+const NO_RESULT: WorkerEnd = { result: null, error: null };
+
 type Document = Readonly<Record<string, Json>>;
 
 type Wrong = (field: string, found: Json | undefined, allowed: string) => void;
@@ -145,6 +147,7 @@ function readEnd(
   field: string,
   wrong: Wrong,
 ): WorkerEnd {
+  if ((result ?? error ?? retry ?? snooze ?? handBack) === null) return NO_RESULT;
   if (error !== null && typeof error !== 'string') wrong(`${field}.error`, error, 'a string');
   if (snooze !== null) {
     const delayMs = readRetryHint(snooze);

@@ -8,6 +8,7 @@
  */
 
 import type { Clock, Timer } from '../../base/clock.ts';
+import { definedFields } from '../../base/defined-fields.ts';
 import { lruSet } from '../../base/lru-map.ts';
 import { Mask } from '../../base/text/mask.ts';
 import { BLACKOUT, REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
@@ -23,7 +24,8 @@ import type { WorkerRun, WorkerTask } from './worker-call.ts';
 interface RemoteRun {
   /** Null if the attempt started while the worker was attached to another server. */
   readonly task: WorkerTask | null;
-  readonly terms: Resuming;
+  readonly execution: string;
+  readonly terms: Terms;
   readonly tail: Tail;
   readonly mask: Mask;
   readonly ended: (ending: Ending) => void;
@@ -31,7 +33,7 @@ interface RemoteRun {
   stop: Stop | null;
   readonly timers: Timer[];
   /** The requests whose responses carried the task; `received` once the attempt can no longer count as undelivered. */
-  deliveries: Set<string> | 'received';
+  deliveries: readonly string[] | 'received';
   hasTimeLimit: boolean;
   /** The worker has sent output or progress, which only this server has. */
   hasReported: boolean;
@@ -47,6 +49,15 @@ export interface Resuming
   /** The attempt is recorded as lost, but its success still counts because no other attempt has followed. */
   readonly isLate?: true;
 }
+
+type Terms = Omit<Resuming, 'execution' | 'startedAtMs'>;
+
+/** What distinguishes attempts that share a task. Without `input`, the task's own applies. */
+export interface TaskVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
+  readonly input?: string | undefined;
+}
+
+export type StartAttempt = (variant: TaskVariant, ended: (ending: Ending) => void) => void;
 
 /** The IDs of the attempts that a worker has. */
 export type KnownAttempts = Pick<ReadonlySet<string>, 'has'>;
@@ -131,33 +142,34 @@ export class RemoteRuns {
     return this.#runs.has(execution);
   }
 
-  start(task: Task, ended: (ending: Ending) => void): void {
+  /** Reads a task's options once, for all attempts that are like it. */
+  prepare(task: Task): StartAttempt {
     const read = readWorkerOptions(task.config, task.hasStoredPayload);
     if (read.type === 'faults') {
       const text = formatOptionErrors('worker', read.faults, task.masked);
-      return ended(failedEnding('bad configuration', text));
+      return (_variant, ended) => ended(failedEnding('bad configuration', text));
     }
-    const { execution, run, job, attempt, fence, scheduledAtMs, parents = [], isTriedAgain = false } = task;
-    const { input, timeoutMs } = read.options;
-    const { workflow, batch, leaseMs = null } = task;
-    const work = {
-      execution,
-      run,
-      job,
-      attempt,
-      fence,
-      scheduledAtMs,
-      parents,
-      ...(workflow === undefined ? {} : { workflow }),
-      ...(batch === undefined ? {} : { batch }),
-      ...(task.headers === undefined ? {} : { headers: task.headers }),
-      isTriedAgain,
-      input,
-      timeoutMs,
-      leaseMs,
-      ...(task.event === undefined ? {} : { event: task.event }),
+    const { job, attempt, scheduledAtMs, parents = [], isTriedAgain = false, leaseMs = null } = task;
+    const { workflow, batch, headers, event } = task;
+    const { timeoutMs } = read.options;
+    const context = definedFields({ workflow, batch, headers, event });
+    const terms = { ...task, timeoutMs };
+    return ({ execution, run, fence, input = read.options.input }, ended) => {
+      const work = {
+        execution,
+        run,
+        job,
+        attempt,
+        fence,
+        scheduledAtMs,
+        parents,
+        isTriedAgain,
+        input,
+        timeoutMs,
+        leaseMs,
+      };
+      this.#add(execution, terms, Object.assign(work, context), ended);
     };
-    this.#add({ ...task, startedAtMs: this.#clock.now(), timeoutMs }, work, ended);
   }
 
   /**
@@ -166,9 +178,9 @@ export class RemoteRuns {
    */
   follow(resuming: Resuming, ended: (ending: Ending) => void): void {
     const { execution, startedAtMs, graceMs, isLate } = resuming;
-    const run = this.#add(resuming, null, ended);
+    const run = this.#add(execution, resuming, null, ended);
     if (isLate === true) run.timers.push(this.#clock.after(graceMs, () => this.#end(execution, GONE)));
-    else this.#limitTime(run, startedAtMs);
+    else this.#limitTime(run, this.#clock.now() - startedAtMs);
   }
 
   /** Records that the response to a request carries these tasks. Their time limits start now. */
@@ -176,17 +188,18 @@ export class RemoteRuns {
     for (const { execution } of tasks) {
       const run = this.#runs.get(execution);
       if (run === undefined || run.deliveries === 'received') continue;
-      if (request === undefined || run.deliveries.size >= DELIVERIES_MAX) run.deliveries = 'received';
-      else run.deliveries.add(request);
-      this.#limitTime(run, this.#clock.now());
+      if (request === undefined || run.deliveries.length >= DELIVERIES_MAX) run.deliveries = 'received';
+      else run.deliveries = [...run.deliveries, request];
+      this.#limitTime(run);
     }
   }
 
   /** Records that the response to a request was not sent after all. */
   notDelivered(request: string, executions: Iterable<string> = this.#runs.keys()): void {
     for (const execution of executions) {
-      const deliveries = this.#runs.get(execution)?.deliveries;
-      if (deliveries !== 'received') deliveries?.delete(request);
+      const run = this.#runs.get(execution);
+      if (run !== undefined && run.deliveries !== 'received')
+        run.deliveries = run.deliveries.filter((one) => one !== request);
     }
   }
 
@@ -228,15 +241,15 @@ export class RemoteRuns {
       const reasonCode = outcome === 'lost' ? 'work-lost' : excuse === 'snooze' ? 'snoozed' : 'other';
       return this.#end(execution, { outcome, reason: error.slice(0, REASON_CHARACTERS_MAX), reasonCode, ...retry });
     }
-    const { note, ...kept } = result === null ? omitted : keepRawResult(result);
-    if (note !== '') run.tail.write(Buffer.from(`\n${note}`));
-    this.#end(execution, { outcome: 'succeeded', ...kept });
+    const kept = result === null ? omitted : keepRawResult(result);
+    if (kept.note !== '') run.tail.write(Buffer.from(`\n${kept.note}`));
+    this.#end(execution, { outcome: 'succeeded', result: kept.result, reason: kept.reason });
   }
 
   /** Ends resumed attempts that the worker no longer lists. Another server took their results; this frees the slots. */
   loseForgotten(known: KnownAttempts): void {
-    for (const { task, terms } of this.#runs.values())
-      if (task === null && !known.has(terms.execution)) this.#end(terms.execution, FORGOTTEN);
+    for (const { task, execution } of this.#runs.values())
+      if (task === null && !known.has(execution)) this.#end(execution, FORGOTTEN);
   }
 
   /** Ends the attempts whose leases have expired as lost, and returns true if there were any. */
@@ -250,30 +263,32 @@ export class RemoteRuns {
     return delivered.some(([execution]) => !this.#runs.has(execution));
   }
 
-  #add(terms: Resuming, task: WorkerTask | null, ended: RemoteRun['ended']): RemoteRun {
+  #add(execution: string, terms: Terms, task: WorkerTask | null, ended: RemoteRun['ended']): RemoteRun {
     const mask = terms.masked?.length ? new Mask(terms.masked) : NO_SECRETS;
     const run: RemoteRun = {
       task,
+      execution,
       terms,
       tail: new Tail(terms.outputBytesMax, mask),
       mask,
       ended,
       stop: null,
       timers: [],
-      deliveries: task === null ? 'received' : new Set(),
+      deliveries: task === null ? 'received' : [],
       hasTimeLimit: false,
       hasReported: false,
       hadNeighbours: false,
     };
-    this.#runs.set(terms.execution, run);
+    this.#runs.set(execution, run);
     return run;
   }
 
-  #limitTime(run: RemoteRun, startedAtMs: number): void {
-    const { execution, timeoutMs, graceMs } = run.terms;
+  #limitTime(run: RemoteRun, elapsedMs = 0): void {
+    const { execution } = run;
+    const { timeoutMs, graceMs } = run.terms;
     if (timeoutMs === null || run.hasTimeLimit) return;
     run.hasTimeLimit = true;
-    const leftMs = Math.max(0, startedAtMs + timeoutMs - this.#clock.now());
+    const leftMs = Math.max(0, timeoutMs - elapsedMs);
     run.timers.push(this.#clock.after(leftMs, () => this.#stop(execution, timeLimitStop(timeoutMs), graceMs)));
   }
 
@@ -303,5 +318,5 @@ export class RemoteRuns {
 
 /** Whether the worker may have started the attempt. */
 function isDelivered({ deliveries }: RemoteRun): boolean {
-  return deliveries === 'received' || deliveries.size > 0;
+  return deliveries === 'received' || deliveries.length > 0;
 }

@@ -18,6 +18,7 @@ import { chunks } from '../../dispatcher/batches.ts';
 import type { ExecutorActorOptions } from '../../executors/executor-message.ts';
 import type { FromNode, LeaseStatus, LeasesRenewed, ToWorkerHost } from '../../executors/protocol.ts';
 import type { TaskOptions } from '../../executors/task-of-item.ts';
+import { packFinish } from '../../jobs/packed-finish.ts';
 import type { NodeRow } from '../../scheduler/state/model/rows.ts';
 import { type LeaseHost, type LeaseTerms, WorkerLease } from './worker-lease.ts';
 import { WorkerResults } from './worker-results.ts';
@@ -73,7 +74,12 @@ export class WorkerHost implements LeaseHost {
   constructor(options: WorkerHostOptions) {
     this.options = options;
     this.log = rateLimited(options.log, options.clock, WARNINGS_PER_MINUTE);
-    this.results = new WorkerResults({ ...options, node: options.server, leader: () => this.leader });
+    this.results = new WorkerResults({
+      ...options,
+      node: options.server,
+      leader: () => this.leader,
+      toLeader: (leader, message) => options.toLeader(leader, this.#packed(message)),
+    });
   }
 
   get awakeSinceMs(): number {
@@ -132,6 +138,11 @@ export class WorkerHost implements LeaseHost {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.options.turns.schedule(() => this.#guard(() => this.#flush()));
+  }
+
+  #packed(message: FromNode): FromNode {
+    if (message.type !== 'finish' || !this.#isRenewing) return message;
+    return { ...message, type: 'packed-finish', finishes: message.finishes.map(packFinish) };
   }
 
   #flush(): void {

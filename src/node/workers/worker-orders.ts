@@ -16,9 +16,11 @@ import {
   unrunnableFinish,
 } from '../../executors/results/finishes.ts';
 import type { SessionLease } from '../../executors/session-lease.ts';
+import { StartAttempt } from '../../executors/shell/system-starter.ts';
 import { type TaskOptions, taskOfItem } from '../../executors/task-of-item.ts';
-import type { RemoteRuns, Resuming } from '../../executors/workers/remote-runs.ts';
+import type { RemoteRuns, Resuming, StartAttempt, TaskVariant } from '../../executors/workers/remote-runs.ts';
 import { type Finish, mayHaveStarted, type RefusalReason } from '../../jobs/execution.ts';
+import { silentSuccess } from '../../jobs/packed-finish.ts';
 import type { ResultOwner, WorkerResults } from './worker-results.ts';
 
 /** An attempt that the worker started in an earlier lease. */
@@ -41,7 +43,8 @@ export interface OrderHolder extends ResultOwner {
   onChange(): void;
 }
 
-interface Waiting {
+/** One attempt. `item` is its own order, or the one that it is like. */
+interface Order extends Pick<ExecuteItem, 'session' | 'startByMs' | 'job'>, TaskVariant {
   readonly item: ExecuteItem;
   readonly sinceMs: number;
 }
@@ -54,7 +57,7 @@ const QUEUE_MAX = 10_000;
 export class WorkerOrders {
   readonly #services: OrderServices;
   readonly #holder: OrderHolder;
-  readonly #waiting = new Map<string, Waiting>();
+  readonly #waiting = new Map<string, Order>();
   /** Orders that can be answered only once the lease has a session, or the worker has listed all its attempts. */
   readonly #undecided = new Map<string, () => void>();
   #firstSession: number | null = null;
@@ -85,13 +88,16 @@ export class WorkerOrders {
     this.#decide();
   }
 
-  execute(item: ExecuteItem, nowMs: number): void {
-    const { results } = this.#services;
-    if (!this.#isUnstarted(item, () => this.execute(item, nowMs))) return;
-    if (item.session !== this.#holder.session.session || results.mayHaveEnded(item)) this.#refuse(item, 'undelivered');
-    else if (results.isFull) this.#refuse(item, 'outbox-full');
-    else if (this.#waiting.size >= QUEUE_MAX) this.#refuse(item, 'no-slot');
-    else this.#waiting.set(item.execution, { item, sinceMs: nowMs });
+  execute(item: ExecuteItem, sinceMs: number): void {
+    const { session, job, alike = [] } = item;
+    for (const [execution, fence, startByMs, input] of [
+      [item.execution, item.fence, item.startByMs] as const,
+      ...alike,
+    ]) {
+      const run =
+        input === undefined ? item.run : execution.slice(0, execution.lastIndexOf('-', execution.lastIndexOf('-') - 1));
+      this.#accept({ execution, run, fence, input, startByMs, session, job, item, sinceMs });
+    }
   }
 
   /** Handles an execution that the leader believes the worker has. */
@@ -102,27 +108,39 @@ export class WorkerOrders {
 
   /** The leader sends `reconcile` too, which covers an order that has not arrived. */
   cancel(execution: string, graceMs: number, isBlackout: boolean): void {
-    const item = this.#waiting.get(execution)?.item;
-    if (item === undefined) this.#holder.runs.cancel(execution, graceMs, isBlackout);
-    else if (isBlackout) this.#refuse(item, 'blackout');
-    else this.#report(cancelledFinish(execution, this.#wallMs), item.fence);
+    const order = this.#waiting.get(execution);
+    if (order === undefined) this.#holder.runs.cancel(execution, graceMs, isBlackout);
+    else if (isBlackout) this.#refuse(order, 'blackout');
+    else this.#report(cancelledFinish(execution, this.#wallMs), order.fence);
   }
 
   /** Starts waiting attempts while slots are free and the lease is valid, and refuses those that cannot wait. */
   startDue(nowMs: number): void {
     if (this.#waiting.size === 0) return;
     const { session, runs, slots } = this.#holder;
-    const clusterMs = session.clusterMs(nowMs) ?? this.#wallMs;
-    for (const { item, sinceMs } of this.#waiting.values()) {
-      const refusal = this.#holder.refusalOf(item.job);
-      if (item.session !== session.session) this.#refuse(item, 'session');
-      else if (clusterMs > item.startByMs) this.#refuse(item, 'start-by');
+    const wallMs = this.#wallMs;
+    const clusterMs = session.clusterMs(nowMs) ?? wallMs;
+    const prepared = new Map<ExecuteItem, StartAttempt | string>();
+    for (const order of this.#waiting.values()) {
+      const refusal = this.#holder.refusalOf(order.job);
+      if (order.session !== session.session) this.#refuse(order, 'session');
+      else if (clusterMs > order.startByMs) this.#refuse(order, 'start-by');
       // The job has changed its executor since the attempt was assigned.
-      else if (item.executor !== 'worker') this.#refuse(item, 'no-executor');
-      else if (refusal !== null) this.#refuse(item, refusal);
-      else if (runs.size < slots && session.mayStart(nowMs)) this.#start(item);
-      else if (runs.size >= slots && nowMs - sinceMs >= SLOT_WAIT_MS) this.#refuse(item, 'no-slot');
+      else if (order.item.executor !== 'worker') this.#refuse(order, 'no-executor');
+      else if (refusal !== null) this.#refuse(order, refusal);
+      else if (runs.size < slots && session.mayStart(nowMs)) this.#start(order, prepared, wallMs);
+      else if (runs.size >= slots && nowMs - order.sinceMs >= SLOT_WAIT_MS) this.#refuse(order, 'no-slot');
     }
+  }
+
+  #accept(order: Order): void {
+    const { results } = this.#services;
+    if (!this.#isUnstarted(order, () => this.#accept(order))) return;
+    if (order.session !== this.#holder.session.session || results.mayHaveEnded(order))
+      this.#refuse(order, 'undelivered');
+    else if (results.isFull) this.#refuse(order, 'outbox-full');
+    else if (this.#waiting.size >= QUEUE_MAX) this.#refuse(order, 'no-slot');
+    else this.#waiting.set(order.execution, order);
   }
 
   /** Whether the attempt is certainly not running. If that is not known yet, `again` is called later. */
@@ -140,15 +158,24 @@ export class WorkerOrders {
     for (const again of undecided) again();
   }
 
-  #start(item: ExecuteItem): void {
-    const startedAtMs = this.#wallMs;
+  #start(order: Order, prepared: Map<ExecuteItem, StartAttempt | string>, startedAtMs: number): void {
+    const { execution, item } = order;
+    const start = prepared.get(item) ?? this.#prepare(item);
+    prepared.set(item, start);
+    this.#waiting.delete(execution);
+    if (typeof start === 'string') this.#onFinished(order, unrunnableFinish(execution, start, startedAtMs));
+    else start(order, (ending) => this.#onEnded(order, startedAtMs, ending));
+  }
+
+  #prepare(item: ExecuteItem): StartAttempt | string {
     const task = taskOfItem(item, this.#services.options);
-    this.#waiting.delete(item.execution);
-    if (typeof task === 'string') this.#onFinished(item, unrunnableFinish(item.execution, task, startedAtMs));
-    else this.#holder.runs.start(task, (ending) => this.#onEnded(item, startedAtMs, ending));
+    return typeof task === 'string' ? task : this.#holder.runs.prepare(task);
   }
 
   #onEnded(attempt: Attempt, startedAtMs: number, ending: Ending): void {
+    const { outcome, reason, outputBytes, result } = ending;
+    if (outcome === 'succeeded' && reason === '' && outputBytes === 0)
+      return this.#onFinished(attempt, silentSuccess(attempt.execution, startedAtMs, this.#wallMs, result));
     const times = { startedAtMs: mayHaveStarted(ending.outcome) ? startedAtMs : null, finishedAtMs: this.#wallMs };
     this.#onFinished(attempt, finishOfEnding(attempt.execution, ending, times), ending.output);
   }
@@ -158,7 +185,7 @@ export class WorkerOrders {
     this.#report(finish, fence, output);
   }
 
-  #refuse({ execution, fence }: ExecuteItem, reason: RefusalReason): void {
+  #refuse({ execution, fence }: Order, reason: RefusalReason): void {
     this.#report(refusedFinish(execution, reason, this.#wallMs), fence);
   }
 

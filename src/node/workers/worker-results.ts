@@ -84,7 +84,7 @@ export class WorkerResults {
    * Whether an order may be a duplicate for an attempt that has ended. Refusing it is always safe: the refusal of a
    * committed attempt is ignored, and any other run is queued again.
    */
-  mayHaveEnded({ execution, fence }: ExecuteItem): boolean {
+  mayHaveEnded({ execution, fence }: Pick<ExecuteItem, 'execution' | 'fence'>): boolean {
     return fence <= this.#forgottenFence || this.#refused.get(execution) !== undefined;
   }
 

@@ -7,6 +7,7 @@
 import type { Finish, ResultPart } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import type { ShortJob } from '../../../jobs/job.ts';
+import { packFinish, unpackFinish } from '../../../jobs/packed-finish.ts';
 import type { NodeShortage, RunOverrides } from '../../../jobs/run.ts';
 import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
@@ -186,7 +187,13 @@ type InternalChange =
     }
   /** All runs that were active in the backup have been ended. */
   | { readonly type: 'end-restore' }
-  | { readonly type: 'finish'; readonly finishes: readonly Finish[]; readonly offers?: readonly SlotOffer[] }
+  /** With `isPacked`, the log has the short form of the finishes. */
+  | {
+      readonly type: 'finish';
+      readonly finishes: readonly Finish[];
+      readonly isPacked?: true;
+      readonly offers?: readonly SlotOffer[];
+    }
   | ({ readonly type: 'stage-result' } & ResultPart)
   | ({ readonly type: 'open-session' } & NodeDescription)
   /** Updates the executors of an open session. */
@@ -248,7 +255,10 @@ export const EXPIRIES_MAX = 75;
 const COMMAND_VERSION = 3;
 
 export function encodeCommand(command: Command): Uint8Array {
-  const text = JSON.stringify([COMMAND_VERSION, command]);
+  const text = JSON.stringify([
+    COMMAND_VERSION,
+    isPacked(command) ? { ...command, finishes: command.finishes.map(packFinish) } : command,
+  ]);
   // Unpooled because the log retains the buffer: a small pooled buffer would pin a whole 64 KiB slab.
   const bytes = Buffer.allocUnsafeSlow(Buffer.byteLength(text));
   bytes.write(text);
@@ -260,7 +270,11 @@ export function decodeCommand(data: Uint8Array): Command {
   const text = Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('utf8');
   const [version, command] = JSON.parse(text) as [number, Command];
   checkVersion('command', version, COMMAND_VERSION);
-  return command;
+  return isPacked(command) ? { ...command, finishes: command.finishes.map(unpackFinish) } : command;
+}
+
+function isPacked(command: Command): command is Extract<Command, { type: 'finish' }> {
+  return command.type === 'finish' && command.isPacked === true;
 }
 
 /** Free worker slots, which `apply` fills with a job's first waiting runs. From feature level 12. */

@@ -1,0 +1,163 @@
+/** How the leader renews the leases of workers, and how their slots are filled. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { LeaseStatus } from '../../src/executors/protocol.ts';
+import type { Job } from '../../src/jobs/job-fields.ts';
+import { packFinish, silentSuccess, unpackFinish } from '../../src/jobs/packed-finish.ts';
+import { workerExecutorName } from '../../src/jobs/placement/node-executors.ts';
+import { makeFinish, makeJob } from '../scheduler/machine.ts';
+import { Server } from '../scheduler/server.ts';
+
+function setup(job: Partial<Job> = {}): Server {
+  const server = new Server();
+  server.lead();
+  server.advance(2_000);
+  for (const name of ['mail', 'sms'])
+    server.submit({
+      type: 'put-job',
+      job: makeJob({ name, schedule: '@manually', executor: 'worker', executorConfig: {}, targets: 1, ...job }),
+      runOnCreate: false,
+    });
+  return server;
+}
+
+function work(server: Server, node: string, slots: number, jobs = ['mail'], tags = {}): void {
+  server.hello(node, { via: 'host', knownLevel: 12, slots, tags, executors: jobs.map(workerExecutorName) });
+  server.advance(20);
+}
+
+function enqueue(server: Server, payloads: readonly number[], { name = 'mail', terms = {} } = {}): void {
+  const runs = payloads.map((payload) => ({ change: { payload: String(payload), acceptedFor: 'worker' }, terms }));
+  server.submit({ type: 'run-jobs', name, runs, isLast: true, isUnbatched: true });
+}
+
+/** The payloads that a worker was sent, by execution. */
+function ordersOf(server: Server, node: string): Map<string, unknown> {
+  const items = server.told(node, 'execute').flatMap((message) => message.items);
+  return new Map(
+    items.flatMap(({ execution, config, alike = [] }) => [
+      [execution, config['input']] as const,
+      ...alike.map(([id, , , input]) => [id, JSON.parse(input)] as const),
+    ]),
+  );
+}
+
+const payloadsOf = (server: Server, node: string) => [...ordersOf(server, node).values()];
+
+function finishLast(server: Server, node: string): void {
+  server.from({
+    type: 'finish',
+    node: 'host',
+    boot: 1,
+    finishes: [makeFinish([...ordersOf(server, node).keys()].at(-1) ?? '', 'succeeded')],
+  });
+}
+
+for (const [what, slots, terms] of [
+  ['waiting run', 1, {}],
+  ['run of a concurrency key', 5, { concurrencyKey: 'a' }],
+] as const)
+  test(`the entry that records a result starts the next ${what}`, () => {
+    const server = setup();
+    work(server, 'w', slots);
+    enqueue(server, [1, 2, 3], { terms });
+
+    finishLast(server, 'w');
+    finishLast(server, 'w');
+
+    assert.deepEqual([payloadsOf(server, 'w'), server.commands('assign')], [[1, 2, 3], []]);
+    assert.equal(server.told('host', 'acknowledge').length, 2);
+  });
+
+test('a backlog goes in order to the matching workers of its queue, up to their slots', () => {
+  const server = setup({ tags: { region: 'eu' } });
+  enqueue(server, [1, 2, 3, 4, 5, 6]);
+
+  work(server, 'other-queue', 9, ['sms'], { region: 'eu' });
+  work(server, 'other-region', 9, ['mail'], { region: 'us' });
+  work(server, 'w', 4, ['mail'], { region: 'eu' });
+
+  assert.deepEqual(
+    ['other-queue', 'other-region', 'w'].map((node) => payloadsOf(server, node)),
+    [[], [], [1, 2, 3, 4]],
+  );
+  assert.equal(server.told('w', 'execute')[0]?.items.length, 1);
+});
+
+test('a run with options of its own gets a full order', () => {
+  const server = setup();
+  enqueue(server, [1, 2]);
+  enqueue(server, [3], { terms: { headers: { tenant: 'a' } } });
+  enqueue(server, [4]);
+
+  work(server, 'w', 4);
+
+  assert.deepEqual(
+    server.told('w', 'execute')[0]?.items.map(({ headers }) => headers),
+    [undefined, { tenant: 'a' }, undefined],
+  );
+});
+
+test('a freed slot goes to the run with the highest priority', () => {
+  const server = setup();
+  work(server, 'w', 1);
+  enqueue(server, [1, 2]);
+  enqueue(server, [3], { terms: { priority: 9 } });
+
+  finishLast(server, 'w');
+
+  assert.deepEqual(payloadsOf(server, 'w'), [1, 3]);
+});
+
+test('queues that share a worker take turns', () => {
+  const server = setup();
+  enqueue(server, [1, 2, 3]);
+  enqueue(server, [11, 12, 13], { name: 'sms' });
+  work(server, 'w', 1, ['mail', 'sms']);
+
+  for (let count = 0; count < 3; count += 1) finishLast(server, 'w');
+
+  assert.deepEqual(payloadsOf(server, 'w'), [1, 11, 2, 12]);
+});
+
+test('one report renews the open sessions, declines the others, and keeps work from a worker that is away', () => {
+  const server = setup();
+  for (const node of ['ready', 'away', 'silent']) work(server, node, 2);
+  const status = (node: string): LeaseStatus => [
+    node,
+    server.node(node)?.session ?? 1,
+    0,
+    node === 'away' ? 'away' : 'ready',
+  ];
+  const report = (nodes: readonly string[]) =>
+    server.from({ type: 'leases', node: 'host', boot: 1, report: 1, workers: nodes.map(status) });
+  for (let second = 0; second < 15; second += 1) {
+    report(['ready', 'away']);
+    server.advance(1_000);
+  }
+
+  report(['ready', 'silent', 'away', 'unknown']);
+  enqueue(server, [1, 2, 3]);
+
+  assert.deepEqual(server.told('host', 'leases-renewed').at(-1)?.declined, [1, 3]);
+  assert.deepEqual(
+    ['ready', 'away', 'silent'].map((node) => payloadsOf(server, node)),
+    [[1, 2], [], []],
+  );
+});
+
+test('packing a finish loses no field', () => {
+  const plain = silentSuccess('e', 5, 9, '1');
+  const others = [
+    { reporter: 'a' },
+    { resultParts: 2 },
+    { exitCode: 0 },
+    { outputBytes: 1 },
+    { reason: 'r' },
+    { startedAtMs: null },
+  ];
+
+  assert.deepEqual(packFinish(plain), ['e', 5, 4, '1']);
+  for (const finish of [plain, ...others.map((other) => ({ ...plain, ...other }))])
+    assert.deepEqual(unpackFinish(packFinish(finish)), finish);
+});
