@@ -16,7 +16,6 @@ import {
   unrunnableFinish,
 } from '../../executors/results/finishes.ts';
 import type { SessionLease } from '../../executors/session-lease.ts';
-import { StartAttempt } from '../../executors/shell/system-starter.ts';
 import { type TaskOptions, taskOfItem } from '../../executors/task-of-item.ts';
 import type { RemoteRuns, Resuming, StartAttempt, TaskVariant } from '../../executors/workers/remote-runs.ts';
 import { type Finish, mayHaveStarted, type RefusalReason } from '../../jobs/execution.ts';
