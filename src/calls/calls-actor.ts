@@ -18,7 +18,14 @@ import { callOf, limitToFeatureLevel } from '../scheduler/state/core/idempotency
 import type { State } from '../scheduler/state/core/state.ts';
 import { refusalFor } from '../scheduler/state/limits/backpressure.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
-import type { CompleteAnswer, FinishedRun, Result, Submission, WriteCall } from '../scheduler/state/model/intent.ts';
+import type {
+  ClientResult,
+  CompleteAnswer,
+  FinishedRun,
+  Result,
+  Submission,
+  WriteCall,
+} from '../scheduler/state/model/intent.ts';
 import { Autopilot } from './autopilot.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer } from './calls-message.ts';
 import {
@@ -297,7 +304,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   }
 
   #onEvent(event: StateEvent): void {
-    if (event.type === 'run-ended') return this.#watchers.ended(event.run, event.finished);
+    if (event.type === 'run-ended') return this.#watchers.ended(event);
     if (event.type === 'job-deleted') return this.#watchers.onJobDeleted(event.uid);
     if (event.type !== 'answered') return;
     const pending = this.#pending.get(event.scope);
@@ -309,7 +316,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
     const isRefusedElsewhere = event.result.type === 'refused' && event.callId !== callId;
     if (event.isStale || isRefusedElsewhere) return this.#send(pending);
     const index = this.#options.state.meta.appliedIndex;
-    this.#finish(pending, { type: 'done', result: event.result, index }, true);
+    this.#finish(pending, { type: 'done', result: trimmed(event.result), index }, true);
   }
 
   /** Holds each result until this server has applied its index, so that clients can read their own writes. */
@@ -395,6 +402,17 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   ): void {
     this.#context.ask(ref, message, deadlineMs, (outcome) => ({ type: 'run', run: () => answered(outcome) }));
   }
+}
+
+/** A result is copied to the main thread, so a list's runs leave their payloads and other unused fields behind. */
+function trimmed(result: Result): ClientResult {
+  if (result.type !== 'runs') return result;
+  const runs = result.runs.map((outcome) => {
+    if (outcome.type !== 'run') return outcome;
+    const { id, job, state } = outcome.run;
+    return { ...outcome, run: { id, job, state } };
+  });
+  return { type: 'runs', batch: result.batch, runs };
 }
 
 function keyOf(order: LeaderRequest): string | number {

@@ -3,7 +3,7 @@ import { sha256Hex } from '../../base/hash.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Job } from '../../jobs/job.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
-import type { EventRun, Intent, RunOutcome } from '../../scheduler/state/model/intent.ts';
+import type { EventRun, Intent, ListedOutcome } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend/backend.ts';
 import { RefusalError } from '../problem.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
@@ -13,7 +13,7 @@ import type { RequestFields } from './overrides.ts';
 
 type Started = Extract<Submitted, { readonly type: 'run' }>;
 
-export function acceptedEvent({ run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): ApiResponse {
+export function acceptedEvent({ run, isRepeated }: Extract<ListedOutcome, { readonly type: 'run' }>): ApiResponse {
   const repeated = isRepeated === true ? { repeated: true } : {};
   return { status: 202, headers: {}, body: { job: run.job, run: { id: run.id, state: run.state }, ...repeated } };
 }
@@ -60,11 +60,8 @@ async function startByEvent(
   given: Pick<Extract<Intent, { type: 'run-job' }>, 'change' | 'terms'>,
 ): Promise<Started> {
   const intent = { type: 'run-job', name, isEvent: true, ...given } as const;
-  const own = requestId === undefined ? {} : { requestId: ownRequestId(requestId) };
-  return expectResult(
-    await submit(context, { ...EMPTY, name, body, ...own, ...(by && { by }) }, intent, { body }),
-    'run',
-  );
+  const own = { by, requestId: requestId === undefined ? undefined : ownRequestId(requestId) };
+  return expectResult(await submit(context, own, intent, { body }), 'run');
 }
 
 export interface JobEvent {
@@ -75,7 +72,7 @@ export interface JobEvent {
 }
 
 export type EventOutcome =
-  | Extract<RunOutcome, { readonly type: 'run' }>
+  | Extract<ListedOutcome, { readonly type: 'run' }>
   /** `isRepeated` means that the event already started a run, which is no longer retained. */
   | { readonly type: 'failed'; readonly error: unknown; readonly isRepeated?: true };
 
@@ -137,7 +134,7 @@ async function prepareBatch(
 
 /** Each event has its own request id, so a retry can be batched differently. */
 async function submitBatch(context: ApiContext, name: string, events: readonly EventRun[]): Promise<EventOutcome[]> {
-  const call = { ...EMPTY, name, body: NO_BODY, by: { door: 'nats' } } as const;
+  const call = { by: { door: 'nats' } } as const;
   try {
     const { runs } = expectResult(
       await submit(context, call, { type: 'run-jobs', name, runs: [], isLast: true, events }),
@@ -154,7 +151,6 @@ async function submitBatch(context: ApiContext, name: string, events: readonly E
   }
 }
 
-const EMPTY = { query: {}, id: '' };
 const NO_BODY = new Uint8Array();
 
 /** Accepts an ID of any length, and namespaces it so that it cannot collide with a client's request ID. */

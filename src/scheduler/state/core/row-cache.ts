@@ -1,33 +1,14 @@
-/** The row cache: a cell holds one row in memory, and clean cells are evicted with a second-chance policy. */
+/** The row cache: clean cells are evicted with a second-chance policy. */
 import { Ring } from '../../../actors/ring.ts';
 import type { StateRow } from '../model/rows.ts';
-
-export interface Cell {
-  readonly key: string;
-  /** Null if the row does not exist. Undefined if not decoded yet; many rows are deleted without being read. */
-  row: StateRow | null | undefined;
-  /** The row's last computed contribution to the row hash; 0 for no row. */
-  hash: number;
-  /** The stored or last encoded bytes; undefined once the row is changed or decoded. */
-  bytes: Uint8Array | null | undefined;
-  /** The changed row's encoding, if `State.seal` has computed it. */
-  sealed: { readonly bytes: Uint8Array; readonly hash: number } | undefined;
-  isDirty: boolean;
-  /** The current flush has not encoded this cell yet. */
-  isAwaited: boolean;
-  /** Whether the key exists on disk or is being written. If not, a delete need not be written. */
-  isStored: boolean;
-  /** Number of unfinished flushes that include this cell. */
-  writing: number;
-  /** Accessed since it was last considered for eviction. */
-  isUsed: boolean;
-  queue: Ring<Cell> | null;
-}
+import type { Cell } from './cell.ts';
 
 /** Capacity for rows that the next fire or finish reads: enough for 10,000 running jobs, at about 600 bytes each. */
 const LIVE_MAX = 60_000;
 /** Capacity for the parts of stored payloads, which have up to 192 KiB each. */
 const PAYLOADS_MAX = 100;
+/** Capacity for the further pages of indexes, at about 3 KB each. A queue uses only those at its ends. */
+const PAGES_MAX = 1_000;
 /** Capacity for all other rows. */
 const OTHERS_MAX = 10_000;
 
@@ -36,6 +17,7 @@ export class RowCache {
   /** Oldest first. May contain cells that have since been changed or removed. */
   readonly #live = new Ring<Cell>();
   readonly #payloads = new Ring<Cell>();
+  readonly #pages = new Ring<Cell>();
   readonly #others = new Ring<Cell>();
 
   constructor(cells: Map<string, Cell>) {
@@ -50,21 +32,36 @@ export class RowCache {
     else if (cell.queue === this.#live && !isLive(cell.row)) this.#forget(cell);
   }
 
+  /** After a flush. Sealed rows, and rows that were deleted without a read, are unlikely to be read again. */
+  keepWritten(cell: Cell): void {
+    if (cell.isDirty || cell.writing > 0) return;
+    if (cell.row === undefined || (cell.row === null && cell.queue === null)) this.#forget(cell);
+    else this.keep(cell);
+  }
+
   evict(): void {
     this.#evictFrom(this.#live, LIVE_MAX);
     this.#evictFrom(this.#payloads, PAYLOADS_MAX);
+    this.#evictFrom(this.#pages, PAGES_MAX);
     this.#evictFrom(this.#others, OTHERS_MAX);
   }
 
   clear(): void {
     this.#live.clear();
     this.#payloads.clear();
+    this.#pages.clear();
     this.#others.clear();
   }
 
   #push(cell: Cell): void {
-    cell.queue = isLive(cell.row) ? this.#live : cell.key.startsWith('payload/') ? this.#payloads : this.#others;
+    cell.queue = this.#queueFor(cell);
     cell.queue.push(cell);
+  }
+
+  #queueFor({ key, row }: Cell): Ring<Cell> {
+    if (isLive(row)) return this.#live;
+    if (key.startsWith('page/')) return this.#pages;
+    return key.startsWith('payload/') ? this.#payloads : this.#others;
   }
 
   /** A recently used cell gets a second chance at the back of the queue. */
@@ -83,6 +80,7 @@ export class RowCache {
     this.#cells.delete(cell.key);
     // Free the row, since the queue may reference the cell for a long time.
     cell.row = null;
+    cell.bytes = undefined;
   }
 }
 

@@ -240,6 +240,11 @@ export type JobChange = 'created' | 'changed' | 'unchanged';
 
 export type RunOutcome = { readonly type: 'run'; readonly run: RunView; readonly isRepeated?: true } | Refusal;
 
+/** What the response to a list of runs needs of each. */
+export type ListedOutcome =
+  | { readonly type: 'run'; readonly run: Pick<RunView, 'id' | 'job' | 'state'>; readonly isRepeated?: true }
+  | Refusal;
+
 export interface Refusal {
   readonly type: 'refused';
   readonly code: ErrorCode;
@@ -269,6 +274,11 @@ export type Result =
   | Settled
   | { readonly type: 'restore'; readonly progress: RestoreProgress }
   | Refusal;
+
+/** A result as the API gets it. */
+export type ClientResult =
+  | Exclude<Result, { readonly type: 'runs' }>
+  | { readonly type: 'runs'; readonly batch: string; readonly runs: readonly ListedOutcome[] };
 
 /** The leader's reply to a forwarded request: proposed, answered without an entry, or rejected. */
 export type CompleteAnswer =
