@@ -5,8 +5,8 @@ import { Cluster } from '../helpers/cluster.ts';
 import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { Barrier } from './barrier.ts';
-import { DRIVERS, HAS_WEBSOCKETS } from './driver-programs.ts';
-import { HANDLER_SCENARIOS } from './scenarios/handler.ts';
+import { DRIVERS, IS_RELEASE } from './driver-programs.ts';
+import { HANDLER_SCENARIOS, RUN_OPTION_SCENARIOS } from './scenarios/handler.ts';
 import { NETWORK_SCENARIOS } from './scenarios/network.ts';
 import { CLUSTER_SCENARIOS, RESTART_SCENARIOS } from './scenarios/outage.ts';
 import { PRODUCER_SCENARIOS } from './scenarios/producer.ts';
@@ -32,18 +32,23 @@ const drivers = await Promise.all(
 let sceneCount = 0;
 
 describe('client libraries', { concurrency: true }, () => {
-  suite(
-    'on a faulty network',
-    { ...NETWORK_SCENARIOS, ...(HAS_WEBSOCKETS ? REQUEST_STREAM_SCENARIOS : {}) },
-    4,
-    oneNode,
-  );
+  suite('on a faulty network', { ...NETWORK_SCENARIOS, ...unreleased(REQUEST_STREAM_SCENARIOS) }, 4, oneNode);
   describe('in turn', { concurrency: 1 }, () => {
-    suite('on one node', { ...PRODUCER_SCENARIOS, ...HANDLER_SCENARIOS, ...WORKER_SCENARIOS }, 2, oneNode);
+    suite(
+      'on one node',
+      { ...PRODUCER_SCENARIOS, ...HANDLER_SCENARIOS, ...unreleased(RUN_OPTION_SCENARIOS), ...WORKER_SCENARIOS },
+      2,
+      oneNode,
+    );
     suite('on a node that restarts', RESTART_SCENARIOS, 1, restartableNode);
     suite('on three servers', CLUSTER_SCENARIOS, 1, threeServers);
   });
 });
+
+/** Scenarios for features that the libraries of the latest release lack. */
+function unreleased(scenarios: Scenarios): Scenarios {
+  return IS_RELEASE ? {} : scenarios;
+}
 
 function suite<Servers>(
   title: string,

@@ -1,5 +1,4 @@
 /** How each driver is built and started. */
-import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -18,8 +17,8 @@ const FROM = process.env['CARILLON_LIBRARIES_FROM'];
 const ROOT = FROM === undefined ? projectRoot() : await releasedBuild(FROM === 'release' ? undefined : FROM);
 const SOURCES = join(ROOT, 'test/clients/drivers');
 
-/** Older workers stream over a duplex request, and older producers do not stream. */
-export const HAS_WEBSOCKETS = existsSync(join(ROOT, 'clients/go/websocket.go'));
+/** Released libraries have no WebSockets, no options per run, and keep at most 64 KiB of a result. */
+export const IS_RELEASE = FROM !== undefined;
 
 export const DRIVERS: Readonly<Record<string, () => Promise<DriverProgram>>> = {
   typescript: async () => ({

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { until } from '../../helpers/dev-node.ts';
 import { WAIT_MS_MAX } from '../driver.ts';
+import { IS_RELEASE } from '../driver-programs.ts';
 import { range, type Scenarios } from '../scene.ts';
 
 export const HANDLER_SCENARIOS: Scenarios = {
@@ -58,31 +59,6 @@ export const HANDLER_SCENARIOS: Scenarios = {
     assert.equal(driver.events({ event: 'started', run: failed }).length, 1);
   },
 
-  async 'a handler receives the headers of its run'(scene) {
-    const { queue } = scene;
-    const driver = await scene.worker();
-    const run = { payload: { do: 'headers' }, headers: { tenant: 'größe 🔔', 'X-Trace.id': '' } };
-
-    const single = await driver.call('enqueue', { queue, run });
-    const many = await driver.call('enqueue_many', { queue, runs: [run] });
-
-    for (const id of [single, many].flat()) assert.deepEqual(await driver.result(queue, String(id)), run.headers);
-  },
-
-  async "a run's own timeout and retries replace those of its queue"(scene) {
-    const { queue } = scene;
-    const driver = await scene.worker({ retries: 3 });
-
-    const run = String(
-      await driver.call('enqueue', { queue, run: { payload: { do: 'wait' }, timeout_ms: 300, retries: 0 } }),
-    );
-
-    await driver.untilEvent({ event: 'aborted', run });
-    const { error } = await driver.try('result', { queue, run });
-    assert.deepEqual([error?.code, error?.state], ['run-failed', 'failed']);
-    assert.equal(driver.events({ event: 'started', run }).length, 1);
-  },
-
   async 'a panic fails its run and no other'(scene) {
     const { queue } = scene;
     const driver = await scene.worker({ slots: 2, retries: 0 });
@@ -123,7 +99,34 @@ export const HANDLER_SCENARIOS: Scenarios = {
       assert.equal(await driver.result(queue, run), null);
       assert.match((await scene.run(run)).executions[0]?.output ?? '', /carillon: the result/);
     }
-    for (const bytes of [65_534, 1_048_574])
+    for (const bytes of IS_RELEASE ? [65_534] : [65_534, 1_048_574])
       assert.ok((await driver.run(queue, { do: 'big', bytes })) === 'x'.repeat(bytes), `${bytes} bytes`);
+  },
+};
+
+export const RUN_OPTION_SCENARIOS: Scenarios = {
+  async 'a handler receives the headers of its run'(scene) {
+    const { queue } = scene;
+    const driver = await scene.worker();
+    const run = { payload: { do: 'headers' }, headers: { tenant: 'größe 🔔', 'X-Trace.id': '' } };
+
+    const single = await driver.call('enqueue', { queue, run });
+    const many = await driver.call('enqueue_many', { queue, runs: [run] });
+
+    for (const id of [single, many].flat()) assert.deepEqual(await driver.result(queue, String(id)), run.headers);
+  },
+
+  async "a run's own timeout and retries replace those of its queue"(scene) {
+    const { queue } = scene;
+    const driver = await scene.worker({ retries: 3 });
+
+    const run = String(
+      await driver.call('enqueue', { queue, run: { payload: { do: 'wait' }, timeout_ms: 300, retries: 0 } }),
+    );
+
+    await driver.untilEvent({ event: 'aborted', run });
+    const { error } = await driver.try('result', { queue, run });
+    assert.deepEqual([error?.code, error?.state], ['run-failed', 'failed']);
+    assert.equal(driver.events({ event: 'started', run }).length, 1);
   },
 };

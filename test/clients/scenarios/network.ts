@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { type DevNode, until } from '../../helpers/dev-node.ts';
 import { WAIT_MS_MAX } from '../driver.ts';
-import { HAS_WEBSOCKETS } from '../driver-programs.ts';
+import { IS_RELEASE } from '../driver-programs.ts';
 import { openBufferingProxy, openRefusingAddress, openSilentAddress, openTcpProxy } from '../proxies.ts';
 import { ENQUEUE, range, type Scenarios, type Scene } from '../scene.ts';
 
-const STREAM = HAS_WEBSOCKETS ? /GET \/v1\/work\/stream / : /POST \/v1\/work\/stream /;
+const STREAM = IS_RELEASE ? /POST \/v1\/work\/stream / : /GET \/v1\/work\/stream /;
 const POLL = /POST \/v1\/work[ ?]/;
 /** The shortest that a job can have. */
 const LEASE_MS = 15_000;
@@ -33,7 +33,7 @@ export const NETWORK_SCENARIOS: Scenarios = {
     const worker = scene.driver([proxy]);
     await worker.call('work', { queue, slots: 1 });
     await until('the worker opens a stream', async () => proxy.count(STREAM) || undefined, WAIT_MS_MAX);
-    const polls = HAS_WEBSOCKETS ? 0 : proxy.count(POLL);
+    const polls = IS_RELEASE ? proxy.count(POLL) : 0;
     const run = await producer.enqueue(queue, { do: 'wait' });
     await worker.untilEvent({ event: 'started', run });
     assert.equal(proxy.count(POLL), polls);
@@ -119,5 +119,5 @@ async function worksByPolling(scene: Scene, node: DevNode, streams: 'buffer' | '
   assert.equal(driver.events({ event: 'started' }).length, 11);
   assert.ok(proxy.count(POLL) > 0);
   const notes = driver.events({ event: 'warning' }).filter((event) => JSON.stringify(event).includes('WebSocket'));
-  assert.equal(notes.length, HAS_WEBSOCKETS ? 1 : 0);
+  assert.equal(notes.length, IS_RELEASE ? 0 : 1);
 }
