@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { StreamLine, StreamReply } from '../../src/executors/workers/stream-messages.ts';
 import type { WorkerCall } from '../../src/executors/workers/worker-call.ts';
+import { packPayload } from '../../src/jobs/runs/stored-payload.ts';
 import { workerNodeId } from '../../src/node/workers/worker-registry.ts';
 import { WORKER, WorkerServers } from './worker-servers.ts';
 
@@ -242,4 +243,80 @@ test('a relayed stream ends after a lost line, and acknowledges nothing beyond i
     [stream.replies.map((reply) => (reply.type === 'answer' ? reply.seq : 'end')), servers.finishes],
     [[1, 'end'], []],
   );
+});
+
+test('a server that drops a lease does not call an uncommitted loss done', async () => {
+  const servers = new WorkerServers();
+  const stream = await connect(servers);
+  servers.ignored = ['finish'];
+  servers.assign('a');
+  await turn();
+  await stream.line({ runs: [{ ...running('a'), end: { result: null, error: 'expired', excuse: 'shared-loss' } }] });
+
+  servers.on().close();
+
+  assert.deepEqual([servers.outcomes, stream.answers().at(-1)?.done], [['a lost'], []]);
+});
+
+test('an order with a stored payload starts once, however long ago later orders overtook it', async () => {
+  const servers = new WorkerServers();
+  const stream = await connect(servers);
+  const payload = { id: 'p', parts: packPayload('1'), isList: false, inputs: [] };
+  const paced = { ...servers.assign('a', {}), execution: 'paced', payload };
+  await turn();
+
+  for (const execution of ['a', 'paced']) {
+    await stream.line({ runs: [ended(execution)], place: stream.place });
+    await servers.advance(7_000);
+    servers.tell({ type: 'execute', leader: 's3', items: [paced] });
+    await turn();
+  }
+
+  assert.deepEqual(stream.tasks(), ['a', 'paced']);
+});
+
+test('a changed list of jobs is sent until the state has it, and no longer', async () => {
+  const servers = new WorkerServers();
+  const stream = await connect(servers, 's1', { jobs: ['resize', 'mail'] });
+  servers.ignored = ['hello'];
+  stream.send({ type: 'jobs', jobs: ['resize'] });
+  await turn();
+  servers.ignored = [];
+  servers.received.length = 0;
+
+  for (let beat = 0; beat < 4; beat += 1) await servers.advance(1_000).then(() => servers.beacon());
+
+  assert.equal(servers.received.filter(({ type }) => type === 'hello').length, 1);
+});
+
+test('a leader of level 11 hears of every worker each second, and at once of one that is away', async () => {
+  const servers = new WorkerServers();
+  servers.rows.set('s3', { boot: 1, session: 1, knownLevel: 11 });
+  servers.ignored = ['leases'];
+  const stream = await connect(servers);
+  for (let worker = 0; worker < 600; worker += 1) void servers.on().call({ ...CALL, worker: String(worker) });
+  await servers.advance(2_000);
+  servers.received.length = 0;
+
+  await servers.advance(1_000);
+  stream.send({ type: 'abort' });
+  await turn();
+
+  assert.deepEqual(
+    servers.received.map((one) => (one.type === 'hello' ? one.isAway === true : one.type)),
+    [...Array(601).fill(false), true],
+  );
+});
+
+test('a host of level 11 is asked to release a worker, and until then each stream acts as a poll', async () => {
+  const servers = new WorkerServers();
+  servers.rows.set('s1', { boot: 1, session: 1, knownLevel: 11 });
+  const old = await connect(servers);
+
+  const stream = await connect(servers, 's2', { place: old.place, opens: 'anywhere' });
+  await servers.advance(500);
+
+  assert.match(JSON.stringify(servers.frames), /"wantsMove":true/);
+  assert.doesNotMatch(JSON.stringify(servers.frames), /worker-stream/);
+  assert.deepEqual(stream.replies, [{ type: 'end', isClean: true }]);
 });

@@ -10,6 +10,7 @@ import { unpackFinish } from '../../src/jobs/packed-finish.ts';
 import type { Json } from '../../src/jobs/values/field-types.ts';
 import type { StartedAttempt } from '../../src/node/workers/worker-orders.ts';
 import { WorkerRegistry, workerNodeId } from '../../src/node/workers/worker-registry.ts';
+import type { NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 export const WORKER = '0'.repeat(32);
@@ -25,7 +26,9 @@ export class WorkerServers {
   ignored: readonly FromNode['type'][] = [];
   /** Decides how many copies of a frame between servers arrive. */
   copies = (): number => 1;
-  readonly rows = new Map<string, { via: string; boot: number; session: number }>();
+  readonly rows = new Map<string, Pick<NodeRow, 'via' | 'boot' | 'session' | 'knownLevel' | 'executors'>>();
+  /** The frames that the servers have sent to each other. */
+  readonly frames: unknown[] = [];
   #index = 0;
 
   constructor(clock = new VirtualClock()) {
@@ -78,6 +81,7 @@ export class WorkerServers {
 
   #start(server: string): WorkerRegistry {
     const send = (to: string, _channel: string, frame: Uint8Array) => {
+      this.frames.push(decodeFrame(frame));
       for (let copies = this.copies(); copies > 0; copies -= 1)
         queueMicrotask(() => this.on(to).onRelay(decodeFrame(frame) as never));
     };
@@ -107,7 +111,7 @@ export class WorkerServers {
     if (message.type === 'hello') {
       const known = this.rows.get(node);
       const row = known !== undefined && known.boot >= boot ? known : { via, boot, session: ++this.#index };
-      this.rows.set(node, row);
+      this.rows.set(node, { ...row, executors: message.executors ?? [] });
       this.tell({ type: 'welcome', ...grant, session: row.session, echoMs: message.sentAtMs }, node);
     } else if (message.type === 'leases') {
       const declined = message.workers.flatMap(([worker, session], at) =>

@@ -36,8 +36,8 @@ export interface WorkerHostOptions
   readonly leaseMs: number;
   /** No response from a server stays valid for longer than this after its last contact with the leader. */
   readonly downMs: number;
-  /** Returns a worker's hosting server (`via`) and incarnation number (`boot`) from the replicated state. */
-  readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot'> | undefined;
+  /** Reads the replicated state. A worker's `via` is its hosting server, and `boot` its incarnation number. */
+  readonly rowOf: (node: string) => Pick<NodeRow, 'via' | 'boot' | 'knownLevel' | 'executors'> | undefined;
 }
 
 interface SentReport {
@@ -60,7 +60,7 @@ export class WorkerHost implements LeaseHost {
   readonly log: Log;
   leader: string | null = null;
   #term = -1;
-  /** False until this leader has answered a report. One below feature level 12 never does, and gets hellos instead. */
+  /** False until this leader has answered a report. */
   #isRenewing = false;
   readonly #reports = new Map<number, SentReport>();
   #lastReport = 0;
@@ -101,8 +101,9 @@ export class WorkerHost implements LeaseHost {
     if (this.leases.get(lease.node) !== lease) return;
     this.leases.delete(lease.node);
     this.#changed.delete(lease);
-    this.results.withdrawLosses(lease);
+    // The last answer goes first, or it would call the withdrawn results done.
     lease.end();
+    this.results.withdrawLosses(lease);
   }
 
   close(): void {
@@ -162,9 +163,11 @@ export class WorkerHost implements LeaseHost {
     const nowMs = this.options.clock.monotonic();
     this.leader = leader;
     this.#term = term;
+    // The leader may have been rolled back, so that its row is out of date.
+    const mayIgnoreReports = !isNew && !this.#isRenewing;
     for (const lease of this.leases.values()) {
       if (isNew) lease.session.onBeacon(leader, term);
-      const isUnrenewed = !isNew && !this.#isRenewing && !lease.session.isFresh(nowMs);
+      const isUnrenewed = mayIgnoreReports && !lease.session.isFresh(nowMs);
       if ((lease.needsHello || isUnrenewed) && this.#requestsLeft > 0) this.request(lease.hello());
     }
     if (!isNew) return;
@@ -175,10 +178,15 @@ export class WorkerHost implements LeaseHost {
   }
 
   #report(all: Iterable<WorkerLease>): void {
-    const { server: node, boot, clock, toLeader } = this.options;
+    const { server: node, boot, clock, toLeader, rowOf } = this.options;
     const registered = [...all].filter(({ session, isDropped }) => session.session !== null && !isDropped);
     this.#changed.clear();
     if (this.leader === null) return;
+    // A leader below feature level 12 understands only hellos.
+    if (!this.#isRenewing && (rowOf(this.leader)?.knownLevel ?? 12) < 12) {
+      for (const lease of registered) toLeader(this.leader, lease.hello());
+      return;
+    }
     for (const leases of chunks(registered, WORKERS_PER_REPORT)) {
       const workers = leases.map((lease) => lease.status);
       this.#lastReport += 1;

@@ -122,7 +122,9 @@ export class WorkerLease implements OrderHolder {
 
   /** Whether the leader needs more than `status`. */
   get needsHello(): boolean {
-    return this.session.session === null || this.isDeclined || this.#haveJobsChanged;
+    if (this.session.session === null || this.isDeclined) return true;
+    if (!this.#haveJobsChanged) return false;
+    return this.#host.options.rowOf(this.node)?.executors?.join() !== this.#jobs.map(workerExecutorName).join();
   }
 
   get status(): LeaseStatus {

@@ -46,6 +46,8 @@ export interface OrderHolder extends ResultOwner {
 interface Order extends Pick<ExecuteItem, 'session' | 'startByMs' | 'job'>, TaskVariant {
   readonly item: ExecuteItem;
   readonly sinceMs: number;
+  /** The fence, for detecting duplicates. Null with a stored payload: such orders are paced, so others overtake them. */
+  readonly sequence: number | null;
 }
 
 /** Maximum wait for a slot. Slots may be taken by work the leader no longer tracks, such as that of a deleted job. */
@@ -73,7 +75,9 @@ export class WorkerOrders {
   }
 
   resume(attempt: StartedAttempt): void {
-    this.#holder.runs.follow(attempt, (ending) => this.#onEnded({ ...attempt, fence: 0 }, attempt.startedAtMs, ending));
+    this.#holder.runs.follow(attempt, (ending) =>
+      this.#onEnded({ ...attempt, sequence: 0 }, attempt.startedAtMs, ending),
+    );
   }
 
   onNewSession(session: number): void {
@@ -95,7 +99,8 @@ export class WorkerOrders {
     ]) {
       const run =
         input === undefined ? item.run : execution.slice(0, execution.lastIndexOf('-', execution.lastIndexOf('-') - 1));
-      this.#accept({ execution, run, fence, input, startByMs, session, job, item, sinceMs });
+      const sequence = item.payload === undefined ? fence : null;
+      this.#accept({ execution, run, fence, sequence, input, startByMs, session, job, item, sinceMs });
     }
   }
 
@@ -110,7 +115,7 @@ export class WorkerOrders {
     const order = this.#waiting.get(execution);
     if (order === undefined) this.#holder.runs.cancel(execution, graceMs, isBlackout);
     else if (isBlackout) this.#refuse(order, 'blackout');
-    else this.#report(cancelledFinish(execution, this.#wallMs), order.fence);
+    else this.#report(cancelledFinish(execution, this.#wallMs), order.sequence);
   }
 
   /** Starts waiting attempts while slots are free and the lease is valid, and refuses those that cannot wait. */
@@ -135,7 +140,7 @@ export class WorkerOrders {
   #accept(order: Order): void {
     const { results } = this.#services;
     if (!this.#isUnstarted(order, () => this.#accept(order))) return;
-    if (order.session !== this.#holder.session.session || results.mayHaveEnded(order))
+    if (order.session !== this.#holder.session.session || results.mayHaveEnded(order.execution, order.sequence))
       this.#refuse(order, 'undelivered');
     else if (results.isFull) this.#refuse(order, 'outbox-full');
     else if (this.#waiting.size >= QUEUE_MAX) this.#refuse(order, 'no-slot');
@@ -179,13 +184,13 @@ export class WorkerOrders {
     this.#onFinished(attempt, finishOfEnding(attempt.execution, ending, times), ending.output);
   }
 
-  #onFinished({ job, run, fence }: Attempt, finish: Finish, output?: Uint8Array): void {
+  #onFinished({ job, run, sequence }: Attempt, finish: Finish, output?: Uint8Array): void {
     logEnd(this.#services.options.log, finish, job, run);
-    this.#report(finish, fence, output);
+    this.#report(finish, sequence, output);
   }
 
-  #refuse({ execution, fence }: Order, reason: RefusalReason): void {
-    this.#report(refusedFinish(execution, reason, this.#wallMs), fence);
+  #refuse({ execution, sequence }: Order, reason: RefusalReason): void {
+    this.#report(refusedFinish(execution, reason, this.#wallMs), sequence);
   }
 
   #report(finish: Finish, fence: number | null, output?: Uint8Array): void {
@@ -199,4 +204,4 @@ export class WorkerOrders {
   }
 }
 
-type Attempt = Pick<ExecuteItem, 'execution' | 'job' | 'run' | 'fence'>;
+type Attempt = Pick<Order, 'execution' | 'job' | 'run' | 'sequence'>;

@@ -3,7 +3,7 @@
  * result until it is committed.
  */
 import type { Clock } from '../../base/clock.ts';
-import { type ExecuteItem, type OutputChunk, outputMessage } from '../../executors/protocol.ts';
+import { type OutputChunk, outputMessage } from '../../executors/protocol.ts';
 import {
   approximateBytes,
   FinishSender,
@@ -31,7 +31,7 @@ export interface ResultOwner {
 interface Pending {
   readonly owner: ResultOwner;
   readonly finish: Finish;
-  /** Of the attempt's order; null if that has not arrived. */
+  /** Of the attempt's order; null if the attempt is remembered by its ID instead. */
   readonly fence: number | null;
 }
 
@@ -56,8 +56,8 @@ export class WorkerResults {
   #rotatedMs = 0;
   /** The highest fence of a committed attempt that is no longer remembered. */
   #forgottenFence = Number.NEGATIVE_INFINITY;
-  /** Attempts that were refused before their order arrived, so that their fence is unknown. */
-  readonly #refused = new Tombstones(TOMBSTONE_LIMITS);
+  /** Ended attempts without a usable fence: their order has not arrived, or is not sent in sequence. */
+  readonly #tombstones = new Tombstones(TOMBSTONE_LIMITS);
 
   constructor(options: WorkerResultsOptions) {
     this.#options = options;
@@ -84,8 +84,8 @@ export class WorkerResults {
    * Whether an order may be a duplicate for an attempt that has ended. Refusing it is always safe: the refusal of a
    * committed attempt is ignored, and any other run is queued again.
    */
-  mayHaveEnded({ execution, fence }: Pick<ExecuteItem, 'execution' | 'fence'>): boolean {
-    return fence <= this.#forgottenFence || this.#refused.get(execution) !== undefined;
+  mayHaveEnded(execution: string, fence: number | null): boolean {
+    return (fence !== null && fence <= this.#forgottenFence) || this.#tombstones.get(execution) !== undefined;
   }
 
   /** An earlier lease's result for the same attempt is kept, since it has the output. */
@@ -97,7 +97,7 @@ export class WorkerResults {
     this.#pending.set(execution, pending);
     this.#sender.add(pending.finish, owner.node);
     this.#bytes += approximateBytes(pending.finish);
-    if (fence === null) this.#refused.add(execution, 'over', this.#options.clock.monotonic());
+    if (fence === null) this.#tombstones.add(execution, 'over', this.#options.clock.monotonic());
     if (output === undefined || finish.storedBytes === 0 || earlier !== undefined || this.#outputs.has(execution))
       return;
     this.#outputs.set(execution, output);
@@ -132,7 +132,7 @@ export class WorkerResults {
   }
 
   tick(nowMs: number): void {
-    this.#refused.expire(nowMs);
+    this.#tombstones.expire(nowMs);
     for (const execution of this.#outputs.keys()) this.#releaseOutput(execution);
     if (nowMs - this.#rotatedMs < GENERATION_MS) return;
     this.#rotatedMs = nowMs;
