@@ -35,6 +35,8 @@ export interface SimStreamOptions {
 const SILENCED_SHARE = 0.01;
 /** Of response lines: the server is told to wait until the line has arrived. */
 const CONGESTED_SHARE = 0.05;
+/** Of streams: the server treats it as the chunked request of a released library. */
+const CHUNKED_SHARE = 0.25;
 
 export class SimStream implements LineStream {
   readonly server: SimNode;
@@ -67,7 +69,7 @@ export class SimStream implements LineStream {
   write(line: string): void {
     this.#options.onSent(line);
     this.#maySilence();
-    this.#sendToHandler((handler) => handler.onData(Buffer.from(line)));
+    this.#sendToHandler((handler) => handler.onData(Buffer.from(`${line}\n`)));
   }
 
   end(): void {
@@ -93,8 +95,9 @@ export class SimStream implements LineStream {
 
   #handle(door: WorkerDoor): void {
     let isEnded = false;
+    this.#sendToClient(() => this.#options.listener.onOpen());
     const channel: LineChannel = {
-      isSocket: true,
+      isSocket: !chance(this.#options.random, CHUNKED_SHARE),
       listen: (handler) => {
         if (this.#hasResponseEnded) return handler.onClose();
         this.#handler = handler;
@@ -108,7 +111,6 @@ export class SimStream implements LineStream {
       start: () => {
         if (this.#hasStarted) return;
         this.#hasStarted = true;
-        this.#sendToClient(() => this.#options.listener.onOpen());
         door.life.calls += 1;
       },
       write: (line) => this.#writeResponse(line),

@@ -49,5 +49,5 @@ export async function handleWorkerStream(context: ApiContext, request: ApiReques
     answer,
   );
   reader.passTo(session);
-  return { status: 200, headers, body: null };
+  return { status: isSocket ? 101 : 200, headers, body: null };
 }

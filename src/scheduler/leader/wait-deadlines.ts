@@ -35,8 +35,8 @@ export class WaitDeadlines {
   }
 
   onEvent(event: StateEvent): void {
-    if (event.type === 'waiting') this.#set(idOf(event.wait), deadlineOf(event.wait));
-    else if (event.type === 'wait-ended') this.#set(idOf(event), null);
+    if (event.type === 'waiting') this.#onWait(event.wait, deadlineOf(event.wait));
+    else if (event.type === 'wait-ended') this.#onWait(event, null);
     else if (event.type === 'quarantine-ended') this.#index.rewind();
   }
 
@@ -83,6 +83,11 @@ export class WaitDeadlines {
   #isActive({ run }: Wait): boolean {
     const [uid] = partsOfRun(run);
     return jobRow(this.#state, uid) !== undefined && quarantineOf(this.#state, uid) === null;
+  }
+
+  /** Most runs in a queue have no deadline. */
+  #onWait(wait: WaitId, atMs: number | null): void {
+    if (atMs !== null || this.#proposed.size + this.#index.upcoming.size > 0) this.#set(idOf(wait), atMs);
   }
 
   #set(id: string, atMs: number | null): void {
