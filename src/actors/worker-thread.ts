@@ -14,8 +14,8 @@ const STOP_DEADLINE_MS = 30_000;
 const EXIT_GRACE_MS = 5_000;
 /** Limits V8's young generation. Node 24 would otherwise let more than 130 MB of short-lived garbage accumulate. */
 const YOUNG_GENERATION_MIB = 8;
-/** Collect the old generation when it has doubled. V8 would otherwise let it grow fourfold. */
-const OLD_GENERATION_GROWTH_PERCENT = 100;
+/** Collect the old generation when it has grown by half. V8 would otherwise let it grow fourfold. */
+const OLD_GENERATION_GROWTH_PERCENT = 50;
 
 export interface WorkerThreadOptions<Config> {
   /** The thread's name, which prefixes its actors' addresses. */
@@ -51,6 +51,8 @@ export function startThreadWorker({
   setFlagsFromString(`--heap-growing-percent=${OLD_GENERATION_GROWTH_PERCENT}`);
   // A small young generation is collected in 1 or 2 ms, so waking V8's helper threads costs more than it saves.
   setFlagsFromString('--no-parallel-scavenge');
+  // Otherwise full collections drop the shapes of short-lived objects, and with them the optimised code that uses them.
+  setFlagsFromString('--retain-maps-for-n-gc=1000');
   const worker = new Worker(entry, {
     name,
     workerData: data,

@@ -41,7 +41,8 @@ export class SegmentIndex {
       if (operation.type === 'put') {
         const { key, value } = operation;
         const length = value.byteLength;
-        this.#delete(key);
+        // Deleting and adding the same key with each write would slow down the map.
+        this.#uncount(key);
         this.#locations.set(key, { segment, offset: end - length, length, crc: crc32(value) });
         this.#count(segment, 1, key.length + length);
       } else if (operation.type === 'delete') {
@@ -65,9 +66,13 @@ export class SegmentIndex {
   }
 
   #delete(key: string): void {
+    this.#uncount(key);
+    this.#locations.delete(key);
+  }
+
+  #uncount(key: string): void {
     const location = this.#locations.get(key);
     if (location === undefined) return;
-    this.#locations.delete(key);
     this.#count(location.segment, -1, -(key.length + location.length));
   }
 

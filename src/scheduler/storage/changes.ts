@@ -24,8 +24,12 @@ const JOB_KEY = /^(?:job|status|run|execution|fire|workflow)\/([^/]+)/;
 export function unflushedChanges(state: State, before: MetaRow): Changes {
   const jobs = new Set<string>();
   let nodes = false;
+  // Neighbouring keys are mostly runs of one job.
+  let seen: string | undefined;
   for (const key of state.unflushedKeys()) {
-    const job = JOB_KEY.exec(key)?.[1];
+    if (seen !== undefined && key.slice(0, seen.length) === seen) continue;
+    const [prefix, job] = JOB_KEY.exec(key) ?? [];
+    seen = prefix ?? seen;
     if (job === undefined) nodes ||= key.startsWith('node/') || key.startsWith('agent/');
     else if (jobs.size <= CHANGED_JOBS_MAX) jobs.add(job);
   }

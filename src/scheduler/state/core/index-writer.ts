@@ -118,5 +118,6 @@ export class IndexWriter extends IndexReader {
 }
 
 function levelOf(entry: string): number {
-  return Math.floor(Math.clz32(mix32(crc32Of(entry))) / BITS_PER_LEVEL);
+  // With an unsigned argument to `clz32`, V8 deoptimises this function and its callers again and again.
+  return (Math.clz32(mix32(crc32Of(entry)) | 0) / BITS_PER_LEVEL) | 0;
 }

@@ -44,10 +44,10 @@ export class State extends Overlay {
   /** Undoes the changes of the open transactions, oldest first; null outside a transaction. */
   #undo: (() => void)[] | null = null;
   /** The rows that the current entry has copied, and may therefore change in place. */
-  readonly #copies = new Set<StateRow>();
+  #copies = new Set<StateRow>();
   /** The last result of `editStatus`, if no transaction has started since. A rollback already restores it. */
   #edited: StatusRow | null = null;
-  readonly #indexes = new Map<string, IndexWriter>();
+  #indexes = new Map<string, IndexWriter>();
   meta: MetaRow;
   /** The highest feature level at which this server can apply entries. */
   readonly knownLevel: number;
@@ -166,8 +166,9 @@ export class State extends Overlay {
 
   endEntry(): void {
     this.#edited = null;
-    if (this.#copies.size > 0) this.#copies.clear();
-    if (this.#indexes.size > 0) this.#indexes.clear();
+    // After `clear`, V8 would keep the old content until its next full collection.
+    if (this.#copies.size > 0) this.#copies = new Set();
+    if (this.#indexes.size > 0) this.#indexes = new Map();
   }
 
   onRollback(undo: () => void): void {

@@ -95,7 +95,6 @@ function usualAttempt(
 
 function differences<Row extends object>(row: Row, usual: Row): Partial<Row> {
   const different: Partial<Row> = {};
-  for (const field of Object.keys(row) as (keyof Row)[])
-    if (row[field] !== usual[field]) different[field] = row[field];
+  for (const field of Object.keys(row) as (keyof Row)[]) if (row[field] !== usual[field]) different[field] = row[field];
   return different;
 }

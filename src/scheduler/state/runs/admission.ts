@@ -120,16 +120,18 @@ function positionFor(
   applying: ApplyContext,
   row: JobRow,
   run: RunRequest,
-  { targets, ...leftOut }: Pick<PartialPlacement, 'targets'> & Partial<PartialPlacement>,
+  { targets, leftOut: skipped }: Pick<PartialPlacement, 'targets'> & Partial<PartialPlacement>,
 ): Admission {
   const { state, loggedMs: nowMs } = applying;
   if (run.beginsMs !== undefined && run.beginsMs > nowMs) return { type: 'delay', untilMs: run.beginsMs };
   if (isKeyBusy(applying, row, run)) return { type: 'wait', on: 'key' };
+  const leftOut = skipped && { leftOut: skipped };
   const nodes = openNodes(state, targets);
   // The leader may have chosen the nodes before a pause or an edit.
   if (
     nodes !== null &&
-    startBlocker(state, row, { ...run, ...leftOut }, undefined, { nowMs, attempts: nodes.length }) === null
+    startBlocker(state, row, leftOut ? { ...run, ...leftOut } : run, undefined, { nowMs, attempts: nodes.length }) ===
+      null
   )
     return { type: 'start', nodes, ...leftOut };
   return { type: 'wait', on: 'slot', ...leftOut };

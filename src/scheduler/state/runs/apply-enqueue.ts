@@ -15,6 +15,7 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import { type Applied, type ApplyContext, jobRow, refused, runRow, StaleCommand } from '../core/apply-context.ts';
 import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
+import type { Mutable } from '../core/state.ts';
 import { admitPayload, completePayload } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
@@ -24,7 +25,7 @@ import type { BatchRow } from '../model/queue-rows.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow, NameRow } from '../model/rows.ts';
-import type { RunRequest, RunRow } from '../model/run-row.ts';
+import type { RunNotes, RunRequest, RunRow } from '../model/run-row.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
@@ -184,7 +185,7 @@ export function submitRun(applying: ApplyContext, row: JobRow, requested: Enqueu
   const replaces = terms.onSameKey === 'replace' && known !== undefined && 'type' in known ? known : undefined;
   const admission = admit(applying, row, run, { targets, replaces, reservesKey: terms.keyForMs !== undefined });
   if (admission.type === 'reject') return admission.refusal;
-  return { type: 'run', run: runView(createRequestedRun(applying, row, { ...requested, terms }, run, admission)) };
+  return { type: 'run', run: runView(createRequestedRun(applying, row, requested, terms, run, admission)) };
 }
 
 /** A purged run must not absorb a new request, so it is cancelled now, which frees its key. */
@@ -198,7 +199,7 @@ export function runOnCreate(applying: ApplyContext, row: JobRow, targets: Enqueu
   const terms = optionsForJob(row.job);
   if (terms.key !== undefined && unpurgedRunWithKey(applying, row.uid, terms.key) !== undefined) return;
   const run = requestedRun(applying, row, { targets }, terms);
-  createRequestedRun(applying, row, { targets, terms }, run, admit(applying, row, run, { targets, isAccepted: true }));
+  createRequestedRun(applying, row, { targets }, terms, run, admit(applying, row, run, { targets, isAccepted: true }));
 }
 
 /** Applies the job's defaults. Its key is escaped like a caller's, so that it never equals a key of `run again`. */
@@ -222,39 +223,38 @@ function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, 
   const { key, concurrencyKey: line, priority } = terms;
   const cause = isEvent === true ? CAUSE.event : scheduledAtMs === undefined ? CAUSE.hand : CAUSE.backfill;
   const startMs = startTimeOf(applying, terms);
-  const beginsMs = startMs > applying.loggedMs ? startMs : undefined;
-  const isFilling = place && (true as const);
-  const given = definedFields({
-    scheduledAtMs,
-    beginsMs,
-    change,
-    key,
-    line,
-    priority,
-    batch,
-    afterBatch,
-    parents,
-    isFilling,
-  });
-  return Object.assign(requestOf(applying, row, cause), given, runOptionsOf(terms));
+  const run: Mutable<RunRequest> = requestOf(applying, row, cause);
+  if (startMs > applying.loggedMs) run.beginsMs = startMs;
+  if (scheduledAtMs !== undefined) run.scheduledAtMs = scheduledAtMs;
+  if (change !== undefined) run.change = change;
+  if (key !== undefined) run.key = key;
+  if (line !== undefined) run.line = line;
+  if (priority !== undefined) run.priority = priority;
+  if (batch !== undefined) run.batch = batch;
+  if (afterBatch !== undefined) run.afterBatch = afterBatch;
+  if (parents !== undefined) run.parents = parents;
+  if (place !== undefined) run.isFilling = true;
+  return Object.assign(run, runOptionsOf(terms));
 }
 
 function createRequestedRun(
   applying: ApplyContext,
   row: JobRow,
   requested: Enqueued,
+  { key, keyForMs }: EnqueueOptions,
   admitted: RunRequest,
   admission: Admission,
 ): RunRow {
-  const { scheduledAtMs, place, scope, terms: { key, keyForMs } = {} } = requested;
+  const { scheduledAtMs, place, scope } = requested;
   if (place !== undefined && scheduledAtMs !== undefined) {
     if (!isRangeUnchanged(applying.state, row.uid, place)) throw new StaleCommand();
     splitForBackfill(applying, row.uid, scheduledAtMs, place);
   }
-  const change = admitted.change && completePayload(applying, row.uid, admitted.change);
-  const stored = definedFields({ change, request: isDeferred(admission) ? scope : undefined });
+  const stored: Mutable<RunRequest & RunNotes> = { ...admitted };
+  if (admitted.change !== undefined) stored.change = completePayload(applying, row.uid, admitted.change);
+  if (scope !== undefined && isDeferred(admission)) stored.request = scope;
   const lineage = requested.lineage ?? rootOf(requested, admitted.beginsMs ?? applying.loggedMs);
-  const run = createRun(applying, row, { ...admitted, ...stored }, admission, lineage);
+  const run = createRun(applying, row, stored, admission, lineage);
   if (admission.type !== 'start') countAdmitted(applying, 1);
   if (key !== undefined) acquireKey(applying, run.id, { key, ...definedFields({ keyForMs }) });
   return run;

@@ -79,7 +79,7 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   if (found === undefined) return;
   const { row, run, wait } = found;
   const { ordinal, tries, untilMs, endMs = 0 } = wait;
-  const { targets, ...leftOut } =
+  const { targets, leftOut }: ReturnType<typeof placeAfterWait> =
     ordinal === null ? placeAfterWait(state, run, item.targets) : { targets: item.targets.slice(0, 1) };
   const nodes = openNodes(state, targets);
   if (nodes === null || blockerOf(state, run, wait, { nowMs: loggedMs, attempts: nodes.length }, row) !== null)
@@ -87,7 +87,7 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   if (ordinal === null) {
     const parents = run.needsSinceMs === undefined ? null : parentRunsSince(state, row, run.needsSinceMs);
     if (!revokeTurns(applying, row, run))
-      startRun(applying, row, run, nodes, { ...leftOut, ...(parents && { parents }) });
+      startRun(applying, row, run, nodes, { ...(leftOut && { leftOut }), ...(parents && { parents }) });
     return;
   }
   endTargetWait(applying, run, ordinal);
