@@ -80,6 +80,25 @@ for (const { words, ending } of simple) {
   });
 }
 
+test('a short child that leaves a process in its group is not reported as completed', AS_BUILT, async () => {
+  const words = ['sh', '-c', 'exec >&- 2>&-; sleep 30 &'] as const;
+
+  const [how, group] = await new Promise<[string, number]>((resolve, reject) => {
+    starter.launch(
+      { ...COMMAND, words },
+      {
+        started: (pid, [output]) => output?.resume().on('close', () => resolve(['started', pid])),
+        completed: (pid) => resolve(['completed', pid]),
+        failed: reject,
+        exited() {},
+      },
+    );
+  });
+  process.kill(-group, 'SIGKILL');
+
+  assert.equal(how, 'started');
+});
+
 test('an output that no pipe holds at once is whole', AS_BUILT, async () => {
   const [, output = ''] = (await endingOf({ words: ['head', '-c', '3000000', '/dev/zero'] })).split(' ');
 

@@ -12,7 +12,7 @@ import { SpawnLauncher } from '../../src/executors/shell/system-spawn-launcher.t
 import { taskOf, textOf } from './running.ts';
 import { death, isAlive, line } from './shell-world.ts';
 
-type Step = 'started' | 'exited' | 'stop';
+type Step = 'started' | 'completed' | 'exited' | 'stop';
 
 interface FinishedRun {
   /** Delivers events to the host within one turn of the event loop. */
@@ -50,6 +50,7 @@ function finishedRun(command: string): Promise<FinishedRun> {
               exited: (exitCode, signal) => {
                 const steps: Record<Step, () => void> = {
                   started: () => listener.started(process.pid, process.outputs),
+                  completed: () => listener.completed?.(process.pid, Buffer.from('done\n')),
                   exited: () => listener.exited(exitCode, signal),
                   stop: () => host.receive({ type: 'cancel', execution: work.execution, graceMs: 0 }),
                 };
@@ -115,4 +116,14 @@ test('a stop takes effect even if the launcher never reports the exit', async (t
 
   assert.equal(ending.outcome, 'cancelled');
   await death(Number(String(pid)));
+});
+
+test('a stop does not change a run that is then reported as completed', async () => {
+  const { deliver, output, ended } = await finishedRun('echo done');
+  output.destroy();
+
+  deliver('stop', 'completed', 'exited');
+  const ending = await ended;
+
+  assert.deepEqual([ending.outcome, ending.reason, textOf(ending)], ['succeeded', '', 'done\n']);
 });

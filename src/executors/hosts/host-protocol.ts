@@ -143,6 +143,11 @@ export interface LaunchListener {
    * it. With `isSplit`, stdout comes first.
    */
   started(pid: number, outputs: readonly Readable[]): void;
+  /**
+   * A cheaper alternative to `started`, for a child that has already exited, closed its output and left no process in
+   * its group. `exited` follows immediately.
+   */
+  completed?(pid: number, output: Uint8Array): void;
   /** The child could not be started. No other callback follows. */
   failed(text: string): void;
   /** The leader process has exited. Output may still arrive. */

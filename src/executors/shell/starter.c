@@ -2,7 +2,7 @@
  * Spawns and reaps the children of a shell host, using half the CPU time that a shell needs. The host
  * (system-starter-launcher.ts) sends orders on descriptor 0 and reads reports from descriptor 1.
  *
- *   order ─► posix_spawn ─┬─ exits quickly ─► ENDED, with all its output
+ *   order ─► posix_spawn ─┬─ exits quickly ─► ENDED, with all its output, if its process group is empty
  *                         └─ still running ─► STARTED ─► the host opens the pipe and confirms with an empty order
  *                                                └─────► EXITED
  *
@@ -172,10 +172,12 @@ static int is_complete(int output) {
          length <= OUTPUT_BYTES_MAX;
 }
 
+static int is_group_empty(pid_t group) { return kill(-group, 0) != 0 && errno == ESRCH; }
+
 static void on_exit_of(struct child *child, int status) {
   static char output[OUTPUT_BYTES_MAX];
   struct report end = {.run = child->run, .type = EXITED, .pid = child->pid, .value = status};
-  if (!child->is_told && is_complete(child->output)) {
+  if (!child->is_told && is_complete(child->output) && is_group_empty(child->pid)) {
     ssize_t length = read(child->output, output, sizeof output);
     end.type = ENDED;
     end.length = length > 0 ? length : 0;

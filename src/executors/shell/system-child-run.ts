@@ -91,6 +91,8 @@ export class ChildRun implements LaunchListener {
   /** The run ends as soon as the output that is already in its pipes has been read. */
   #isDraining = false;
   #isOver = false;
+  /** Reported by the launcher. Finding it out in Node costs two exceptions. */
+  #isGroupEmpty = false;
   #holder: (OutputHolder & { readonly atMs: number }) | null = null;
   #limitTimer: Timer | null = null;
   #killTimer: NodeJS.Timeout | null = null;
@@ -223,6 +225,13 @@ export class ChildRun implements LaunchListener {
     this.#retryDeferredStop();
   }
 
+  completed(pid: number, output: Uint8Array): void {
+    this.#processes.leader = pid;
+    this.#isGroupEmpty = true;
+    if (this.#messages === null) this.output.write(output);
+    else this.#messages.take(output);
+  }
+
   failed(text: string): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -294,7 +303,7 @@ export class ChildRun implements LaunchListener {
     if (this.#isTerminating) {
       // Usually no process is left, so do not wait for the next periodic scan.
       if (mayScanNow()) this.check(listProcesses());
-    } else if (endsBackground || this.#processes.hasGroup) this.#settle(listProcesses());
+    } else if (endsBackground || (!this.#isGroupEmpty && this.#processes.hasGroup)) this.#settle(listProcesses());
     else this.#end(this.#exit);
   }
 

@@ -128,7 +128,8 @@ export class Starter {
         return;
       case 'ended':
         run.status = value;
-        run.listener.started(pid, [streamOf(output)]);
+        if (run.listener.completed === undefined) run.listener.started(pid, [streamOf(output)]);
+        else run.listener.completed(pid, output);
         return this.#end(report.run, run);
       default:
         this.#runs.delete(report.run);
