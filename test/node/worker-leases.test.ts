@@ -320,3 +320,19 @@ test('a host of level 11 is asked to release a worker, and until then each strea
   assert.doesNotMatch(JSON.stringify(servers.frames), /worker-stream/);
   assert.deepEqual(stream.replies, [{ type: 'end', isClean: true }]);
 });
+
+test('only the first idle worker of a frozen server waits for it', async () => {
+  const servers = new WorkerServers();
+  const workers = ['first', 'second', 'third'];
+  for (const worker of workers) await connect(servers, 's1', { worker });
+  servers.copies = () => 0;
+  const hosts: string[] = [];
+
+  void (async () => {
+    for (const worker of workers)
+      hosts.push((await servers.on('s2').call({ ...CALL, worker, opens: 'here' })).place.slice(0, 2));
+  })();
+  await servers.advance(2_100);
+
+  assert.deepEqual(hosts, ['s2', 's2', 's2']);
+});

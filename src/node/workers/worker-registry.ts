@@ -44,6 +44,8 @@ const ROUND_TRIP_MS = 2_000;
 const RELEASE_MS = 250;
 /** A stream that cannot be relayed ends after this time, so that the first lines of its successors act as polls. */
 const UNRELAYED_MS = 500;
+const SILENT_MS = 10_000;
+const SILENT_SERVERS_MAX = 16;
 const NOT_HOSTED: WorkerAnswer = { place: '', start: [], stop: [], done: [], validMs: 0 };
 const NODE_ID_LENGTH = 32;
 /** Guards against a program that sends a new worker id with every request. */
@@ -61,6 +63,8 @@ export class WorkerRegistry {
   readonly #boots = new Map<string, number>();
   readonly #forwarded = new Map<number, ForwardedRequest>();
   readonly #abandoned = new Map<string, true>();
+  /** The servers that have ignored a forwarded request. */
+  readonly #silentUntilMs = new Map<string, number>();
   #lastRequestId = 0;
   #isClosed = false;
 
@@ -86,12 +90,19 @@ export class WorkerRegistry {
         await this.#takeOverOnce(node, call, place);
         continue;
       }
-      const answer = await this.#forward(place, this.#canRelayTo(place.server) ? call : askingForMove(call));
+      const sent = this.#canRelayTo(place.server) ? call : askingForMove(call);
+      const answer = this.#maySkip(place.server, call) ? null : await this.#forward(place, sent);
       if (answer?.isReleased === true) return this.#moveHere(node, withoutMove(withoutOutput(call)), place);
       if (answer !== null) return answer;
       // Retry, since another server may have taken the worker over in the meantime.
       asked = place;
     }
+  }
+
+  /** A client reconnects few idle workers at a time, so each must not wait for a frozen server. They have no output there. */
+  #maySkip(server: string, { opens, runs }: WorkerCall): boolean {
+    if (opens !== 'here' || runs.length > 0) return false;
+    return this.#options.clock.monotonic() < (this.#silentUntilMs.get(server) ?? Number.NEGATIVE_INFINITY);
   }
 
   async #moveHere(node: string, call: WorkerCall, from: WorkerLocation): Promise<WorkerAnswer> {
@@ -226,10 +237,14 @@ export class WorkerRegistry {
         resolve(answer);
       };
       const heard = (heldMs: number): void => {
+        this.#silentUntilMs.delete(server);
         timer.cancel();
         timer = clock.after(heldMs + ROUND_TRIP_MS, () => end(null));
       };
-      let timer = clock.after(ROUND_TRIP_MS, () => end(null));
+      let timer = clock.after(ROUND_TRIP_MS, () => {
+        lruSet(this.#silentUntilMs, server, clock.monotonic() + SILENT_MS, SILENT_SERVERS_MAX);
+        end(null);
+      });
       this.#forwarded.set(question, { heard, end });
       this.#send(server, { type: 'worker-call', server: self, question, boot, call }, () => end(null));
     });
