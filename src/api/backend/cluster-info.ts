@@ -11,10 +11,15 @@ import type { Backend } from './backend.ts';
 
 type ClusterInfo = ReturnType<Backend['facts']>;
 
+/** A cluster with thousands of workers reads its nodes less often. */
+const NODES_PER_SKIP = 400;
+
 /** Caches cluster information for request validation and warnings, where slightly stale data is acceptable. */
 export class ClusterInfoCache {
   readonly #reader: DiskReader;
   #index = 0;
+  /** How many refreshes keep the nodes that were read last. */
+  #skips = 0;
   #info: ClusterInfo;
 
   constructor(reader: DiskReader, cluster: string) {
@@ -36,16 +41,21 @@ export class ClusterInfoCache {
   async refresh(): Promise<void> {
     const meta = this.#reader.get<MetaRow>(keys.meta);
     if (meta !== undefined && meta.appliedIndex === this.#index) return;
+    const { settings, featureLevel: level } = meta ?? EMPTY_META;
+    const { defaultZone, defaultTargets } = settings;
+    this.#info = { ...this.#info, defaultZone, defaultTargets, level };
+    if (this.#skips-- > 0) return;
+    let rows = 0;
     const nodes: LiveNode[] = [];
     const known = new Set<string>();
     await this.#reader.each<NodeRow>('node/', 'node0', (row) => {
+      rows += 1;
       for (const executor of selectableExecutors(row)) known.add(executor);
       if (row.isOpen && row.slots > 0)
         nodes.push({ isServer: row.isServer, tags: tagsOfNode(row), executors: executorsOf(row) });
     });
-    const { settings, featureLevel: level } = meta ?? EMPTY_META;
-    const { defaultZone, defaultTargets } = settings;
-    this.#info = { ...this.#info, defaultZone, defaultTargets, nodes, executors: [...known], level };
+    this.#info = { ...this.#info, nodes, executors: [...known] };
+    this.#skips = Math.floor(rows / NODES_PER_SKIP);
     this.#index = meta?.appliedIndex ?? 0;
   }
 }

@@ -32,7 +32,7 @@ const QUEUE_FIELDS = {
   in_per_minute: orNull(decimal('new runs per minute, over the last minute; null until this server has measured it')),
   out_per_minute: orNull(decimal('finished runs per minute, likewise')),
   drain_ms: orNull(integer('the time until no run waits, at these rates; null if the backlog is not shrinking')),
-  workers: integer('connected workers that handle the job'),
+  workers: integer('connected workers that handle the job; up to 5 s old with more than 1,000 nodes'),
   slots: integer('their slots in total'),
   blocked_by: optional(word(BLOCKERS, 'what the oldest waiting run is waiting for')),
   why: optional(text('the same in words')),

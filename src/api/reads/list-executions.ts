@@ -116,7 +116,16 @@ export async function listNodes(reader: DiskReader, leader: string | null): Prom
   await reader.each<NodeRow>('node/', 'node0', (row) => {
     const { node, name, boot, isServer, session, tags, slots, version, address, isOpen, hasLeft, drainedBy } = row;
     nodes.push({
-      ...{ node, name, boot, isServer, session, tags, slots, version, address, hasLeft },
+      node,
+      name,
+      boot,
+      isServer,
+      session,
+      tags,
+      slots,
+      version,
+      address,
+      hasLeft,
       ...(drainedBy === undefined ? {} : { drainedBy }),
       ...credentialOf(reader, row),
       slotsUsed: used.get(node) ?? 0,
@@ -130,7 +139,7 @@ export async function listNodes(reader: DiskReader, leader: string | null): Prom
 }
 
 function credentialOf(reader: DiskReader, { node, via, revokedMs }: NodeRow): Pick<NodeView, 'credential'> {
-  if (reader.get(keys.agent(node)) !== undefined) return { credential: 'identity' };
+  if (via === undefined && reader.get(keys.agent(node)) !== undefined) return { credential: 'identity' };
   if (revokedMs !== undefined) return { credential: 'revoked' };
   return via === undefined ? {} : { credential: 'api' };
 }

@@ -45,6 +45,10 @@ export interface WholeQueueView extends QueueView {
   readonly history: readonly HistoryPoint[];
 }
 
+type WorkersByJob = ReadonlyMap<string, readonly NodeView[]>;
+
+const FRESH_NODES_MAX = 1_000;
+const SHARED_MS = 5_000;
 const ALL = { metadata: {}, text: '', start: 0 };
 const LOOKED_UP_MAX = 1_000;
 const QUEUES_PER_TURN = 50;
@@ -59,6 +63,8 @@ export class QueueReader {
   #timer: Timer | undefined;
   #isClosed = false;
   #waitedMs = 0;
+  #workers: { readonly readMs: number; readonly byJob: Promise<WorkersByJob> } | undefined;
+  #nodeCount = 0;
 
   constructor(reader: DiskReader, clock: Clock) {
     this.#reader = reader;
@@ -163,9 +169,19 @@ export class QueueReader {
     return { job: jobView(reader, row), status, figures, oldest, flow: this.#history.flow(uid, figures), workers: own };
   }
 
-  async #workersByJob(): Promise<ReadonlyMap<string, readonly NodeView[]>> {
+  /** With many nodes, requests share a reading for a few seconds. */
+  #workersByJob(): Promise<WorkersByJob> {
+    const nowMs = this.#clock.monotonic();
+    if (this.#workers === undefined || this.#nodeCount <= FRESH_NODES_MAX || nowMs - this.#workers.readMs >= SHARED_MS)
+      this.#workers = { readMs: nowMs, byJob: this.#readWorkers() };
+    return this.#workers.byJob;
+  }
+
+  async #readWorkers(): Promise<WorkersByJob> {
+    const nodes = await listNodes(this.#reader, null);
+    this.#nodeCount = nodes.length;
     const workers = new Map<string, NodeView[]>();
-    for (const node of await listNodes(this.#reader, null)) {
+    for (const node of nodes) {
       for (const job of node.isAlive ? jobsOfWorker(node) : []) {
         const known = workers.get(job) ?? [];
         known.push(node);

@@ -191,6 +191,7 @@ export class Placing {
         search.fruitless += 1;
         if (nowMs < this.#fromMs) return;
       }
+      const offered = search.slots;
       const found =
         quarantine.containUnlessSuspended(lane.uid, 'place', () => this.#try(head, search)) ?? 'quarantined';
       if (typeof found !== 'string') {
@@ -199,7 +200,7 @@ export class Placing {
       } else if (SLEEPS[found]) {
         waiting.sleep(lane);
         pauseMs = AFTER_SLEEP_MS;
-      } else failedStreak += 1;
+      } else failedStreak = search.slots > offered ? 0 : failedStreak + 1;
       left -= 1;
       if (left > 0) continue;
       waiting.continueAfter(lane);
