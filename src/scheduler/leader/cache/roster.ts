@@ -3,6 +3,7 @@
  * counts as taken from the moment its use is proposed, so two in-flight commands never use the same one.
  */
 
+import { lruSet } from '../../../base/lru-map.ts';
 import type { Random } from '../../../base/random.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasUnits, type SharedLimit, type Units, withRunStarted } from '../../../jobs/placement/concurrency-limit.ts';
@@ -31,6 +32,7 @@ export type Placed =
 const NODES_PER_TURN = 100_000;
 /** Minimum length of an id prefix; a shorter one may be ambiguous. */
 const ID_PREFIX_MIN = 8;
+const SELECTORS_MAX = 1_000;
 
 /** Shared-limit units reserved for a long-waiting run, and its number of attempts. */
 interface ReservedUnits {
@@ -42,6 +44,8 @@ export class Roster {
   readonly #nodes = new Map<string, NodeSlots>();
   /** By executor name, which for workers includes the queue. */
   readonly #pools = new Map<string, NodePool>();
+  /** The number of nodes that match a selector, until a node's row changes. */
+  readonly #matching = new Map<string, number>();
   #workers = 0;
   #freeSlots = 0;
   /** By job uid: the slots in offers that are not yet applied. */
@@ -221,16 +225,16 @@ export class Roster {
   lackFor(job: JobOfRun): NodeShortage {
     const tags = parseTags(job.tags);
     const conditions = tags.type === 'tags' ? tags.conditions : {};
-    const lack = { matching: 0, full: 0, drained: 0 };
-    let incapable = 0;
-    for (const entry of this.#nodes.values()) {
-      const { row, slots, isFull, freeSlots } = entry;
-      if (!row.isOpen || slots === 0 || !matchesPin(row, job) || !matchesTags(entry, conditions)) continue;
-      lack.matching += 1;
-      if (!hasExecutor(row, job)) incapable += 1;
-      else if (row.isDrained === true) lack.drained += 1;
-      else if (isFull || freeSlots === 0) lack.full += 1;
-    }
+    const isMatch = (node: NodeSlots): boolean =>
+      node.row.isOpen && node.slots > 0 && matchesPin(node.row, job) && matchesTags(node, conditions);
+    const selector = JSON.stringify([conditions, job.node]);
+    const matching = this.#matching.get(selector) ?? [...this.#nodes.values()].filter(isMatch).length;
+    lruSet(this.#matching, selector, matching, SELECTORS_MAX);
+    const capable = this.#withExecutor(job).filter(isMatch);
+    const undrained = capable.filter(({ row }) => row.isDrained !== true);
+    const full = undrained.filter(({ isFull, freeSlots }) => isFull || freeSlots === 0).length;
+    const lack = { matching, full, drained: capable.length - undrained.length };
+    const incapable = matching - capable.length;
     return incapable > 0 ? { ...lack, incapable } : lack;
   }
 
@@ -299,6 +303,7 @@ export class Roster {
   clear(): void {
     this.#nodes.clear();
     this.#pools.clear();
+    this.#matching.clear();
     this.#offered.clear();
     this.#workers = 0;
     this.#freeSlots = 0;
@@ -320,6 +325,7 @@ export class Roster {
   }
 
   #list(entry: NodeSlots): void {
+    this.#matching.clear();
     if (entry.isWorker) this.#workers += 1;
     for (const executor of entry.executors) {
       const pool = this.#pools.get(executor) ?? new NodePool();
@@ -331,6 +337,7 @@ export class Roster {
   }
 
   #unlist(entry: NodeSlots): void {
+    this.#matching.clear();
     if (entry.isWorker) this.#workers -= 1;
     entry.isLive = false;
     this.#recount(entry);
