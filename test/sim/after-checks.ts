@@ -65,9 +65,9 @@ export class AfterChecks {
   }
 
   /** Neither a stopped run nor a run with another command has done the job's work. */
-  #countsForChildren(state: State, { run, finished }: RunEnded): boolean {
+  #countsForChildren(state: State, { run, finished, rows }: RunEnded): boolean {
     const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
-    const { change, stoppedBy } = row ?? finished?.run ?? {};
+    const { change, stoppedBy } = row ?? (finished ?? rows)?.run ?? {};
     const isStopped = this.#stopped.delete(run) || row?.isStopped === true || stoppedBy !== undefined;
     return !isStopped && change?.executorConfig?.['command'] === undefined;
   }

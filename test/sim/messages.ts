@@ -84,7 +84,8 @@ export class Messages {
     const happening = TOLD[end];
     const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
     // Runs that were stopped or did another work say nothing of their job.
-    const isOrdinary = finished?.run.change === undefined && (end === 'succeeded' || row?.isStopped === undefined);
+    const isOrdinary =
+      (finished ?? event.rows)?.run.change === undefined && (end === 'succeeded' || row?.isStopped === undefined);
     const isKnown = end === 'succeeded' || row !== undefined;
     if (happening !== undefined && isOrdinary && isKnown) this.#due.set(`${happening}-${run}`, state.meta.appliedIndex);
   }

@@ -6,6 +6,7 @@
 import { sha256Hex } from '../../src/base/hash.ts';
 import { randomInteger } from '../../src/base/random.ts';
 import type { SubmitAnswer } from '../../src/calls/calls-message.ts';
+import { readSequencedKey, writeSequencedKey } from '../../src/jobs/runs/sequenced-key.ts';
 import { jobRow } from '../../src/scheduler/state/core/apply-context.ts';
 import { scopeOf } from '../../src/scheduler/state/core/idempotency.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
@@ -55,6 +56,10 @@ export class Workload extends Player {
   readonly #asked = new Map<string, number>();
   #recent: Recent[] = [];
   #requests = 0;
+  /** By job: the sequenced key of its last acknowledged `enqueue`. */
+  readonly #acknowledgedKeys = new Map<string, string>();
+  /** Sequenced keys whose successor was sent, so that a repeat may be refused. */
+  readonly #superseded = new Set<string>();
   /** Request ids begin so. Two of one cluster must not share them. */
   readonly #prefix: string;
 
@@ -99,7 +104,7 @@ export class Workload extends Player {
   make(intent: Intent): Submission {
     this.#requests += 1;
     const by = { door: 'http', name: 'sim' } as const;
-    return { requestId: `${this.#prefix}${this.#requests}`, bodyHash: sha256Hex(JSON.stringify(intent)), intent, by };
+    return { requestId: this.#requestIdOf(intent), bodyHash: sha256Hex(JSON.stringify(intent)), intent, by };
   }
 
   /** Each run that the request enqueues gets a unique payload. */
@@ -109,6 +114,17 @@ export class Workload extends Player {
       return (uid === undefined ? undefined : jobRow(state, uid)?.job.executor) ?? 'shell';
     };
     return this.make(withPayloads(intent, `${this.#prefix}${this.#requests + 1}`, executorOf));
+  }
+
+  /** Most `enqueue` requests continue a producer's sequence, as those of the libraries do. */
+  #requestIdOf(intent: Intent): string {
+    const plain = `${this.#prefix}${this.#requests}`;
+    if (intent.type !== 'run-jobs' || intent.isUnbatched !== true || this.#requests % 4 === 0) return plain;
+    const last = this.#acknowledgedKeys.get(intent.name) ?? '';
+    const { producer = sha256Hex(plain).slice(0, 36), sequence = 0 } = readSequencedKey(last) ?? {};
+    this.#acknowledgedKeys.delete(intent.name);
+    this.#superseded.add(last);
+    return writeSequencedKey({ producer, sequence: sequence + 1 });
   }
 
   #operate(draw = drawIntent): void {
@@ -211,11 +227,16 @@ export class Workload extends Player {
     const { result, index } = answer;
     if (result.type === 'refused') {
       this.counts.refused += 1;
-      check(result.code !== 'request-id-reused', () => `${requestId}: its repeat is taken for another call`);
+      check(
+        result.code !== 'request-id-reused' || this.#superseded.has(requestId),
+        () => `${requestId}: its repeat is taken for another call`,
+      );
       return;
     }
     this.counts.acknowledged += 1;
     this.done.add(intent.type);
+    if (intent.type === 'run-jobs' && readSequencedKey(requestId) && !this.#superseded.has(requestId))
+      this.#acknowledgedKeys.set(intent.name, requestId);
     const scope = scopeOf(submission);
     const { invariants } = this.world;
     const effect = effectOf(invariants.effects.get(scope), { result, index });
