@@ -35,7 +35,7 @@ const BURST_FLUSH_MS = 3_000;
  * This many dirty rows are flushed immediately. Large batches cost hundreds of megabytes in LevelDB and the allocator,
  * and pay off only if many jobs are due together, so the number grows with the jobs.
  */
-const FLUSH_ROWS_MIN = 12_000;
+const FLUSH_ROWS_MIN = 8_000;
 const FLUSH_ROWS_PER_JOB = 6;
 const FLUSH_ROWS_MAX = 60_000;
 /** Rows encoded per turn: about 5 ms, during which heartbeats wait. */

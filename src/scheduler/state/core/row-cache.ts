@@ -1,24 +1,28 @@
 /** The row cache: clean cells are evicted with a second-chance policy. */
 import { Ring } from '../../../actors/ring.ts';
+import { isRequestedCause } from '../../../jobs/run.ts';
 import type { StateRow } from '../model/rows.ts';
 import type { Cell } from './cell.ts';
 
-/** Capacity for rows that the next fire or finish reads: enough for 10,000 running jobs, at about 600 bytes each. */
-const LIVE_MAX = 60_000;
-/** Capacity for the parts of stored payloads, which have up to 192 KiB each. */
-const PAYLOADS_MAX = 100;
-/** Capacity for the further pages of indexes, at about 3 KB each. A queue uses only those at its ends. */
-const PAGES_MAX = 1_000;
-/** Capacity for all other rows. */
-const OTHERS_MAX = 10_000;
+/** How many clean rows of each kind stay in memory. */
+const CAPACITY = {
+  /** Rows that the next fire or finish reads: enough for 10,000 running jobs, at about 600 bytes each. */
+  live: 60_000,
+  /** Enqueued runs that are not running. A longer backlog is read from disk. */
+  enqueued: 3_000,
+  /** The parts of stored payloads, which have up to 192 KiB each. */
+  payload: 100,
+  /** The further pages of indexes, at about 3 KB each. A queue uses only those at its ends. */
+  page: 1_000,
+  other: 10_000,
+} as const;
+
+type Kind = keyof typeof CAPACITY;
 
 export class RowCache {
   readonly #cells: Map<string, Cell>;
   /** Oldest first. May contain cells that have since been changed or removed. */
-  readonly #live = new Ring<Cell>();
-  readonly #payloads = new Ring<Cell>();
-  readonly #pages = new Ring<Cell>();
-  readonly #others = new Ring<Cell>();
+  readonly #queues = new Map((Object.keys(CAPACITY) as Kind[]).map((kind) => [kind, new Ring<Cell>()]));
 
   constructor(cells: Map<string, Cell>) {
     this.#cells = cells;
@@ -29,7 +33,7 @@ export class RowCache {
     // Skip a cell that is not on disk yet; `keep` is called again after its flush.
     if (cell.isDirty || cell.writing > 0) return;
     if (cell.queue === null) this.#push(cell);
-    else if (cell.queue === this.#live && !isLive(cell.row)) this.#forget(cell);
+    else if (cell.queue === this.#queues.get('live') && !isLive(cell.row)) this.#forget(cell);
   }
 
   /** After a flush. Sealed rows, and rows that were deleted without a read, are unlikely to be read again. */
@@ -40,28 +44,16 @@ export class RowCache {
   }
 
   evict(): void {
-    this.#evictFrom(this.#live, LIVE_MAX);
-    this.#evictFrom(this.#payloads, PAYLOADS_MAX);
-    this.#evictFrom(this.#pages, PAGES_MAX);
-    this.#evictFrom(this.#others, OTHERS_MAX);
+    for (const [kind, queue] of this.#queues) this.#evictFrom(queue, CAPACITY[kind]);
   }
 
   clear(): void {
-    this.#live.clear();
-    this.#payloads.clear();
-    this.#pages.clear();
-    this.#others.clear();
+    for (const queue of this.#queues.values()) queue.clear();
   }
 
   #push(cell: Cell): void {
-    cell.queue = this.#queueFor(cell);
+    cell.queue = this.#queues.get(kindOf(cell)) as Ring<Cell>;
     cell.queue.push(cell);
-  }
-
-  #queueFor({ key, row }: Cell): Ring<Cell> {
-    if (isLive(row)) return this.#live;
-    if (key.startsWith('page/')) return this.#pages;
-    return key.startsWith('payload/') ? this.#payloads : this.#others;
   }
 
   /** A recently used cell gets a second chance at the back of the queue. */
@@ -82,6 +74,13 @@ export class RowCache {
     cell.row = null;
     cell.bytes = undefined;
   }
+}
+
+function kindOf({ key, row }: Cell): Kind {
+  if (isLive(row)) return 'live';
+  if (row?.type === 'run' && isRequestedCause(row.cause)) return 'enqueued';
+  if (key.startsWith('page/')) return 'page';
+  return key.startsWith('payload/') ? 'payload' : 'other';
 }
 
 function isLive(row: StateRow | null | undefined): boolean {
