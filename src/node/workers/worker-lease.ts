@@ -84,6 +84,7 @@ export class WorkerLease implements OrderHolder {
   #pausedMs: number | null = null;
   #isAway: boolean;
   #leaveTries = 0;
+  #unleasedTicks = 0;
 
   constructor(host: LeaseHost, terms: LeaseTerms) {
     const { node, boot, slots, jobs, started } = terms;
@@ -301,7 +302,9 @@ export class WorkerLease implements OrderHolder {
 
   tick(nowMs: number): void {
     // A server cut off from the leader may be cut off from the worker too, so it must not time the worker out.
-    if (this.session.keptUntilMs <= nowMs) this.#lastSeenMs = nowMs;
+    // A jump of the clock voids the session's lease too, but only until the next tick.
+    this.#unleasedTicks = this.session.keptUntilMs <= nowMs ? this.#unleasedTicks + 1 : 0;
+    if (this.#unleasedTicks > 1) this.#lastSeenMs = nowMs;
     this.#updatePresence(nowMs);
     const silentMs = nowMs - this.#lastSeenMs;
     if (silentMs > WORKER_TIMEOUT_MS && (this.runs.loseExpired(silentMs) || this.runs.size === 0)) {

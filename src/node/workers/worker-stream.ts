@@ -32,6 +32,7 @@ export class WorkerStream implements WorkerConnection {
   #answeredSeq: number;
   #answeredMs: number;
   #validUntilMs: number;
+  #leasedUntilMs: number;
   #stopsSeen = -1;
   #isCongested = false;
   #hasEnded = false;
@@ -44,6 +45,7 @@ export class WorkerStream implements WorkerConnection {
     this.#reply = reply;
     this.#attempts = new Map(attempts);
     this.#openedMs = lease.clock.monotonic();
+    this.#leasedUntilMs = this.#openedMs;
     this.#seq = seq;
     this.#receivedMs = this.#openedMs - ageMs;
     this.#answeredSeq = seq;
@@ -80,7 +82,8 @@ export class WorkerStream implements WorkerConnection {
 
   flush(nowMs: number, isTick: boolean): void {
     const lease = this.#lease;
-    if (isTick && nowMs - Math.max(this.#openedMs, lease.session.keptUntilMs) > UNLEASED_MS_MAX) return this.#abort();
+    this.#leasedUntilMs = Math.max(this.#leasedUntilMs, lease.session.keptUntilMs);
+    if (isTick && nowMs - this.#leasedUntilMs > UNLEASED_MS_MAX) return this.#abort();
     if (isTick && this.#isOutdated(nowMs)) return this.end();
     if (this.#isCongested) return;
     const start = lease.takeTasks(this.id, this.#attempts, this.#receivedMs, nowMs);
