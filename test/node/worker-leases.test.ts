@@ -336,3 +336,16 @@ test('only the first idle worker of a frozen server waits for it', async () => {
 
   assert.deepEqual(hosts, ['s2', 's2', 's2']);
 });
+
+test("a dead worker's attempt is lost although the server's clock keeps jumping", async () => {
+  const servers = new WorkerServers();
+  await connect(servers);
+  servers.assign('a');
+
+  for (let jump = 0; jump < 3; jump += 1) {
+    await servers.advance(6_000);
+    servers.clock.skewMs += 600_000;
+  }
+
+  assert.deepEqual(servers.outcomes, ['a lost']);
+});

@@ -62,6 +62,8 @@ export class WorkerLease implements OrderHolder {
   readonly connections = new Set<WorkerConnection>();
   /** Monotonic time by which all responses from earlier leases have expired. */
   settledMs = Number.POSITIVE_INFINITY;
+  /** When the leader's last grant ends. Unlike the session's lease, this survives a jump of the clock. */
+  inContactUntilMs = Number.NEGATIVE_INFINITY;
   uncommitted = 0;
   /** The leader has not renewed the session, because it is closed or replaced. */
   isDeclined = false;
@@ -84,7 +86,6 @@ export class WorkerLease implements OrderHolder {
   #pausedMs: number | null = null;
   #isAway: boolean;
   #leaveTries = 0;
-  #unleasedTicks = 0;
 
   constructor(host: LeaseHost, terms: LeaseTerms) {
     const { node, boot, slots, jobs, started } = terms;
@@ -181,6 +182,7 @@ export class WorkerLease implements OrderHolder {
     const status = this.session.welcome(welcome);
     if (status === 'old') return;
     this.isDeclined = false;
+    this.inContactUntilMs = Math.max(this.inContactUntilMs, this.session.keptUntilMs);
     this.settledMs = Math.min(this.settledMs, nowMs + CLOCK_DRIFT_FACTOR * this.#host.options.downMs);
     if (status === 'new-session') this.#orders.onNewSession(welcome.session);
     // The worker's status may have changed since its hello.
@@ -302,9 +304,7 @@ export class WorkerLease implements OrderHolder {
 
   tick(nowMs: number): void {
     // A server cut off from the leader may be cut off from the worker too, so it must not time the worker out.
-    // A jump of the clock voids the session's lease too, but only until the next tick.
-    this.#unleasedTicks = this.session.keptUntilMs <= nowMs ? this.#unleasedTicks + 1 : 0;
-    if (this.#unleasedTicks > 1) this.#lastSeenMs = nowMs;
+    if (this.inContactUntilMs <= nowMs) this.#lastSeenMs = nowMs;
     this.#updatePresence(nowMs);
     const silentMs = nowMs - this.#lastSeenMs;
     if (silentMs > WORKER_TIMEOUT_MS && (this.runs.loseExpired(silentMs) || this.runs.size === 0)) {

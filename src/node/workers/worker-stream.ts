@@ -32,7 +32,6 @@ export class WorkerStream implements WorkerConnection {
   #answeredSeq: number;
   #answeredMs: number;
   #validUntilMs: number;
-  #leasedUntilMs: number;
   #stopsSeen = -1;
   #isCongested = false;
   #hasEnded = false;
@@ -45,7 +44,6 @@ export class WorkerStream implements WorkerConnection {
     this.#reply = reply;
     this.#attempts = new Map(attempts);
     this.#openedMs = lease.clock.monotonic();
-    this.#leasedUntilMs = this.#openedMs;
     this.#seq = seq;
     this.#receivedMs = this.#openedMs - ageMs;
     this.#answeredSeq = seq;
@@ -82,8 +80,7 @@ export class WorkerStream implements WorkerConnection {
 
   flush(nowMs: number, isTick: boolean): void {
     const lease = this.#lease;
-    this.#leasedUntilMs = Math.max(this.#leasedUntilMs, lease.session.keptUntilMs);
-    if (isTick && nowMs - this.#leasedUntilMs > UNLEASED_MS_MAX) return this.#abort();
+    if (isTick && nowMs - Math.max(this.#openedMs, lease.inContactUntilMs) > UNLEASED_MS_MAX) return this.#abort();
     if (isTick && this.#isOutdated(nowMs)) return this.end();
     if (this.#isCongested) return;
     const start = lease.takeTasks(this.id, this.#attempts, this.#receivedMs, nowMs);
