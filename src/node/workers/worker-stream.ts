@@ -80,7 +80,7 @@ export class WorkerStream implements WorkerConnection {
 
   flush(nowMs: number, isTick: boolean): void {
     const lease = this.#lease;
-    if (isTick && nowMs - Math.max(this.#openedMs, lease.session.keptUntilMs) > UNLEASED_MS_MAX) return this.#abort();
+    if (isTick && nowMs - Math.max(this.#openedMs, lease.inContactUntilMs) > UNLEASED_MS_MAX) return this.#abort();
     if (isTick && this.#isOutdated(nowMs)) return this.end();
     if (this.#isCongested) return;
     const start = lease.takeTasks(this.id, this.#attempts, this.#receivedMs, nowMs);
