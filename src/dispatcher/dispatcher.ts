@@ -59,8 +59,9 @@ const BEAT_LOOSE_MS = 60;
 const INITIAL_BEACONS = 4;
 /** Delay of the review after a session opens or closes, so that simultaneous changes share one. */
 const REVIEW_MS = 20;
-/** A review examines every node, so a large cluster has fewer. */
-const REVIEW_MS_PER_NODE = 0.05;
+/** With more nodes, only the periodic review examines all of them. */
+const SMALL_CLUSTER_NODES = 300;
+const LARGE_REVIEW_MS = 250;
 /** Base interval of the exponential backoff for resending orders. */
 const REPEAT_MS = 5_000;
 /** How long results may be deferred in favour of a burst of due jobs. */
@@ -84,6 +85,7 @@ export class Dispatcher implements Dispatching<FromNode> {
   /** False until the leader's cache is loaded, and while a review is scheduled. */
   #mayReview = false;
   #beats = 0;
+  #hasPolledAll = false;
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
@@ -121,6 +123,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     if (!isLeading) return;
     this.#lease.begin();
     this.#beats = 0;
+    this.#hasPolledAll = false;
     this.#beat();
   }
 
@@ -180,7 +183,7 @@ export class Dispatcher implements Dispatching<FromNode> {
         }
         return this.#refreshNode(node);
       case 'leases':
-        return this.#onLeases(message);
+        return this.#refreshNodes(this.#sessions.renewLeases(message, this.#leader.cache.roster));
       case 'leave':
         this.#sessions.leave(message);
         return this.#refreshNode(node);
@@ -200,25 +203,26 @@ export class Dispatcher implements Dispatching<FromNode> {
     }
   }
 
-  #onLeases(message: Extract<FromNode, { readonly type: 'leases' }>): void {
-    const { roster } = this.#leader.cache;
-    this.#sessions.renewLeases(message, (node) => roster.row(node));
-    for (const [node, session, held] of message.workers) {
-      const row = roster.row(node);
-      if (row?.session !== session) continue;
-      roster.boundOrphans(row.node, row.boot, held);
-      if (this.#updateLiveness(row)) this.#leader.pollSoon();
-    }
-  }
-
   #refreshNode(node: string): void {
     const row = this.#sessions.row(node);
     if (row !== undefined && this.#updateLiveness(row)) this.#leader.pollSoon();
   }
 
-  /** Polls the liveness of all nodes, since a node that goes silent triggers no event. */
-  #refreshAllNodes(): void {
-    const changed = this.#leader.cache.roster.rows.filter((row) => row.isOpen && this.#updateLiveness(row));
+  /** A node that goes silent triggers no event. In a large cluster all nodes are polled only once, when none is awaited any more. */
+  #pollLiveness(): void {
+    const { roster } = this.#leader.cache;
+    const silenced = this.#sessions.takeSilenced().flatMap((node) => roster.row(node) ?? []);
+    if (this.#sessions.awaitsNodes && this.#isLarge) return this.#refreshNodes(silenced);
+    this.#refreshNodes(this.#isLarge && this.#hasPolledAll ? silenced : roster.rows);
+    this.#hasPolledAll = this.#leader.cache.isLoaded && !this.#sessions.awaitsNodes;
+  }
+
+  get #isLarge(): boolean {
+    return this.#leader.cache.roster.size > SMALL_CLUSTER_NODES;
+  }
+
+  #refreshNodes(rows: readonly NodeRow[]): void {
+    const changed = rows.filter((row) => row.isOpen && this.#updateLiveness(row));
     if (changed.length > 0) this.#leader.fillSlots();
   }
 
@@ -301,7 +305,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     if (isConfirmed && (this.#beats <= INITIAL_BEACONS || this.#beats % 2 === 0)) this.#sendBeacon();
     this.#options.time.report();
     this.#recordShortage();
-    this.#refreshAllNodes();
+    this.#pollLiveness();
     // A quorum's confirmation is valid for `marginMs`. The next must arrive by then, or heartbeats go unanswered.
     this.#leader.after(Math.min(BEAT_MS, this.#options.marginMs / 2), () => this.#beat(), BEAT_LOOSE_MS);
   }
@@ -343,9 +347,12 @@ export class Dispatcher implements Dispatching<FromNode> {
   #reviewSoon(): void {
     if (!this.#mayReview) return;
     this.#mayReview = false;
-    this.#leader.after(REVIEW_MS + Math.floor(REVIEW_MS_PER_NODE * this.#leader.cache.roster.size), () =>
-      this.review(false),
-    );
+    if (!this.#isLarge) return this.#leader.after(REVIEW_MS, () => this.review(false));
+    this.#leader.after(LARGE_REVIEW_MS, () => {
+      this.#mayReview = true;
+      this.#repeatOpen(() => false);
+      this.#flushSoon();
+    });
   }
 
   /** The periodic check: closes the sessions of silent nodes and resends messages that may have been lost. */
@@ -357,18 +364,20 @@ export class Dispatcher implements Dispatching<FromNode> {
     const nodes = roster.rows;
     const busy = new Set([...open.values()].map(({ node }) => node));
     this.#sessions.closeSilent(nodes, busy);
+    this.#sessions.prune((node) => roster.row(node) !== undefined);
     this.#sessions.forgetGone(nodes, busy);
     this.#orders.keep(open);
-    this.#repeatOpen(isFirst);
-    this.#refreshAllNodes();
+    this.#repeatOpen((ageMs) => isFirst || isTimeToRepeat(ageMs));
+    if (isFirst) this.#refreshNodes(nodes);
+    else this.#pollLiveness();
     this.#flushSoon();
   }
 
   /** Resends the orders of active executions, and ends the executions whose node's session has closed. */
-  #repeatOpen(isFirst: boolean): void {
+  #repeatOpen(isDue: (ageMs: number) => boolean): void {
     const { state, toNode } = this.#options;
     const { cache, nowMs } = this.#leader;
-    const present = openNames(cache.roster.rows);
+    const present = openNames(() => cache.roster.rows);
     const reconcile = new Map<string, { execution: string; session: number }[]>();
     for (const [execution, row] of cache.open) {
       const node = cache.roster.row(row.node);
@@ -380,7 +389,7 @@ export class Dispatcher implements Dispatching<FromNode> {
       else if (rows !== undefined && (rows.run.isStopped === true || this.#leader.isBlackout(rows.job.uid)))
         this.#outgoing.cancel(row.node, execution);
       else if (node.session !== row.session) add(reconcile, row.node, { execution, session: row.session });
-      else if (!isFirst && !isTimeToRepeat(nowMs - row.assignedMs)) continue;
+      else if (!isDue(nowMs - row.assignedMs)) continue;
       // The job was deleted, so do not resend the order; ask the node whether it ever arrived.
       else if (rows === undefined) add(reconcile, row.node, { execution, session: row.session });
       else this.#outgoing.execute(row.node, execution);

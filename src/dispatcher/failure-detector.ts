@@ -64,8 +64,23 @@ export class FailureDetector {
     return heardMs !== undefined && !this.#unreachable.has(node) && nowMs - heardMs <= this.#limits.liveMs;
   }
 
+  /** Returns the nodes that have stopped being live between these times. */
+  silenced(fromMs: number, toMs: number): readonly string[] {
+    const { liveMs } = this.#limits;
+    const nodes: string[] = [];
+    this.#heardMs.forEach((heardMs, node) => {
+      if (toMs - heardMs > liveMs && fromMs - heardMs <= liveMs) nodes.push(node);
+    });
+    return nodes;
+  }
+
   isAwaited(node: string, nowMs: number): boolean {
-    return !this.#heardMs.has(node) && nowMs - this.#sinceMs < this.#limits.awaitedMs;
+    return this.isNew(nowMs) && !this.#heardMs.has(node);
+  }
+
+  /** Whether live nodes may not have reached this leader yet. */
+  isNew(nowMs: number): boolean {
+    return nowMs - this.#sinceMs < this.#limits.awaitedMs;
   }
 
   isDown(node: string, nowMs: number): boolean {
@@ -73,9 +88,9 @@ export class FailureDetector {
   }
 
   /** Drops unregistered nodes, except recently heard ones whose session may be about to open. */
-  keep(registered: ReadonlySet<string>, nowMs: number): void {
+  keep(isRegistered: (node: string) => boolean, nowMs: number): void {
     for (const [node, heardMs] of this.#heardMs) {
-      if (registered.has(node) || nowMs - heardMs <= this.#limits.downMs) continue;
+      if (nowMs - heardMs <= this.#limits.downMs || isRegistered(node)) continue;
       this.#heardMs.delete(node);
       this.#unreachable.delete(node);
     }

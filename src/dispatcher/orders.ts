@@ -253,7 +253,7 @@ export function abandonedFinish(
     readonly session: number;
     readonly node: NodeRow | undefined;
     /** Names of the nodes with an open session. */
-    readonly present: ReadonlySet<string>;
+    readonly present: Pick<ReadonlySet<string>, 'has'>;
   },
   nowMs: number,
 ): Finish | null {

@@ -12,6 +12,7 @@ import type { Clock } from '../base/clock.ts';
 import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { FromNode, NodeState, ToNode } from '../executors/protocol.ts';
+import { Roster } from '../scheduler/leader/cache/roster.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import type { Command, Target } from '../scheduler/state/model/command.ts';
@@ -70,10 +71,10 @@ const LEFT_KEPT_MS = 10 * 60_000;
 const FAILED_KEPT_MS = 24 * 3_600_000;
 /** A drained node is kept longer, so that it is still drained when its machine returns from repair. */
 const DRAINED_KEPT_MS = 7 * 24 * 3_600_000;
-/** Any further nodes are forgotten by the next periodic review. */
+/** Per thousand nodes. Any further ones are forgotten by the next periodic review. */
 const FORGOTTEN_PER_COMMAND = 100;
-/** A dead server may have hosted thousands of workers. Each closed session prompts another review. */
-const IDLE_CLOSED_PER_REVIEW = 100;
+/** A dead server may have hosted thousands of workers. Most of them return before their turn. */
+const IDLE_CLOSED_PER_REVIEW = 300;
 
 export class Sessions {
   readonly #options: SessionsOptions;
@@ -90,6 +91,7 @@ export class Sessions {
 
   /** Rate-limited, because a long NATS outage closes all sessions at once. */
   readonly #lossLog: Pick<Log, 'warn'>;
+  #silencedMs = 0;
 
   constructor(options: SessionsOptions) {
     this.#options = options;
@@ -135,27 +137,29 @@ export class Sessions {
     if (message.isContent !== true) this.#welcome(row, sentAtMs);
   }
 
-  /** Handles the heartbeats of a server's workers. `rowOf` spares a state read for each. */
-  renewLeases(
-    { node: server, boot, report, workers }: NodeMessage<'leases'>,
-    rowOf: (node: string) => NodeRow | undefined,
-  ): void {
+  /** Handles the heartbeats of a server's workers. Returns those whose liveness may differ from the roster's. */
+  renewLeases({ node: server, boot, report, workers }: NodeMessage<'leases'>, roster: Roster): readonly NodeRow[] {
     const { node: leader, mayGrant, keptMs, toNode } = this.#options;
     const monotonicMs = this.#monotonicMs;
     const declined: number[] = [];
-    workers.forEach(([node, session, , presence], position) => {
-      const row = rowOf(node) ?? this.row(node);
+    const changed: NodeRow[] = [];
+    workers.forEach(([node, session, held, presence], position) => {
+      const known = roster.node(node);
+      const row = known?.row ?? this.row(node);
       if (row?.session !== session || !row.isOpen || this.#isClosing(row)) {
         declined.push(position);
         return;
       }
       this.#detector.heard(row.node, monotonicMs);
+      if (known?.orphans.size !== 0) roster.boundOrphans(node, row.boot, held);
+      if (known?.isLive !== (presence === 'ready')) changed.push(row);
       if (presence === 'leaving') this.#draining.set(row.node, row.boot);
       if (presence === 'away') this.#away.add(row.node);
       else this.#away.delete(row.node);
     });
     if (mayGrant())
       toNode(server, { type: 'leases-renewed', leader, boot, report, nowMs: this.#nowMs, keptMs: keptMs(), declined });
+    return changed;
   }
 
   leave({ node, boot, session }: NodeMessage<'leave'>): void {
@@ -206,6 +210,13 @@ export class Sessions {
     this.#detector.unreachable(node);
   }
 
+  /** Returns the nodes that have fallen silent since the last call. */
+  takeSilenced(): readonly string[] {
+    const fromMs = this.#silencedMs;
+    this.#silencedMs = this.#monotonicMs;
+    return this.#detector.silenced(fromMs, this.#silencedMs);
+  }
+
   isLive(row: NodeRow): boolean {
     return this.isPresent(row) && !this.#full.has(row.node) && !this.#away.has(row.node);
   }
@@ -232,6 +243,10 @@ export class Sessions {
     return boot !== undefined && boot === this.row(node)?.boot;
   }
 
+  get awaitsNodes(): boolean {
+    return this.#detector.isNew(this.#monotonicMs);
+  }
+
   /** Whether this leader was elected too recently to know if the node is alive. */
   isAwaited(row: NodeRow): boolean {
     return row.isOpen && !this.#isClosing(row) && this.#detector.isAwaited(row.node, this.#monotonicMs);
@@ -239,31 +254,31 @@ export class Sessions {
 
   /** `busy` lists the nodes with active executions. Only some of the others are closed per call. */
   closeSilent(rows: readonly NodeRow[], busy: ReadonlySet<string>): void {
+    const nowMs = this.#monotonicMs;
     let idleLeft = IDLE_CLOSED_PER_REVIEW;
     for (const row of rows) {
       const closing = this.#closing.get(row.node);
       const isClosing = closing?.session === row.session;
       // An earlier `close-session` may have been dropped, so propose it again.
-      if (!row.isOpen || !(isClosing || this.#detector.isDown(row.node, this.#monotonicMs))) continue;
+      if (!row.isOpen || !(isClosing || this.#detector.isDown(row.node, nowMs))) continue;
       if (busy.has(row.node) || idleLeft-- > 0) this.#close(row, isClosing && closing.hasLeft);
     }
-    this.#prune(new Set(rows.map((row) => row.node)));
   }
 
   /** Forgets long-gone nodes. `busy` lists the nodes with active executions, and must be read after `rows`. */
   forgetGone(rows: readonly NodeRow[], busy: ReadonlySet<string>): void {
     const nowMs = this.#nowMs;
     const gone: Target[] = [];
-    const present = openNames(rows);
-    for (const { node, name, session, isOpen, closedMs, hasLeft, isDrained } of rows) {
-      if (isOpen || this.#options.isServer(node) || busy.has(node)) continue;
+    const present = openNames(() => rows);
+    for (const { node, name, session, closedMs, hasLeft, isDrained } of rows.filter(({ isOpen }) => !isOpen)) {
+      if (this.#options.isServer(node) || busy.has(node)) continue;
       // Rows from older builds have no `closedMs`; treat them as long gone.
       const goneMs = nowMs - (closedMs ?? 0);
       // If another node uses its name, this one was replaced or restarted with an empty disk, and will never return.
       const isReplaced = present.has(name);
       const keptMs = isDrained ? DRAINED_KEPT_MS : hasLeft ? LEFT_KEPT_MS : FAILED_KEPT_MS;
       if (isReplaced || goneMs > keptMs) gone.push({ node, session });
-      if (gone.length === FORGOTTEN_PER_COMMAND) break;
+      if (gone.length === FORGOTTEN_PER_COMMAND * Math.ceil(rows.length / 1_000)) break;
     }
     if (gone.length > 0) this.#options.propose({ type: 'forget-nodes', nowMs, nodes: gone });
   }
@@ -338,10 +353,10 @@ export class Sessions {
   }
 
   /** Drops the in-memory state of nodes that are neither registered nor opening a session. */
-  #prune(registered: ReadonlySet<string>): void {
-    this.#detector.keep(registered, this.#monotonicMs);
+  prune(isRegistered: (node: string) => boolean): void {
+    this.#detector.keep(isRegistered, this.#monotonicMs);
     for (const notes of [this.#closing, this.#draining, this.#full, this.#away])
-      for (const node of notes.keys()) if (!registered.has(node) && !this.#opening.has(node)) notes.delete(node);
+      for (const node of notes.keys()) if (!isRegistered(node) && !this.#opening.has(node)) notes.delete(node);
   }
 
   #nameOf(node: string): string {
@@ -363,6 +378,17 @@ function hasLeftForGood(row: NodeRow, boot: number): boolean {
 }
 
 /** Returns the names of the nodes with an open session. A departed node with one of these names has been replaced. */
-export function openNames(nodes: readonly NodeRow[]): ReadonlySet<string> {
-  return new Set(nodes.filter(({ isOpen }) => isOpen).map(({ name }) => name));
+export function openNames(nodes: () => readonly NodeRow[]): Pick<ReadonlySet<string>, 'has'> {
+  let names: ReadonlySet<string> | undefined;
+  return {
+    has(name) {
+      // A worker's name contains its ID, so it replaces no other node.
+      names ??= new Set(
+        nodes()
+          .filter(({ isOpen, via }) => isOpen && via === undefined)
+          .map((row) => row.name),
+      );
+      return names.has(name);
+    },
+  };
 }

@@ -161,3 +161,17 @@ test('packing a finish loses no field', () => {
   for (const finish of [plain, ...others.map((other) => ({ ...plain, ...other }))])
     assert.deepEqual(unpackFinish(packFinish(finish)), finish);
 });
+
+test('in a large cluster, silent workers get no work, and a replaced lease is asked about its attempts', () => {
+  const server = setup();
+  for (let count = 0; count < 320; count += 1)
+    server.hello(`silent-${count}`, { via: 'dead', slots: 9, executors: [workerExecutorName('mail')] });
+  server.advance(3_500);
+  work(server, 'w', 1);
+
+  enqueue(server, [1]);
+  server.hello('w', { via: 'other', boot: 2 });
+  server.advance(300);
+
+  assert.deepEqual([payloadsOf(server, 'w'), server.told('w', 'reconcile').length], [[1], 1]);
+});

@@ -33,6 +33,7 @@ function missed(run: string, cause: Cause): StateEvent {
     job: 'backup',
     state: 'missed',
     reason: 'no-target',
+    rows: null,
     finished: { run: view, executions: [], job: null },
   };
 }

@@ -85,6 +85,8 @@ export async function awaitWork(context: ApiContext, sent: WorkerCall, jobs: Ser
 const REQUEST_RESERVE_BYTES = 340_000;
 
 export function writeAnswerLine(seq: number, answer: WorkerAnswer): string {
+  const { place, start, stop, done, validMs } = answer;
+  if (start.length === 0) return `${JSON.stringify({ seq, place, start, stop, done, valid_ms: validMs })}\n`;
   return `${writeJson({ seq, ...writeWorkerResponse(answer) })}\n`;
 }
 

@@ -31,6 +31,8 @@ const HAND_BACKS: Readonly<Record<HandBack, WorkerEnd>> = {
   'lease-expired': { result: null, error: 'its lease expired', excuse: 'shared-loss' },
 };
 
+const HEARTBEAT = /^\{"seq":([1-9][0-9]*)\}$/;
+const HEARTBEAT_BYTES_MAX = 20;
 const NO_RESULT: WorkerEnd = { result: null, error: null };
 
 type Document = Readonly<Record<string, Json>>;
@@ -49,6 +51,9 @@ export function readFirstLine(bytes: Uint8Array): WorkerCall & Pick<StreamLine, 
 }
 
 export function readLaterLine(bytes: Uint8Array): StreamLine {
+  // Thousands of idle workers send nothing else.
+  const seq = bytes.byteLength <= HEARTBEAT_BYTES_MAX ? HEARTBEAT.exec(String.fromCharCode(...bytes))?.[1] : undefined;
+  if (seq !== undefined) return { type: 'line', seq: Number(seq), runs: [], isLeaving: false, place: null };
   return validate(bytes, (document, wrong) => ({
     type: 'line',
     seq: readSeq(document, wrong),

@@ -4,24 +4,43 @@
  */
 import { CodedError } from '../../base/errors.ts';
 import { LEADER_HEADER } from '../http-constants.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import type { ApiContext, ApiRequest, ApiResponse, LineChannel } from '../request.ts';
 import { awaitWork } from './handlers.ts';
 import { LineReader } from './line-reader.ts';
 import { readFirstLine } from './read-call.ts';
 import { ServedJobs } from './served-jobs.ts';
-import { StreamSession } from './stream-session.ts';
+import { endWithProblem, type SessionOptions, StreamSession } from './stream-session.ts';
 
 const FIRST_LINE_MS = 8_000;
 
-/** Resolves once the first response line has been written. */
-export async function handleWorkerStream(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { backend, clock } = context;
-  const { channel, rights, authorization } = request;
+export async function handleWorkerStream(
+  context: ApiContext,
+  { channel, rights, authorization }: ApiRequest,
+): Promise<ApiResponse> {
   if (channel === undefined) throw new CodedError('internal', 'this transport cannot carry a worker stream');
+  const headers = { [LEADER_HEADER]: String(context.backend.isLeading()) };
+  const { limits, hash = '' } = rights?.token?.value ?? {};
+  const caller = {
+    scope: limits === undefined ? '' : hash,
+    authorization: rights?.hasToken === true && rights.token === undefined ? authorization : undefined,
+  };
+  if (channel.isSocket) channel.start(headers);
+  const opening = openStream(context, channel, caller, headers);
+  // Returning releases the HTTP request, of which thousands may otherwise wait for admission.
+  if (channel.isSocket) opening.catch((error: unknown) => endWithProblem(context, channel, error));
+  else await opening;
+  return { status: channel.isSocket ? 101 : 200, headers, body: null };
+}
+
+/** Resolves once the first response line has been written. */
+async function openStream(
+  context: ApiContext,
+  channel: LineChannel,
+  caller: Pick<SessionOptions, 'scope' | 'authorization'>,
+  headers: ApiResponse['headers'],
+): Promise<void> {
+  const { backend, clock } = context;
   const { isSocket } = channel;
-  const isLeader = backend.isLeading();
-  const headers = { [LEADER_HEADER]: String(isLeader) };
-  if (isSocket) channel.start(headers);
   const reader = new LineReader(channel);
   const timer = isSocket ? clock.after(FIRST_LINE_MS, () => channel.end()) : undefined;
   const { seq, ...first } = readFirstLine(await reader.first().finally(() => timer?.cancel()));
@@ -29,18 +48,10 @@ export async function handleWorkerStream(context: ApiContext, request: ApiReques
   const jobs = await ServedJobs.of(backend, first);
   const id = context.makeRequestId();
   // Chunked requests last 20 s each. Behind a load balancer, the lease must not follow them from server to server.
-  const opens = (isSocket || isLeader) && !first.isLeaving ? 'here' : 'anywhere';
+  const opens = (isSocket || backend.isLeading()) && !first.isLeaving ? 'here' : 'anywhere';
   const answer = await awaitWork(context, { ...first, id, waitMs: 0, opens }, jobs);
   if (!isSocket) channel.start(headers);
-  const { limits, hash = '' } = rights?.token?.value ?? {};
-  const session = new StreamSession({
-    context,
-    channel,
-    jobs,
-    call: { ...first, place: null, runs: [] },
-    scope: limits === undefined ? '' : hash,
-    authorization: rights?.hasToken === true && rights.token === undefined ? authorization : undefined,
-  });
+  const session = new StreamSession({ context, channel, jobs, call: { ...first, place: null, runs: [] }, ...caller });
   const { worker, place, runs } = first;
   const attempts = runs.map(({ execution, end }) => [execution, end === null ? 'running' : 'ended'] as const);
   const ageMs = clock.monotonic() - receivedMs;
@@ -49,5 +60,4 @@ export async function handleWorkerStream(context: ApiContext, request: ApiReques
     answer,
   );
   reader.passTo(session);
-  return { status: isSocket ? 101 : 200, headers, body: null };
 }

@@ -86,7 +86,7 @@ export class StreamSession {
   fail(error: unknown): void {
     if (this.#hasEnded) return;
     const { context, channel, call, jobs } = this.#options;
-    channel.write(`${writeJson({ problem: problemOf(error, context.log, 'a stream failed').body })}\n`);
+    endWithProblem(context, channel, error);
     this.#end();
     void deregisterIfRejected(workersOf(context), { ...call, jobs: jobs.names }, error);
   }
@@ -95,7 +95,6 @@ export class StreamSession {
     this.#hasEnded = true;
     this.#lifetime?.cancel();
     this.#stopWatchingToken?.();
-    this.#options.channel.end();
     this.#toLease({ type: 'abort' });
   }
 
@@ -126,7 +125,7 @@ export class StreamSession {
     const { context, jobs, scope, authorization } = this.#options;
     const { names } = jobs;
     if (authorization !== undefined) await permissionsOf(context, 'http', { authorization });
-    await context.unlessRevoked?.(Promise.resolve());
+    if (context.unlessRevoked !== undefined) await context.unlessRevoked(Promise.resolve());
     await jobs.refreshShared(workersOf(context), scope, this.#checkedMs, this.#attempts > 0);
     if (jobs.names !== names) this.#toLease({ type: 'jobs', jobs: jobs.names });
   }
@@ -136,8 +135,10 @@ export class StreamSession {
     if (unsent.length > 0) this.#toLease({ type: 'take-back', executions: unsent.map(({ execution }) => execution) });
     if (this.#hasEnded) return;
     if (reply.type === 'answer') this.#write(reply.seq, isAllowed ? reply.answer : { ...reply.answer, start: [] });
-    else if (reply.isClean) this.#end();
-    else this.fail(new CodedError('no-leader', "this server cannot renew the worker's lease: try another server"));
+    else if (reply.isClean) {
+      this.#options.channel.end();
+      this.#end();
+    } else this.fail(new CodedError('no-leader', "this server cannot renew the worker's lease: try another server"));
   }
 
   #write(seq: number, answer: WorkerAnswer): void {
@@ -146,6 +147,11 @@ export class StreamSession {
     this.#isCongested = true;
     this.#toLease({ type: 'congestion', isOn: true });
   }
+}
+
+export function endWithProblem({ log }: ApiContext, channel: LineChannel, error: unknown): void {
+  channel.write(`${writeJson({ problem: problemOf(error, log, 'a stream failed').body })}\n`);
+  channel.end();
 }
 
 function tasksOf(reply: StreamReply): readonly WorkerTask[] {

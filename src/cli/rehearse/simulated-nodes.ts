@@ -112,7 +112,7 @@ export class SimulatedNodes implements Dispatching<NodeGone> {
     const { roster, open } = leader.cache;
     const left = [...open].filter(([, { node }]) => node === gone);
     if (left.length === 0) return;
-    const [node, present] = [roster.row(gone), openNames(roster.rows)];
+    const [node, present] = [roster.row(gone), openNames(() => roster.rows)];
     const finishes = left.flatMap(([execution, { session }]) => {
       return abandonedFinish(state, { execution, session, node, present }, leader.nowMs) ?? [];
     });

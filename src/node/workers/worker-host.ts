@@ -50,6 +50,8 @@ const TICK_MS = 1_000;
 const WORKERS_PER_REPORT = 2_000;
 /** Repeated hellos and leaves per tick. Each may become a log entry; the others follow in later ticks. */
 const REQUESTS_PER_TICK = 500;
+/** Leases that are looked up in the state per tick, to see whether another server has taken them over. */
+const READS_PER_TICK = 500;
 const WARNINGS_PER_MINUTE = 20;
 
 export class WorkerHost implements LeaseHost {
@@ -202,10 +204,16 @@ export class WorkerHost implements LeaseHost {
     this.#isRenewing = true;
     const refused = new Set(declined);
     const { awakeSinceMs } = this;
+    const monotonicMs = this.options.clock.monotonic();
     sent.leases.forEach((lease, position) => {
       const [, session] = sent.workers[position] as LeaseStatus;
       if (refused.has(position)) lease.isDeclined ||= session === lease.session.session;
-      else lease.renew({ leader, boot: lease.boot, session, echoMs: sent.sentMs, nowMs, keptMs }, awakeSinceMs);
+      else
+        lease.renew(
+          { leader, boot: lease.boot, session, echoMs: sent.sentMs, nowMs, keptMs },
+          awakeSinceMs,
+          monotonicMs,
+        );
     });
   }
 
@@ -220,10 +228,11 @@ export class WorkerHost implements LeaseHost {
     this.#timer = this.#scheduleTick();
     this.#requestsLeft = REQUESTS_PER_TICK;
     for (const [report, { sentMs }] of this.#reports) if (nowMs - sentMs > downMs) this.#reports.delete(report);
+    let readsLeft = READS_PER_TICK;
     for (const lease of this.leases.values()) {
       lease.session.noteWakeUp(awakeSinceMs);
       const isInDoubt = lease.needsHello || (!this.#isRenewing && !lease.session.mayStart(nowMs));
-      if (isInDoubt && lease.isReplaced) this.drop(lease);
+      if (isInDoubt && readsLeft-- > 0 && lease.isReplaced) this.drop(lease);
       else lease.tick(nowMs);
     }
     this.#report(this.leases.values());

@@ -151,7 +151,7 @@ export class WorkerLease implements OrderHolder {
     const nowMs = this.clock.monotonic();
     switch (message.type) {
       case 'welcome':
-        return this.renew(message, this.#host.awakeSinceMs);
+        return this.renew(message, this.#host.awakeSinceMs, nowMs);
       case 'execute':
         for (const item of message.items) this.#orders.execute(item, nowMs);
         return this.onChange();
@@ -174,9 +174,8 @@ export class WorkerLease implements OrderHolder {
     }
   }
 
-  renew(welcome: Parameters<SessionLease['welcome']>[0], awakeSinceMs: number): void {
+  renew(welcome: Parameters<SessionLease['welcome']>[0], awakeSinceMs: number, nowMs: number): void {
     if (this.isDropped) return;
-    const nowMs = this.clock.monotonic();
     this.session.noteWakeUp(awakeSinceMs);
     const hadLease = this.session.mayStart(nowMs);
     const status = this.session.welcome(welcome);

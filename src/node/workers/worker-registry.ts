@@ -181,7 +181,8 @@ export class WorkerRegistry {
   async #takeOverOnce(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {
     if (this.#host.leases.size + this.#takeovers.size >= WORKERS_MAX && !this.#takeovers.has(node))
       throw new CodedError('overloaded', `this server has reached its limit of ${WORKERS_MAX} workers`);
-    const takeover = this.#takeovers.get(node) ?? this.#takeOver(node, call, last);
+    const takeover =
+      this.#takeovers.get(node) ?? this.#admission.admit(call.runs.length > 0, () => this.#takeOver(node, call, last));
     this.#takeovers.set(node, takeover);
     try {
       await takeover;
@@ -257,7 +258,6 @@ export class WorkerRegistry {
 
   async #takeOver(node: string, call: WorkerCall, last: WorkerLocation | null): Promise<void> {
     const executions = call.runs.map(({ execution }) => execution);
-    await this.#admission.enter(executions.length > 0);
     if (this.#isClosed || this.#isAbandoned(call)) return;
     // This fails without a leader, which prevents takeovers while the latest assignments are unknown.
     const begun = await this.#options.begun(node, executions);

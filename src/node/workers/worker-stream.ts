@@ -16,6 +16,8 @@ const SOCKET_SILENT_MS_MAX = 8_000;
 const SILENT_MS_MAX = 5_000;
 /** A server that cannot renew the lease for this long may be cut off, so the worker should try another. */
 const UNLEASED_MS_MAX = 3_500;
+/** Idle workers stay longer: if the leader is only slow, their reconnections would slow it further. */
+const IDLE_UNLEASED_MS_MAX = 10_000;
 
 export class WorkerStream implements WorkerConnection {
   readonly id: string;
@@ -80,15 +82,15 @@ export class WorkerStream implements WorkerConnection {
 
   flush(nowMs: number, isTick: boolean): void {
     const lease = this.#lease;
-    if (isTick && nowMs - Math.max(this.#openedMs, lease.inContactUntilMs) > UNLEASED_MS_MAX) return this.#abort();
+    const unleasedMsMax = this.#isIdle ? IDLE_UNLEASED_MS_MAX : UNLEASED_MS_MAX;
+    if (isTick && nowMs - Math.max(this.#openedMs, lease.inContactUntilMs) > unleasedMsMax) return this.#abort();
     if (isTick && this.#isOutdated(nowMs)) return this.end();
-    if (this.#isCongested) return;
+    if (this.#isCongested || (isTick && this.#isIdle && lease.runs.size === 0 && !lease.isLeaving)) return;
     const start = lease.takeTasks(this.id, this.#attempts, this.#receivedMs, nowMs);
     for (const { execution } of start) this.#attempts.set(execution, 'running');
     const stop = this.#takeStops();
-    const isIdle = this.#isSocket && this.#attempts.size === 0;
     const isRenewal = this.#validUntilMs <= nowMs && lease.validUntilMs(this.#receivedMs) > nowMs;
-    const isDue = isIdle ? this.#seq !== this.#answeredSeq : isRenewal || nowMs - this.#answeredMs >= QUIET_MS;
+    const isDue = this.#isIdle ? this.#seq !== this.#answeredSeq : isRenewal || nowMs - this.#answeredMs >= QUIET_MS;
     if (lease.isLeaving && [...this.#attempts.keys()].every((one) => this.#isDone(one))) return this.end();
     if (start.length + stop.length > 0 || isDue) this.#answer(nowMs, start, stop);
     // An answer's size is limited, so there may be more.
@@ -100,6 +102,10 @@ export class WorkerStream implements WorkerConnection {
     if (this.#hasEnded) return;
     this.#answer(this.#lease.clock.monotonic(), [], []);
     this.#detach(true);
+  }
+
+  get #isIdle(): boolean {
+    return this.#isSocket && this.#attempts.size === 0;
   }
 
   #onLine(line: StreamLine): void {

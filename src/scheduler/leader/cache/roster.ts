@@ -266,6 +266,10 @@ export class Roster {
     return false;
   }
 
+  node(node: string): Readonly<NodeSlots> | undefined {
+    return this.#nodes.get(node);
+  }
+
   /** Returns undefined for a forgotten node. */
   row(node: string): NodeRow | undefined {
     return this.#nodes.get(node)?.row;
