@@ -69,6 +69,10 @@ export class PendingFinishes {
   /** The node that reported each waiting or proposed finish, or null if the leader created the finish. */
   readonly #reporters = new Map<string, string | null>();
 
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
   take(node: string | null, finish: Finish): void {
     if (this.#reporters.has(finish.execution) || this.#waiting.size >= WAITING_MAX) return;
     this.#reporters.set(finish.execution, node);

@@ -67,6 +67,8 @@ const REPEAT_MS = 5_000;
 /** How long results may be deferred in favour of a burst of due jobs. */
 const DEFER_RESULTS_MS_MAX = 1_000;
 const DEFER_RECHECK_MS = 10;
+/** The slots of so many results are filled by an entry before theirs, so that nodes work while the results are applied. */
+const MANY_FINISHES = 8;
 
 export class Dispatcher implements Dispatching<FromNode> {
   readonly #options: DispatcherOptions;
@@ -245,11 +247,11 @@ export class Dispatcher implements Dispatching<FromNode> {
     );
     // Fill freed slots now, so that the new assignments share a log batch with the finishes that freed them.
     const hasFreedSlots = this.#hasFreedSlots;
-    const isDueFirst = this.#leader.cache.due.nextMs <= this.#leader.nowMs;
+    const fillsFirst = this.#finishes.waiting >= MANY_FINISHES || this.#leader.cache.due.nextMs <= this.#leader.nowMs;
     this.#hasFreedSlots = false;
-    if (hasFreedSlots && isDueFirst) this.#leader.fillSlots();
+    if (hasFreedSlots && fillsFirst) this.#leader.fillSlots();
     if (!this.#shouldDeferResults()) for (const finishes of this.#finishes.toPropose()) this.#proposeFinishes(finishes);
-    if (hasFreedSlots && !isDueFirst) this.#leader.fillSlots();
+    if (hasFreedSlots && !fillsFirst) this.#leader.fillSlots();
   }
 
   #proposeFinishes(finishes: readonly Finish[]): void {

@@ -165,6 +165,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
         configuration = update;
         time.follow(update.configuration.voters);
       },
+      atTurnEnd: (run) => system.atTurnEnd(run),
       revertToFormat1: (done) => void revertToFormat1(disk).catch(done),
       onNoted: (note) => comparison.send({ type: 'noted', note, storage: storageName }),
       onApplied(entry, events) {

@@ -5,7 +5,11 @@ import { HttpTarget } from '../../src/client/http-target.ts';
 
 test('HTTPS connections share one TLS context instead of parsing the trusted CAs each', () => {
   const [first, second] = ['https://127.0.0.1:1', 'https://127.0.0.1:2'].map(
-    (url) => (new HttpTarget(url, { url, names: { url: 'url', token: 'token' } }).endpoint.agent as Agent).options,
+    (url) =>
+      (
+        new HttpTarget(url, { url, names: { url: 'url', token: 'token', cluster: 'cluster', natsCreds: 'creds' } })
+          .endpoint.agent as Agent
+      ).options,
   );
 
   assert.notEqual(first?.secureContext, undefined);

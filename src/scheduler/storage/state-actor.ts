@@ -93,6 +93,8 @@ export interface StateOptions {
   readonly revertToFormat1: (done: (error: Error) => void) => void;
   /** Receives the row hash after certain entries, which are the same on all servers. */
   readonly onNoted: (note: StateHash) => void;
+  /** Calls `run` once the other actors have handled their messages. Default: at once. */
+  readonly atTurnEnd?: (run: () => void) => void;
   /** Called after each entry; the simulator checks its invariants here. */
   readonly onApplied?: (entry: Entry, events: readonly StateEvent[]) => void;
 }
@@ -216,7 +218,8 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
 
   #continue(): void {
     this.#isContinuing = true;
-    this.#context.self.send({ type: 'continue' });
+    const { atTurnEnd = (run) => run() } = this.#options;
+    atTurnEnd(() => this.#context.self.send({ type: 'continue' }));
   }
 
   #applySlice(): StateEvent[] {
@@ -244,6 +247,8 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
         if (event.type === 'apply-failed') this.#reportFailure(event);
         all.push(event);
       }
+      // Workers are idle until these orders have left the thread.
+      if (command?.type === 'assign' && command.offers !== undefined && isLeading(this.#role)) break;
       // Check after every entry, since one may hold hundreds of results.
       if (clock.monotonic() - startMs >= SLICE_MS) break;
     }
