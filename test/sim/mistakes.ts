@@ -121,9 +121,9 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     name: 'a finish is sent once and forgotten',
-    file: 'executors/results/outbox.js',
-    find: 'this.#unacknowledged.delete(execution);\n            this.#unacknowledged.set(execution, entry);',
-    replace: 'this.#unacknowledged.delete(execution);',
+    file: 'executors/results/finish-sender.js',
+    find: 'return due;',
+    replace: 'for (const { finish } of due) this.delete(finish.execution); return due;',
     seedsMax: 10,
   },
   {
@@ -136,7 +136,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'what a node may not have heard is not said again',
     file: 'dispatcher/dispatcher.js',
-    find: 'this.#repeatOpen(isFirst);',
+    find: 'this.#repeatOpen((ageMs) => isFirst || isTimeToRepeat(ageMs));',
     replace: '',
     seedsMax: 10,
   },
@@ -350,7 +350,7 @@ export const MISTAKES: readonly Mistake[] = [
   {
     name: 'a new leader counts only the nodes that it has heard',
     file: 'dispatcher/failure-detector.js',
-    find: 'return !this.#heardMs.has(node) && nowMs - this.#sinceMs < this.#limits.awaitedMs;',
+    find: 'return this.isNew(nowMs) && !this.#heardMs.has(node);',
     replace: 'return false;',
     seedsMax: 60,
   },
