@@ -1,10 +1,12 @@
 /** A worker's stream over a real socket, with a real lease and a scripted leader. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { WebSocket } from 'ws';
 import { LARGE_BODY_BYTES_MAX } from '../../src/api/json.ts';
 import type { AttachStream } from '../../src/executors/workers/stream-messages.ts';
 import { REASON_CHARACTERS_MAX } from '../../src/jobs/execution.ts';
@@ -84,7 +86,7 @@ async function startServer() {
     return { ...stream, place };
   };
   const finishes = (count: number) => until(() => servers.finishes.length >= count).then(() => servers.finishes);
-  return { ...world, servers, label, connect, open, finishes };
+  return { ...world, url, servers, label, connect, open, finishes };
 }
 
 async function until(isTrue: () => boolean): Promise<void> {
@@ -310,4 +312,22 @@ test('a stream with an attempt continues without the new runs of a job that has 
 
   const { start, stop } = await read();
   assert.deepEqual([start, stop, server.servers.outcomes], [[], ['a'], ['b refused']]);
+});
+
+test('a socket gets no more runs once the API token has been rotated', async () => {
+  const { url, context, servers } = await startServer();
+  Object.assign(context.access, { apiToken: () => 'old' });
+  const socket = new WebSocket(`${url}/v1/work/stream`, { headers: { authorization: 'Bearer old' } });
+  const lines: { start?: unknown[]; problem?: { status: number } }[] = [];
+  socket
+    .on('open', () => socket.send(JSON.stringify(FIRST)))
+    .on('message', (line) => lines.push(JSON.parse(String(line))));
+  after(() => socket.terminate());
+  await until(() => lines.length === 1);
+
+  Object.assign(context.access, { apiToken: () => 'new' });
+  servers.assign('a');
+  await until(() => lines.length === 2);
+
+  assert.deepEqual([lines[1]?.problem?.status, servers.outcomes], [401, ['a refused']]);
 });

@@ -99,7 +99,7 @@ export class StreamSession {
   }
 
   #onReply(reply: StreamReply): void {
-    const needsCheck = this.#options.context.unlessRevoked !== undefined && tasksOf(reply).length > 0;
+    const needsCheck = this.#hasToken && tasksOf(reply).length > 0;
     if (!needsCheck && this.#replies.length === 0) this.#deliver(reply, true);
     else if (this.#replies.push(reply) === 1) void this.#deliverChecked();
   }
@@ -112,20 +112,29 @@ export class StreamSession {
     }
   }
 
-  /** The token may have been revoked, or a job may have left its scope. */
+  /** The token may have been revoked or rotated, or a job may have left its scope. */
   async #mayReceive(tasks: readonly WorkerTask[]): Promise<boolean> {
-    const { context, jobs, scope } = this.#options;
-    await context.unlessRevoked?.(Promise.resolve());
+    const { jobs, scope } = this.#options;
+    await this.#checkToken();
     if (scope === '' || (await jobs.allows(tasks, this.#attempts > 0))) return true;
     this.#toLease({ type: 'jobs', jobs: jobs.names });
     return false;
   }
 
-  async #checkJobs(): Promise<void> {
-    const { context, jobs, scope, authorization } = this.#options;
-    const { names } = jobs;
+  get #hasToken(): boolean {
+    return (this.#options.context.unlessRevoked ?? this.#options.authorization) !== undefined;
+  }
+
+  async #checkToken(): Promise<void> {
+    const { context, authorization } = this.#options;
     if (authorization !== undefined) await permissionsOf(context, 'http', { authorization });
-    if (context.unlessRevoked !== undefined) await context.unlessRevoked(Promise.resolve());
+    await context.unlessRevoked?.(Promise.resolve());
+  }
+
+  async #checkJobs(): Promise<void> {
+    const { context, jobs, scope } = this.#options;
+    const { names } = jobs;
+    if (this.#hasToken) await this.#checkToken();
     await jobs.refreshShared(workersOf(context), scope, this.#checkedMs, this.#attempts > 0);
     if (jobs.names !== names) this.#toLease({ type: 'jobs', jobs: jobs.names });
   }
