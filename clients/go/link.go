@@ -200,6 +200,10 @@ func (l *link) poll(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
+		var problem *Error
+		if errors.As(err, &problem) && problem.Is(ErrTooLarge) && l.session.isolateResult(problem.Detail) {
+			return nil
+		}
 		return err
 	}
 	var answer workerAnswer

@@ -17,6 +17,8 @@ const (
 	valueWeight   = 6
 	// How many attempts to remember, so that a repeated response cannot start one twice.
 	startedMax = 10_000
+	// A smaller result is not what exceeds a proxy's body limit.
+	omittedBytesMin = 1_000
 )
 
 // session is a worker's state, without any I/O: it builds calls and applies answers. An attempt is started at most
@@ -47,6 +49,8 @@ type session struct {
 	// Fires at leaseCheckAt, or is nil.
 	leaseTimer   *time.Timer
 	leaseCheckAt time.Time
+	// A poll with several ends was too large, so they are sent one by one to find the cause.
+	isolating bool
 }
 
 // execution is the state of one attempt. The session's mutex guards it.
@@ -61,6 +65,8 @@ type execution struct {
 	progressSent bool
 	// Nil while the attempt is running.
 	end *ending
+	// The last call that included the end.
+	endSeq int64
 	// It is in session.updated.
 	updated bool
 }
@@ -149,7 +155,8 @@ func (s *session) takeUpdates() (workerCall, map[*execution]bool) {
 	call := workerCall{Seq: s.seq, Runs: []json.RawMessage{}, Leaving: s.leaving}
 	reported := map[*execution]bool{}
 	var unfinished []*execution
-	for weight := 0; len(s.updated) > 0; s.updated = s.updated[1:] {
+	hasEnd := false
+	for weight := 0; len(s.updated) > 0 && !(s.isolating && hasEnd); s.updated = s.updated[1:] {
 		e := s.updated[0]
 		if s.executions[e.id] != e {
 			continue
@@ -170,6 +177,9 @@ func (s *session) takeUpdates() (workerCall, map[*execution]bool) {
 		call.Runs, reported[e] = append(call.Runs, encoded), true
 		e.output.markSent(s.seq, len(chunk))
 		e.progressSent, e.updated = true, more
+		if update.Ended {
+			e.endSeq, hasEnd = s.seq, true
+		}
 		if more {
 			unfinished = append(unfinished, e)
 		}
@@ -177,7 +187,34 @@ func (s *session) takeUpdates() (workerCall, map[*execution]bool) {
 	if s.updated = append(s.updated, unfinished...); len(s.updated) > 0 {
 		s.signal()
 	}
+	s.isolating = s.isolating && s.hasUnsentEnd()
 	return call, reported
+}
+
+func (s *session) hasUnsentEnd() bool {
+	return slices.ContainsFunc(s.updated, func(e *execution) bool { return e.end != nil })
+}
+
+// isolateResult handles a poll that was refused as too large. It reports whether the next one will be smaller.
+func (s *session) isolateResult(why string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var ended []*execution
+	for _, e := range s.executions {
+		if e.endSeq == s.seq {
+			ended = append(ended, e)
+		}
+	}
+	switch {
+	case len(ended) > 1:
+		s.isolating = true
+	case len(ended) == 1 && len(ended[0].end.Result) >= omittedBytesMin:
+		ended[0].end.Result = nil
+		ended[0].output.write([]byte("carillon: the result is left out: " + why + "\n"))
+	default:
+		return false
+	}
+	return true
 }
 
 // weightOf returns the share of a call that a report takes: its size, or more if it has many small values.

@@ -462,6 +462,38 @@ func TestAWorkerTriesTheNextServerAfterAnyErrorFromAProxy(t *testing.T) {
 	}
 }
 
+func TestOnlyTheResultThatExceedsTheBodyLimitOfAProxyIsOmitted(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		p := streamingWorker(n, func(_ context.Context, task *Task[int]) (any, error) {
+			task.Logf("working")
+			return strings.Repeat("x", task.Payload), nil
+		}, nil)
+		p.answer(tasks(3000, 9000, 3000))
+		synctest.Wait()
+		p.closeNormally()
+		n.expect("GET a/v1/work/stream").refuse(404, "not-found")
+
+		ends := map[string]sentReport{}
+		for polls := 0; polls < 10 && len(ends) < 3; polls++ {
+			if len(mustMarshal(p.open("POST a/v1/work"))) > 5000 {
+				p.reply(413, "a proxy's page")
+				continue
+			}
+			var done []string
+			for _, report := range p.call.Runs {
+				if report.Ended {
+					ends[report.Execution], done = report, append(done, report.Execution)
+				}
+			}
+			p.reply(200, object{"place": "p", "valid_ms": 7000, "done": done})
+		}
+
+		equal(t, []int{len(ends["e0"].Result), len(ends["e2"].Result)}, []int{3002, 3002})
+		contains(t, ends["e1"].Output, "working\ncarillon: the result is left out: ")
+		equal(t, ends["e1"], sentReport{Execution: "e1", Ended: true, Output: ends["e1"].Output})
+	})
+}
+
 func TestShutdownInterruptsALongPollToAnOlderServer(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		p := startWorker(n, echo, nil)

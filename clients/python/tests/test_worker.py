@@ -149,6 +149,32 @@ class WorkerTest(ServerTest):
 
         self.assertRaisesRegex(carillon.CarillonError, "unknown token", self.call(worker.wait))
 
+    def test_only_the_result_that_exceeds_the_body_limit_of_a_proxy_is_omitted(self):
+        sizes = {"a": 3000, "b": 9000, "c": 3000}
+        self.work(lambda size, context: context.log("working") or "x" * size, slots=3)
+        stream = self.server.take_stream()
+        stream.write_line(start=[task(execution, size) for execution, size in sizes.items()])
+        ended = 0
+        while ended < 3:
+            ended += sum("ended" in run for run in stream.read_line()["runs"])
+        stream.drop()
+        self.server.take().refuse(501, "internal")
+
+        ends = {}
+        for _ in range(10):
+            poll = self.server.take()
+            if int(poll.headers["Content-Length"]) > 5000:
+                poll.respond("a page", 413)
+                continue
+            ends.update({run["execution"]: run for run in poll.body["runs"] if "ended" in run})
+            poll.respond(answer(done=list(ends)))
+            if len(ends) == 3:
+                break
+
+        self.assertEqual([len(ends[execution]["result"]) for execution in "ac"], [3000, 3000])
+        self.assertRegex(ends["b"].pop("output"), r"^working\ncarillon: the result is left out: .*413.*\n$")
+        self.assertEqual(ends["b"], {"execution": "b", "ended": True})
+
     def test_it_tries_the_next_server_after_a_404_from_a_proxy(self):
         other = self.start_server()
         self.mail = self.connect([self.server.url, other.url]).get_queue("mail")

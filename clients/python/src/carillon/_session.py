@@ -289,7 +289,9 @@ class Session:
         request = self._cluster.request_once("POST", "/v1/work", body, {}, wait + ANSWER_SECONDS, check_answer)
         try:
             response = await (self._unless_leaving(asyncio.ensure_future(request)) if is_long else request)
-        except CarillonError:
+        except CarillonError as error:
+            if error.status == 413 and state.isolate_result(str(error)):
+                return
             if not self._has_polled:
                 # Polls fail too, so the stream was not the problem.
                 self._polling_until = -math.inf

@@ -25,6 +25,9 @@ _ENVELOPE_BYTES = 60_000
 _PROGRESS_BYTES = 1_300
 _ESCAPED_CHARACTER_BYTES = 6
 _REMEMBERED_MAX = 10_000
+# A smaller result is not what exceeds a proxy's body limit.
+_OMITTED_BYTES_MIN = 1_000
+_SUCCEEDED = b'"ended":true'
 
 
 @dataclass(eq=False)
@@ -36,6 +39,7 @@ class _Attempt:
     output: str = ""
     progress: Progress | None = None
     end: bytes | None = None
+    result_bytes: int = 0
     is_end_sent: bool = False
     has_expired: bool = False
 
@@ -70,6 +74,8 @@ class WorkerState:
         self._acknowledged_bytes = 0
         self._renewed_at = -math.inf
         self._valid_until = -math.inf
+        # A poll with several ends was too large, so they are sent one by one to find the cause.
+        self._is_isolating = False
         self.seq = 0
         self.is_leaving = False
 
@@ -122,7 +128,22 @@ class WorkerState:
         attempt.end = dumps({name: value for name, value in fields.items() if value is not None})[1:-1]
         if end.result is not None:
             attempt.end += b',"result":' + end.result
+            attempt.result_bytes = len(end.result)
         self._pending[execution] = attempt
+
+    def isolate_result(self, why: str) -> bool:
+        """Handles a poll that was refused as too large. Returns true if the next one will be smaller."""
+        ended = [attempt for attempt in self._attempts.values() if attempt.is_end_sent]
+        if len(ended) > 1:
+            self._is_isolating = True
+            return True
+        if not ended or ended[0].result_bytes < _OMITTED_BYTES_MIN:
+            return False
+        attempt = ended[0]
+        attempt.output = append_output(attempt.output, f"carillon: the result is left out: {why}\n")
+        attempt.end, attempt.result_bytes = _SUCCEEDED, 0
+        self._pending[attempt.execution] = attempt
+        return True
 
     def hand_back_running(self) -> list[str]:
         """Returns the executions to stop."""
@@ -194,6 +215,9 @@ class WorkerState:
             if len(fields) > 1 or attempt.is_end_sent:
                 runs[execution] = run
                 room -= len(run) + 1
+            if self._is_isolating and attempt.is_end_sent:
+                break
+        self._is_isolating = self._is_isolating and bool(self._pending)
         self._sent_bytes += sum(map(len, runs.values()))
         self._lines.append(_Line(self.seq, now, self._sent_bytes, updates))
         return runs
