@@ -7,7 +7,7 @@ import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { alikeOrders } from './alike-orders.ts';
 import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
-import { executeItem, itemWithPayload, Orders, rowsOf } from './orders.ts';
+import { executeItem, itemWithPayload, type Orders, rowsOf } from './orders.ts';
 
 export interface OutgoingOptions {
   /** The leader's node id. */

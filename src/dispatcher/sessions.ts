@@ -12,7 +12,7 @@ import type { Clock } from '../base/clock.ts';
 import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { FromNode, NodeState, ToNode } from '../executors/protocol.ts';
-import { Roster } from '../scheduler/leader/cache/roster.ts';
+import type { Roster } from '../scheduler/leader/cache/roster.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import type { Command, Target } from '../scheduler/state/model/command.ts';

@@ -1,5 +1,6 @@
 /** A worker's stream over a real socket, with a real lease and a scripted leader. */
 
+import { createHttpTransport } from '../../src/api/transports/fastify-http.ts';
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { request } from 'node:http';
@@ -86,7 +87,7 @@ async function startServer() {
     return { ...stream, place };
   };
   const finishes = (count: number) => until(() => servers.finishes.length >= count).then(() => servers.finishes);
-  return { ...world, url, servers, label, connect, open, finishes };
+  return { ...world, servers, label, connect, open, finishes };
 }
 
 async function until(isTrue: () => boolean): Promise<void> {
@@ -315,17 +316,23 @@ test('a stream with an attempt continues without the new runs of a job that has 
 });
 
 test('a socket gets no more runs once the API token has been rotated', async () => {
-  const { url, context, servers } = await startServer();
-  Object.assign(context.access, { apiToken: () => 'old' });
+  const { context, servers } = await startServer();
+  let token = 'old';
+  const { apiToken } = Object.assign(context.access, { apiToken: () => token });
+  const http = createHttpTransport({ context, apiToken, nodeName: 's1', version: '1' });
+  const url = await http.listen({ host: '127.0.0.1', port: 0 });
   const socket = new WebSocket(`${url}/v1/work/stream`, { headers: { authorization: 'Bearer old' } });
   const lines: { start?: unknown[]; problem?: { status: number } }[] = [];
   socket
     .on('open', () => socket.send(JSON.stringify(FIRST)))
     .on('message', (line) => lines.push(JSON.parse(String(line))));
-  after(() => socket.terminate());
+  after(() => {
+    socket.terminate();
+    return http.close(0);
+  });
   await until(() => lines.length === 1);
 
-  Object.assign(context.access, { apiToken: () => 'new' });
+  token = 'new';
   servers.assign('a');
   await until(() => lines.length === 2);
 
