@@ -33,8 +33,8 @@ const CHANGES: readonly Change[] = [
     title: 'an update by key keeps the old payload',
     scenario: 'queue',
     file: 'jobs/runs/merge-overrides.js',
-    from: /const base = hasPayload \|\|/,
-    to: 'const base =',
+    from: /\.\.\.update,/,
+    to: '...update, ...(waiting.payload && { payload: waiting.payload }),',
     symptom: /\.payload(_preview)?:/,
   },
   {
