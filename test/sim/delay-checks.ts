@@ -36,7 +36,8 @@ export class DelayChecks {
     const key = `${partsOfRun(event.id)[0]} ${run.key}`;
     const other = this.#delayed.get(key);
     if (event.atMs === null) {
-      if (other === event.id) this.#delayed.delete(key);
+      // A moved timer is added before the old one is removed.
+      if (other === event.id && run.phase !== 'delayed') this.#delayed.delete(key);
       return;
     }
     const earlier = other === undefined ? undefined : state.get<RunRow>(keys.run(...partsOfRun(other)));
