@@ -1,5 +1,5 @@
 import { createServer, request } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 
 export interface Balancer {
   readonly url: string;
@@ -22,6 +22,19 @@ export async function openBalancer(servers: () => readonly string[]): Promise<Ba
     });
     onward.on('error', () => incoming.socket.destroy());
     incoming.pipe(onward);
+  });
+  server.on('upgrade', ({ url, headers }, socket) => {
+    const targets = servers();
+    const target = targets[count % targets.length];
+    count += 1;
+    if (target === undefined) return void socket.destroy();
+    const { hostname, port } = new URL(target);
+    const onward = connect(Number(port), hostname);
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    onward.write(`GET ${url} HTTP/1.1\r\n${lines.join('')}\r\n`);
+    onward.on('error', () => socket.destroy());
+    socket.on('error', () => onward.destroy());
+    socket.pipe(onward).pipe(socket);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   return {
