@@ -52,7 +52,7 @@ export interface Resuming
 
 type Terms = Omit<Resuming, 'execution' | 'startedAtMs'>;
 
-/** What distinguishes attempts that share a task. Without `input`, the task's own applies. */
+/** The per-attempt fields of a shared task. Without `input`, the task's own applies. */
 export interface TaskVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
   readonly input?: string | undefined;
 }

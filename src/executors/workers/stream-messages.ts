@@ -1,4 +1,4 @@
-/** What passes between a stream's connection and the worker's lease. Plain data, since they may be on two servers. */
+/** Messages between a stream's connection and the worker's lease. Plain data, since they may be on two servers. */
 import type { WorkerAnswer, WorkerCall } from './worker-call.ts';
 
 /** Returns the function that takes the stream's events. If the lease is gone, `reply` gets the end at once. */

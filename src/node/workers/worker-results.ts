@@ -31,7 +31,7 @@ export interface ResultOwner {
 interface Pending {
   readonly owner: ResultOwner;
   readonly finish: Finish;
-  /** Of the attempt's order; null if the attempt is remembered by its ID instead. */
+  /** The order's fence; null if the attempt is remembered by its ID instead. */
   readonly fence: number | null;
 }
 

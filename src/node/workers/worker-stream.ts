@@ -30,7 +30,7 @@ export class WorkerStream implements WorkerConnection {
   /** The newest line. The lease counts from its arrival: an open connection alone renews nothing. */
   #seq: number;
   #receivedMs: number;
-  /** What the last answer said. */
+  /** The sequence number, time and lease expiry of the last answer. */
   #answeredSeq: number;
   #answeredMs: number;
   #validUntilMs: number;
