@@ -39,7 +39,7 @@ export async function startPostgres({ path, environment }: Program): Promise<Dat
   const settings = [
     `port=${port}`,
     ...['listen_addresses=127.0.0.1', 'unix_socket_directories=', 'fsync=on', 'synchronous_commit=on'],
-    // Each of the separate producers has a pool of its own.
+    // Each of the separate producers has its own connection pool.
     'max_connections=200',
   ];
   const stdio = ['ignore', 'ignore', 'pipe'] as const;

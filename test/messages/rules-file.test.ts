@@ -64,7 +64,7 @@ test('notification rules select recipients by job label, and owners are notified
   assert.deepEqual(recipientsFor(RULES_FILE, 'succeeded', { labels: { env: 'test' } }), ['ann@example.org']);
 });
 
-test('a rule that lists the owner replaces the default email for every finished run', () => {
+test("an owner who is listed in a rule gets only that rule's events, not the default emails", () => {
   const file = { rules: [{ on: ['failed'], to: ['owner'] }] };
 
   assert.deepEqual(recipientsFor(file, 'failed'), ['ann@example.org']);

@@ -211,7 +211,7 @@ test("an active execution has Go's zero time as its finish time, no outcome, and
   assert.equal(reply.headers['x-total-count'], '2');
 });
 
-test('executions are listed newest first, sorted and sliced on demand', async () => {
+test('executions are listed newest first by default, and support sorting and pagination', async () => {
   const { call, backend } = setup();
   backend.stored.set('a', jobView('a'));
   const views = [3, 2, 1].map((n) =>

@@ -144,7 +144,7 @@ test('the day/month order of an ambiguous date is inferred from the other dates 
   assert.deepEqual(closedEntries('05/06/2027\n12/25/2027'), ['2027-05-06', '2027-12-25']);
 });
 
-test('a line that is ambiguous or wrong is refused with its number, its text and the cause', () => {
+test('an ambiguous or invalid line is rejected with its line number, its text and the reason', () => {
   const table = [
     ['Date\n01/01/2027\n05/06/2027', /^list, line 3: '05\/06\/2027' is ambiguous: .* write 2027-06-05 or 2027-05-06$/],
     ['25/12/2027\n12/26/2027\n05/06/2027', /line 3: .* is ambiguous/],

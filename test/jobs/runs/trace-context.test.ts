@@ -18,7 +18,7 @@ function firstExecution(): string {
   return executionIdOf(result.run.id, 0, 1);
 }
 
-test('a traceparent may have further flags or a later version, and an invalid one is ignored', () => {
+test('a traceparent may have additional flags or a later version, and an invalid one is ignored', () => {
   for (const text of [SAMPLED.toUpperCase(), `00-${TRACE}-${SPAN}-03`, `01-${TRACE}-${SPAN}-01-more`])
     assert.deepEqual(readTraceparent(text), { traceId: TRACE, spanId: SPAN, isSampled: true }, text);
   for (const text of [

@@ -17,7 +17,7 @@ test("a request that precedes a new cluster's first command is applied at the cu
   assert.deepEqual([server.machine.state.meta.featureLevel, response.result.job.job.graceMs], [NEXT_LEVEL, 5_000]);
 });
 
-test('a cluster is not created until its feature level is in the log', () => {
+test('cluster creation waits until the initial feature level is in the Raft log', () => {
   const server = new Server({ firstLevel: NEXT_LEVEL });
   server.refuse = ({ type }) => (type === 'raise-level' ? 'overloaded' : null);
   server.lead();

@@ -75,14 +75,14 @@ export class SimHost {
       if (!this.#runningTasks.has(task.execution)) return;
       const graceMs = this.#lease.graceMs(clock.monotonic());
       if (graceMs === undefined) return this.#checkLease(task);
-      trace(`stops ${task.execution}`);
+      trace(`terminating ${task.execution}: the lease is expiring`);
       this.#stops.set(task.execution, NODE_STALLED_STOP);
       this.cancel(task.execution, Math.min(task.graceMs, graceMs));
     });
   }
 
   #ended(execution: string, ending: Ending): void {
-    this.#options.trace(`sees ${execution} end: ${ending.outcome}`);
+    this.#options.trace(`${execution} finished: ${ending.outcome}`);
     this.#runningTasks.delete(execution);
     this.#stops.delete(execution);
     this.runs.ended(execution, ending, this.#deliver !== null);

@@ -36,7 +36,7 @@ import {
   QUEUES,
   withQueueFields,
 } from '../workload/queue-draws.ts';
-import { disturb } from '../workload/worker-supervisor.ts';
+import { injectWorkerFault } from '../workload/worker-supervisor.ts';
 import { Workload } from '../workload/workload.ts';
 
 const ROUNDS = 3;
@@ -153,7 +153,7 @@ class QueueScenario {
     this.#workload.submit(pick(random, world.servers), submission);
     // Wait briefly, so that the worker fault below often hits while the new run is being delivered.
     await world.runFor(between(random, 0, 2 * world.plan.delayMsMax));
-    if (draw > 0.75 && alive.length > 0) disturb(pick(random, alive), random);
+    if (draw > 0.75 && alive.length > 0) injectWorkerFault(pick(random, alive), random);
     await world.runFor(between(random, 0, STEP_MS_MAX));
   }
 

@@ -27,11 +27,11 @@ export class WorkerSupervisor extends Participant {
     if (plan.workersPerJob === 0) return;
     this.#supervise();
     this.repeat(plan.workerFaultEveryMs, () => {
-      if (this.#workers.length > 0) disturb(pick(this.random, this.#workers), this.random);
+      if (this.#workers.length > 0) injectWorkerFault(pick(this.random, this.#workers), this.random);
     });
   }
 
-  /** Continues after the faults. A worker stays when its job is deleted or gets another executor. */
+  /** Continues after fault injection ends. A worker keeps running if its job is deleted or changes executor. */
   #supervise(): void {
     const { clock, plan } = this.world;
     this.#workers = this.#workers.filter(({ isOver, isLeaving }) => !isOver && !isLeaving);
@@ -58,7 +58,7 @@ export class WorkerSupervisor extends Participant {
   }
 }
 
-export function disturb(worker: SimWorker, random: Random): void {
+export function injectWorkerFault(worker: SimWorker, random: Random): void {
   const fault = pick(random, ['process', 'machine', 'leave', 'block'] as const);
   if (fault === 'leave') worker.leave();
   else if (fault === 'block') worker.block(between(random, 0, BLOCK_MS_MAX));

@@ -95,7 +95,7 @@ test('a run that combines events with `gather` does not overlap an earlier run t
   assert.deepEqual([...first, ...drain()], [1, 1]);
 });
 
-test('a retry delayed by a pause does not overlap the run of a later event', () => {
+test('a retry delayed by a pause does not overlap a run triggered by a later event', () => {
   const { blockers, advance, sendEvent, end, drain } = setup({ retries: 1 });
   const first = sendEvent();
   blockers.pause(true);
