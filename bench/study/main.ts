@@ -34,14 +34,17 @@ const PARTS: readonly Part[] = [
 ];
 
 const names = PARTS.map(({ name }) => name).join(', ');
-const usage = `npm run study -- [PART…] [--report] [--again]; parts: ${names}. Runs the measurements that have no result for this source and machine, and writes bench/REPORT.md; --report only writes the report, --again repeats all measurements`;
+const usage = `npm run study -- [PART…] [--repetitions N] [--report] [--again]; parts: ${names}. Runs the measurements that have no result for this source and machine, and writes bench/REPORT.md; --repetitions limits how often each is measured, --report only writes the report, --again repeats all measurements`;
 const { values, positionals } = readArguments('study', usage, {
   allowPositionals: true,
-  options: { report: { type: 'boolean' }, again: { type: 'boolean' } },
+  options: { repetitions: { type: 'string' }, report: { type: 'boolean' }, again: { type: 'boolean' } },
 });
 const selected = PARTS.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
 const unknown = positionals.filter((name) => !PARTS.some((part) => part.name === name));
 if (unknown.length > 0) fail(`unknown part: ${unknown.join(', ')}; available: ${names}`, 2);
+const repetitionsMax = Number(values.repetitions ?? Number.POSITIVE_INFINITY);
+if (values.repetitions !== undefined && !/^[1-9][0-9]*$/.test(values.repetitions))
+  fail(`--repetitions ${values.repetitions}: expected a positive integer`, 2);
 
 const commit = sourceCommit();
 if (values.report !== true) await measureMissing();
@@ -67,7 +70,7 @@ async function measureMissing(): Promise<void> {
       );
     for (const [index, cell] of part.cells.entries()) {
       const group = Math.floor((index * (part.repetitions ?? 1)) / part.cells.length);
-      if (values.again === true || !isStored(cell)) missing.push({ part, cell, group });
+      if (group < repetitionsMax && (values.again === true || !isStored(cell))) missing.push({ part, cell, group });
     }
   }
   // Interleave the parts, so that an interrupted study has results for every chapter.

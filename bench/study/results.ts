@@ -31,13 +31,19 @@ export async function readResults(part: string): Promise<readonly StoredResult[]
   return JSON.parse(text) as readonly StoredResult[];
 }
 
-/** Replaces any earlier result of the same cell. */
 export async function saveResult(part: string, result: StoredResult): Promise<void> {
-  const others = (await readResults(part)).filter(({ key }) => key !== result.key);
+  const results = withResult(await readResults(part), result);
   const file = fileOf(part);
   await mkdir(FOLDER, { recursive: true });
-  await writeFile(`${file}.new`, `${JSON.stringify([...others, result], null, 2)}\n`);
+  await writeFile(`${file}.new`, `${JSON.stringify(results, null, 2)}\n`);
   await rename(`${file}.new`, file);
+}
+
+/** Replaces the cell's earlier result. A success also drops results of other sources or machines, so that none are mixed. */
+export function withResult(stored: readonly StoredResult[], result: StoredResult): readonly StoredResult[] {
+  const isComparable = ({ commit, machine }: StoredResult) => commit === result.commit && machine === result.machine;
+  const kept = result.error === undefined ? stored.filter(isComparable) : stored;
+  return [...kept.filter(({ key }) => key !== result.key), result];
 }
 
 const FOLDER = join(projectRoot(), 'bench', 'study', 'results');
