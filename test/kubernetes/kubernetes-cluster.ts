@@ -97,11 +97,12 @@ export async function startKubernetes(): Promise<KubernetesCluster> {
     'service-account-private-key-file': path('server.key'),
   });
   await start('kube-scheduler', /Serving securely/, { ...commonFlags, 'secure-port': schedulerPort });
+  const account = '/api/v1/namespaces/default/serviceaccounts/default';
+  await until('pods can be created', () => api.call('GET', account).catch(() => undefined), START_MS_MAX);
+  // Last, because a running kubelet would keep the process alive after a failed start.
   const [key, certificate] = [await readFile(path('server.key')), await readFile(path('server.crt'))];
   const kubelet = new Kubelet({ api, key, certificate, port: kubeletPort, directory: path('volumes') });
   await kubelet.start();
-  const account = '/api/v1/namespaces/default/serviceaccounts/default';
-  await until('pods can be created', () => api.call('GET', account).catch(() => undefined), START_MS_MAX);
   return {
     ...{ api, kubelet, kubeconfig: path('kubeconfig') },
     stop: async () => {
