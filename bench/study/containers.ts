@@ -47,6 +47,7 @@ The figures are from one run of \`npm run test:deploy\` at commit ${commit}, wit
 
 A Carillon cluster in containers went through ${faults.length} faults and upgrades, including killed servers, network partitions, a lost disk,
 and CPU and memory starvation. It recovered every time, and each of ${formatNumber(scheduledCount)} scheduled runs had exactly one recorded outcome.
-However, ${formatNumber(late)} of them started more than a second late, and the longest gap between runs was ${formatNumber(worst.secondsWithoutRun)} s ("${worst.fault}"). Dkron was not tested this way.`;
+However, ${formatNumber(late)} of them started more than a second late, and the longest gap between runs was ${formatNumber(worst.secondsWithoutRun)} s ("${worst.fault}").
+The machine's load average was ${formatNumber(machineLoad)}. Dkron was not tested this way.`;
   return { summary, overview, text, plots: new Map() };
 }

@@ -96,8 +96,18 @@ function textOf(analyses: readonly Analysis[], limits: LimitLevels, seconds: num
     ...Object.keys(FACTORS).map((factor) => levelText(levels[factor as Factor])),
     ...analyses.map(({ byRun }) => writeMedian(byRun.get(levels.name) ?? [])),
   ]);
+  const [interval, noise] =
+    repetitions === 1
+      ? ['', 'Without repetitions, noise cannot be estimated, and small effects may be chance.']
+      : [
+          ' with a 95 % confidence interval,',
+          `Noise between repetitions explains ${percent(first?.effects?.errorShare ?? 0)}.`,
+        ];
   const titles = analyses.map(({ response: { title, unit } }) => `${title}, ${unit.trim()}`);
   return `## Effect of each factor
+
+The study varies six factors: whether users run jobs on demand, each node's CPU limit and memory limit, the numbers of servers
+and of agents, and whether runs of a job may overlap.
 
 Sixteen Carillon clusters run the overload workload, compressed to ${seconds} s, ${repetitions === 1 ? 'once' : `${repetitions} times`}, in random order. The first eight are the
 original study's 2^(6-3) fractional factorial design, which confounds servers with on-demand jobs × CPU limit, agents with
@@ -106,7 +116,7 @@ each factor from those interactions.
 
 ![Share of the variation that each factor explains](../plots/effects.svg)
 
-Each cell shows the change in the mean from the factor's low to its high level, with a 95 % confidence interval, and the share
+Each cell shows the change in the mean from the factor's low to its high level,${interval} and the share
 of the variation that the factor explains:
 
 ${table(['Factor', ...titles], effectRows).join('\n')}
@@ -115,7 +125,7 @@ The low and high limits per node are ${limits.cpus.low} and ${limits.cpus.high} 
 figures include JIT compilation. ${crashes}
 
 The original study assumes that factors do not interact. Here, two-factor interactions explain ${percent(interactionShare(first?.effects))} of the variation in
-throughput, the six factors alone ${percent(factorShare)}, and noise between repetitions ${percent(first?.effects?.errorShare ?? 0)}.
+throughput, and the six factors alone ${percent(factorShare)}. ${noise}
 
 <details><summary>Medians per cluster</summary>
 

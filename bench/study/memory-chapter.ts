@@ -39,7 +39,7 @@ const OVERVIEW = `## Memory
 ![Memory of a server when new, with jobs, and after runs](study/plots/memory.svg)
 
 Jobs were added to one cluster in steps, and then one job was run repeatedly. Much of Carillon's memory is the fixed cost of
-Node.js and the program. Sustained load raises it further: see [the 30-minute benchmark](README.md#memory-under-sustained-load).`;
+Node.js and the program. Sustained load raises it further.`;
 
 /** Display names. The keys are those of the stored results. */
 const PART_LABELS: Readonly<Record<MemoryPart, string>> = {

@@ -54,8 +54,7 @@ export const pilot: Part<WorkloadResult> = {
       summary: '',
       text: `## Choice of factors
 
-The study varies six factors: whether users run jobs on demand, each node's CPU limit and memory limit, the numbers of servers
-and of agents, and whether runs of a job may overlap. The levels of the two limits were chosen with the pilot runs below, which
+The levels of the CPU and memory limits were chosen with the pilot runs below, which
 vary one limit at a time on Carillon. The low memory limit is the lowest that was tried. The pilot uses ${CLUSTER_SIZE.servers} servers, ${CLUSTER_SIZE.agents} agents and
 the overload workload, compressed to ${3 * STAGE_SECONDS} s.
 

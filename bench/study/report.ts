@@ -8,7 +8,6 @@ import { projectRoot } from '../../test/helpers/project-root.ts';
 import { table } from '../markdown.ts';
 import { type Chapter, type Part, SIDES } from './part.ts';
 import { readResults, type StoredResult } from './results.ts';
-import { readSpeed, type Speed } from './speed.ts';
 
 export async function writeReport(parts: readonly Part[]): Promise<void> {
   const bench = join(projectRoot(), 'bench');
@@ -17,21 +16,25 @@ export async function writeReport(parts: readonly Part[]): Promise<void> {
   await mkdir(plots, { recursive: true });
   const all: StoredResult[] = [];
   const chapters: Chapter[] = [];
+  let isRepeated = false;
   for (const part of parts) {
     const storedResults = await readResults(part.name);
     all.push(...storedResults.map((entry) => ({ ...entry, key: `${part.name}, ${entry.key}` })));
     const results = storedResults.filter(({ error }) => error === undefined);
     if (results.length === 0 && part.cells.length > 0) continue;
+    isRepeated ||= results.length > part.cells.length / (part.repetitions ?? 1);
     const chapter = await part.write(new Map(results.map(({ key, result }) => [key, result])));
     chapters.push(chapter);
     for (const [name, svg] of chapter.plots) await writeFile(join(plots, name), svg);
   }
-  const speed = await readSpeed();
-  await writeFile(join(bench, 'REPORT.md'), reportOf(chapters, all, speed));
-  await writeFile(join(bench, 'study', 'results', 'README.md'), detailsOf(chapters, all));
+  const singleRepetition = isRepeated
+    ? ''
+    : '\n- Each cluster configuration was measured once (`--repetitions 1`), so small differences may be chance.';
+  await writeFile(join(bench, 'REPORT.md'), reportOf(chapters, all, singleRepetition));
+  await writeFile(join(bench, 'study', 'results', 'README.md'), detailsOf(chapters, all, singleRepetition));
 }
 
-function reportOf(chapters: readonly Chapter[], results: readonly StoredResult[], speed: Speed): string {
+function reportOf(chapters: readonly Chapter[], results: readonly StoredResult[], singleRepetition: string): string {
   const rows = chapters
     .flatMap(({ comparisons = [] }) => comparisons)
     .map(({ label, values }) => [label, ...SIDES.map((side) => values[side] ?? '')]);
@@ -46,15 +49,15 @@ median latency under overload.`,
     ...chapters.map(({ overview = '' }) => overview),
     `## Method
 
-- All nodes and the load generator share one otherwise idle virtual machine (${listDistinct(results.map(({ machine }) => machine))}). Nothing was measured across a real network.
-- The throughput and single-client latency figures come from a separate run (${speed.machine}).
+- All nodes and the load generator share one virtual machine (${listDistinct(results.map(({ machine }) => machine))}). Nothing was measured across a real network.
+- The machine was otherwise idle, except during the container tests. The nodes ran from a checkout; the throughput and latency figures have [their own method](README.md#figures).${singleRepetition}
 - Dkron was built from its main branch at 3e5ce60, after 4.0.9.
 - [The full results](study/results/README.md) have every table, the Carillon commits and the commands to reproduce them.
   [The benchmark suite](README.md#figures) lists the performance targets that Carillon meets and misses.`,
   ]);
 }
 
-function detailsOf(chapters: readonly Chapter[], results: readonly StoredResult[]): string {
+function detailsOf(chapters: readonly Chapter[], results: readonly StoredResult[], singleRepetition: string): string {
   return joinParagraphs([
     `# Full results of the study
 
@@ -65,7 +68,8 @@ a summary, see [the report](../../REPORT.md).`,
 
 - **Source:** Carillon at ${listDistinct(results.map(({ commit }) => commit))}; Dkron's main branch at 3e5ce60, after 4.0.9.
 - **Machine:** ${listDistinct(results.map(({ machine }) => machine))}.
-- All nodes, nats-server and the load generator share this otherwise idle machine, so adding a node adds work but no CPU.
+- All nodes, nats-server and the load generator share this machine, so adding a node adds work but no CPU. It was otherwise
+  idle, except during the container tests.${singleRepetition}
 - CPU and memory limits are enforced with Linux cgroups, as in containers.
 - \`DKRON=PATH npm run study\` repeats the study, and resumes after an interruption. The JSON files in this directory hold the
   raw results.`,

@@ -1,33 +1,30 @@
-/** The chapter on speed after warm-up. Copy the results of `npm run bench -- dkron` into `speed.json` to update it. */
+/** The chapter on speed after warm-up. It quotes `results/dkron.json`, the `report.json` of `npm run bench -- dkron`. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { projectRoot } from '../../test/helpers/project-root.ts';
-import { formatNumber, table } from '../markdown.ts';
+import type { Measure } from '../figure.ts';
+import { formatNumber } from '../markdown.ts';
+import type { Report } from '../report.ts';
 import { type Chapter, comparison, type Part, SIDES, type Side } from './part.ts';
 
-/** Medians of all rounds. */
+/** The medians of one side's rounds of a shell echo. */
 interface SideSpeed {
-  /** Shell echo throughput with 32 clients. */
+  readonly side: Side;
+  /** With 32 clients. */
   readonly perSecond: number;
-  /** Shell echo latency with one client. */
+  /** With one client. */
   readonly p50Ms: number;
-  readonly cpuMsOfRun: number;
-  /** CPU time of an idle cluster. */
-  readonly idleMsPerSecond: number;
 }
 
 export interface Speed {
-  readonly date: string;
-  readonly machine: string;
-  readonly command: string;
   readonly warmUpSeconds: number;
   readonly rounds: number;
-  /** Median of the per-round throughput ratios. */
+  /** The ratio of the two sides' `perSecond`. */
   readonly timesDkron: number;
-  readonly sides: Readonly<Record<Side, SideSpeed>>;
-  /** Throughput in Carillon's slowest round. */
-  readonly slowestPerSecond: number;
+  readonly sides: readonly SideSpeed[];
 }
+
+const FILE = join(projectRoot(), 'bench', 'study', 'results', 'dkron.json');
 
 export const speed: Part = {
   name: 'speed',
@@ -36,39 +33,39 @@ export const speed: Part = {
 };
 
 export async function readSpeed(): Promise<Speed> {
-  return JSON.parse(await readFile(join(projectRoot(), 'bench', 'study', 'speed.json'), 'utf8')) as Speed;
+  const { scale, sections } = JSON.parse(await readFile(FILE, 'utf8')) as Report;
+  const figures = sections.flatMap((section) => (section.benchmark === 'dkron' ? section.figures : []));
+  const read = (label: string, measure: Measure): number => {
+    const value = figures.find((figure) => figure.label === label)?.measures[measure];
+    if (value === undefined) throw new Error(`${FILE} has no ${measure} for "${label}"`);
+    return value;
+  };
+  const perSecondOf = (side: Side): number => read(`${side}, 32 clients`, 'perSecond');
+  return {
+    warmUpSeconds: scale.warmUpSeconds,
+    rounds: scale.rounds,
+    timesDkron: perSecondOf('Carillon') / perSecondOf('Dkron'),
+    sides: SIDES.map((side) => ({ side, perSecond: perSecondOf(side), p50Ms: read(`${side}, 1 client`, 'p50Ms') })),
+  };
 }
 
-function writeSpeed(measured: Speed): Chapter {
-  const { machine, command, warmUpSeconds, rounds, timesDkron, slowestPerSecond } = measured;
-  const sides = SIDES.map((side) => ({ side, ...measured.sides[side] }));
-  const row = (label: string, format: (speed: SideSpeed) => string) => [label, ...sides.map(format)];
+function writeSpeed({ warmUpSeconds, rounds, timesDkron, sides }: Speed): Chapter {
+  const summary = `After warm-up, Carillon runs ${timesDkron.toFixed(1)} times as many jobs as Dkron.`;
   return {
     comparisons: [
       comparison('Shell jobs per second, 32 clients', sides, ({ perSecond }) => `**${formatNumber(perSecond)}**`),
       comparison('Median latency from request to result, 1 client', sides, ({ p50Ms }) => `${formatNumber(p50Ms)} ms`),
     ],
-    summary: `After warm-up, Carillon runs ${formatNumber(timesDkron)} times as many jobs as Dkron (the median of the per-round ratios).`,
+    summary,
     overview: `## Throughput and latency
 
-Each client runs a job that prints one line, waits for the result, and repeats. The figures are medians of ${rounds} alternating rounds.
+${summary} Each client runs a job that prints one line, waits for the result, and repeats.
+The figures are medians of ${rounds} alternating rounds of [the \`dkron\` benchmark](README.md#compared-with-dkron).
 
-Both clusters were warmed up for ${warmUpSeconds} seconds. Carillon relies on the Node.js JIT compiler, so a newly started cluster is slower.
-The machine's speed also varies: in its slowest round, Carillon ran ${slowestPerSecond} jobs per second.`,
+Both clusters were warmed up for ${warmUpSeconds} seconds. Carillon relies on the Node.js JIT compiler, so a newly started cluster is slower.`,
     text: `## Speed after warm-up
 
-${table(
-  ['', ...SIDES],
-  [
-    row('shell echo, 32 clients', ({ perSecond }) => `${formatNumber(perSecond)}/s`),
-    row('shell echo, 1 client, p50', ({ p50Ms }) => `${formatNumber(p50Ms)} ms`),
-    row('CPU time per run, 32 clients', ({ cpuMsOfRun }) => `${formatNumber(cpuMsOfRun)} ms`),
-    row('CPU time when idle', ({ idleMsPerSecond }) => `${formatNumber(idleMsPerSecond)} ms/s`),
-  ],
-).join('\n')}
-
-Each side has three servers and two agents (${machine}). The figures are medians of ${rounds} alternating rounds of
-\`${command}\`. Carillon's slowest round reached ${slowestPerSecond}/s.
+[The \`dkron\` benchmark](../../README.md#compared-with-dkron) has the figures and the command; \`dkron.json\` is its report.
 
 The sections below measure clusters that had only a few seconds of warm-up or a CPU limit. Their rates are lower, and comparable
 only within a section.`,
