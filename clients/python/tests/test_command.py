@@ -3,6 +3,7 @@
 import argparse
 import os
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -23,13 +24,13 @@ class CommandTest(ServerTest):
         self.folder = Path(folder.name)
         self.runs = {}
 
-    def spawn(self, *flags, target="command_app:handlers"):
+    def spawn(self, *flags, target="command_app:handlers", stderr=subprocess.PIPE):
         environment = {"CARILLON_URL": self.server.url, "PYTHONPATH": SOURCE, "TEST_FOLDER": str(self.folder)}
         self.parent = subprocess.Popen(
             [sys.executable, "-m", "carillon", "worker", target, *flags],
             cwd=Path(__file__).parent,
             env={**os.environ, **environment},
-            stderr=subprocess.PIPE,
+            stderr=stderr,
             text=True,
         )
         self.addCleanup(self.wait_for_all_processes)
@@ -185,6 +186,17 @@ class CommandTest(ServerTest):
 
                 self.assertIn(message, self.wait_for_all_processes())
                 self.assertEqual((self.parent.returncode, self.server.requests.qsize()), (status, 0))
+
+    def test_a_child_prints_its_traceback_in_one_write_so_that_children_do_not_interleave(self):
+        (self.folder / "broken").touch()
+        # Each write is one datagram.
+        reader, writer = socket.socketpair(type=socket.SOCK_DGRAM)
+        with reader, writer:
+            reader.settimeout(PATIENCE)
+
+            self.spawn("--processes", "2", stderr=writer)
+
+            self.assertRegex(reader.recv(65536).decode(), r"(?s)^Traceback.*\nRuntimeError: a broken deployment\n$")
 
 
 class FlagTest(unittest.TestCase):

@@ -15,6 +15,7 @@ import signal
 import socket
 import sys
 import threading
+import traceback
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -28,6 +29,7 @@ def main(startup: Mapping[str, Any]) -> None:
     _die_with_parent(startup["lifeline"])
     _ignore_shutdown_signals()
     faulthandler.enable()
+    sys.excepthook = _print_traceback
     parent = _Parent(socket.socket(fileno=startup["channel"]))
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
@@ -43,6 +45,11 @@ def main(startup: Mapping[str, Any]) -> None:
         parent.listen(launcher, launcher.close)
         serve()
     loop.close()
+
+
+def _print_traceback(_type: object, error: BaseException, _traceback: object) -> None:
+    """Writes once. All children share an unbuffered standard error, and a broken deployment fails them together."""
+    sys.stderr.write("".join(traceback.format_exception(error)))
 
 
 def _die_with_parent(lifeline: int) -> None:
