@@ -35,7 +35,7 @@ export function addSettingOptions(command: Command, node: NodeCommand): Command 
     command.addOption(option);
     if (name !== tableName) command.addOption(new Option(flag.replace(name, tableName)).hideHelp());
   }
-  return command.option('--config <FILE>', 'JSON settings file, with the flag names above as keys (CARILLON_CONFIG)');
+  return command.option('--config <FILE>', 'JSON settings file, with flag names as keys (CARILLON_CONFIG)');
 }
 
 /** Loads the settings and the files they refer to. Throws `settings` with all errors. */

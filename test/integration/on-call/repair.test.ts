@@ -112,3 +112,21 @@ test('the CLI pauses a queue with a reason, and resumes it', async () => {
   assert.match(await cli('run', 'wait', id), /^hello/);
   assert.equal(await cli('queue', 'delete', 'held'), 'queue held is deleted');
 });
+
+test('queue delete refuses a job that is not a queue, and queue pause warns that it does not hold its runs', async () => {
+  await cli('job', 'put', '--name', 'report', '--schedule', '0 3 * * *', '--command', 'date');
+
+  const deleted = await carillon(['queue', 'delete', 'report', '--yes', '--url', node.url]);
+  const paused = await cli('queue', 'pause', 'report');
+
+  assert.equal(deleted.code, 125);
+  assert.match(deleted.error, /job report is not a queue; to delete it: carillon job delete report/);
+  assert.match(paused, /^warning: newly enqueued runs still start, because job report does not have on_pause: hold$/m);
+  assert.equal(await cli('job', 'delete', 'report'), 'job report is deleted');
+});
+
+test('queue delete deletes a worker job that was saved with job put', async () => {
+  await cli('job', 'put', '--name', 'mail', '--schedule', '@manually', '--executor', 'worker');
+
+  assert.equal(await cli('queue', 'delete', 'mail'), 'queue mail is deleted');
+});

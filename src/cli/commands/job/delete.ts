@@ -1,8 +1,17 @@
 import type { Command } from 'commander';
+import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseItems } from '../../../client/client.ts';
 import { confirm, describeCancelled, isInteractive, readBacklog } from '../common/confirm.ts';
-import { type ClientFlags, cellText, type Document, forEachItem, sessionAction } from '../common/session.ts';
+import {
+  type ClientFlags,
+  cellText,
+  type Document,
+  forEachItem,
+  type Session,
+  sessionAction,
+} from '../common/session.ts';
+import { storedJob } from './stored-jobs.ts';
 
 /** For the groups `job` and `queue`. */
 export function addDelete(group: Command): void {
@@ -15,6 +24,7 @@ export function addDelete(group: Command): void {
   sessionAction<ClientFlags & { readonly yes?: boolean }>(remove, (session, { yes = false }, ...names) =>
     forEachItem(session, names, async (name) => {
       const { ask, isJson, print, warn } = session;
+      if (noun === 'queue') await refuseOtherJob(session, name);
       const backlog = yes || !isInteractive() ? undefined : await readBacklog(session, name);
       const runs = describeCancelled(backlog);
       const failed = backlog?.failed ? `, with its ${pluralize(backlog.failed, 'failed run')},` : '';
@@ -28,6 +38,14 @@ export function addDelete(group: Command): void {
       if (nodes.length > 0) warn(`running attempts continue until they finish, on ${nodes.join(', ')}`);
     }),
   );
+}
+
+/** Jobs and queues share their names, so a mistyped queue name could delete a scheduled job with its history. */
+async function refuseOtherJob(session: Session, name: string): Promise<void> {
+  const job = await storedJob(session, { name });
+  if (job === undefined || job['executor'] === 'worker' || job['on_pause'] === 'hold') return;
+  const advice = `to delete it: carillon job delete ${name}${session.where}`;
+  throw new CodedError('conflict', `job ${name} is not a queue; ${advice}`);
 }
 
 function busyNodes(executions: readonly Document[], job: string): readonly string[] {

@@ -24,15 +24,17 @@ interface PauseFlags extends ClientFlags {
 
 const HELP = {
   job: {
-    pause: 'pause jobs: scheduled runs are skipped, queued runs and retries wait, manual runs still start',
+    pause: 'pause jobs: scheduled runs are skipped, queued runs and retries wait; manual runs start, except in a queue',
     resume: 'resume paused jobs; to run the times skipped during the pause: carillon job backfill --missing --paused',
     zone: 'job time zone; cluster time zone with --label or --all',
+    name: 'report',
     example: '--label team=db --reason "database migration" --until "Monday 06:00"',
   },
   queue: {
     pause: 'pause queues: they accept runs and hold them; running attempts continue',
     resume: 'resume paused queues',
     zone: 'queue time zone',
+    name: 'mail',
     example: 'mail --reason "provider outage" --until 2h',
   },
 } as const;
@@ -46,7 +48,10 @@ export function addPauseCommands(group: Command): void {
     .description(help.pause)
     .option('--reason <text>', `reason to show with each paused ${noun}`)
     .option('--until <time>', `when to resume: 2h, 2026-12-24T18:00:00Z, 06:00 or "Monday 06:00" (${help.zone})`)
-    .addHelpText('after', `\nExamples:\n  carillon ${noun} pause mail\n  carillon ${noun} pause ${help.example}`);
+    .addHelpText(
+      'after',
+      `\nExamples:\n  carillon ${noun} pause ${help.name}\n  carillon ${noun} pause ${help.example}`,
+    );
   const resume = group.command('resume').description(help.resume);
   for (const command of [pause, resume]) {
     // A shared pause would also stop the jobs that are not queues.
@@ -84,6 +89,8 @@ export function addPauseCommands(group: Command): void {
         }
         const job = parseReply(reply);
         const text = jobText(`${noun} ${name}`, job);
+        if (command === pause && noun === 'queue' && job['on_pause'] !== 'hold')
+          session.warn(`newly enqueued runs still start, because job ${name} does not have on_pause: hold`);
         if (command === pause) return `${text}\n${await activeRunsText(session, name, undefined)}`;
         return `${text}${resumeAdvice(job['paused'], where)}\n`;
       },

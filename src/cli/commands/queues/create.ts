@@ -26,7 +26,7 @@ The other job fields are accepted too: see carillon job put --help.
 
 Examples:
   carillon queue create mail
-  carillon queue create thumbnails --command ./resize.sh --retries 3`,
+  carillon queue create resize --command ./resize.sh --retries 3`,
   );
   requestAction<ClientFlags & JobFlags>(
     create,
