@@ -6,8 +6,10 @@ The parent sends `start`, `cancel` and `exit`. The child sends `ready`, `update`
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import faulthandler
 import fcntl
+import io
 import json
 import os
 import resource
@@ -15,8 +17,8 @@ import signal
 import socket
 import sys
 import threading
-import traceback
 from collections.abc import Callable, Mapping
+from types import TracebackType
 from typing import Any
 
 from .._context import Context, Progress, append_output
@@ -29,13 +31,14 @@ def main(startup: Mapping[str, Any]) -> None:
     _die_with_parent(startup["lifeline"])
     _ignore_shutdown_signals()
     faulthandler.enable()
-    sys.excepthook = _print_traceback
+    _write_tracebacks_whole()
     parent = _Parent(socket.socket(fileno=startup["channel"]))
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
     handlers = load_handlers(startup["target"], startup["arguments"], loop)
     if missing := [queue for queue in startup["queues"] if queue not in handlers]:
-        sys.exit(f"carillon: {startup['target']} no longer has a handler for {', '.join(missing)}")
+        sys.stderr.write(f"carillon: {startup['target']} no longer has a handler for {', '.join(missing)}\n")
+        sys.exit(1)
     if any(handler.is_async for handler in handlers.values()):
         parent.listen(TaskLauncher(handlers, loop), lambda: loop.call_soon_threadsafe(loop.stop))
         loop.run_forever()
@@ -47,9 +50,16 @@ def main(startup: Mapping[str, Any]) -> None:
     loop.close()
 
 
-def _print_traceback(_type: object, error: BaseException, _traceback: object) -> None:
-    """Writes once. All children share an unbuffered standard error, and a broken deployment fails them together."""
-    sys.stderr.write("".join(traceback.format_exception(error)))
+def _write_tracebacks_whole() -> None:
+    """All children share an unbuffered standard error, and a broken deployment fails them together."""
+    previous_hook = sys.excepthook
+
+    def hook(kind: type[BaseException], error: BaseException, traceback: TracebackType | None) -> None:
+        with contextlib.redirect_stderr(io.StringIO()) as text:
+            previous_hook(kind, error, traceback)
+        sys.stderr.write(text.getvalue())
+
+    sys.excepthook = hook
 
 
 def _die_with_parent(lifeline: int) -> None:
