@@ -120,7 +120,7 @@ test('queue delete refuses a job that is not a queue, and queue pause warns that
   const paused = await cli('queue', 'pause', 'report');
 
   assert.equal(deleted.code, 125);
-  assert.match(deleted.error, /job report is not a queue; to delete it: carillon job delete report/);
+  assert.match(deleted.error, /job report was not created as a queue; to delete it: carillon job delete report/);
   assert.match(paused, /^warning: newly enqueued runs still start, because job report does not have on_pause: hold$/m);
   assert.equal(await cli('job', 'delete', 'report'), 'job report is deleted');
 });

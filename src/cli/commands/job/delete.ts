@@ -45,7 +45,7 @@ async function refuseOtherJob(session: Session, name: string): Promise<void> {
   const job = await storedJob(session, { name });
   if (job === undefined || job['executor'] === 'worker' || job['on_pause'] === 'hold') return;
   const advice = `to delete it: carillon job delete ${name}${session.where}`;
-  throw new CodedError('conflict', `job ${name} is not a queue; ${advice}`);
+  throw new CodedError('conflict', `job ${name} was not created as a queue; ${advice}`);
 }
 
 function busyNodes(executions: readonly Document[], job: string): readonly string[] {

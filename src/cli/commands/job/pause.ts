@@ -24,7 +24,8 @@ interface PauseFlags extends ClientFlags {
 
 const HELP = {
   job: {
-    pause: 'pause jobs: scheduled runs are skipped, queued runs and retries wait; manual runs start, except in a queue',
+    pause:
+      'pause jobs: scheduled runs are skipped, queued runs and retries wait; manual runs start, except with on_pause: hold',
     resume: 'resume paused jobs; to run the times skipped during the pause: carillon job backfill --missing --paused',
     zone: 'job time zone; cluster time zone with --label or --all',
     name: 'report',
