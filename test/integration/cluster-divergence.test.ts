@@ -20,12 +20,12 @@ test('a server whose state has diverged stops, and has the correct state after a
   await cluster.stop('s3');
   await deleteJobNameRow(directory, 'second');
 
-  const diverged = await cluster.startServer('s3');
-  assert.match(await jobsOf(diverged), /^first third/);
+  // Send it no request: if a comparison fell due while it was down, it exits as soon as it has caught up.
+  const diverged = await cluster.spawn('server', 's3');
+  t.after(() => diverged.kill());
   let hasExited = false;
   void diverged.ended.then(() => {
     hasExited = true;
-    cluster.servers.delete('s3');
   });
   await untilWithWrites(cluster, 's3 has exited', async () => hasExited);
   const { code, error } = await diverged.ended;
@@ -38,6 +38,7 @@ test('a server whose state has diverged stops, and has the correct state after a
   );
   assert.match(recovered.log(), /cannot be used: after entry \d+ .* Rebuilding it from the local log/);
   await until('s3 has all jobs', async () => (/^first second third/.test(await jobsOf(recovered)) ? true : undefined));
+  assert.equal((await recovered.call('GET', '/v1/jobs/second')).status, 200);
   const comparisons = (outcome: string) =>
     metricOf(recovered, `carillon_state_comparisons_total{outcome="${outcome}"}`);
   await untilWithWrites(cluster, 's3 has compared its state', async () => (await comparisons('equal')) >= 2);
