@@ -111,7 +111,9 @@ test('between attempts, the page shows the time of the next retry', async () => 
 });
 
 test('the run page shows the process that holds the output open, and the skipped nodes', async () => {
-  const tab = await openRun('held', `bash -c 'echo begun > >(exec sleep 600)'`);
+  // It keeps printing, because a quiet process holds the run for only ten seconds.
+  const holder = 'perl -e "syswrite STDOUT, q(.) while sleep 1"';
+  const tab = await openRun('held', `bash -c 'echo started > >(exec ${holder})'`);
   const path = `/v1${new URL(tab.url()).pathname.slice('/ui'.length)}`;
   await until('the process is known', async () => {
     const { body } = await node.call('GET', path);
@@ -125,7 +127,7 @@ test('the run page shows the process that holds the output open, and the skipped
 
   await tab.goto(tab.url());
 
-  await tab.getByText(/On dev its main process has exited, but sleep \(process \d+\) still holds/).waitFor();
+  await tab.getByText(/On dev its main process has exited, but perl \(process \d+\) still holds/).waitFor();
   await tab.getByText('Skipped on nodes where an earlier run was still active: web-1, web-2 and 1 more.').waitFor();
   await node.call('POST', `${path.replace(/\/jobs\/held/, '')}/stop`);
 });
