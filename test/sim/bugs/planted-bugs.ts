@@ -333,7 +333,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     file: 'dispatcher/failure-detector.js',
     find: 'return this.isNew(nowMs) && !this.#heardMs.has(node);',
     replace: 'return false;',
-    seedsMax: 60,
+    // It shows only in the upgrade scenario, if a job falls due just after an election.
+    seedsMax: 300,
   },
   {
     name: 'a paused job keeps firing',
