@@ -24,7 +24,7 @@ import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
 import { isAppended } from '../scheduler/leader/proposals.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
-import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
+import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { runLacking } from '../scheduler/state/runs/stored-results.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
@@ -257,7 +257,7 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   #proposeFinishes(finishes: readonly Finish[]): void {
     const offers = this.#leader.refill(finishes);
-    const isPacked = isAtLevel(this.#options.state, 12);
+    const isPacked = hasFeature(this.#options.state, 'packed-runs');
     this.#leader.propose(
       { type: 'finish', nowMs: this.#leader.nowMs, finishes, ...(isPacked && { offers, isPacked }) },
       (outcome) => {

@@ -1,4 +1,5 @@
 /** Buffers the leader's messages to nodes, and sends them in batches. */
+import { levelOf } from '../base/features.ts';
 import type { ExecuteItem, ToNode } from '../executors/protocol.ts';
 import { uidOfExecution } from '../jobs/ids.ts';
 import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
@@ -101,7 +102,8 @@ export class Outgoing {
     const { state } = this.#options;
     const build = (execution: string): ExecuteItem | undefined => this.#build(node, execution, executeItem);
     const { via, knownLevel = 1 } = state.get<NodeRow>(keys.node(node)) ?? {};
-    if (via !== undefined && knownLevel >= 12 && executions.length > 1) return alikeOrders(state, executions, build);
+    if (via !== undefined && knownLevel >= levelOf('worker-streams') && executions.length > 1)
+      return alikeOrders(state, executions, build);
     return executions.flatMap((execution) => build(execution) ?? []);
   }
 

@@ -15,10 +15,10 @@ import type { FromNode, NodeState, ToNode } from '../executors/protocol.ts';
 import type { Roster } from '../scheduler/leader/cache/roster.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import { type AgentRow, FLEET_LEVEL } from '../scheduler/state/model/agent-rows.ts';
+import type { AgentRow } from '../scheduler/state/model/agent-rows.ts';
 import { COMMAND_ITEMS_MAX, type Command, type Target } from '../scheduler/state/model/command.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
-import { isAtLevel } from '../scheduler/state/model/feature-level.ts';
+import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { FailureDetector } from './failure-detector.ts';
@@ -163,7 +163,7 @@ export class Sessions {
       else this.#away.delete(row.node);
     });
     // The next report repeats whatever is omitted or dropped.
-    if (stalls.length > 0 && isAtLevel(state, 12))
+    if (stalls.length > 0 && hasFeature(state, 'worker-stalls'))
       propose({ type: 'note-stalls', nowMs: this.#nowMs, workers: stalls.slice(0, COMMAND_ITEMS_MAX) });
     if (mayGrant())
       toNode(server, { type: 'leases-renewed', leader, boot, report, nowMs: this.#nowMs, keptMs: keptMs(), declined });
@@ -291,7 +291,7 @@ export class Sessions {
       if (gone.length === FORGOTTEN_PER_COMMAND * Math.ceil(rows.length / 1_000)) break;
     }
     const { state, propose } = this.#options;
-    const keepsLastSeen = isAtLevel(state, FLEET_LEVEL) && gone.some(({ node }) => state.has(keys.agent(node)));
+    const keepsLastSeen = hasFeature(state, 'agent-fleets') && gone.some(({ node }) => state.has(keys.agent(node)));
     if (gone.length > 0) propose({ type: 'forget-nodes', nowMs, nodes: gone, ...(keepsLastSeen && { keepsLastSeen }) });
   }
 

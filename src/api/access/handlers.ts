@@ -1,6 +1,7 @@
 /** Handlers that create, list and revoke client tokens, and show the caller's identity. */
 
 import { CodedError, type ValidationError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { formatCaller } from '../../jobs/caller.ts';
@@ -60,18 +61,16 @@ async function listTokens({ backend }: ApiContext): Promise<ApiResponse> {
   return { status: 200, headers: {}, body: (await backend.tokens.list()).map(writeToken) };
 }
 
-const NATS_LOGIN_LEVEL = 12;
 /** The minimum: a random token cannot be guessed, and NATS checks every connection again at each reload. */
 const BCRYPT_COST = 4;
-const METRICS_ROLE_LEVEL = 12;
 
 async function createToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
   const requested = readTokenRequest(request.body, wallClockIn(context));
-  if (requested.role === 'metrics') await requireFeatureLevel(context, 'the role metrics', METRICS_ROLE_LEVEL);
+  if (requested.role === 'metrics') await requireFeatureLevel(context, 'the role metrics', levelOf('metrics-role'));
   const text = makeToken();
   const hash = sha256Hex(text);
-  const hasLogin = isAtLeast(requested.role, 'viewer') && (await hasFeatureLevel(context, NATS_LOGIN_LEVEL));
+  const hasLogin = isAtLeast(requested.role, 'viewer') && (await hasFeatureLevel(context, levelOf('nats-logins')));
   const login = hasLogin ? { natsHash: (await import('bcryptjs')).hashSync(text, BCRYPT_COST) } : {};
   await setToken(context, request, { name, value: { hash, ...login, ...requested }, isNew: true }, hash).catch(
     (error: unknown) => {

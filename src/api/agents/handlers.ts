@@ -1,16 +1,13 @@
 /** Handlers that create, list and revoke join tokens, and list and revoke agent identities. */
+
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { createJoinToken, formatJoinToken, hashOfJoinSecret } from '../../cluster/agents/join-token.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { joinTokenState } from '../../scheduler/state/agents/admission.ts';
-import {
-  type AgentChange,
-  type AgentRow,
-  FLEET_LEVEL,
-  type JoinTokenRow,
-} from '../../scheduler/state/model/agent-rows.ts';
+import type { AgentChange, AgentRow, JoinTokenRow } from '../../scheduler/state/model/agent-rows.ts';
 import type { NodeView } from '../../scheduler/state/model/views.ts';
 import type { Submitted } from '../backend.ts';
 import { shorten } from '../json.ts';
@@ -52,10 +49,11 @@ async function createToken(context: ApiContext, request: ApiRequest): Promise<Ap
   const grant = readGrant(request.body, wallClockIn(context));
   const terms = context.joinTerms?.() ?? { refusal: NO_CLUSTER };
   if ('refusal' in terms) throw new CodedError('conflict', terms.refusal);
-  if (grant.maxOfflineMs !== undefined) await requireFeatureLevel(context, 'ephemeral identities', FLEET_LEVEL);
+  if (grant.maxOfflineMs !== undefined)
+    await requireFeatureLevel(context, 'ephemeral identities', levelOf('agent-fleets'));
   const { pin } = terms;
   const { featureLevel } = (await context.backend.cluster.servers()).level;
-  const hasLevel = Math.max(featureLevel, context.backend.cluster.facts().level) >= FLEET_LEVEL;
+  const hasLevel = Math.max(featureLevel, context.backend.cluster.facts().level) >= levelOf('agent-fleets');
   const recorded = hasLevel ? ({ allowsRejoin: true, ...(pin && { pin }) } as const) : {};
   const made = createJoinToken(pin);
   const token = { id: made.id, hash: hashOfJoinSecret(made.secret), ...grant, ...recorded };

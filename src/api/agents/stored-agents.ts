@@ -10,12 +10,11 @@ import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import {
   type AgentChange,
   type AgentRow,
-  FLEET_LEVEL,
   IDENTITIES_MAX,
   JOIN_TOKENS_MAX,
   type JoinTokenRow,
 } from '../../scheduler/state/model/agent-rows.ts';
-import { isAtLevel } from '../../scheduler/state/model/feature-level.ts';
+import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { StateSource } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -128,7 +127,7 @@ export class StoredAgents implements AgentRegistry, AgentReads {
   #mayMaintain(): boolean {
     if (!this.#server.isLeading()) return false;
     const source = this.#source();
-    return isAtLevel(source, FLEET_LEVEL) && !isRestoring(source);
+    return hasFeature(source, 'agent-fleets') && !isRestoring(source);
   }
 
   /** Resolves once the change is on this server's disk. */

@@ -2,7 +2,7 @@
 import type { Timer } from '../../base/clock.ts';
 import { pause } from '../../base/system-clock.ts';
 import { jobRow } from '../../scheduler/state/core/apply-context.ts';
-import { isAtLevel } from '../../scheduler/state/model/feature-level.ts';
+import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { AttentionNote } from '../../scheduler/state/model/notification-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../scheduler/state/model/rows.ts';
@@ -58,7 +58,8 @@ export class AttentionWatch {
     const survey = await backend.attention.survey();
     this.#intervalMs = Math.min(INTERVAL_MS.max, Math.max(INTERVAL_MS.min, survey.jobCount * INTERVAL_MS.perJob));
     const meta = reader.get<MetaRow>(keys.meta);
-    if (!backend.isLeading() || meta === undefined || !isAtLevel({ meta }, 12)) return this.#goneMs.clear();
+    if (!backend.isLeading() || meta === undefined || !hasFeature({ meta }, 'attention-notifications'))
+      return this.#goneMs.clear();
     const notes = [...(await this.#begun(survey, meta)), ...this.#ended(survey)].slice(0, NOTES_MAX);
     if (notes.length > 0)
       await backend.submit({ requestId: makeRequestId(), bodyHash: '', intent: { type: 'note-attention', notes } });

@@ -1,4 +1,5 @@
 /** Operations on backfills. */
+import { levelOf } from '../../base/features.ts';
 import { listOf, time } from '../../base/json/shape.ts';
 import { parseBackfillId } from '../../jobs/ids.ts';
 import { BACKFILL_PARALLEL_MAX, BACKFILL_TIMES_MAX } from '../../jobs/runs/backfill.ts';
@@ -34,7 +35,7 @@ export const BACKFILL_OPERATIONS = {
     answer: BACKFILL,
     status: 202,
     changes: 'runs',
-    level: 12,
+    level: levelOf('backfills'),
   },
   backfills: {
     does: 'lists backfills, newest first',
@@ -69,6 +70,6 @@ export const BACKFILL_OPERATIONS = {
     nats: 'backfill.cancel',
     answer: BACKFILL,
     changes: 'runs',
-    level: 12,
+    level: levelOf('backfills'),
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -1,6 +1,7 @@
 /** Prepares a job document for saving: validates it against the cluster's settings and collects warnings. */
 
 import type { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import { subjectsOverlap } from '../../jobs/fields/start-fields.ts';
@@ -48,11 +49,13 @@ export async function prepareJob(
   const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
   const { job, warnings } = readJobDocument(document, checking, request.name === '' ? undefined : request.name);
-  if (level < 12) refuseOverlappingSubjects(job);
+  if (level < levelOf('overlapping-subjects')) refuseOverlappingSubjects(job);
   // Older servers would run the job without an approval, or never run the cleanup.
-  if (job.approveWithinMs !== null) await requireFeatureLevel(context, 'approve_within', 12);
-  if (triggersOf(job).ends.includes('always')) await requireFeatureLevel(context, "'always' in after", 12);
-  if (job.notify?.on?.includes('attention')) await requireFeatureLevel(context, "'attention' in notify.on", 12);
+  if (job.approveWithinMs !== null) await requireFeatureLevel(context, 'approve_within', levelOf('approvals'));
+  if (triggersOf(job).ends.includes('always'))
+    await requireFeatureLevel(context, "'always' in after", levelOf('always-steps'));
+  if (job.notify?.on?.includes('attention'))
+    await requireFeatureLevel(context, "'attention' in notify.on", levelOf('attention-notifications'));
   const isRunAsked = isPresent(request.query, 'runoncreate');
   const whyNot = isRunAsked ? whyNotRun(job) : undefined;
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];

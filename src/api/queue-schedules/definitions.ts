@@ -1,4 +1,5 @@
 /** Operations on the schedules of a queue. A key is arbitrary text, such as `..` or `a/b`, so it is never in a path. */
+import { levelOf } from '../../base/features.ts';
 import { pageOf } from '../common-schemas.ts';
 import { PAST_FIRE, WHY } from '../job-schemas.ts';
 import { JOB_OPERATIONS } from '../jobs/definitions.ts';
@@ -17,7 +18,7 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     body: SCHEDULE_LIST,
     answer: SAVED_SCHEDULES,
     changes: 'jobs',
-    level: 12,
+    level: levelOf('queue-schedules'),
   },
   'queue-schedules': {
     does: 'lists the schedules of a queue, ordered by key',
@@ -32,7 +33,7 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     },
     answer: QUEUE_SCHEDULES,
     isRead: true,
-    level: 12,
+    level: levelOf('queue-schedules'),
   },
   'queue-unschedule': {
     does: 'removes a schedule of a queue, with its outcomes; the runs that it has enqueued continue',
@@ -42,7 +43,7 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     query: SCHEDULE_KEY,
     answer: REMOVED_SCHEDULE,
     changes: 'jobs',
-    level: 12,
+    level: levelOf('queue-schedules'),
   },
   'queue-schedule-fires': {
     does: "lists the outcomes of a queue's schedule, newest first",
@@ -52,7 +53,7 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     query: { ...SCHEDULE_KEY, ...JOB_OPERATIONS.fires.query },
     answer: pageOf(PAST_FIRE),
     isRead: true,
-    level: 12,
+    level: levelOf('queue-schedules'),
   },
   'queue-schedule-why': {
     does: "explains what happened at a scheduled time of a queue's schedule",
@@ -62,6 +63,6 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     query: { ...SCHEDULE_KEY, ...JOB_OPERATIONS.why.query },
     answer: WHY,
     isRead: true,
-    level: 12,
+    level: levelOf('queue-schedules'),
   },
 } as const satisfies Record<string, OperationDefinition>;

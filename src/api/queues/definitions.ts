@@ -1,5 +1,6 @@
 /** A queue is an ordinary job. These operations create one with queue defaults, and show any job as a queue. */
 
+import { levelOf } from '../../base/features.ts';
 import { anything, mapOf } from '../../base/json/shape.ts';
 import { LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
 import { numberUpTo, oneOf, past, plain } from '../query-parsers.ts';
@@ -50,7 +51,7 @@ export const QUEUE_OPERATIONS = {
       ),
     },
     answer: QUEUE_PERIOD,
-    level: 12,
+    level: levelOf('queue-history'),
     isRead: true,
   },
   'queue-put': {

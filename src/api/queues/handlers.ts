@@ -1,9 +1,9 @@
 /** Handlers that create queues and report their depth, throughput and workers. */
 
+import { levelOf } from '../../base/features.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
 import { isHeldBy } from '../../jobs/runs/blockers.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
-import { SCHEDULES_LEVEL } from '../../scheduler/state/model/schedule-rows.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
 import { writePause } from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
@@ -43,7 +43,7 @@ async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiR
   if (queue === undefined) throw unknownJob(name);
   const body = {
     ...(await writeQueue(queue, new RunExplainer(context, [queue.job]), context.clock.now())),
-    schedules: context.backend.cluster.facts().level >= SCHEDULES_LEVEL ? queue.schedules : undefined,
+    schedules: context.backend.cluster.facts().level >= levelOf('queue-schedules') ? queue.schedules : undefined,
     worker_list: queue.workers.map(({ node, name, slots, slotsUsed, isStalled }) => ({
       id: node,
       name,

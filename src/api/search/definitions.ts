@@ -1,3 +1,4 @@
+import { levelOf } from '../../base/features.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, past, plain, type QueryParser, runStates } from '../query-parsers.ts';
 import { SEARCH_PAGE } from './schemas.ts';
@@ -45,7 +46,7 @@ export const SEARCH_OPERATIONS = {
       cursor: param(searchCursor, 'the `next` of the previous page'),
     },
     answer: SEARCH_PAGE,
-    level: 12,
+    level: levelOf('run-search'),
     isRead: true,
   },
 } as const satisfies Record<string, OperationDefinition>;

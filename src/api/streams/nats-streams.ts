@@ -4,9 +4,11 @@
  *
  *   stream ──► durable consumer ──► nats-consumer ──► stream-feed ──► Raft log: runs and cursor ──► acknowledgement
  */
+
 import type { NatsConnection } from 'nats';
 import type { Timer } from '../../base/clock.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import { dialNats } from '../../cluster/nats/nats-dial.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
@@ -234,7 +236,7 @@ export class JobStreams {
       if (problem !== undefined && problem !== job.problem && changed.length < NOTED_MAX)
         changed.push({ ...job, problem });
     }
-    if (changed.length === 0 || context.backend.cluster.facts().level < 12) return;
+    if (changed.length === 0 || context.backend.cluster.facts().level < levelOf('nats-streams')) return;
     const jobs = changed.map(({ name, problem }) => ({ name, deliveries: [], natsProblem: problem }));
     if ((await submit(context, {}, { type: 'note-deliveries', jobs })).type === 'refused') return;
     for (const job of changed) {

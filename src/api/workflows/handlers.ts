@@ -2,6 +2,7 @@
 
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { isJobName, parseRunId, parseWorkflowId } from '../../jobs/ids.ts';
 import { isWorkflowFinished } from '../../jobs/workflows/workflow.ts';
 import type { Intent } from '../../scheduler/state/model/intent.ts';
@@ -102,7 +103,7 @@ async function retryWorkflow(context: ApiContext, request: ApiRequest): Promise<
     return changeWorkflow(context, request, (workflow) => ({ type: 'retry-workflow', workflow, ...start }), from);
   }
   if (from !== undefined) throw new CodedError('invalid', 'from and only cannot be used together');
-  await requireFeatureLevel(context, "'only'", 12);
+  await requireFeatureLevel(context, "'only'", levelOf('step-repairs'));
   const intentFor = (workflow: string): Intent => ({ type: 'retry-workflow', workflow, from: only, isAlone: true });
   return changeWorkflow(context, request, intentFor, `only ${only}`);
 }

@@ -1,4 +1,5 @@
 /** Job fields that select webhook deliveries or a stream, and say what a run receives from its events. */
+import { levelOf } from '../../base/features.ts';
 import { choice, type FieldType, names, text } from '../values/field-types.ts';
 import { field } from './field.ts';
 
@@ -59,6 +60,6 @@ export const EVENT_FIELDS = {
     standardText: 'none',
     meaning:
       'a [JetStream stream](../nats-triggers.md#jetstream) whose messages start exactly one run each, including those already stored. `nats_subjects` then filters the stream, and `starts_at` skips older messages',
-    level: 12,
+    level: levelOf('nats-streams'),
   }),
 } as const;

@@ -1,4 +1,5 @@
 /** The job fields that control when a step of a workflow run starts. */
+import { levelOf } from '../../base/features.ts';
 import { choice, duration } from '../values/field-types.ts';
 import { field } from './field.ts';
 
@@ -38,6 +39,6 @@ export const WORKFLOW_FIELDS = {
     standardText: 'no approval is required',
     meaning:
       'once its parents have finished, the job waits this long for an [approval](../workflows.md#approvals), and is then `missed`. It cannot be started in any other way',
-    level: 12,
+    level: levelOf('approvals'),
   }),
 } as const;

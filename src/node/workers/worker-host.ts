@@ -10,6 +10,7 @@
  */
 
 import type { Timer } from '../../base/clock.ts';
+import { levelOf } from '../../base/features.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import { SuspendDetector } from '../../base/suspend-detector.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -164,7 +165,7 @@ export class WorkerHost implements LeaseHost {
     this.#changed.clear();
     if (this.leader === null) return;
     // A leader below feature level 12 understands only hellos.
-    if (!this.#isRenewing && (rowOf(this.leader)?.knownLevel ?? 12) < 12) {
+    if (!this.#isRenewing && (rowOf(this.leader)?.knownLevel ?? Infinity) < levelOf('worker-streams')) {
       for (const lease of registered) toLeader(this.leader, lease.hello());
       return;
     }

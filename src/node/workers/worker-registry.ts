@@ -6,6 +6,7 @@
 import { pauseOn } from '../../base/clock.ts';
 import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { lruSet } from '../../base/lru-map.ts';
 import { fragmentsOf } from '../../cluster/transport/fragments.ts';
@@ -129,7 +130,7 @@ export class WorkerRegistry {
   };
 
   #canRelayTo(server: string): boolean {
-    return (this.#options.rowOf(server)?.knownLevel ?? 12) >= 12;
+    return (this.#options.rowOf(server)?.knownLevel ?? Infinity) >= levelOf('worker-streams');
   }
 
   /** Reports that the response to `call` is not sent, whether or not it has been returned yet. */

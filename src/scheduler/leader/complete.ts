@@ -15,9 +15,8 @@ import { isRestoring, RESTORING_MESSAGE } from '../state/cluster/restore.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
 import { RESPONSE_RETENTION_MS, REUSED_ID, storedResponse } from '../state/core/idempotency.ts';
 import { isUnchanged } from '../state/jobs/apply-jobs.ts';
-import { FLEET_LEVEL } from '../state/model/agent-rows.ts';
 import type { ClientCommand, JobPut, Target } from '../state/model/command.ts';
-import { isAtLevel } from '../state/model/feature-level.ts';
+import { hasFeature } from '../state/model/feature-level.ts';
 import type {
   CompleteAnswer,
   DesiredJob,
@@ -28,7 +27,6 @@ import type {
   WriteCall,
 } from '../state/model/intent.ts';
 import type { JobRow } from '../state/model/rows.ts';
-import { SCHEDULES_LEVEL } from '../state/model/schedule-rows.ts';
 import type { Roster } from './cache/roster.ts';
 import type { CompletionContext } from './completion-context.ts';
 import { placeFirstRuns } from './place-first-runs.ts';
@@ -112,7 +110,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'restore':
       return command({ ...intent, nowMs, request });
     case 'change-agents': {
-      if (intent.action === 'revoke' && isAtLevel(state, FLEET_LEVEL))
+      if (intent.action === 'revoke' && hasFeature(state, 'agent-fleets'))
         return command({ ...intent, nowMs, request, isRemembered: true });
       if (intent.action !== 'join') return command({ ...intent, nowMs, request });
       // `apply` cannot look nodes up by name. Revoked and retired nodes never block a name.
@@ -279,7 +277,7 @@ function completeSchedules(
   intent: Extract<Intent, { type: 'put-schedules' | 'remove-schedule' }>,
 ): Completed {
   const { uid } = queue;
-  if (!isAtLevel(state, SCHEDULES_LEVEL)) {
+  if (!hasFeature(state, 'queue-schedules')) {
     const message = 'queue schedules are available once all servers are upgraded';
     return command({ type: 'refuse', nowMs, request, name: intent.name, uid, message });
   }

@@ -10,7 +10,7 @@ import { jobRow, statusRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { COMMAND_ITEMS_MAX, type SlotOffer, type Target } from '../state/model/command.ts';
-import { isAtLevel } from '../state/model/feature-level.ts';
+import { hasFeature } from '../state/model/feature-level.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import { fillableLane } from '../state/runs/fill-slots.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
@@ -57,7 +57,7 @@ export class SlotOffers {
   offer(round: OfferRound, uid: string, ends = 0): boolean {
     const { state, cache, quarantine } = this.#options;
     const row = jobRow(state, uid);
-    if (row?.job.executor !== 'worker' || !isAtLevel(state, 12) || isDiskScarce(state)) return false;
+    if (row?.job.executor !== 'worker' || !hasFeature(state, 'slot-offers') || isDiskScarce(state)) return false;
     const wanted = quarantine.containUnlessSuspended(uid, 'place', () => this.#wantedSlots(row, ends, round.nowMs));
     if (wanted === undefined) return false;
     const targets = cache.roster.freeWorkerSlots(row.job, Math.min(wanted, COMMAND_ITEMS_MAX - round.slots));

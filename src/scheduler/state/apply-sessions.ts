@@ -8,7 +8,7 @@ import { type Applied, type ApplyContext, refused } from './core/apply-context.t
 import { startBootJobs } from './jobs/boot-jobs.ts';
 import type { AgentRow } from './model/agent-rows.ts';
 import type { Command } from './model/command.ts';
-import { isAtLevel } from './model/feature-level.ts';
+import { hasFeature } from './model/feature-level.ts';
 import { keys } from './model/row-keys.ts';
 import type { NodeRow } from './model/rows.ts';
 
@@ -47,7 +47,7 @@ export function openSession(applying: ApplyContext, command: Extract<Command, { 
     ...(machine === undefined ? {} : { machine }),
     ...(outlivedMs === undefined ? {} : { outlivedMs }),
     ...(via === undefined ? {} : { via }),
-    ...(sharing !== undefined && isAtLevel(state, 12) && { sharing }),
+    ...(sharing !== undefined && hasFeature(state, 'slot-sharing') && { sharing }),
     ...(revokedMs === undefined || loggedMs - revokedMs > REVOCATION_MS ? {} : { revokedMs }),
   };
   state.put(keys.node(node), row);

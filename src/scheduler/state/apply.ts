@@ -28,7 +28,7 @@ import { setShortage } from './limits/backpressure.ts';
 import { setLimit } from './limits/shared-limits.ts';
 import type { AssignItem, ClientCommand, Command } from './model/command.ts';
 import type { StateEvent } from './model/event.ts';
-import { checkLevel, isAtLevel } from './model/feature-level.ts';
+import { checkLevel, hasFeature, isAtLevel } from './model/feature-level.ts';
 import type { RequestKey, Result } from './model/intent.ts';
 import type { StatusRow } from './model/status-row.ts';
 import { noteAttention } from './notifications/attention-notes.ts';
@@ -80,7 +80,7 @@ export function apply(
     cap: undefined,
     work: { children: 0, steps: 0, dropped: 0, linedUp: 0 },
   };
-  const statuses = isAtLevel(state, 12) && !isRestoring(state) ? new Map<string, StatusRow>() : null;
+  const statuses = hasFeature(state, 'queue-history') && !isRestoring(state) ? new Map<string, StatusRow>() : null;
   state.statusesBefore = statuses;
   contain(applying, undefined, () => expireResponses(applying));
   if (!isRestoring(state)) contain(applying, undefined, () => dropOldAudit(applying));

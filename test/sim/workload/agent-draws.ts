@@ -1,8 +1,8 @@
 /** Generates changes to join tokens and agent identities, from small pools so that IDs, names and keys collide. */
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
-import { type AgentChange, type AgentRow, FLEET_LEVEL } from '../../../src/scheduler/state/model/agent-rows.ts';
-import { isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
+import type { AgentChange, AgentRow } from '../../../src/scheduler/state/model/agent-rows.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { userKey } from '../../helpers/user-key.ts';
 import { chance, pick } from '../draw.ts';
@@ -27,7 +27,7 @@ export function drawAgentChange(random: Random, nowMs: number, nodes: readonly s
     { action: 'pin-tokens', ids: TOKENS, pin: id },
   ];
   return pick<AgentChange>(random, [
-    ...(isAtLevel(state, FLEET_LEVEL) ? fleetChanges : []),
+    ...(hasFeature(state, 'agent-fleets') ? fleetChanges : []),
     { action: 'create-token', token: { id, hash: id, tags: null, ...(chance(random, 0.8) ? limits : {}) } },
     { action: 'revoke-token', id },
     join,

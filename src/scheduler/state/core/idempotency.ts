@@ -12,7 +12,7 @@ import { sha256Hex } from '../../../base/hash.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { jobAtLevel } from '../../../jobs/job.ts';
 import { readSequencedKey } from '../../../jobs/runs/sequenced-key.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type {
   DesiredJob,
   Intent,
@@ -145,7 +145,7 @@ export function storeResponse(applying: ApplyContext, request: RequestKey, given
   const { state, loggedMs } = applying;
   const { bodyHash, callId, producer, sequence = 0 } = request;
   const answer = given.type === 'run' ? { callId, ...given } : given;
-  const isSequenced = producer !== undefined && answer.type !== 'refused' && isAtLevel(state, 12);
+  const isSequenced = producer !== undefined && answer.type !== 'refused' && hasFeature(state, 'sequenced-requests');
   const scope = isSequenced ? producer : answer.type === 'refused' ? callId : request.scope;
   const key = keys.request(scope);
   const known = state.get<RequestRow>(key);

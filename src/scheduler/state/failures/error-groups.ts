@@ -6,7 +6,7 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { lastExecutions } from '../history/large-run.ts';
 import type { ErrorGroup, ErrorsRow } from '../model/failure-rows.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { type RowSource, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { RunRow } from '../model/run-row.ts';
@@ -35,7 +35,7 @@ export function errorGroupOf(
 /** Counts a failed run in its group, and returns the group's id. */
 export function joinGroup({ state, loggedMs }: ApplyContext, uid: string, run: RunRow): string {
   const groups = groupsOf(state, uid);
-  const cause = causeOfFailure(state, run, isAtLevel(state, 12));
+  const cause = causeOfFailure(state, run, hasFeature(state, 'exception-groups'));
   const ifAllowed = (pattern: string, max: number): string | undefined =>
     groups.length < max || groups.some(({ error }) => error === pattern) ? pattern : undefined;
   const error =

@@ -5,7 +5,7 @@ import { hasPauseEnded } from '../../../jobs/pause.ts';
 import { CAUSE, hasFailed, type RunEnd, type RunOverrides, type RunState } from '../../../jobs/run.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { newestMiss } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -37,7 +37,11 @@ export function statusAfterRun(
   if (next === null || !affectsStatus(run)) return {};
   const counted = job.pauseAfter === null ? {} : countFailures(job.pauseAfter, status, run.phase, loggedMs);
   if (next !== 'success')
-    return { status: next, ...counted, ...(isAtLevel(state, 12) && { lastFailure: failureAfter(state, status, run) }) };
+    return {
+      status: next,
+      ...counted,
+      ...(hasFeature(state, 'failure-trends') && { lastFailure: failureAfter(state, status, run) }),
+    };
   if (isBefore(state, run, status.lastFailure?.logicalMs)) return { status: next, ...counted };
   const taken = status.taken !== null && isOutdated(state, uid, status, run) ? status.taken : null;
   return { status: next, lastFailure: null, taken, ...counted };
@@ -45,7 +49,7 @@ export function statusAfterRun(
 
 /** Whether the run is for an earlier time than the job's latest missed time or workflow run. */
 function isOutdated(state: State, uid: string, { fireHead }: StatusRow, run: RunRow): boolean {
-  if (logicalTimeOf(run) === null || !isAtLevel(state, 12)) return false;
+  if (logicalTimeOf(run) === null || !hasFeature(state, 'logical-recovery')) return false;
   const workflowMs = state.get<WorkflowListsRow>(keys.workflows(uid))?.latest?.logicalMs;
   // The missed times of a dependent job are those of its triggers, not logical times.
   const missedMs = run.cause === CAUSE.backfill ? newestMiss(state, uid, fireHead)?.lastMs : undefined;

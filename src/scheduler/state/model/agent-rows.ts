@@ -4,8 +4,6 @@ import type { Attributed } from '../../../jobs/caller.ts';
 
 export const JOIN_TOKENS_MAX = 1_000;
 export const IDENTITIES_MAX = 5_000;
-/** The feature level of ephemeral identities, rejoining, and the CA pins of join tokens. */
-export const FLEET_LEVEL = 12;
 /** With 256 rows and random IDs, more than the last 10,000 revocations are remembered. */
 export const REVOKED_PER_ROW = 100;
 
@@ -97,5 +95,5 @@ export type AgentChange =
   | { readonly action: 'renew'; readonly node: string; readonly keys: readonly string[] }
   | { readonly action: 'pin-tokens'; readonly ids: readonly string[]; readonly pin: string }
   | { readonly action: 'expire'; readonly absences: readonly Absence[] }
-  /** `name` is the agent's name or node ID. The leader adds `isRemembered` from `FLEET_LEVEL` on. */
+  /** `name` is the agent's name or node ID. The leader adds `isRemembered` with the feature `agent-fleets`. */
   | { readonly action: 'revoke'; readonly name: string; readonly isRemembered?: true };

@@ -5,15 +5,15 @@
  *
  * To change what `apply` does, or the format of a command or row:
  *   1. Raise `KNOWN_LEVEL` by one, at most once per release.
- *   2. Guard the change with `isAtLevel(state, <that level>)`, both in `apply` and where commands are built, and keep the
- *      old behaviour otherwise. An entry built below a level may be applied at that level.
- *
- * The levels are listed under "Feature levels" in docs/internals/state.md.
+ *   2. Name the change in `base/features.ts`.
+ *   3. Guard it with `hasFeature`, both in `apply` and where commands are built, and keep the old behaviour otherwise. An
+ *      entry built below a level may be applied at that level.
  */
 import { CodedError } from '../../../base/errors.ts';
+import { type Feature, levelOf } from '../../../base/features.ts';
 
 /** The highest feature level that this build supports. */
-export const KNOWN_LEVEL = 12;
+export const KNOWN_LEVEL = 13;
 /** The first level of data format 2. The frozen server runs the clusters below it. */
 export const FORMAT_2_LEVEL = 11;
 
@@ -22,6 +22,10 @@ export interface ClusterLevel {
   readonly featureLevel: number;
   /** A version that supports this level, shown by older builds when they refuse to start. Absent until it is raised. */
   readonly featureVersion?: string;
+}
+
+export function hasFeature(state: { readonly meta: ClusterLevel }, feature: Feature): boolean {
+  return isAtLevel(state, levelOf(feature));
 }
 
 export function isAtLevel({ meta }: { readonly meta: ClusterLevel }, level: number): boolean {

@@ -13,7 +13,6 @@ import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.
 import type { FireRow } from './rows.ts';
 import type { MissView } from './views.ts';
 
-export const SCHEDULES_LEVEL = 12;
 export const SCHEDULES_PER_ENTRY = 200;
 export const SCHEDULES_PER_QUEUE_MAX = 10_000_000;
 

@@ -2,14 +2,14 @@
 
 import { type Applied, type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { containUnlessSuspended } from '../core/quarantine.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { AttentionNote } from '../model/notification-rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { summarizeRun } from './run-summary.ts';
 import { notificationStateOf, notifySubscribers, patchNotificationState } from './subscribers.ts';
 
 export function noteAttention(applying: ApplyContext, notes: readonly AttentionNote[]): Applied {
-  for (const note of isAtLevel(applying.state, 12) ? notes : [])
+  for (const note of hasFeature(applying.state, 'attention-notifications') ? notes : [])
     containUnlessSuspended(applying, note.uid, () => applyNote(applying, note));
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
 }

@@ -7,7 +7,7 @@ import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import { affectsStatus, isBefore } from '../history/job-status.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Check, NotifiedEvent, Output } from '../model/notification-rows.ts';
 import { executionView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -102,7 +102,9 @@ function precedesProblem(state: State, uid: string, run: RunRow): boolean {
   const { lastFailure, told, fireHead } = statusRow(state, uid);
   if (lastFailure !== null) return isBefore(state, run, lastFailure.logicalMs);
   if (run.cause !== CAUSE.backfill || !told?.isTroubled || told.failures > 0 || fireHead === null) return false;
-  return isAtLevel(state, 12) && isBefore(state, run, state.get<FireRow>(keys.fire(uid, fireHead))?.lastMs);
+  return (
+    hasFeature(state, 'logical-recovery') && isBefore(state, run, state.get<FireRow>(keys.fire(uid, fireHead))?.lastMs)
+  );
 }
 
 /** A run meets the unexpired deadlines of all scheduled times up to its creation, and up to its logical time. */

@@ -5,7 +5,7 @@
  */
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { NewFire } from '../history/fires.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Check } from '../model/notification-rows.ts';
 import type { JobRow } from '../model/rows.ts';
 import { addCheck } from './checks.ts';
@@ -24,7 +24,7 @@ export function addDeadlines(
 ): void {
   if (outcome === 'skipped' && reason !== 'overlap') return;
   const addDeadline = (what: Check['what'], atMs: number): void => {
-    const logical = logicalMs !== undefined && isAtLevel(state, 12) && { logicalMs };
+    const logical = logicalMs !== undefined && hasFeature(state, 'logical-recovery') && { logicalMs };
     if (hasSubscribers(state, job, what)) addCheck(state, uid, { what, nominalMs, atMs, ...logical });
   };
   const { mustStartWithinMs, mustSucceedBy } = job;

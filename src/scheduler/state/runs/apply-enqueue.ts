@@ -30,7 +30,7 @@ import { admitPayload, completePayload } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { EventRun, RunOutcome, StreamRun } from '../model/intent.ts';
 import type { BatchRow } from '../model/queue-rows.ts';
 import { jobView, runView } from '../model/reader.ts';
@@ -226,7 +226,7 @@ export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued):
 
 function withEventHeaders({ state }: ApplyContext, job: Job, requested: Enqueued): Enqueued {
   const { headers, change } = requested;
-  if (headers === undefined || !isAtLevel(state, 12)) return requested;
+  if (headers === undefined || !hasFeature(state, 'event-headers')) return requested;
   return { ...requested, terms: { headers, ...(requested.terms ?? optionsForEvent(job, change)) } };
 }
 

@@ -13,7 +13,7 @@ import { tallyAttempt } from '../history/activity.ts';
 import { fireTimeOf, resolveFire } from '../history/fires.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS, type OpenRow } from '../model/rows.ts';
@@ -179,7 +179,7 @@ function countOutcome(applying: ApplyContext, uid: string, { change }: RunRow, f
     status.lastSuccessMs = finish.finishedAtMs;
   } else {
     status.errorCount += 1;
-    if (isAtLevel(state, 12) && isOwnWork(change)) status.trend = trendAfterFailure(status, loggedMs);
+    if (hasFeature(state, 'failure-trends') && isOwnWork(change)) status.trend = trendAfterFailure(status, loggedMs);
     status.lastErrorMs = finish.finishedAtMs;
   }
 }

@@ -9,7 +9,7 @@ import type { State } from '../core/state.ts';
 import { childrenOf } from '../dependencies/children.ts';
 import { appendTrigger } from '../dependencies/trigger-lists.ts';
 import { isOwnWork } from '../history/job-status.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import { attemptOf } from '../model/run-lookup.ts';
 import { type RunRow, stateOf } from '../model/run-row.ts';
@@ -42,7 +42,7 @@ function endedStepOf(state: State, run: RunRow, workflow: string, hasChildren: b
     ...(run.phase === 'missed' ? { reason: run.reason } : {}),
     ...(startedMs === null ? {} : { durationMs: Math.max(0, finishedMs - startedMs) }),
     ...(result === null ? {} : { result }),
-    ...(hasChildren && isResultOmitted(last) && isAtLevel(state, 12) ? { isResultOmitted: true } : {}),
+    ...(hasChildren && isResultOmitted(last) && hasFeature(state, 'omitted-results') ? { isResultOmitted: true } : {}),
   };
 }
 

@@ -13,7 +13,7 @@ import { onBackfillWorkflowChanged } from '../backfills/backfill-store.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { countedKindOf, keyOfStep, linkTo, runsOfStep } from '../model/workflow-branches.ts';
@@ -153,7 +153,7 @@ export function storeWorkflow(applying: ApplyContext, row: WorkflowRow): void {
 
 function reopened({ state, loggedMs }: ApplyContext, { listed: _listed, ...row }: WorkflowRow): WorkflowRow {
   const idleMs = (row.idleMs ?? 0) + loggedMs - (row.endedMs ?? loggedMs);
-  return { ...row, endedMs: null, ...(isAtLevel(state, 12) && { idleMs }) };
+  return { ...row, endedMs: null, ...(hasFeature(state, 'workflow-statistics') && { idleMs }) };
 }
 
 function ended(

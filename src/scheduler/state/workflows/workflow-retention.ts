@@ -9,7 +9,7 @@ import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
-import { isAtLevel } from '../model/feature-level.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import { keyOfStep } from '../model/workflow-branches.ts';
 import {
@@ -43,7 +43,7 @@ export function listEndedWorkflow(applying: ApplyContext, workflow: WorkflowRow)
   const { first, next } = lists[list];
   const key = keys.endedWorkflow(uid, list, next);
   state.put(key, { type: 'ended-workflow', id: workflow.id, atMs: loggedMs });
-  const counted = isAtLevel(state, 12) ? withOutcome(lists, workflow, loggedMs) : lists;
+  const counted = hasFeature(state, 'workflow-statistics') ? withOutcome(lists, workflow, loggedMs) : lists;
   storeLists(applying, uid, { ...counted, [list]: { first, next: next + 1 } });
   return key;
 }

@@ -1,0 +1,38 @@
+/**
+ * The behaviours that stay off until every server supports them, with the feature level that enables each one. Guards
+ * refer to these names, never to numbers. The frozen server runs the levels below 11, so they need no entry.
+ */
+export const FEATURES = {
+  'agent-fleets': [12, 'Ephemeral identities, rejoining, and CA pins of join tokens'],
+  'always-steps': [12, '`always` in `after`'],
+  approvals: [12, '`approve_within`, and approving or rejecting a step'],
+  'attention-notifications': [12, '`attention` notifications'],
+  backfills: [12, 'Backfills that the servers run'],
+  'run-repairs': [12, 'Starting waiting runs now, and retrying a run with another payload'],
+  'event-headers': [12, 'Runs receive the headers of NATS messages'],
+  'exception-groups': [12, 'Error groups use exception messages'],
+  'failure-trends': [12, 'Jobs record their latest failure and the trend of failures'],
+  'logical-recovery': [12, 'Recovery and deadlines compare logical times'],
+  'metrics-role': [12, 'The token role `metrics`'],
+  'nats-logins': [12, 'New tokens can log in to the built-in NATS'],
+  'nats-streams': [12, '`nats_stream`, and the problems of its consumer'],
+  'omitted-results': [12, 'A step records that its result was too large for its children'],
+  'overlapping-subjects': [12, "A job's NATS subjects may overlap"],
+  'packed-runs': [12, 'Short rows and log entries for runs that succeed'],
+  'queue-history': [12, 'The history of queue activity'],
+  'queue-schedules': [12, 'Queue schedules'],
+  'run-search': [12, 'Run search'],
+  'sequenced-requests': [12, 'One stored response per producer'],
+  'slot-offers': [12, 'The entry that enqueues or finishes a run also fills free worker slots'],
+  'slot-sharing': [12, 'A worker sets how its queues share its slots'],
+  'step-repairs': [12, 'Step marks, reruns of one step, and retries of many workflow runs'],
+  'worker-stalls': [12, 'Stalled workers are recorded'],
+  'worker-streams': [12, 'Servers exchange batched orders and lease renewals for workers'],
+  'workflow-statistics': [12, 'Workflows record their totals, latest outcome and idle time'],
+} as const satisfies Record<string, readonly [level: number, summary: string]>;
+
+export type Feature = keyof typeof FEATURES;
+
+export function levelOf(feature: Feature): number {
+  return FEATURES[feature][0];
+}
