@@ -96,7 +96,7 @@ async function runAgent(
       onStopProcess,
     },
   );
-  const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'agent' });
+  const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'agent' }, log);
   mainMetrics.begin(node);
   joinSurveys(member, false, () => Promise.resolve(basicReport(settings)));
   const endPushing = mainMetrics.push(settings, () => mainMetrics.text(), log);

@@ -21,9 +21,10 @@ export class MainMetrics {
   constructor(
     metrics: PromMetrics,
     { version, directory, cluster, kind }: Readonly<Record<'version' | 'directory' | 'cluster' | 'kind', string>>,
+    log: Log,
   ) {
     this.#metrics = metrics;
-    this.#size = new DataSize(directory, metrics);
+    this.#size = new DataSize(directory, metrics, log);
     metrics.gauge('carillon_build_info', 1, { version });
     metrics.gauge('carillon_cluster_info', 1, { cluster_name: cluster, kind });
   }

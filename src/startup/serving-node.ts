@@ -115,7 +115,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const { sender, messenger, close: closeMessenger } = startMessenger({ ...options, ...config, zones });
   const { executors, executorsHere, programs } =
     predecessor?.executors ?? createExecutors(settings, version, log, directory);
-  const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' });
+  const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' }, log);
   const mainText = () => mainMetrics.text();
   const started = await startNode(
     { ...config, isServer: true, firstSession: predecessor?.firstSession ?? undefined },

@@ -2,7 +2,8 @@ import { execFile } from 'node:child_process';
 import { readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Metrics } from '../base/telemetry.ts';
+import { messageOf } from '../base/errors.ts';
+import type { Log, Metrics } from '../base/telemetry.ts';
 import type { DiskSpace } from './disk-space.ts';
 
 /** Measures the space available to unprivileged users on a directory's file system. */
@@ -50,27 +51,36 @@ const INTERVAL_MS = 60_000;
 export class DataSize {
   readonly #directory: string;
   readonly #metrics: Pick<Metrics, 'gauge'>;
+  readonly #log: Pick<Log, 'warn'>;
   #measuredMs = Number.NEGATIVE_INFINITY;
 
-  constructor(directory: string, metrics: Pick<Metrics, 'gauge'>) {
+  constructor(directory: string, metrics: Pick<Metrics, 'gauge'>, log: Pick<Log, 'warn'>) {
     this.#directory = directory;
     this.#metrics = metrics;
+    this.#log = log;
   }
 
   refresh(): void {
     if (performance.now() - this.#measuredMs < INTERVAL_MS) return;
     this.#measuredMs = performance.now();
-    // Keep the last measurement. A failing disk stops the node on its next write.
-    this.measure().catch(() => {});
+    void this.measure();
   }
 
+  /** Never rejects. A part that cannot be measured keeps its last value, and does not affect the others. */
   async measure(): Promise<void> {
-    const folders = await readdir(this.#directory);
-    for (const [part, name] of PARTS) {
-      let bytes = 0;
-      const own = folders.filter((folder) => name.test(folder));
-      for (const folder of own) bytes += await sizeOfFolder(join(this.#directory, folder));
-      if (own.length > 0) this.#metrics.gauge('carillon_data_bytes', bytes, { part });
+    for (const [part, pattern] of PARTS) {
+      try {
+        const entries = await readdir(this.#directory, { withFileTypes: true });
+        // A folder may be a symbolic link to another disk.
+        const folders = entries.filter((entry) => !entry.isFile() && pattern.test(entry.name));
+        let bytes = 0;
+        for (const { name } of folders) bytes += await sizeOfFolder(join(this.#directory, name));
+        if (folders.length > 0) this.#metrics.gauge('carillon_data_bytes', bytes, { part });
+      } catch (error) {
+        // A snapshot may replace the state's folder during the scan.
+        if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+          this.#log.warn('cannot measure the data directory', { part, error: messageOf(error) });
+      }
     }
   }
 }
