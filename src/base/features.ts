@@ -29,6 +29,7 @@ export const FEATURES = {
   'worker-stalls': [12, 'Stalled workers are recorded'],
   'worker-streams': [12, 'Servers exchange batched orders and lease renewals for workers'],
   'workflow-statistics': [12, 'Workflows record their totals, latest outcome and idle time'],
+  'forwarded-event-keys': [13, 'NATS messages with different subjects and bodies may share an `Idempotency-Key`'],
 } as const satisfies Record<string, readonly [level: number, summary: string]>;
 
 export type Feature = keyof typeof FEATURES;

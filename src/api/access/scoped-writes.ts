@@ -53,7 +53,8 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     }
     case 'run-jobs': {
       const stored = checkedJob(backend, intent) ?? (await ownJob(check, intent.name));
-      if (stored !== undefined) for (const { change } of intent.runs) authorizeRun(check, stored.job, change);
+      if (stored !== undefined)
+        for (const { change } of intent.events ?? intent.runs) authorizeRun(check, stored.job, change);
       const next = intent.followUp && (await ownJob(check, intent.followUp.name));
       if (next !== undefined) authorizeRun(check, next.job, intent.followUp?.change);
       return intent;

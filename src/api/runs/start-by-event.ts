@@ -68,7 +68,7 @@ async function startByEvent(
   return expectResult(await submit(context, own, intent, { body }), 'run');
 }
 
-export interface JobEvent extends EventHeaders {
+export interface JobEvent extends EventHeaders, Pick<EventRun, 'subjectHash'> {
   readonly body: Uint8Array;
   /** Shared by duplicates and retries of the event. */
   readonly requestId: string;
@@ -101,7 +101,11 @@ export async function startByEvents(
       const earlier = uploads.get(event);
       const overrides = earlier && isSameJson(earlier.job, job) ? earlier.overrides : await overridesOf(event);
       if (event.body.byteLength > RUN_OVERRIDES_BYTES_MAX) uploads.set(event, { job, overrides });
-      return await startByEvent(context, { ...event, name: job.name }, overrides);
+      if (event.subjectHash === undefined) return await startByEvent(context, { ...event, name: job.name }, overrides);
+      // Only the events of a batch are deduplicated by subject.
+      const [outcome] = await submitBatch(context, job.name, [{ ...eventRunOf(event), ...overrides }], event.by);
+      if (outcome?.type === 'failed' && outcome.isRepeated !== true) throw outcome.error;
+      return outcome as EventOutcome;
     } catch (error) {
       if (messageOf(error) === noRoom({ job }).message) uploads.delete(event);
       return { type: 'failed', error };
@@ -137,9 +141,8 @@ async function prepareBatch(
   const prepared: (EventRun | EventOutcome)[] = [];
   let bytes = 0;
   for (const event of events) {
-    const { body, requestId, by } = event;
     try {
-      const run = { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...(await overridesOf(event)) };
+      const run = { ...eventRunOf(event), ...(await overridesOf(event)) };
       bytes += Buffer.byteLength(JSON.stringify(run));
       if (bytes > BATCH_BYTES_MAX && prepared.length > 0) break;
       prepared.push(run);
@@ -150,12 +153,20 @@ async function prepareBatch(
   return prepared;
 }
 
+function eventRunOf({ requestId, body, by, subjectHash }: JobEvent): EventRun {
+  return { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...(subjectHash && { subjectHash }) };
+}
+
 /** Each event has its own request id, so a retry can be batched differently. */
-async function submitBatch(context: ApiContext, name: string, events: readonly EventRun[]): Promise<EventOutcome[]> {
-  const call = { by: { door: 'nats' } } as const;
+async function submitBatch(
+  context: ApiContext,
+  name: string,
+  events: readonly EventRun[],
+  by: Caller = { door: 'nats' },
+): Promise<EventOutcome[]> {
   try {
     const { runs } = expectResult(
-      await submit(context, call, { type: 'run-jobs', name, runs: [], isLast: true, events }),
+      await submit(context, { by }, { type: 'run-jobs', name, runs: [], isLast: true, events }),
       'runs',
     );
     return runs.map((outcome) => {

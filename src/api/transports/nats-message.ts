@@ -1,5 +1,6 @@
 /** Reads a message on a job's subject, from a publisher or from a JetStream push consumer. */
 import { Match, type Msg, type MsgHdrs } from 'nats';
+import { sha256Hex } from '../../base/hash.ts';
 import { messageHeaders } from '../../jobs/runs/message-headers.ts';
 import type { ApiContext } from '../request.ts';
 import type { JobMessage } from './nats-buffer.ts';
@@ -24,14 +25,20 @@ export function jobMessageOf(
     reply: RESERVED.test(reply) ? '' : reply,
     body: Buffer.from(data),
     headers: messageHeaders({ subject, ...pushed }, headers),
-    requestId: idempotencyKeyOf(headers) ?? pushed?.id ?? context.makeRequestId(),
+    ...(idempotencyKeyOf(subject, headers) ?? { requestId: pushed?.id ?? context.makeRequestId() }),
     by: { ...readNatsCaller(undefined, headers?.get('Nats-Request-Info') || undefined), name: subject.slice(0, 100) },
   };
 }
 
 /** `Nats-Msg-Id` is case-sensitive, as in JetStream. `Idempotency-Key` is not, as in HTTP. */
-function idempotencyKeyOf(headers: MsgHdrs | undefined): string | undefined {
-  return headers?.get('Nats-Msg-Id') || headers?.get('Idempotency-Key', Match.IgnoreCase) || undefined;
+function idempotencyKeyOf(
+  subject: string,
+  headers: MsgHdrs | undefined,
+): Pick<JobMessage, 'requestId' | 'subjectHash'> | undefined {
+  const messageId = headers?.get('Nats-Msg-Id');
+  if (messageId) return { requestId: messageId };
+  const key = headers?.get('Idempotency-Key', Match.IgnoreCase);
+  return key ? { requestId: key, subjectHash: sha256Hex(subject).slice(0, 16) } : undefined;
 }
 
 type WithHeaders = { readonly headers?: MsgHdrs | undefined };

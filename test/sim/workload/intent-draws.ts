@@ -125,6 +125,7 @@ const INTENTS: IntentDraws = {
         const events = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({
           requestId: `event ${randomInteger(random, 0, 30)}`,
           bodyHash: chance(random, 0.9) ? 'same' : 'other',
+          ...(chance(random, 0.5) ? { subjectHash: pick(random, ['created', 'paid']) } : {}),
           ...(chance(random, 0.5) ? { change: drawRunOverrides(context) } : {}),
         }));
         return { type: 'run-jobs', name: drawName(random), runs: [], isLast: true, events };

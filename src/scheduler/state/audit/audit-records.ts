@@ -10,6 +10,7 @@ import { jobNamed, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { AuditedFields, AuditRow } from '../model/audit-rows.ts';
 import type { ClientCommand } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { PauseChange, Result } from '../model/intent.ts';
 import type { RecordKind, RecordRow } from '../model/record-rows.ts';
 import { keys } from '../model/row-keys.ts';
@@ -75,6 +76,9 @@ export function changesOf(
     return runs === 0 ? [] : [{ operation: ENQUEUE, about: command.name, after: { runs } }];
   }
   if (command.type === 'run-jobs') {
+    const [only] = result.type === 'runs' && command.events?.length === 1 ? result.runs : [];
+    if (only?.type === 'run' && hasFeature(state, 'forwarded-event-keys'))
+      return only.isRepeated ? [] : [{ operation: operationOf(command), about: command.name, run: only.run.id }];
     // Like a single event that is refused, a batch of refused events leaves no row.
     const isRefused = result.type === 'runs' && result.runs.every(({ type }) => type === 'refused');
     return command.events !== undefined && isRefused ? [] : [{ operation: operationOf(command), about: command.name }];

@@ -172,11 +172,13 @@ export interface FollowUpRequest {
 
 /** An event that shares a log entry with others. It is deduplicated as if it had been submitted alone, as `run-job`. */
 export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'by'>, EventHeaders {
+  /** Set if other events may share the request ID (`deduplicate-event.ts`). Ignored below feature level 13. */
+  readonly subjectHash?: string;
   readonly change?: RunOverrides;
 }
 
 /** A message of the job's stream, which the job's cursor deduplicates. From feature level 12. */
-export type StreamRun = Omit<EventRun, 'requestId' | 'bodyHash'> & StreamPosition;
+export type StreamRun = Omit<EventRun, 'requestId' | 'bodyHash' | 'subjectHash'> & StreamPosition;
 
 export interface EventHeaders {
   /** The headers of an event's run. Ignored below feature level 12. */
@@ -398,7 +400,7 @@ export interface RequestRow {
     /** The job's rows are gone, so the response includes its view. */
     | { readonly type: 'deleted'; readonly job: JobView }
     /** `callId` is that of the request that created the run; resending it is not a repeat. */
-    | { readonly type: 'run'; readonly run: string; readonly callId?: string }
+    | { readonly type: 'run'; readonly run: string; readonly callId?: string; readonly subjectHash?: string }
     | {
         readonly type: 'runs';
         readonly batch: string;

@@ -24,8 +24,9 @@ import {
   StaleCommand,
   statusRow,
 } from '../core/apply-context.ts';
-import { callOf, expireResponses, storedResponse, storeResponse } from '../core/idempotency.ts';
+import { expireResponses } from '../core/idempotency.ts';
 import type { Mutable } from '../core/state.ts';
+import { deduplicateEvent } from '../events/deduplicate-event.ts';
 import { admitPayload, completePayload } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
@@ -50,7 +51,7 @@ import { deduplicate } from './deduplicate.ts';
 type RunJob = Extract<Command, { type: 'run-job' }>;
 type RunJobs = Extract<Command, { type: 'run-jobs' }>;
 
-/** Each event stores a response, so expired responses are removed after every this many events. */
+/** Each event stores up to two responses, so expired responses are removed after every this many events. */
 const EVENTS_PER_SWEEP = 50;
 
 interface Enqueued
@@ -147,17 +148,11 @@ function runEvents(applying: ApplyContext, command: RunJobs, events: readonly (E
   return appliedRuns('', runs);
 }
 
-/** Uses the same request row as a `run-job` entry for this event, so duplicates are found across both. */
 function runEvent(applying: ApplyContext, row: JobRow, event: EventRun & UtcOffset, callId: string): RunOutcome {
-  const { by, bodyHash: _bodyHash, ...requested } = event;
-  const { request } = callOf({ ...event, intent: { type: 'run-job', name: row.job.name } }, callId);
-  const repeated = storedResponse(applying.state, request);
-  if (repeated?.type === 'run') return { type: 'run', run: repeated.run, isRepeated: true };
-  if (repeated?.type === 'refused') return repeated;
-  const signed = { ...applying, signature: by === undefined ? {} : { by } };
-  const outcome = submitRun(signed, row, { ...requested, targets: [], isEvent: true, scope: request.scope });
-  if (outcome.type === 'run') storeResponse(applying, request, { type: 'run', run: outcome.run.id });
-  return outcome;
+  const signed = { ...applying, signature: definedFields({ by: event.by }) };
+  return deduplicateEvent(applying, event, { name: row.job.name, callId }, (scope) =>
+    submitRun(signed, row, { ...event, targets: [], isEvent: true, scope }),
+  );
 }
 
 function runStreamMessage(applying: ApplyContext, row: JobRow, message: StreamRun & UtcOffset): RunOutcome {
