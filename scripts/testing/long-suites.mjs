@@ -24,8 +24,12 @@ export const SUITES = {
     debian: SYSTEM_TOOLS,
   },
   upgrade: {
-    about: 'a rolling upgrade from the release before the latest, and the switch to data format 2',
-    command: `CARILLON_UPGRADE_FROM=9c52d5a6 ${filesOf('upgrade')} integration/upgrade-from && ${TEST} --long integration/format-conversion`,
+    about: 'rolling upgrades from earlier releases, the differential test against one, and the switch to data format 2',
+    command: [
+      `CARILLON_UPGRADE_FROM=9c52d5a6 ${filesOf('upgrade')} integration/upgrade-from`,
+      `CARILLON_UPGRADE_FROM=5c8facfa DIFFERENTIAL_RELEASE=5c8facfa ${TEST} integration/upgrade-from differential/differential released/client-types`,
+      `${TEST} --long integration/format-conversion`,
+    ].join(' && '),
   },
   page: { about: 'the web UI in Chromium', command: filesOf('page'), debian: ['chromium'] },
   clients: {

@@ -1,6 +1,6 @@
 /** Compares the JSON of the two builds, and tracks which of their IDs correspond. */
 import { isDeepStrictEqual } from 'node:util';
-import { INTENDED_DIFFERENCES, type IntendedDifference } from './intended.ts';
+import type { IntendedDifference } from './intended.ts';
 
 /** The released grammar, which old agents parse. Captures a run or workflow ID, its cause, and an attempt's suffix. */
 const RUN_ID = /^((?:(?:0|[1-9a-z][0-9a-z]{0,9})-){2}(?:s[1-9]\d{0,15}|([hpbew])[a-z2-7]{26}))(-\d+-\d+)?$/;
@@ -31,7 +31,7 @@ export class Comparer {
   /** The current build's IDs by those of the release. */
   #ids = new Map<string, string>();
 
-  constructor(intended = INTENDED_DIFFERENCES) {
+  constructor(intended: readonly IntendedDifference[] = []) {
     this.#intended = intended;
   }
 

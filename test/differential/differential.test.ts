@@ -1,7 +1,9 @@
-/** The current build behaves like the latest release. See README.md. */
+/** The current build behaves like a release, by default the latest. See README.md. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LATEST_RELEASE } from '../helpers/released-build.ts';
 import { bySize } from '../helpers/size.ts';
+import { compareMetrics } from './metrics.ts';
 import { CI_SEEDS, runSequence, scenarioOf, startServers } from './run-sequence.ts';
 import { both } from './server.ts';
 
@@ -23,28 +25,32 @@ const REQUIRED_FEATURES = {
   retries: ['second attempt', 'blocked by backoff', 'hand run failed', 'failure retried'],
   cancellation: ['hand run cancelled', 'attempt cancelled'],
   idempotency: ['idempotent repeat', 'status 422'],
+  nats: ['message 200', 'message repeated', 'message 422', 'NATS API 200', 'NATS API 404', 'NATS API 422'],
   refusals: ['status 400', 'status 404', 'status 409', 'status 429'],
 };
 
+const release = process.env['DIFFERENTIAL_RELEASE'] ?? LATEST_RELEASE;
 const replaySeeds = process.env['DIFFERENTIAL_SEED']?.split(',').map(Number);
 const long = Array.from({ length: 40 }, (_, index) => index + 1);
 const seeds = replaySeeds ?? bySize({ quick: CI_SEEDS, all: CI_SEEDS, long });
 
-test('the current build behaves like the release', { concurrency: CI_SEEDS.length }, async (context) => {
-  const servers = await startServers();
+test(`the current build behaves like release ${release}`, { concurrency: CI_SEEDS.length }, async (context) => {
+  const servers = await startServers(release);
   context.after(() => both(servers, (server) => server.stop()));
   const results: ReadonlySet<string>[] = [];
 
   await Promise.all(
     seeds.map((seed) =>
       context.test(`seed ${seed} (${scenarioOf(seed).name})`, async () => {
-        results.push(await runSequence(servers, seed));
+        results.push(await runSequence(servers, seed, release));
       }),
     ),
   );
 
   // A failed sequence has failed the test already.
-  if (replaySeeds !== undefined || results.length < seeds.length) return;
+  if (results.length < seeds.length) return;
+  await context.test('every metric series of the release still exists', () => compareMetrics(servers));
+  if (replaySeeds !== undefined) return;
   const missing = Object.values(REQUIRED_FEATURES)
     .flat()
     .filter((feature) => !results.some((reached) => reached.has(feature)));

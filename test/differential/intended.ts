@@ -6,9 +6,12 @@ export interface IntendedDifference {
   readonly reason: string;
 }
 
-export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
-  {
-    line: /^GET \/v1\/queues\/seed\d+_(?:left|right|join|alarm|child)(?:\/failures \.body\.(?:count|groups\.length|items\.length)| \.body\.failed): released 0, current \d+$/,
-    reason: 'Failed runs that a parent job triggered are now kept for retry. The release dropped them.',
-  },
-];
+/** By release. */
+export const INTENDED_DIFFERENCES: Readonly<Record<string, readonly IntendedDifference[]>> = {
+  '5c8facfa': [
+    {
+      line: /^GET \/v1\/queues\/seed\d+_(?:left|right|join|alarm|child)(?:\/failures \.body\.(?:count|groups\.length|items\.length)| \.body\.failed): released 0, current \d+$/,
+      reason: 'Failed runs that a parent job triggered are now kept for retry. The release dropped them.',
+    },
+  ],
+};

@@ -1,21 +1,17 @@
 /** Mutation tests: CI's differential sequences must detect each bug that is injected into a copy of the current build. */
 import assert from 'node:assert/strict';
-import { cp, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../helpers/dev-node.ts';
-import { projectRoot } from '../helpers/project-root.ts';
+import { buildMutant, type SourceChange } from '../helpers/mutant-build.ts';
+import { LATEST_RELEASE, releasedMain } from '../helpers/released-build.ts';
+import { compareMetrics } from './metrics.ts';
 import { CI_SEEDS, runSequence, scenarioOf, startServers } from './run-sequence.ts';
 import { DifferenceError } from './sequence.ts';
 import { both } from './server.ts';
 
-interface Mutation {
+interface Mutation extends SourceChange {
   readonly title: string;
   readonly scenario: string;
-  /** Relative to `dist/src`. */
-  readonly file: string;
-  readonly from: RegExp;
-  readonly to: string;
   /** The difference that must be reported. */
   readonly symptom: RegExp;
 }
@@ -65,12 +61,12 @@ const MUTATIONS: readonly Mutation[] = [
 
 for (const mutation of MUTATIONS) {
   test(`the differential test detects that ${mutation.title}`, async (context) => {
-    const servers = await startServers(await buildMutant(mutation));
+    const servers = await startServers(LATEST_RELEASE, join(await buildMutant(mutation), 'main.js'));
     context.after(() => both(servers, (server) => server.stop()));
     const seeds = CI_SEEDS.filter((seed) => scenarioOf(seed).name === mutation.scenario);
 
     const run = async (): Promise<void> => {
-      for (const seed of seeds) await runSequence(servers, seed);
+      for (const seed of seeds) await runSequence(servers, seed, LATEST_RELEASE);
     };
 
     await assert.rejects(run, ({ message, cause }: Error) => {
@@ -83,16 +79,11 @@ for (const mutation of MUTATIONS) {
   });
 }
 
-/** Returns the `main.js` of the changed copy. */
-async function buildMutant({ file, from, to }: Mutation): Promise<string> {
-  const folder = await temporaryDirectory();
-  const filter = (path: string): boolean => !/\.(map|ts)$/.test(path);
-  for (const part of ['dist/src', 'package.json'])
-    await cp(join(projectRoot(), part), join(folder, part), { recursive: true, filter });
-  for (const part of ['node_modules', 'web']) await symlink(join(projectRoot(), part), join(folder, part));
-  const path = join(folder, 'dist/src', file);
-  const source = await readFile(path, 'utf8');
-  assert.ok(from.test(source), `${file} no longer contains ${from}: apply this mutation to the code that replaced it`);
-  await writeFile(path, source.replace(from, to));
-  return join(folder, 'dist/src/main.js');
-}
+test('the differential test detects the NATS events and metric series that b9ba543a lost', async (context) => {
+  const servers = await startServers('5c8facfa', await releasedMain('b9ba543a'));
+  context.after(() => both(servers, (server) => server.stop()));
+  const seed = CI_SEEDS.find((candidate) => scenarioOf(candidate).name === 'nats') ?? assert.fail();
+
+  await assert.rejects(runSequence(servers, seed, '5c8facfa'), /orders\.paid \.status: released 200, current 422/);
+  await assert.rejects(compareMetrics(servers), /carillon_data_bytes\{part="state"\} is missing/);
+});

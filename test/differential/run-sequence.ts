@@ -1,6 +1,6 @@
 /** Runs the sequence of one seed: random operations, then all remaining work, then a comparison of the outcomes. */
-import { join } from 'node:path';
-import { releasedBuild } from '../helpers/released-build.ts';
+import { releasedMain } from '../helpers/released-build.ts';
+import { NATS_SCENARIO } from './nats-scenario.ts';
 import { inspectJob, type Scenario, startAttempt, succeedAttempt } from './operations.ts';
 import { QUEUE_SCENARIO } from './queue-scenario.ts';
 import { SCHEDULE_SCENARIO } from './schedule-scenario.ts';
@@ -9,25 +9,26 @@ import { type Pair, type Server, startServer } from './server.ts';
 import { inspectWorkflows, WORKFLOW_SCENARIO } from './workflow-scenario.ts';
 
 /** Chosen so that they reach all required features together. */
-export const CI_SEEDS: readonly number[] = [1, 4, 6, 7, 8, 9, 10];
+export const CI_SEEDS: readonly number[] = [1, 4, 6, 7, 8, 9, 10, 11];
 
 const SCENARIOS = [SCHEDULE_SCENARIO, QUEUE_SCENARIO, WORKFLOW_SCENARIO, QUEUE_SCENARIO];
 const TRACE_LINES = 15;
 
 export function scenarioOf(seed: number): Scenario {
+  if (seed % 11 === 0) return NATS_SCENARIO;
   return SCENARIOS[seed % SCENARIOS.length] as Scenario;
 }
 
 /** `main` replaces the current build. */
-export async function startServers(main?: string): Promise<Pair<Server>> {
-  return Promise.all([startServer(join(await releasedBuild(), 'dist/src/main.js')), startServer(main)]);
+export async function startServers(release: string, main?: string): Promise<Pair<Server>> {
+  return Promise.all([startServer(await releasedMain(release)), startServer(main)]);
 }
 
 /** Returns the features that the sequence reached. A pair of servers can run each seed once. */
-export async function runSequence(servers: Pair<Server>, seed: number): Promise<ReadonlySet<string>> {
+export async function runSequence(servers: Pair<Server>, seed: number, release: string): Promise<ReadonlySet<string>> {
   const { name, steps, setUp, operations } = scenarioOf(seed);
   const weighted = operations.flatMap(([weight, operation]) => Array.from({ length: weight }, () => operation));
-  const sequence = new Sequence(servers, seed);
+  const sequence = new Sequence(servers, seed, release);
   try {
     await setUp(sequence);
     await sequence.settle();
@@ -48,7 +49,7 @@ export async function runSequence(servers: Pair<Server>, seed: number): Promise<
       cause instanceof Error ? cause.message : String(cause),
       'Last steps:',
       ...sequence.trace.map((line, index) => `  ${index + 1}. ${line}`).slice(-TRACE_LINES),
-      `Replay: DIFFERENTIAL_SEED=${seed} npm test -- differential/differential`,
+      `Replay: DIFFERENTIAL_RELEASE=${release} DIFFERENTIAL_SEED=${seed} npm test -- differential/differential`,
     ];
     throw new Error(lines.join('\n'), { cause });
   }

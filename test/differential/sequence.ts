@@ -4,6 +4,7 @@ import { hash } from 'node:crypto';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import { until } from '../helpers/dev-node.ts';
 import { Comparer } from './compare.ts';
+import { INTENDED_DIFFERENCES } from './intended.ts';
 import { isChanging, isWaitingForWorker, listRuns, type Run } from './runs.ts';
 import { both, type Pair, type Request, type Response, type Server, TIMEOUT_MS } from './server.ts';
 import { type Work, Worker } from './worker.ts';
@@ -24,6 +25,8 @@ const READS_MAX = 150;
 export class Sequence {
   /** Coverage: the features observed in the release's responses. */
   readonly reached = new Set<string>();
+  /** The commit of the released build. */
+  readonly release: string;
   readonly trace: string[] = [];
   readonly jobs = new Set<string>();
   readonly batches = new Set<string>();
@@ -34,10 +37,12 @@ export class Sequence {
   readonly #servers: Pair<Server>;
   readonly #prefix: string;
   readonly #random: Random;
-  readonly #comparer = new Comparer();
+  readonly #comparer: Comparer;
   #counter = 0;
 
-  constructor(servers: Pair<Server>, seed: number) {
+  constructor(servers: Pair<Server>, seed: number, release: string) {
+    this.release = release;
+    this.#comparer = new Comparer(INTENDED_DIFFERENCES[release]);
     this.#servers = servers;
     this.#prefix = `seed${seed}_`;
     this.#random = seededRandom(seed);
@@ -151,7 +156,10 @@ export class Sequence {
 type Comparison<Value> = readonly [released: Value, differences: readonly string[]];
 
 /** `read` returns undefined while the release is still changing. Either build may be the slower one. */
-function converge<Value>(description: string, read: () => Promise<Comparison<Value> | undefined>): Promise<Value> {
+export function converge<Value>(
+  description: string,
+  read: () => Promise<Comparison<Value> | undefined>,
+): Promise<Value> {
   let reads = 0;
   const probe = async (): Promise<Value | undefined> => {
     const [value, differences = []] = (await read()) ?? [];

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { projectRoot } from './project-root.ts';
 
-export const LATEST_RELEASE = '5c8facfa';
+export const LATEST_RELEASE = 'b9ba543a';
 
 const run = promisify(execFile);
 
@@ -45,4 +45,7 @@ async function build(commit: string, folder: string): Promise<void> {
   const tsc = join(projectRoot(), 'node_modules/typescript/bin/tsc');
   for (const project of ['source.json', 'src/client/tsconfig.json'].filter((file) => existsSync(join(folder, file))))
     await run(process.execPath, [tsc, '--project', project, '--noCheck'], options);
+  if (!existsSync(join(folder, 'format-1/server.tar.gz'))) return;
+  await mkdir(join(folder, 'dist/format-1'));
+  await run('tar', ['-xzf', 'format-1/server.tar.gz', '-C', 'dist/format-1'], options);
 }

@@ -46,7 +46,7 @@ function handle(to: string | null, context: WorkContext): string {
   return to;
 }`;
 
-const release = await releasedBuild();
+const release = await releasedBuild(process.env['CARILLON_UPGRADE_FROM']);
 const read = (path: string): string => readFileSync(join(release, path), 'utf8');
 
 test("the released client's examples and types compile against the current package", async () => {
@@ -78,7 +78,7 @@ function codeBlocks(page: string): readonly string[] {
 
 function reexports(module: string, specifier: string): string {
   const exports = read(`dist/src/client/${module}.d.ts`).matchAll(/^export (?:type )?\{(.*?)\}/gm);
-  const names = [...exports].flatMap(([, list = '']) => list.split(',').map((item) => item.trim().split(' ').at(-1)));
+  const names = [...exports].flatMap(([, list = '']) => list.match(/\w+(?= *(?:,|$))/g) ?? []);
   assert.ok(names.length > 0, `${module} has no exports`);
   return `export type { ${names.join(', ')} } from '${specifier}';`;
 }
