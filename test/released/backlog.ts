@@ -1,17 +1,19 @@
 /**
- * The queues, batches and workflow runs in the data of release 5c8facfa. `place` is an opaque value that a worker sends
- * back with its next poll.
+ * The queues, batches and workflow runs in the data of releases from 5c8facfa on. `place` is an opaque value that a
+ * worker sends back with its next poll.
  */
 import assert from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
 import { until } from '../helpers/dev-node.ts';
 import type { ApiClient } from '../helpers/fires.ts';
+import { type ExpiryTimes, hasExpired } from './content.ts';
 import { valueMismatches } from './shape.ts';
 
 type Item = Readonly<Record<string, unknown>>;
 type ByName<Value> = Readonly<Record<string, Value>>;
 
 export interface Backlog {
+  readonly lapses?: ExpiryTimes;
   readonly whole_runs: ByName<Item>;
   /** The runs whose delay, backoff or snooze ended within a day of the recording. */
   readonly timers: ByName<ByName<string>>;
@@ -37,7 +39,7 @@ interface RecordedQueue {
   readonly runs: readonly (readonly [id: string, digest: string, attempt: number, concurrencyKey: string | null])[];
 }
 
-interface Task {
+export interface Task {
   readonly execution: string;
   readonly run: string;
   readonly input: unknown;
@@ -69,17 +71,18 @@ export async function assertBacklog(released: Backlog, api: ApiClient): Promise<
   for (const batch of released.batches) await expect(`/v1/batches/${batch['id']}`, batch);
   for (const [id, items] of Object.entries(released.batch_results))
     await expect(`/v1/batches/${id}/results?limit=1000`, { items });
-  for (const workflow of released.workflows) await expect(`/v1/workflows/${workflow['id']}`, workflow);
+  for (const workflow of released.workflows)
+    if (!hasExpired(released.lapses, `workflow ${workflow['id']}`))
+      await expect(`/v1/workflows/${workflow['id']}`, workflow);
   await expect('/v1/join-tokens', released.join_tokens);
-  await expect('/v1/identities', released.identities);
+  const isLasting = ({ name }: Item): boolean => !hasExpired(released.lapses, `identity ${name}`);
+  const { items } = await api.call('GET', '/v1/identities');
+  assert.deepEqual(valueMismatches(items.filter(isLasting), released.identities.filter(isLasting), 'identities'), []);
 }
 
 /** Runs the backlog, to check state that no response exposes. */
 export async function drainBacklog({ use_queues: recorded, timers }: Backlog, api: ApiClient): Promise<void> {
-  for (const [key, id] of Object.entries(recorded.keys)) {
-    const { body } = await api.call('POST', '/v1/jobs/results/run', { body: { key } });
-    assert.deepEqual(valueMismatches(body, { repeated: true, run: { id } }, `key ${key}`), []);
-  }
+  await assertKeysHeld(recorded.keys, api);
   await api.call('POST', '/v1/resume?all=true');
   for (const [job, queue] of Object.entries(recorded.drain)) {
     const runs = queue.runs.filter(([id]) =>
@@ -105,7 +108,14 @@ export async function drainBacklog({ use_queues: recorded, timers }: Backlog, ap
     assert.equal((await api.call('GET', `/v1/workflows/${id}?wait=10s`)).body['state'], 'succeeded');
 }
 
-function assertDelivered({ runs, order }: RecordedQueue, delivered: readonly Task[]): void {
+export async function assertKeysHeld(runsByKey: ByName<string>, api: ApiClient): Promise<void> {
+  for (const [key, id] of Object.entries(runsByKey)) {
+    const { body } = await api.call('POST', '/v1/jobs/results/run', { body: { key } });
+    assert.deepEqual(valueMismatches(body, { repeated: true, run: { id } }, `key ${key}`), []);
+  }
+}
+
+export function assertDelivered({ runs, order }: RecordedQueue, delivered: readonly Task[]): void {
   assert.equal(delivered.length, runs.length);
   const byRun = new Map(delivered.map((work) => [work.run, work]));
   const lastResponses = new Map<string | null, number>();
@@ -120,7 +130,7 @@ function assertDelivered({ runs, order }: RecordedQueue, delivered: readonly Tas
 }
 
 /** Acts as a worker until `count` attempts have succeeded. */
-async function drain(api: ApiClient, job: string, count: number, slots: number): Promise<readonly Task[]> {
+export async function drain(api: ApiClient, job: string, count: number, slots: number): Promise<readonly Task[]> {
   const worker = { worker: randomBytes(16).toString('hex'), jobs: [job], slots, wait: '1s' };
   const delivered = new Map<string, Task>();
   const unacknowledged = new Set<string>();
@@ -143,7 +153,7 @@ async function drain(api: ApiClient, job: string, count: number, slots: number):
   return [...delivered.values()];
 }
 
-function digestOf(payload: unknown): string {
+export function digestOf(payload: unknown): string {
   return hash('sha256', canonicalJson(payload)).slice(0, 16);
 }
 

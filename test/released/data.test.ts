@@ -14,9 +14,17 @@ import { type ApiClient, assertNoGaps, type Fire } from '../helpers/fires.ts';
 import { freeJoinPort } from '../helpers/free-port.ts';
 import { findNatsServer, startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { bySize } from '../helpers/size.ts';
 import { type AdminContent, adminMismatches } from './admin-content.ts';
 import { assertBacklog, type Backlog, drainBacklog } from './backlog.ts';
 import { type Content, differences, readAllFires, readContent } from './content.ts';
+import {
+  assertFormat2Content,
+  assertInterruptedWork,
+  assertNatsLogins,
+  drainFormat2,
+  type Format2Content,
+} from './format-2-content.ts';
 import { type QueueContent, queueMismatches } from './queue-content.ts';
 import { exerciseQueue, type QueueUse } from './queue-use.ts';
 
@@ -74,11 +82,36 @@ test('a server and its agent open the queues and workflow runs stored by release
   for (const node of nodes.toReversed()) assert.equal((await node.stop()).code, 0);
 });
 
+test('a server and its agent open the data that release b9ba543a stored in format 2, and finish its work', async () => {
+  const released = await unpack('data-b9ba543a-single');
+  const content = released.content as Content & AdminContent & Backlog & Format2Content;
+  const nodes = await released.start();
+  const server = nodes[0] as DevNode;
+  await until('the server is ready', () => isReady(server), READY_MS_MAX);
+  const api = apiClientOf(server);
+
+  const current = await readContent(api);
+  // Only a sample of the runs of `mail` was recorded. The drain checks all of them.
+  const sample = new Set(content.runs['mail']?.map(({ id }) => id));
+  const runs = { ...current.runs, mail: current.runs['mail']?.filter(({ id }) => sample.has(id)) ?? [] };
+  assert.deepEqual(differences(content, { ...current, runs }, released.moving), []);
+  assert.deepEqual(await adminMismatches(content, api), []);
+  await assertBacklog(content, api);
+  await assertFormat2Content(content, api);
+  await assertNatsLogins(content, released.natsAddress);
+  await drainFormat2(content, api);
+  if (bySize({ quick: false, all: false, long: true })) await assertInterruptedWork(content, api);
+
+  for (const node of nodes.toReversed()) assert.equal((await node.stop()).code, 0);
+});
+
 interface ReleasedData {
   readonly content: Content;
   /** Jobs that are enabled and fall due later. */
   readonly moving: readonly string[];
   readonly needsNats: boolean;
+  /** The address of the built-in NATS, if the set uses it. */
+  readonly natsAddress: string;
   /** Starts the nodes with the recorded commands, on free ports. */
   start(natsUrl?: string): Promise<readonly DevNode[]>;
 }
@@ -93,12 +126,13 @@ async function unpack(name: string): Promise<ReleasedData> {
   };
   const folder = await temporaryDirectory();
   await promisify(execFile)('tar', ['xzf', `${source}.tgz`, '-C', folder]);
-  const peers = `--nats-peers 127.0.0.1:${await freeJoinPort()}`;
+  const natsAddress = `127.0.0.1:${await freeJoinPort()}`;
   const commands = manifest.start
     .filter((line) => line.startsWith('node '))
-    .map((line) => line.replace(/--nats-peers \S+/, peers));
+    .map((line) => line.replace(/--nats-peers \S+/, `--nats-peers ${natsAddress}`));
   return {
     ...manifest,
+    natsAddress,
     needsNats: manifest.start.some((line) => line.startsWith('nats-server ')),
     start: (natsUrl = '') => Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl))),
   };

@@ -27,9 +27,20 @@ export interface RecordedLog {
   readonly hashes: readonly { readonly index: number; readonly hash: number }[];
 }
 
-/** Throws at the first row hash that differs from the recorded one. Returns the final state. */
-export function replay(machine: StateMachine, { source, entries, terms, hashes }: RecordedLog): State {
-  const state = new machine.State(new MemoryDatabase({ label: 'state', clock: new VirtualClock(0) }).open());
+export interface Checkpoint {
+  readonly state: State;
+  /** Drives the state's storage. */
+  readonly clock: VirtualClock;
+}
+
+/** Throws at the first row hash that differs from the recorded one, and calls `onMatch` after each other one. */
+export async function replay(
+  machine: StateMachine,
+  { source, entries, terms, hashes }: RecordedLog,
+  onMatch?: (checkpoint: Checkpoint) => Promise<void>,
+): Promise<void> {
+  const clock = new VirtualClock(0);
+  const state = new machine.State(new MemoryDatabase({ label: 'state', clock }).open());
   let index = 0;
   for (const { index: lastIndex, hash } of hashes) {
     const types = new Set<string>();
@@ -42,8 +53,8 @@ export function replay(machine: StateMachine, { source, entries, terms, hashes }
       if (command !== null) types.add(command.type);
     }
     assert.equal(state.rowHash(), hash, `${source}: the rows differ after entry ${index} (${[...types].join(', ')})`);
+    await onMatch?.({ state, clock });
   }
-  return state;
 }
 
 export function readLogs(name: string): readonly RecordedLog[] {
