@@ -10,8 +10,9 @@
 import { CodedError } from '../base/errors.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { stalenessHeaders, stalenessWarning } from '../jobs/staleness.ts';
-import { authorizeRequest, redactSecrets, whileValid } from './access/authorize.ts';
+import { authorizeRequest, whileValid } from './access/authorize.ts';
 import { ACCESS_HANDLERS } from './access/handlers.ts';
+import { redactSecrets } from './access/redact.ts';
 import { AGENT_HANDLERS } from './agents/handlers.ts';
 import { listAttention } from './attention/handlers.ts';
 import { AUDIT_HANDLERS } from './audit/handlers.ts';
@@ -25,7 +26,7 @@ import { DKRON_HANDLERS } from './dkron/handlers.ts';
 import { DOCTOR_HANDLERS } from './doctor/handlers.ts';
 import { FAILURE_HANDLERS } from './failures/handlers.ts';
 import { UNTIL_HEADER } from './http-constants.ts';
-import { ignoredWarnings } from './ignored-input.ts';
+import { ignoredWarnings, jsonOf } from './ignored-input.ts';
 import { explainTime } from './jobs/explain-time.ts';
 import { readFailures, readMissedTimes } from './jobs/failures.ts';
 import { JOB_HANDLERS } from './jobs/handlers.ts';
@@ -65,6 +66,7 @@ import { handleRequestStream } from './runs/request-stream.ts';
 import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
 import { SEARCH_HANDLERS } from './search/handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
+import { rejectEmptySelectors, SELECTORS } from './selectors.ts';
 import { SIGN_IN_HANDLERS } from './sign-in/handlers.ts';
 import { WEBHOOK_HANDLERS } from './webhooks/handlers.ts';
 import { handleWorkerHeartbeat, handleWorkerPoll } from './workers/handlers.ts';
@@ -163,12 +165,14 @@ async function attempt(
   const { name, run, isRead, level = 1 } = operation;
   try {
     const { context, call: request } = await authorizeRequest(fullContext, transport, operation, given);
+    if (name in SELECTORS)
+      rejectEmptySelectors(name as OperationName, operation.fields ? Object(jsonOf(request)) : request.query);
     if (level > 1) await requireFeatureLevel(context, `'${name}'`, level);
     const answer =
       isRead === true
         ? await read(context, operation, request)
         : (rejectExpired(context, request) ?? (await run(context, request)));
-    return whileValid(context, request, redactSecrets(request.rights, answer));
+    return whileValid(context, request, operation.isUnredacted ? answer : redactSecrets(request.rights, answer));
   } catch (error) {
     return problemOf(error, fullContext.log, 'a request failed', { operation: name });
   }

@@ -68,6 +68,8 @@ export interface OperationDefinition {
   readonly changes?: 'jobs' | 'runs' | 'nodes' | 'limits' | 'cluster';
   /** The cluster feature level that the operation needs. The level rises once all servers are upgraded. Default: 1. */
   readonly level?: number;
+  /** The response hands tasks to a worker, which needs their real values whatever its role. */
+  readonly isUnredacted?: true;
   /** Needs no token; the handler authenticates the caller itself. */
   readonly isOpen?: true;
   /** Any server can answer from its local state; see `dispatch.ts`. */

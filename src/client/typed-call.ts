@@ -2,6 +2,7 @@
 
 import type { MapParam, OperationDefinition } from '../api/operation-definition.ts';
 import { COMMON_QUERY, OPERATIONS, type OperationName } from '../api/operation-table.ts';
+import { rejectEmptySelectors, SELECTORS } from '../api/selectors.ts';
 import { CodedError } from '../base/errors.ts';
 import type { ValueOf } from '../base/json/shape.ts';
 import { nearestName, withNearestName } from '../base/text/nearest-name.ts';
@@ -107,6 +108,8 @@ export function serializeCall<Name extends OperationName>(
   if (unknown.length > 0) warn(`${operation}: unknown members were ignored: ${text}`);
   const fields = pick(others, row.fields);
   const fullBody = Object.keys(fields).length === 0 ? body : { ...fields, ...(body as object | undefined) };
+  const fullQuery = { ...pick(others, known), ...query };
+  if (operation in SELECTORS) rejectEmptySelectors(operation, { ...fullQuery, ...Object(fullBody) });
   return {
     ...(name === undefined ? {} : { name }),
     ...(id === undefined ? {} : { id }),
@@ -115,7 +118,7 @@ export function serializeCall<Name extends OperationName>(
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     ...(signal && typeof signal === 'object' ? { signal } : {}),
     operation,
-    query: writeQuery({ ...pick(others, known), ...query }),
+    query: writeQuery(fullQuery),
     ...(fullBody === undefined ? {} : { body: JSON.stringify(fullBody) }),
   };
 }
@@ -127,7 +130,8 @@ function pick(members: Members, known: object = {}): Members {
 function writeQuery(query: Members): Readonly<Record<string, string>> {
   const fields = Object.entries(query).flatMap(([name, value]) => {
     if (value === undefined) return [];
-    if (typeof value !== 'object' || value === null) return [[name, String(value)]];
+    if (value instanceof Date) return [[name, value.toJSON() ?? String(value)]];
+    if (typeof value !== 'object' || value === null || Array.isArray(value)) return [[name, String(value)]];
     return Object.entries(value).map(([key, one]) => [`${name}[${key}]`, one]);
   });
   return Object.fromEntries(fields);

@@ -102,9 +102,16 @@ async function send(path: string, { method = 'GET', body, signal, headers }: Req
 
 export const encodeSegment = encodeURIComponent;
 
-/** Builds a query string, omitting empty values. */
-export function query(fields: Readonly<Record<string, string | number | null | undefined>>): string {
-  const given = Object.entries(fields).filter(([, value]) => value !== undefined && value !== null && value !== '');
+type QueryFields = Readonly<Record<string, string | number | null | undefined>>;
+
+/** Builds a query string from form fields, omitting the empty ones. */
+export function query(fields: QueryFields): string {
+  return selection(Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== '')));
+}
+
+/** Builds the query string that selects what a write affects. Omitting an empty value would widen the write. */
+export function selection(fields: QueryFields): string {
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined && value !== null);
   const text = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
   return text === '' ? '' : `?${text}`;
 }

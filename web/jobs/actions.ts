@@ -3,7 +3,7 @@ import { useMutation } from '@tanstack/react-query';
 import type { Job } from '../../src/api/job-schemas.ts';
 import type { ListedRun } from '../../src/api/runs/schemas.ts';
 import { isPaused, needsPayload } from '../api/api-types.ts';
-import { ApiError, encodeSegment, fetchJson, isOutcomeUnknown, query, type Reply } from '../api/client.ts';
+import { ApiError, encodeSegment, fetchJson, isOutcomeUnknown, query, type Reply, selection } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { client } from '../api/queries.ts';
 import { count } from '../format/text.ts';
@@ -30,7 +30,7 @@ export const resumeJob: JobAction = async (job) => resumeResult((await post(job,
 export function resumeLabel(label: string): JobAction {
   const [key = '', value = ''] = label.split(/=(.*)/s, 2);
   return async (job) => {
-    await fetchJson(`/v1/resume${query({ [`metadata[${key}]`]: value })}`, { method: 'POST' });
+    await fetchJson(`/v1/resume${selection({ [`metadata[${key}]`]: value })}`, { method: 'POST' });
     return resumeResult((await fetchJson<Job>(`/v1/jobs/${encodeSegment(job)}`)).body);
   };
 }

@@ -5,7 +5,7 @@ import { Link } from 'wouter';
 import type { Cluster, Links } from '../../src/api/cluster/schemas.ts';
 import type { Messages, WaitingMessage } from '../../src/api/notifications/schemas.ts';
 import type { Server } from '../api/api-types.ts';
-import { encodeSegment, fetchResponse, query } from '../api/client.ts';
+import { encodeSegment, fetchResponse, selection } from '../api/client.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
 import { FAST_POLL_MS, SLOW_POLL_MS, useApi, useWrites } from '../api/queries.ts';
 import { Card, ErrorMessage, PageHeader } from '../components/card.tsx';
@@ -26,7 +26,7 @@ export function ClusterPage() {
   const orders = useWrites();
   const { may, isLimited } = usePermissions();
   const transferTo = (name: string) =>
-    orders.mutate([{ method: 'POST', path: `/v1/cluster/transfer${query({ to: name })}` }], {
+    orders.mutate([{ method: 'POST', path: `/v1/cluster/transfer${selection({ to: name })}` }], {
       onSuccess: () => showToast(`${name} is now the leader.`),
     });
   const add = (name: string) =>

@@ -1,7 +1,7 @@
 /** Retries or discards kept failures, in requests that are short enough for proxies. */
 import { type UseMutationResult, useMutation } from '@tanstack/react-query';
 import type { DiscardedFailures, RetriedFailures } from '../../src/api/failures/schemas.ts';
-import { ApiError, encodeSegment, fetchJson, query } from '../api/client.ts';
+import { ApiError, encodeSegment, fetchJson, selection } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { client } from '../api/queries.ts';
 import { showToast } from '../components/toast.ts';
@@ -33,7 +33,7 @@ async function perform(job: string, { verb, filter }: FailureAction): Promise<st
   let cursor: string | null = null;
   const summary = (): string => `${verb === 'retry' ? 'Retried' : 'Discarded'} ${count(done, 'failed run')}.`;
   do {
-    const path: string = `/v1/queues/${encodeSegment(job)}/failures/${verb}${query({ ...filter, timeout: '15s', cursor })}`;
+    const path: string = `/v1/queues/${encodeSegment(job)}/failures/${verb}${selection({ ...filter, timeout: '15s', cursor })}`;
     const { body } = await fetchJson<RetriedFailures | DiscardedFailures>(path, { method: 'POST' });
     if ('retried' in body) {
       done += body.retried;

@@ -4,7 +4,7 @@ import { type ReactNode, useState } from 'react';
 import type { FailureGroup } from '../../src/api/failures/schemas.ts';
 import type { Queue } from '../../src/api/queues/schemas.ts';
 import type { PromotedRuns } from '../../src/api/repairs/schemas.ts';
-import { encodeSegment, fetchJson, query } from '../api/client.ts';
+import { encodeSegment, fetchJson, selection } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { Allowed } from '../api/permissions.ts';
 import { client } from '../api/queries.ts';
@@ -25,7 +25,7 @@ export function RunNowButton({ queue, only, group, isCut = false }: RunNowButton
   const isCrossOrigin = useOriginError() !== undefined;
   const [isAsking, setIsAsking] = useState(false);
   const { mutate, reset, isPending, error } = useMutation({
-    mutationFn: () => promote(queue.name, { only, group: group?.id ?? '' }),
+    mutationFn: () => promote(queue.name, { only, ...(group && { group: group.id }) }),
     onSuccess: (runs) => {
       setIsAsking(false);
       showToast(`${count(runs, 'run is', 'runs are')} due now.`);
@@ -74,7 +74,7 @@ async function promote(job: string, filter: Readonly<Record<string, string>>): P
   let runs = 0;
   let cursor: string | null = null;
   do {
-    const path: string = `/v1/queues/${encodeSegment(job)}/run-now${query({ ...filter, timeout: '15s', cursor })}`;
+    const path: string = `/v1/queues/${encodeSegment(job)}/run-now${selection({ ...filter, timeout: '15s', cursor })}`;
     const { body } = await fetchJson<PromotedRuns>(path, { method: 'POST' });
     runs += body.promoted;
     cursor = body.next;

@@ -127,7 +127,7 @@ function InputField({ name, input, value, onChange }: InputFieldProps) {
         <input
           id={id}
           value={value}
-          {...(type === 'number' ? { type, step: 'any', required: true } : {})}
+          {...(type === 'number' && input.default !== '***' ? { type, step: 'any', required: true } : {})}
           onChange={({ target }) => onChange(target.value)}
         />
       ) : (

@@ -3,7 +3,7 @@
 import { type ReactNode, useState } from 'react';
 import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
 import { isWorkflowFinished } from '../../src/jobs/workflows/workflow.ts';
-import { encodeSegment, query } from '../api/client.ts';
+import { encodeSegment, selection } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { useWrites } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
@@ -94,7 +94,7 @@ function Confirmation({ action: { verb, workflow, from, only }, zone, onClose }:
   const name = `${workflow.job}, ${formatTimeWithZone(workflow.logical_time, zone)}`;
   const send = (): void =>
     writes.mutate(
-      [{ method: 'POST', path: `/v1/workflows/${encodeSegment(workflow.id)}/${verb}${query({ from, only })}` }],
+      [{ method: 'POST', path: `/v1/workflows/${encodeSegment(workflow.id)}/${verb}${selection({ from, only })}` }],
       {
         onSuccess: () => {
           // Closing the element restores the focus, and calls `onClose`.

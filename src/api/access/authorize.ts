@@ -7,10 +7,8 @@
 
 import type { Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import type { Json } from '../../jobs/job.ts';
 import { isAtLeast, type Role } from '../../jobs/role.ts';
-import { withoutPlainSecrets } from '../../jobs/secrets/plain-secrets.ts';
-import { isJsonObject, type JsonOut, parseJson, RawJson, writeJson } from '../json.ts';
+import { isJsonObject, parseJson } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { readFields } from '../query.ts';
 import { plain } from '../query-parsers.ts';
@@ -194,58 +192,4 @@ export async function isValid({ access, clock }: Checking, token: Credential): P
 
 function unauthorized({ clock }: Checking, token: Credential): CodedError {
   return invalidatedTokenError(token, clock.now());
-}
-
-/** Redacts plaintext secrets in jobs for clients below the operator role. */
-export function redactSecrets(rights: Pick<CallerPermissions, 'role'> | undefined, answer: ApiResponse): ApiResponse {
-  if (maySeeSecrets(rights) || answer.body === undefined) return answer;
-  return { ...answer, body: redactIn(answer.body) };
-}
-
-/** Redacts a payload's JSON text before it is cut for a preview, after which `redactSecrets` could not parse it. */
-export function redactPayload(rights: Pick<CallerPermissions, 'role'> | undefined, json: string): string {
-  return maySeeSecrets(rights) ? json : writeJson(redactRaw('payload', new RawJson(json)));
-}
-
-function maySeeSecrets(rights: Pick<CallerPermissions, 'role'> | undefined): boolean {
-  return rights === undefined || isAtLeast(rights.role, 'operator');
-}
-
-/** Job and run fields that can contain secrets, at any depth of a response. */
-const SENSITIVE_FIELDS: ReadonlySet<string> = new Set([
-  'command',
-  'executor_config',
-  'env',
-  'headers',
-  'processors',
-  'webhook_secret',
-]);
-
-function redactIn(value: JsonOut): JsonOut {
-  if (Array.isArray(value)) return value.map(redactIn);
-  if (value === null || typeof value !== 'object' || value instanceof RawJson) return value;
-  const fields = Object.entries(value as Readonly<Record<string, JsonOut>>);
-  return Object.fromEntries(fields.map(([name, own]) => [name, redactField(name, own)]));
-}
-
-function redactField(name: string, value: JsonOut): JsonOut {
-  if (name === 'payload' && value instanceof RawJson) return redactRaw(name, value);
-  return SENSITIVE_FIELDS.has(name) ? redactOptions(name, value) : redactIn(value);
-}
-
-function redactOptions(path: string, value: JsonOut): JsonOut {
-  if (value === null || typeof value !== 'object' || Array.isArray(value))
-    return withoutPlainSecrets(path, value as Json);
-  const options = Object.entries(value as Readonly<Record<string, JsonOut>>).map(([name, own]) => {
-    const ownPath = `${path}.${name}`;
-    return [name, own instanceof RawJson ? redactRaw(ownPath, own) : withoutPlainSecrets(ownPath, own as Json)];
-  });
-  return Object.fromEntries(options);
-}
-
-/** Keeps the original JSON text unless something is redacted. */
-function redactRaw(path: string, value: RawJson): JsonOut {
-  const read = JSON.parse(value.text) as Json;
-  const hidden = withoutPlainSecrets(path, read);
-  return JSON.stringify(hidden) === JSON.stringify(read) ? value : hidden;
 }

@@ -3,11 +3,13 @@
 import type { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { decodeText } from '../../base/text/decode.ts';
+import { MASK } from '../../base/text/mask.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import { subjectsOverlap } from '../../jobs/fields/start-fields.ts';
 import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
+import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
 import { requiredInputs } from '../../jobs/values/inputs.ts';
@@ -49,6 +51,7 @@ export async function prepareJob(
   const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
   const { job, warnings } = readJobDocument(document, checking, request.name === '' ? undefined : request.name);
+  if (job.inputs !== null) await refuseMaskedDefaults(context, job);
   if (level < levelOf('overlapping-subjects')) refuseOverlappingSubjects(job);
   // Older servers would run the job without an approval, or never run the cleanup.
   if (job.approveWithinMs !== null) await requireFeatureLevel(context, 'approve_within', levelOf('approvals'));
@@ -73,6 +76,20 @@ export async function prepareJob(
       ...notRun,
     ],
   };
+}
+
+/** A job exported with a viewer token must not overwrite real defaults. Otherwise `***` is a valid placeholder. */
+async function refuseMaskedDefaults({ backend }: ApiContext, { name, inputs }: Job): Promise<void> {
+  const masked = maskedSecrets('inputs', inputs as Json);
+  if (masked.length === 0) return;
+  const stored = ((await backend.jobs.get(name))?.job.job.inputs ?? null) as Json;
+  const [secrets, placeholders] = [plainSecrets('inputs', stored), maskedSecrets('inputs', stored)];
+  const field = masked.find((path) => secrets.includes(path) && !placeholders.includes(path));
+  if (field === undefined) return;
+  const allowed = 'the secret, or secret:NAME for one that is stored';
+  throw invalid(`job ${shorten(name, 60)}`, [
+    { field, value: MASK, allowed, message: 'is a masked secret, not the real value' },
+  ]);
 }
 
 /** Older servers would start a run for each matching subject. */

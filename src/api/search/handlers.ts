@@ -1,6 +1,6 @@
 import { textMatcher } from '../../base/text/text-matcher.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
-import { redactPayload } from '../access/authorize.ts';
+import { redactPayload } from '../access/redact.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, jobWallClock } from '../request.ts';

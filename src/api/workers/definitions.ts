@@ -190,6 +190,7 @@ export const WORKER_OPERATIONS = {
   work: {
     does: 'polls for work on jobs with the `worker` executor: reports results and receives new attempts',
     role: 'runner',
+    isUnredacted: true,
     http: ['POST /v1/work'],
     nats: 'job.work',
     body: WORKER_CALL,

@@ -122,7 +122,20 @@ function parseSyntaxError(message: string, text: string): { readonly reason: str
   }
   const [, reason = message, isCut, shown = ''] = /^(Unexpected token .+?), (\.{3})?"(.*)"/su.exec(message) ?? [];
   if (isCut !== undefined) return { reason, position: text.indexOf(shown) + 10 };
-  return shown.length < text.length ? { reason, position: shown.length - 10 } : { reason: message };
+  if (shown === '') return { reason, ...(message.startsWith('Unexpected end') && { position: text.trimEnd().length }) };
+  return { reason, position: shown.length < text.length ? shown.length - 10 : unexpectedTokenIn(text) };
+}
+
+/** V8 quotes a short text whole, so find the first prefix that has the error. */
+function unexpectedTokenIn(text: string): number {
+  for (let position = 0; position < text.length; position += 1) {
+    try {
+      JSON.parse(text.slice(0, position + 1));
+    } catch (error) {
+      if (messageOf(error).startsWith('Unexpected token')) return position;
+    }
+  }
+  return 0;
 }
 
 /** Counts the leading bytes that are the rest of a truncated UTF-8 character. */

@@ -6,6 +6,7 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { table } from './common/output.ts';
 import { type ClientFlags, cellText, clientGroup, readText, requestAction, sessionAction } from './common/session.ts';
+import { printError } from './common/terminal.ts';
 
 interface SetFlags extends ClientFlags {
   readonly file?: string;
@@ -74,12 +75,12 @@ function withoutLineEnd(text: string): string {
 }
 
 function readHidden(question: string): Promise<string> {
-  process.stderr.write(question);
+  printError(question);
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines = createInterface({ input: process.stdin, output: silent, terminal: true });
   return new Promise((resolve, reject) => {
     const end = (): void => {
-      process.stderr.write('\n');
+      printError('\n');
       lines.close();
     };
     lines.once('line', (line) => {

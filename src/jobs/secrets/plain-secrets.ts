@@ -14,6 +14,7 @@ export type OnSecretFound = (path: string, secret: string) => void;
 export function withoutPlainSecrets(path: string, value: Json, found: OnSecretFound = () => {}): Json {
   if (typeof value === 'string') return hideText(path, value, found);
   if (Array.isArray(value)) return value.map((item) => withoutPlainSecrets(path, item, found));
+  if (INPUT_PATH.test(path)) return hideInput(path, value, found);
   if (!isJsonMap(value)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([name, own]) => [name, withoutPlainSecrets(`${path}.${name}`, own, found)]),
@@ -33,6 +34,15 @@ export function maskedSecrets(path: string, value: Json): readonly string[] {
     if (secret.trim() === MASK) paths.add(one);
   });
   return [...paths];
+}
+
+const INPUT_PATH = /^inputs\.[^.]+$/;
+
+/** Masks an input's number, or its declared default. A list of `allowed` values is a menu for callers, and no secret. */
+function hideInput(path: string, value: Json, found: OnSecretFound): Json {
+  if (typeof value === 'number') return hideText(path, String(value), found) === MASK ? MASK : value;
+  if (!isJsonMap(value) || value['default'] === undefined || value['allowed'] !== undefined) return value;
+  return { ...value, default: withoutPlainSecrets(path, value['default'], found) };
 }
 
 function hideText(path: string, text: string, found: OnSecretFound): string {

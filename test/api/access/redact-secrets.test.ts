@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { redactSecrets } from '../../../src/api/access/authorize.ts';
+import { redactSecrets } from '../../../src/api/access/redact.ts';
 import { planJobs } from '../../../src/api/jobs/plan-jobs.ts';
 import { RawJson, writeJson } from '../../../src/api/json.ts';
 import type { Role } from '../../../src/jobs/role.ts';

@@ -101,8 +101,8 @@ test('a syntax error in a later JSON document reports its line in the whole file
   assert.throws(() => parseJsonTexts('{"a": 1}\n\n{ "b": "c" "d": 1 }', 'a file'), { message });
 });
 
-test('a syntax error without a known position quotes the short input instead of guessing a position', () => {
+test('a syntax error in a short input has a position too, although V8 gives none', () => {
   assert.throws(() => parseJsonText('{"a": x}', 'a file'), {
-    message: /^a file is not JSON: Unexpected token 'x', "\{"a": x\}"/,
+    message: /^a file is not JSON: line 1, column 7: Unexpected token 'x'$/,
   });
 });

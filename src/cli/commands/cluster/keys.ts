@@ -6,6 +6,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { DEFAULT_PUBLISHER, PUBLISHER_NAME, PUBLISHER_NAMES, publisherLogin } from '../../../startup/nats-logins.ts';
 import { deriveApiToken, readKey } from '../../../startup/secret-bytes.ts';
 import { fail } from '../common/session.ts';
+import { printError, printOut } from '../common/terminal.ts';
 
 const KEY_BYTES = 32;
 
@@ -51,7 +52,7 @@ function publisherVariables(name: string, key: Uint8Array): string {
   if (!PUBLISHER_NAME.test(name)) throw new CodedError('invalid', `a publisher name has ${PUBLISHER_NAMES}`);
   const { user, password, inboxPrefix } = publisherLogin(name, key);
   if (name !== DEFAULT_PUBLISHER)
-    process.stderr.write(`this login works only if all servers are started with --nats-publishers ${name}\n`);
+    printError(`this login works only if all servers are started with --nats-publishers ${name}\n`);
   return `NATS_USER=${user}\nNATS_PASSWORD=${password}\nNATS_INBOX_PREFIX=${inboxPrefix}\n`;
 }
 
@@ -86,7 +87,7 @@ function readKeyFile(file: string): Uint8Array {
 
 async function printResult(act: () => string | Promise<string>): Promise<void> {
   try {
-    process.stdout.write(await act());
+    printOut(await act());
   } catch (error) {
     fail(error);
   }

@@ -9,6 +9,7 @@ import type { Recovered } from '../../../format-1/contract.ts';
 import { IS_FORMAT_2_ENABLED, needsFrozenServer, withFrozenServer } from '../../../format-1/system-frozen-server.ts';
 import { formatTime } from '../common/output.ts';
 import { fail } from '../common/session.ts';
+import { printOut } from '../common/terminal.ts';
 
 interface RecoverFlags {
   readonly dataDir?: string;
@@ -28,7 +29,7 @@ export function addRecoverCommand(cluster: Command): void {
     )
     .action(async (flags: RecoverFlags) => {
       try {
-        process.stdout.write(await recover(flags, cluster.parent?.version() ?? ''));
+        printOut(await recover(flags, cluster.parent?.version() ?? ''));
       } catch (error) {
         fail(error, flags);
       }

@@ -6,6 +6,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { describeBacklog } from '../../../jobs/runs/queue-purge.ts';
 import type { Session } from './session.ts';
+import { escapeControls } from './terminal.ts';
 
 export function isInteractive(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true;
@@ -16,7 +17,7 @@ export async function confirm(question: string, undone: string): Promise<void> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   // Ctrl-D closes the interface without an answer.
   const closed = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
-  const answer = await Promise.race([terminal.question(`${question} [y/N] `).catch(() => ''), closed]);
+  const answer = await Promise.race([terminal.question(`${escapeControls(question)} [y/N] `).catch(() => ''), closed]);
   terminal.close();
   if (!/^\s*y(?:es)?\s*$/i.test(answer)) throw new CodedError('invalid', undone);
 }

@@ -1,12 +1,13 @@
 /** The flags that give a run its payload, inputs and other overrides. */
 import type { Command } from 'commander';
 import { RawJson, writeJson } from '../../../api/json.ts';
-import { CodedError } from '../../../base/errors.ts';
-import { isJson } from '../../../base/text/decode.ts';
+import { CodedError, messageOf } from '../../../base/errors.ts';
+import { parseJsonText } from '../../../base/text/decode.ts';
 import type { ClientCall } from '../../../client/client.ts';
+import { takesJson } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import type { Json } from '../../../jobs/job.ts';
 import { pairs } from './name-values.ts';
-import { collect, readText } from './session.ts';
+import { collect, type Reporter, readText } from './session.ts';
 
 export interface PayloadFlags {
   readonly payload?: string;
@@ -22,20 +23,34 @@ export interface OverrideFlags extends PayloadFlags {
 }
 
 export function overridesOf(
-  { command, env, payload, input, tag, node }: OverrideFlags,
-  isJsonPayload = false,
+  { command, env, payload, input, tag, node }: Omit<OverrideFlags, 'payload'> & { readonly payload?: Payload },
   terms: Readonly<Record<string, Json | undefined>> = {},
 ): Pick<ClientCall, 'body'> {
   const change = writeJson({
     command,
     env: env && pairs('--env', env),
-    payload: isJsonPayload && payload !== undefined && isJson(payload) ? new RawJson(payload) : payload,
+    payload,
     inputs: input && pairs('--input', input),
     tags: tag && pairs('--tag', tag),
     node,
     ...terms,
   });
   return change === '{}' ? {} : { body: change };
+}
+
+type Payload = RawJson | string | undefined;
+
+/** Only functions and workers take JSON; all other executors get the payload verbatim. Warns of malformed JSON. */
+export function payloadFor(executor: unknown, { payload, payloadFile }: PayloadFlags, warn: Reporter['warn']): Payload {
+  if (payload === undefined || !takesJson(String(executor))) return payload;
+  try {
+    parseJsonText(payload, (payloadFile ?? '-') === '-' ? 'the payload' : `the payload in ${payloadFile}`);
+    return new RawJson(payload);
+  } catch (error) {
+    const isMeantAsJson = /^\s*[{[]/.test(payload) || /\.json$/i.test(payloadFile ?? '');
+    if (isMeantAsJson) warn(`${messageOf(error)}; it is sent as a string`);
+    return payload;
+  }
 }
 
 export function addPayloadFlags(command: Command): Command {

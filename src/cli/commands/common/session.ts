@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { Command } from 'commander';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
+import { rejectEmptySelectors } from '../../../api/selectors.ts';
 import { CodedError, messageOf, stackOf } from '../../../base/errors.ts';
 import { decodeText } from '../../../base/text/decode.ts';
 import { URL_DEFAULT } from '../../../client/addresses.ts';
@@ -25,6 +26,7 @@ import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
 import { type SavedContext, selectContext } from './contexts.ts';
 import { type Address, connectionFlags, readCaPin, withScheme } from './server-address.ts';
 import { withSuggestion } from './suggestions.ts';
+import { printError, printOut } from './terminal.ts';
 
 /** A JSON object in a request or response, such as a job. */
 export type Document = Readonly<Record<string, unknown>>;
@@ -116,7 +118,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
         if (warning !== undefined) reporter.warn(`${about}${warning}`);
         return reply;
       },
-      print: (text) => void process.stdout.write(text),
+      print: (text) => printOut(text),
     });
   } catch (error) {
     // With --json, keep the server's message unchanged.
@@ -143,8 +145,20 @@ export function sessionAction<Flags extends ClientFlags>(
 ): Command {
   return withClientFlags(command).action(() => {
     const flags = command.opts<Flags>();
-    return withSession(flags, (session) => action(session, flags, ...command.args));
+    return withSession(flags, (session) => {
+      rejectEmptySelectors(`carillon ${command.parent?.name()} ${command.name()}`, givenTo(command));
+      return action(session, flags, ...command.args);
+    });
   });
+}
+
+/** The values on the command line, by `--flag` and `<argument>`. */
+function givenTo(command: Command): Document {
+  const { options, registeredArguments, args, processedArgs } = command;
+  return Object.fromEntries([
+    ...options.map((option) => [option.long, command.getOptionValue(option.attributeName())]),
+    ...registeredArguments.slice(0, args.length).map((one, index) => [`<${one.name()}>`, processedArgs[index]]),
+  ]);
 }
 
 /** Processes each item, continuing after errors that concern only that item. Returns the exit code. */
@@ -297,10 +311,7 @@ export interface Reporter {
 }
 
 /** Writes to stderr. With `--json`, each line is `{"code", "message"}`, `{"warning"}` or `{"note"}`. */
-export function createReporter(
-  isJson: boolean,
-  write: (text: string) => void = (text) => void process.stderr.write(text),
-): Reporter {
+export function createReporter(isJson: boolean, write: (text: string) => void = printError): Reporter {
   const writeLine = (value: Readonly<Record<string, string>>): void => write(`${JSON.stringify(value)}\n`);
   if (isJson) {
     return {

@@ -7,6 +7,7 @@ import { CLIENT_FAILED } from '../../exit-codes.ts';
 import type { Imported, ImportedJob, Note } from '../../import/import.ts';
 import { LABEL, type PreviousJob } from '../../import/previous-jobs.ts';
 import { createReporter } from '../common/session.ts';
+import { printOut } from '../common/terminal.ts';
 
 export interface OutFlags {
   readonly out?: string;
@@ -23,7 +24,7 @@ export function writeImported(
 ): number {
   const voice = createReporter(flags.json === true);
   const { out } = flags;
-  if (out === undefined) process.stdout.write(textOf(jobs, flags));
+  if (out === undefined) printOut(textOf(jobs, flags));
   else writeFiles(out, jobs, flags);
   const all = [...notes, ...jobs.flatMap(notesOf)].sort((left, right) => Number(left.place) - Number(right.place));
   for (const note of all)

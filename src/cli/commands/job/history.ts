@@ -5,6 +5,7 @@ import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchList, fetchPages } from '../../../client/pagination.ts';
 import { duration, outputText, pastTime, relativeTime, table, zoneOfJob } from '../common/output.ts';
 import { type ClientFlags, cellText, definedFields, noteMore, sessionAction, wholeNumber } from '../common/session.ts';
+import { printError, printJobOutput } from '../common/terminal.ts';
 import { formatOutput } from '../run/finished-run.ts';
 
 type Row = Readonly<Record<string, unknown>>;
@@ -99,11 +100,12 @@ function took(row: Row): string {
 
 function printOutput(row: Row, print: (text: string) => void): void {
   const { text, cut, ending } = formatOutput(row);
-  print(`${outputText([{ node: cellText(row['node_name']), output: text }])}${ending}`);
-  if (cut !== undefined) process.stderr.write(`${cellText(row['id'])}: ${cut}\n`);
+  printJobOutput(outputText([{ node: cellText(row['node_name']), output: text }]));
+  print(ending);
+  if (cut !== undefined) printError(`${cellText(row['id'])}: ${cut}\n`);
   // Otherwise the empty output would suggest that the job prints nothing.
   if (cellText(row['outcome']) === '-')
-    process.stderr.write(`${cellText(row['id'])}: still running; its output is shown when it finishes\n`);
+    printError(`${cellText(row['id'])}: still running; its output is shown when it finishes\n`);
 }
 
 interface FiresFlags extends ClientFlags {

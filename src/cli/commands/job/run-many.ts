@@ -1,11 +1,10 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseReply, warningOf } from '../../../client/client.ts';
-import { takesJson } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import { describeRefusals, type RunProblem } from '../../../jobs/runs/describe-refusals.ts';
 import { ignoredFollowUp } from '../../../jobs/runs/ended-batch.ts';
 import { splitRuns } from '../../formats/run-list.ts';
-import { overridesOf } from '../common/override-flags.ts';
+import { overridesOf, payloadFor } from '../common/override-flags.ts';
 import {
   type ClientFlags,
   collect,
@@ -98,5 +97,5 @@ async function followUpField(session: Session, flags: ManyFlags): Promise<string
   }
   const job = payload === undefined ? {} : parseReply(await session.ask({ operation: 'get', name }));
   const given = { ...(payload === undefined ? {} : { payload }), ...(input === undefined ? {} : { input }) };
-  return `,"then":${overridesOf(given, takesJson(String(job['executor'])), { job: name }).body}`;
+  return `,"then":${overridesOf({ ...given, payload: payloadFor(job['executor'], given, session.warn) }, { job: name }).body}`;
 }

@@ -3,12 +3,17 @@ import { type Command, Option } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { type ClientCall, type ClientReply, isRequestError, parseReply, RUN_TIMEOUT } from '../../../client/client.ts';
-import { takesJson } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import { isFinished, type RunState } from '../../../jobs/run.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
 import { exitCodeOfRun, INTERRUPTED } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
-import { addPayloadFlags, type OverrideFlags, overridesOf, withPayloadFile } from '../common/override-flags.ts';
+import {
+  addPayloadFlags,
+  type OverrideFlags,
+  overridesOf,
+  payloadFor,
+  withPayloadFile,
+} from '../common/override-flags.ts';
 import { type ClientFlags, collect, type Session, sessionAction } from '../common/session.ts';
 import { printFinishedRun, type RunResponse } from '../run/finished-run.ts';
 import { watchRun } from '../run/logs.ts';
@@ -93,8 +98,7 @@ export async function runJob(session: Session, name: string, flags: RunFlags): P
   const mayExist = flags.requestId !== undefined || flags.key !== undefined;
   const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist || waitWorkflow);
   const job = isNamed || flags.payload !== undefined ? parseReply(await session.ask({ operation: 'get', name })) : {};
-  // Only functions and workers take JSON; all other executors get the payload verbatim.
-  const given = overridesOf(flags, takesJson(String(job['executor'])), terms);
+  const given = overridesOf({ ...flags, payload: payloadFor(job['executor'], flags, session.warn) }, terms);
   const call: RunCall = { operation: 'run', name, ...given, requestId: flags.requestId ?? crypto.randomUUID() };
   const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job['delay']);
   if (!flags.wait || (isLater && !waitWorkflow)) return enqueueRun(session, call, flags);
@@ -222,7 +226,7 @@ async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeou
     return 0;
   }
   if (run.executions === undefined) return throwUnfinished(session, { name: call.name, run, flags, isOver });
-  if (!session.isJson) printFinishedRun(session, run);
+  if (!session.isJson) printFinishedRun(run);
   const ofWorkflow = await finishWorkflow(session, run, flags, startedMs);
   return exitCodeOfRun(run.state, run.executions) || ofWorkflow;
 }

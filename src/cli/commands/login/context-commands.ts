@@ -4,6 +4,7 @@ import { redactUrl } from '../../../client/client.ts';
 import { contextNamed, readContexts, requestedContext, writeContexts } from '../common/contexts.ts';
 import { relativeTime, table } from '../common/output.ts';
 import { cellText, clientGroup, createReporter, fail } from '../common/session.ts';
+import { printOut } from '../common/terminal.ts';
 
 export function contextCommands(): Command {
   const context = clientGroup('context', 'list, select and remove the clusters saved by carillon login');
@@ -27,7 +28,7 @@ export function contextCommands(): Command {
 
 function print(act: () => string): void {
   try {
-    process.stdout.write(act());
+    printOut(act());
   } catch (error) {
     fail(error);
   }

@@ -28,6 +28,7 @@ import {
   withClientFlags,
   withSession,
 } from '../common/session.ts';
+import { printOut } from '../common/terminal.ts';
 import { signIn } from './browser-sign-in.ts';
 
 interface LoginFlags extends ClientFlags {
@@ -137,7 +138,7 @@ async function logOut(flags: ClientFlags): Promise<void> {
   const all = readContexts();
   const { token, user: _user, expires_at: _expiry, ...rest } = contextNamed(all, context.name);
   writeContexts({ ...all, contexts: all.contexts.map((one) => (one.name === rest.name ? rest : one)) });
-  process.stdout.write(token === undefined ? `not logged in to ${rest.name}\n` : `logged out of ${rest.name}\n`);
+  printOut(token === undefined ? `not logged in to ${rest.name}\n` : `logged out of ${rest.name}\n`);
   if (!token?.startsWith(SESSION_PREFIX)) return;
   await withSession({ saved: context }, async ({ ask }) => {
     await ask({ operation: 'sign-out' }).catch((error: unknown) => {

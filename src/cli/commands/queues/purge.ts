@@ -8,6 +8,7 @@ import { retrying } from '../../../client/retry.ts';
 import { describeBacklog, PURGED_KINDS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
 import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
+import { printProgress } from '../common/terminal.ts';
 
 interface PurgeFlags extends ClientFlags {
   readonly only?: PurgedKind;
@@ -51,7 +52,7 @@ export async function awaitPurge(session: Session, started: Purge): Promise<Purg
   let last = started;
   try {
     while (!last.done) {
-      if (showsProgress) process.stderr.write(`\r${last.runs - last.remaining} of ${last.runs} runs cancelled`);
+      if (showsProgress) printProgress(`${last.runs - last.remaining} of ${last.runs} runs cancelled`);
       await delay(POLL_MS);
       last = parseReply(await ask({ operation: 'queue-purge-get', name, query: { consistent: 'true' } })) as Purge;
     }
@@ -60,7 +61,7 @@ export async function awaitPurge(session: Session, started: Purge): Promise<Purg
     // The job has been deleted, and its runs with it.
     if (error.code !== 'not-found') throw new CodedError(error.code, `${error.message}\nthe purge continues`);
   } finally {
-    if (showsProgress) process.stderr.write('\r\x1b[K');
+    if (showsProgress) printProgress('');
   }
   return { ...started, remaining: 0, done: true };
 }

@@ -12,11 +12,10 @@ import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { requestParts } from '../../../client/request-parts.ts';
-import { takesJson } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { splitRuns } from '../../formats/run-list.ts';
 import { oneLine, relativeTime } from '../common/output.ts';
-import { overridesOf, type PayloadFlags, withPayloadFile } from '../common/override-flags.ts';
+import { overridesOf, type PayloadFlags, payloadFor, withPayloadFile } from '../common/override-flags.ts';
 import { type ClientFlags, readText, type Session, sessionAction } from '../common/session.ts';
 import { addEnqueueFlags, type EnqueueFlags, enqueueFields } from '../job/enqueue-flags.ts';
 import { addJobOptions, fieldsOf, type JobFlags } from '../job/put-options.ts';
@@ -66,7 +65,7 @@ Examples:
 
 /** Returns JSON texts, since parsing may round the numbers of a payload. */
 async function readSchedules(
-  { ask, note }: Session,
+  { ask, note, warn }: Session,
   name: string,
   key: string | undefined,
   flags: ScheduleFlags,
@@ -74,7 +73,7 @@ async function readSchedules(
   const { file, payload } = flags;
   const job = payload === undefined ? {} : parseReply(await ask({ operation: 'get', name }));
   const fields = { ...(fieldsOf(flags) as JsonMap), ...enqueueFields(flags), key };
-  const { body } = overridesOf(flags, takesJson(String(job['executor'])), fields);
+  const { body } = overridesOf({ ...flags, payload: payloadFor(job['executor'], flags, warn) }, fields);
   if (file === undefined && key !== undefined && body !== undefined) return [body];
   if (file === undefined || body !== undefined)
     throw new CodedError('invalid', 'specify either a key with --schedule and other flags, or only --file');

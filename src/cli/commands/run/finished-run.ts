@@ -4,7 +4,8 @@ import { type Ended, endingLine, withoutEndingLine } from '../../../api/runs/out
 import { reasonCodeOf } from '../../../jobs/runs/reason-code.ts';
 import { type EndedExecution, lastAttempts } from '../../exit-codes.ts';
 import { outputText } from '../common/output.ts';
-import { cellText, type Session } from '../common/session.ts';
+import { cellText } from '../common/session.ts';
+import { printError, printJobOutput } from '../common/terminal.ts';
 
 export interface RunResponse extends RunEnd {
   readonly begins_at?: string;
@@ -15,17 +16,17 @@ export interface RunResponse extends RunEnd {
 interface RunExecution extends EndedExecution, AttemptEnd, WithOutput {}
 
 /** Prints the job's output to stdout and everything else to stderr. */
-export function printFinishedRun({ print }: Pick<Session, 'print'>, run: RunResponse): void {
+export function printFinishedRun(run: RunResponse): void {
   const last = lastAttempts(run.executions ?? []);
   const shown = last.map((execution) => ({ node: execution.node_name, ...formatOutput(execution) }));
-  print(outputText(shown.map(({ node, text }) => ({ node, output: text }))));
-  for (const { node, cut } of shown) if (cut !== undefined) process.stderr.write(`${node}: ${cut}\n`);
+  printJobOutput(outputText(shown.map(({ node, text }) => ({ node, output: text }))));
+  for (const { node, cut } of shown) if (cut !== undefined) printError(`${node}: ${cut}\n`);
   explain(run, last);
 }
 
 function explain(run: RunResponse, last: readonly RunExecution[]): void {
-  for (const execution of last) process.stderr.write(endText(execution));
-  if (last.length === 0) process.stderr.write(runEndText(run));
+  for (const execution of last) printError(endText(execution));
+  if (last.length === 0) printError(runEndText(run));
 }
 
 interface AttemptEnd {

@@ -8,6 +8,7 @@ import { resumableEvents } from '../../../client/retry.ts';
 import { isFinished } from '../../../jobs/run.ts';
 import { exitCodeOfRun } from '../../exit-codes.ts';
 import { type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
+import { escapeControls, printJobOutput } from '../common/terminal.ts';
 import { endText, printFinishedRun, resultLine, runEndText } from './finished-run.ts';
 import { waitUntilFinished } from './wait.ts';
 import { noteSilence } from './waiting-notes.ts';
@@ -52,11 +53,11 @@ async function showLogs(
   for await (const { text } of resumableEvents(session, { operation: 'logs', id, query })) {
     // Over NATS, keep-alives arrive as `waiting` events.
     if (!text.startsWith('{"type":"waiting"')) onEvent();
-    if (session.isJson) await write(process.stdout, `${text}\n`);
+    if (session.isJson) await write(process.stdout, escapeControls(`${text}\n`));
     else {
-      const { output, note } = printer.print(parseExactly(text) as LogEvent);
+      const { output, errorOutput = '', note } = printer.print(parseExactly(text) as LogEvent);
       await write(process.stdout, output);
-      await write(process.stderr, note);
+      await write(process.stderr, errorOutput + escapeControls(note));
     }
     // The pipe was closed, as by `| head`.
     if (!process.stdout.writable) break;
@@ -71,17 +72,19 @@ export async function watchRun(session: Session, id: string, timeout?: string): 
   const shown = showLogs(session, id, { follow: true }, printer).catch(() => undefined);
   const { run } = await waitUntilFinished(session, id, timeout);
   await shown;
-  if (!printer.hasPrinted && !session.isJson) printFinishedRun(session, run);
+  if (!printer.hasPrinted && !session.isJson) printFinishedRun(run);
   return exitCodeOfRun(run.state, run.executions ?? []);
 }
 
 /** Waits for the write to complete, so that a slow reader causes backpressure rather than buffering. */
 function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
-  return text === '' ? Promise.resolve() : new Promise((resolve) => void stream.write(text, () => resolve()));
+  return text === '' ? Promise.resolve() : new Promise((resolve) => printJobOutput(text, stream, () => resolve()));
 }
 
 export interface Printed {
   readonly output: string;
+  /** The job's own stderr. */
+  readonly errorOutput?: string;
   /** For stderr. */
   readonly note: string;
 }
@@ -108,17 +111,19 @@ class LogPrinter {
         this.#errorLines = new OutputLines(event.run.targets > 1);
         return NOTHING;
       case 'output':
-        if (event.stream === 'err') return { output: '', note: this.#errorLines.take(event) };
+        if (event.stream === 'err') return { output: '', errorOutput: this.#errorLines.take(event), note: '' };
         return { output: this.#lines.take(event), note: '' };
       case 'gap':
         return {
           output: this.#lines.rest(event),
-          note: `${this.#errorLines.rest(event)}${event.node_name}: ${gapText(event)}\n`,
+          errorOutput: this.#errorLines.rest(event),
+          note: `${event.node_name}: ${gapText(event)}\n`,
         };
       case 'execution-ended':
         return {
           output: this.#lines.rest(event) + this.#resultText(event),
-          note: this.#errorLines.rest(event) + endText(event),
+          errorOutput: this.#errorLines.rest(event),
+          note: endText(event),
         };
       case 'end':
         // If the stream of a followed run ends without a final state, retention has deleted the run.

@@ -4,8 +4,13 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply, type SendRequest } from '../../../client/client.ts';
 import { fetchPages } from '../../../client/pagination.ts';
-import { takesJson } from '../../../jobs/executor-kinds/executor-kinds.ts';
-import { addPayloadFlags, overridesOf, type PayloadFlags, withPayloadFile } from '../common/override-flags.ts';
+import {
+  addPayloadFlags,
+  overridesOf,
+  type PayloadFlags,
+  payloadFor,
+  withPayloadFile,
+} from '../common/override-flags.ts';
 import { collect, forEachItem, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
 import { type ListFlags, listQuery } from './list.ts';
 
@@ -50,9 +55,9 @@ Examples:
   });
 }
 
-async function retryOne({ ask, isJson, print }: Session, id: string, flags: PayloadFlags): Promise<void> {
-  const isJsonPayload = flags.payload !== undefined && takesJson(await executorOf(ask, id));
-  const reply = await ask({ operation: 'run-retry', id, ...overridesOf(flags, isJsonPayload) });
+async function retryOne({ ask, isJson, print, warn }: Session, id: string, flags: PayloadFlags): Promise<void> {
+  const payload = flags.payload === undefined ? undefined : payloadFor(await executorOf(ask, id), flags, warn);
+  const reply = await ask({ operation: 'run-retry', id, ...overridesOf({ ...flags, payload }) });
   print(isJson ? `${reply.text}\n` : outcomeText(parseReply(reply) as unknown as RetriedRun));
 }
 

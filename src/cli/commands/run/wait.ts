@@ -87,7 +87,7 @@ export function acrossRestarts(session: Session, advice: string): Session {
 export async function waitForRun(session: Session, id: string, timeout: string): Promise<number> {
   const { run, text } = await waitUntilFinished(session, id, timeout);
   if (session.isJson) session.print(`${text}\n`);
-  else printFinishedRun(session, run);
+  else printFinishedRun(run);
   return exitCodeOfRun(run.state, run.executions ?? []);
 }
 

@@ -1,0 +1,72 @@
+/** Masks plaintext secrets for callers below the operator role. `dispatch.ts` applies it to responses and their events. */
+
+import type { Json } from '../../jobs/job.ts';
+import { isAtLeast } from '../../jobs/role.ts';
+import { withoutPlainSecrets } from '../../jobs/secrets/plain-secrets.ts';
+import { type JsonOut, RawJson, writeJson } from '../json.ts';
+import type { ApiResponse, StreamEvent } from '../request.ts';
+import type { CallerPermissions } from './credentials.ts';
+
+export function redactSecrets(rights: Pick<CallerPermissions, 'role'> | undefined, answer: ApiResponse): ApiResponse {
+  if (maySeeSecrets(rights)) return answer;
+  if (answer.events !== undefined) redactEvents(answer.events);
+  return { ...answer, body: redactIn(answer.body) };
+}
+
+/** In place, because a wrapping generator would pass on `return` only between two events. */
+function redactEvents(events: AsyncGenerator<StreamEvent>): void {
+  const next = events.next.bind(events);
+  events.next = async (): Promise<IteratorResult<StreamEvent>> => {
+    const result = await next();
+    return result.done === true ? result : { done: false, value: redactIn(result.value as JsonOut) as StreamEvent };
+  };
+}
+
+/** Redacts a payload's JSON text before it is cut for a preview, after which `redactSecrets` could not parse it. */
+export function redactPayload(rights: Pick<CallerPermissions, 'role'> | undefined, json: string): string {
+  return maySeeSecrets(rights) ? json : writeJson(redactRaw('payload', new RawJson(json)));
+}
+
+function maySeeSecrets(rights: Pick<CallerPermissions, 'role'> | undefined): boolean {
+  return rights === undefined || isAtLeast(rights.role, 'operator');
+}
+
+/** Job and run fields that can contain secrets, at any depth of a response. */
+const SENSITIVE_FIELDS: ReadonlySet<string> = new Set([
+  'command',
+  'executor_config',
+  'env',
+  'headers',
+  'inputs',
+  'processors',
+  'webhook_secret',
+]);
+
+function redactIn(value: JsonOut): JsonOut {
+  if (Array.isArray(value)) return value.map(redactIn);
+  if (value === null || typeof value !== 'object' || value instanceof RawJson) return value;
+  const fields = Object.entries(value as Readonly<Record<string, JsonOut>>);
+  return Object.fromEntries(fields.map(([name, own]) => [name, redactField(name, own)]));
+}
+
+function redactField(name: string, value: JsonOut): JsonOut {
+  if (name === 'payload' && value instanceof RawJson) return redactRaw(name, value);
+  return SENSITIVE_FIELDS.has(name) ? redactOptions(name, value) : redactIn(value);
+}
+
+function redactOptions(path: string, value: JsonOut): JsonOut {
+  if (value === null || typeof value !== 'object' || Array.isArray(value))
+    return withoutPlainSecrets(path, value as Json);
+  const options = Object.entries(value as Readonly<Record<string, JsonOut>>).map(([name, own]) => {
+    const ownPath = `${path}.${name}`;
+    return [name, own instanceof RawJson ? redactRaw(ownPath, own) : withoutPlainSecrets(ownPath, own as Json)];
+  });
+  return Object.fromEntries(options);
+}
+
+/** Keeps the original JSON text unless something is redacted. */
+function redactRaw(path: string, value: RawJson): JsonOut {
+  const read = JSON.parse(value.text) as Json;
+  const hidden = withoutPlainSecrets(path, read);
+  return JSON.stringify(hidden) === JSON.stringify(read) ? value : hidden;
+}

@@ -1,0 +1,67 @@
+/**
+ * A selector is an optional field, flag or argument that narrows what a write affects. Elsewhere an empty value counts as
+ * absent, so an unset shell variable would select everything. The server, the CLI and the client all refuse it: a command
+ * may select with a read, and an older server does not check.
+ */
+import { CodedError } from '../base/errors.ts';
+import type { OperationName } from './operation-table.ts';
+
+const FAILURES = ['group', 'since', 'until', 'key', 'run'];
+
+/** By operation, or by command line. A command's arguments are in angle brackets. */
+export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
+  'run-again': ['state', 'since', 'until', 'job', 'q', 'group', 'node', 'key', 'metadata', 'limit'],
+  'carillon run retry': ['<run>', '--since', '--job', '--node', '--label', '--limit'],
+  'carillon run cancel': ['<run>', '--key', '--job'],
+  'queue-retry': FAILURES,
+  'carillon queue retry': FAILURES.map((name) => `--${name}`),
+  'queue-discard': FAILURES,
+  'carillon queue discard': FAILURES.map((name) => `--${name}`),
+  'queue-run-now': ['only', 'group', 'key'],
+  'carillon run now': ['<run>', '--job', '--group', '--key'],
+  'queue-purge': ['only'],
+  'workflow-retry': ['from', 'only'],
+  'carillon workflow retry': ['<id>', '--from', '--only', '--job', '--date'],
+  'backfill-start': ['to'],
+  'carillon job backfill': ['<name>', '--label', '--from', '--to'],
+  'message-test': ['job'],
+  'carillon notification test': ['--job'],
+  'token-create': ['jobs', 'labels', 'nodes', 'su', 'secrets', 'limits', 'subjects', 'max_waiting'],
+  'carillon token create': [
+    '--jobs',
+    '--label',
+    '--nodes',
+    '--su',
+    '--secrets',
+    '--limits',
+    '--subjects',
+    '--max-waiting',
+  ],
+  'server-replace': ['with'],
+  'carillon cluster replace': ['--with'],
+  transfer: ['to'],
+  'carillon cluster transfer': ['<server>'],
+  'carillon job pause': ['<name>', '--label'],
+  'carillon job resume': ['<name>', '--label'],
+};
+
+type Write = OperationName | `carillon ${string}`;
+
+/** Throws `invalid` if one of the write's selectors is in `given`, but empty. Null and undefined count as absent. */
+export function rejectEmptySelectors(write: Write, given: Readonly<Record<string, unknown>>): void {
+  // `metadata[]=db` is a label without a name.
+  const field = SELECTORS[write]?.find((name) => isEmpty(name, given[name]) || `${name}[]` in given);
+  if (field === undefined) return;
+  throw new CodedError('invalid', `${field} is empty, so nothing was done: give it a value, or omit it`, {
+    faults: [{ field, value: '', allowed: 'a value that is not empty', message: 'is empty' }],
+  });
+}
+
+/** For these, an empty list means "none". */
+const MAY_LIST_NONE = ['limits', 'subjects'];
+
+function isEmpty(name: string, value: unknown): boolean {
+  if (Array.isArray(value))
+    return value.length === 0 ? !MAY_LIST_NONE.includes(name) : value.some((item) => isEmpty(name, item ?? ''));
+  return value === '' || (typeof value === 'object' && JSON.stringify(value) === '{}');
+}
