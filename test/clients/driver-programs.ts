@@ -20,7 +20,7 @@ const ROOT =
     : await releasedBuild(LIBRARIES_FROM === 'release' ? undefined : LIBRARIES_FROM);
 const SOURCES = join(ROOT, 'test/clients/drivers');
 
-/** Released libraries have no WebSockets, no options per run, and keep at most 64 KiB of a result. */
+/** Marks the scenarios that need newer libraries than those of the latest release. */
 export const IS_RELEASE = LIBRARIES_FROM !== undefined;
 
 export const DRIVERS: Readonly<Record<string, () => Promise<DriverProgram>>> = {

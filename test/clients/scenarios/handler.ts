@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { until } from '../../helpers/dev-node.ts';
 import { WAIT_MS_MAX } from '../driver.ts';
-import { IS_RELEASE } from '../driver-programs.ts';
 import { range, type Scenarios } from '../scenario-context.ts';
 
 export const HANDLER_SCENARIOS: Scenarios = {
@@ -104,7 +103,7 @@ export const HANDLER_SCENARIOS: Scenarios = {
       assert.equal(await driver.result(queue, run), null);
       assert.match((await context.run(run)).executions[0]?.output ?? '', /carillon: the result/);
     }
-    for (const bytes of IS_RELEASE ? [65_534] : [65_534, 1_048_574])
+    for (const bytes of [65_534, 1_048_574])
       assert.ok((await driver.run(queue, { do: 'big', bytes })) === 'x'.repeat(bytes), `${bytes} bytes`);
   },
 };

@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict';
 import { type DevNode, until } from '../../helpers/dev-node.ts';
 import { WAIT_MS_MAX } from '../driver.ts';
-import { IS_RELEASE } from '../driver-programs.ts';
 import { openBufferingProxy, openRefusingAddress, openSilentAddress, openTcpProxy } from '../proxies.ts';
 import { ENQUEUE, range, type ScenarioContext, type Scenarios } from '../scenario-context.ts';
 
-const STREAM = IS_RELEASE ? /POST \/v1\/work\/stream / : /GET \/v1\/work\/stream /;
+const STREAM = /GET \/v1\/work\/stream /;
 const POLL = /POST \/v1\/work[ ?]/;
 /** The minimum lease. */
 const LEASE_MS = 15_000;
@@ -33,10 +32,9 @@ export const NETWORK_SCENARIOS: Scenarios = {
     const worker = context.driver([proxy]);
     await worker.call('work', { queue, slots: 1 });
     await until('the worker opens a stream', async () => proxy.count(STREAM) || undefined, WAIT_MS_MAX);
-    const polls = IS_RELEASE ? proxy.count(POLL) : 0;
     const run = await producer.enqueue(queue, { do: 'wait' });
     await worker.untilEvent({ event: 'started', run });
-    assert.equal(proxy.count(POLL), polls);
+    assert.equal(proxy.count(POLL), 0);
 
     proxy.freeze();
     await worker.call('release');
@@ -119,5 +117,5 @@ async function worksByPolling(context: ScenarioContext, node: DevNode, streams: 
   assert.equal(driver.events({ event: 'started' }).length, 11);
   assert.ok(proxy.count(POLL) > 0);
   const warnings = driver.events({ event: 'warning' }).filter((event) => JSON.stringify(event).includes('WebSocket'));
-  assert.equal(warnings.length, IS_RELEASE ? 0 : 1);
+  assert.equal(warnings.length, 1);
 }
