@@ -5,6 +5,8 @@ import type { Pair, Server } from './server.ts';
 
 /** Labels whose values identify the build. */
 const BUILD_LABELS = /\b(version)="[^"]*"/g;
+/** Whether these series exist depends on races and on measured rates. */
+const TIMING_DEPENDENT = /^carillon_(dead_letters_total|queue_drain_seconds)\{/;
 
 export async function compareMetrics([released, current]: Pair<Server>): Promise<void> {
   await converge('the set of metric series', async () => {
@@ -16,6 +18,6 @@ export async function compareMetrics([released, current]: Pair<Server>): Promise
 
 /** Omits the runtime's own metrics, whose labels depend on its garbage collections and open handles. */
 function seriesOf(text: string): ReadonlySet<string> {
-  const samples = text.split('\n').filter((line) => /^(carillon|dkron)_/.test(line));
+  const samples = text.split('\n').filter((line) => /^(carillon|dkron)_/.test(line) && !TIMING_DEPENDENT.test(line));
   return new Set(samples.map((line) => line.slice(0, line.lastIndexOf(' ')).replace(BUILD_LABELS, '$1')));
 }

@@ -1,6 +1,7 @@
 /** What the data of release b9ba543a adds: options per run, queue schedules, backfills, approvals, search and NATS logins. */
 import assert from 'node:assert/strict';
 import { connect } from 'nats';
+import type { RetryOptions } from '../helpers/call-with-retry.ts';
 import { until } from '../helpers/dev-node.ts';
 import type { ApiClient } from '../helpers/fires.ts';
 import { assertDelivered, assertKeysHeld, digestOf, drain, type Task } from './backlog.ts';
@@ -67,7 +68,7 @@ export async function assertFormat2Content(released: Format2Content, api: ApiCli
     );
   const headers = { Authorization: `Bearer ${released.metrics_token}` };
   for (const [path, status] of Object.entries({ '/metrics': 200, '/v1/jobs': 403 }))
-    assert.equal((await api.call('GET', path, { headers, status })).status, status);
+    assert.equal((await api.call('GET', path, { headers, status } as RetryOptions)).status, status);
 }
 
 export async function assertNatsLogins(released: Format2Content, address: string): Promise<void> {
