@@ -39,6 +39,11 @@ class Void(Charge):
 
 
 @dataclass
+class Tip(Charge):
+    cents: int
+
+
+@dataclass
 class Envelope(Generic[T]):
     body: T
 
@@ -64,6 +69,10 @@ class ChargeModel(BaseModel):
 
 class RefundModel(ChargeModel):
     amount: Decimal
+
+
+class VoidModel(ChargeModel):
+    pass
 
 
 class Cat(BaseModel):
@@ -164,11 +173,13 @@ class TypedPayloadTest(unittest.TestCase):
     def test_a_payload_that_would_change_is_refused_and_nothing_is_stored(self):
         for kind, value, message in (
             (Charge | Void, Void(7), "payload: this Void would arrive as Charge; .* Literal"),
-            (list[Charge], [Void(7)], r"payload\[0\]: this Void would arrive as Charge"),
+            (list[Charge], [Void(7), Tip(7, 1)], r"payload\[1\]: this Tip would arrive as Charge"),
             (Charge, Refund(7), "Refund would arrive as Charge"),
             (bytes | str, "abcd", "str would arrive as bytes"),
-            (Envelope[str | date], Envelope(NOON.date()), "payload.body: this date would arrive as str"),
-            (dict[str | int, int], {1: 1}, "a key of payload: this int would arrive as str"),
+            (str | bytes, b"abc", "bytes would arrive as str"),
+            (UUID | str, "A" * 32, "str would arrive as UUID"),
+            (dict[str | int, int], {1: 1, "1": 2}, "dict would arrive with a different value"),
+            (Page[str | SecretStr], Page[str | SecretStr](item=SecretStr("hunter2")), "SecretStr would arrive as str"),
             (Page[ChargeModel], Page[ChargeModel](item=RefundModel(order=7, amount=5)), "arrive as ChargeModel"),
             (Login, Login(password="hunter2"), "payload.password: this SecretStr would arrive with a different"),
             (Login, Login(force=True), "payload.force: this bool would arrive with a different"),
@@ -180,6 +191,27 @@ class TypedPayloadTest(unittest.TestCase):
                 self.assertRaisesRegex(TypeError, message, queue.enqueue, value)
                 self.assertRaisesRegex(TypeError, message, queue.enqueue_many, [value])
                 self.assertEqual(cluster.enqueued(), [])
+
+    def test_a_payload_that_changes_only_its_class_is_delivered_with_one_warning(self):
+        uuid, page = UUID(int=7), Page[str | datetime]
+        for kind, value, expected, message in (
+            (list[Charge], [Void(7)] * 2, [Charge(7)] * 2, "payload[0]: this Void would arrive as Charge"),
+            (ChargeModel, VoidModel(order=7), ChargeModel(order=7), "VoidModel would arrive as ChargeModel"),
+            (Envelope[str | UUID], Envelope(uuid), Envelope(str(uuid)), "payload.body: this UUID would arrive as str"),
+            (UUID | str, str(uuid), uuid, "str would arrive as UUID"),
+            (str | date, NOON.date(), "2027-01-31", "date would arrive as str"),
+            (str | Kind, Kind.TICKET, "ticket", "Kind would arrive as str"),
+            (page, page(item=NOON), page(item="2027-01-31T12:00:00Z"), "datetime would arrive as str"),
+            (dict[str | int, int], {1: 1}, {"1": 1}, "a key of payload: this int would arrive as str"),
+            (list[int] | tuple[int, ...], (1,), [1], "tuple would arrive as list"),
+        ):
+            with self.subTest(kind):
+                with self.assertLogs("carillon", "WARNING") as logs:
+                    received = [deliver(value, kind, kind) for _ in range(2)]
+
+                self.assertEqual(received, [expected] * 2)
+                [warning] = logs.output
+                self.assertIn(message, warning)
 
     def test_a_payload_that_does_not_fit_is_left_to_the_worker(self):
         cluster = FakeCluster()

@@ -21,7 +21,7 @@ from ._enqueuer import split
 from ._middleware import EnqueueRequest, Middleware, hooks_of
 from ._options import Duration, RunOptions, format_run_options, to_seconds
 from ._remote import RemoteBackend, read_settings
-from ._round_trip import check_round_trip
+from ._round_trip import check_payload
 from ._schedules import Schedule, format_schedule
 
 if TYPE_CHECKING:
@@ -150,7 +150,7 @@ class BaseQueue(Generic[P, R]):
             options = {name: value for name, value in options.items() if name != "headers"}
         # Serializes once, so that the JSON that is sent is the JSON that was checked.
         data, fields = dumps(payload), format_run_options(options)
-        check_round_trip(payload, data, self._payload_type, "payload")
+        check_payload(payload, data, self._payload_type)
         rest = b"," + dumps(fields)[1:] if fields else b"}"
         return Submission(b'{"payload":' + data + rest, options)
 

@@ -15,7 +15,7 @@ from ._codec import convert, dumps
 from ._context import Context, current_context
 from ._errors import Cancelled, Fail, Snooze
 from ._middleware import Hook, call_through
-from ._round_trip import check_round_trip
+from ._round_trip import check_result_type
 
 logger = logging.getLogger("carillon")
 
@@ -97,7 +97,7 @@ def _success(result: object, result_type: Any, context: Context) -> End:
         _log(logging.WARNING, "the result of run %s of %s is left out: %s", context.run_id, context.queue, error)
         return End(is_result_omitted=True)
     try:
-        check_round_trip(result, data, result_type, "result")
+        check_result_type(result, data, result_type)
     except Exception as error:
         # The work is done, and the JSON is still of use to a reader with another type.
         context.log(f"carillon: {error}")

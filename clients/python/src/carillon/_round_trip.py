@@ -4,17 +4,38 @@ from __future__ import annotations
 
 import dataclasses
 import enum
-from collections.abc import Mapping
+import logging
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import datetime
 from typing import Any, get_args
 
-from ._codec import convert, loads
+from ._codec import convert, dumps, loads
 from ._types import field_types, is_model, is_typed_dict, is_untyped, item_type, members_of, origin_of
 
+logger = logging.getLogger("carillon")
 
-def check_round_trip(value: object, data: bytes, kind: Any, path: str) -> None:
-    """`data` is the JSON of `value`. Raises TypeError, with the path of the first part that would change."""
+# Called with a part as it is sent, the part as it arrives, and its path.
+_OnChange = Callable[[Any, Any, str], None]
+
+_SCALARS = (str, int, float, bool)
+# At this many, all are forgotten and so logged again.
+_WARNED_MAX = 1000
+_warned: set[tuple[type, type]] = set()
+
+
+def check_payload(value: object, data: bytes, kind: Any) -> None:
+    """`data` is the JSON of `value`. Raises TypeError if data would be lost, and warns if only its class changes."""
+    _check(value, data, kind, "payload", _warn_once)
+
+
+def check_result_type(value: object, data: bytes, kind: Any) -> None:
+    """Raises TypeError for any change."""
+    _check(value, data, kind, "result", _refuse)
+
+
+def _check(value: object, data: bytes, kind: Any, path: str, on_recast: _OnChange) -> None:
+    """`on_recast` is called for each part that arrives with all its data, but in another class."""
     if kind is Any:
         return
     try:
@@ -24,35 +45,43 @@ def check_round_trip(value: object, data: bytes, kind: Any, path: str) -> None:
         return
     # An annotation may be imported only for type checking.
     with suppress(NameError):
-        _compare(value, received, [kind], path)
+        _compare(value, received, [kind], path, on_recast)
 
 
-def _compare(sent: Any, received: Any, kinds: list[Any], path: str) -> None:
-    if type(sent) is type(received) and type(sent) in (str, int, float, bool) and sent == received:
+def _compare(sent: Any, received: Any, kinds: list[Any], path: str, on_recast: _OnChange) -> None:
+    if type(sent) is type(received) and type(sent) in _SCALARS and sent == received:
         return
     members = [member for kind in kinds for member in members_of(kind)]
     declared = [member for member in members if _is_instance(sent, member)]
     fields, arrived = _fields_of(sent), _fields_of(received)
     if fields is not None and arrived is not None:
-        _require(_class_of(sent) is _class_of(received), sent, received, path)
+        if _class_of(sent) is not _class_of(received):
+            is_base = isinstance(sent, _class_of(received)) and fields.keys() == arrived.keys()
+            # If a union lists the subclass, the class is data: a `Void` must not pass for a `Charge`.
+            _require(is_base and all(_is_instance(received, member) for member in declared), sent, received, path)
+            on_recast(sent, received, path)
         hints = [field_types(kind) for kind in declared or [type(received)]]
         for name, item in fields.items():
-            _compare(item, arrived.get(name), [hint.get(name, Any) for hint in hints], f"{path}.{name}")
+            _compare(item, arrived.get(name), [hint.get(name, Any) for hint in hints], f"{path}.{name}", on_recast)
     elif isinstance(sent, Mapping) and isinstance(received, Mapping):
         _require(len(sent) == len(received), sent, received, path)
         key_kinds = [kind for member in declared for kind in get_args(member)[:1]]
         for (key, item), converted in zip(sent.items(), received, strict=True):
             arrived_key = key if key in received else converted
-            _compare(key, arrived_key, key_kinds, f"a key of {path}")
-            _compare(item, received[arrived_key], [item_type(kind, key) for kind in declared], f"{path}.{key}")
+            _compare(key, arrived_key, key_kinds, f"a key of {path}", on_recast)
+            _compare(item, received[arrived_key], [item_type(kind, key) for kind in declared], f"{path}.{key}", on_recast)
     elif isinstance(sent, list | tuple) and isinstance(received, list | tuple):
-        keeps_class = type(sent) is type(received) or type(sent) not in map(origin_of, declared)
-        _require(keeps_class and len(sent) == len(received), sent, received, path)
+        _require(len(sent) == len(received), sent, received, path)
+        if type(sent) is not type(received) and type(sent) in map(origin_of, declared):
+            _require(type(sent) in (list, tuple), sent, received, path)
+            on_recast(sent, received, path)
         containers = [member for member in members if _is_instance(received, member)]
         for index, item in enumerate(sent):
-            _compare(item, received[index], [item_type(kind, index) for kind in containers], f"{path}[{index}]")
+            _compare(item, received[index], [item_type(kind, index) for kind in containers], f"{path}[{index}]", on_recast)
     elif declared or type(sent) is type(received) or (received is None and not isinstance(sent, enum.Enum)):
-        _require(_is_equal(sent, received), sent, received, path)
+        if not _is_equal(sent, received):
+            _require(_is_restorable(sent, received), sent, received, path)
+            on_recast(sent, received, path)
     # Otherwise the declaration asks for a conversion: a dict to a dataclass, or a date to plain JSON under `Any`.
 
 
@@ -91,12 +120,44 @@ def _is_equal(sent: Any, received: Any) -> bool:
     return bool(equal.all() if hasattr(equal, "all") else equal or (sent != sent and received != received))
 
 
+def _is_restorable(sent: Any, received: Any) -> bool:
+    """Whether one is the plain form of the other, such as a UUID and its text. Base64 would pass for other content."""
+    kind: Any = type(sent)
+    if kind is type(received) or any(isinstance(value, bytes | bytearray) for value in (sent, received)):
+        return False
+    try:
+        if type(received) not in _SCALARS:
+            return kind in _SCALARS and dumps(received) == dumps(sent)
+        with suppress(TypeError):
+            return _is_equal(sent, convert(received, kind, ""))
+        return bool(sent == kind(received))
+    except Exception:
+        return False
+
+
 def _require(is_same: bool, sent: Any, received: Any, path: str) -> None:
-    """The message has no values, because they may be secrets."""
-    if is_same:
+    if not is_same:
+        _refuse(sent, received, path)
+
+
+def _refuse(sent: Any, received: Any, path: str) -> None:
+    raise TypeError(_describe(sent, received, path))
+
+
+def _warn_once(sent: Any, received: Any, path: str) -> None:
+    classes = (type(sent), type(received))
+    if classes in _warned:
         return
+    if len(_warned) >= _WARNED_MAX:
+        _warned.clear()
+    _warned.add(classes)
+    logger.warning("%s", _describe(sent, received, path))
+
+
+def _describe(sent: Any, received: Any, path: str) -> str:
+    """The message has no values, because they may be secrets."""
     name = type(sent).__name__
     if type(sent) is type(received):
-        raise TypeError(f"{path}: this {name} would arrive with a different value, as its JSON does not restore it")
+        return f"{path}: this {name} would arrive with a different value, as its JSON does not restore it"
     advice = "declare its exact type, and give similar classes in a union a Literal field that tells them apart"
-    raise TypeError(f"{path}: this {name} would arrive as {type(received).__name__}; {advice}")
+    return f"{path}: this {name} would arrive as {type(received).__name__}; {advice}"

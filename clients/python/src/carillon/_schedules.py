@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypedDict, T
 
 from ._codec import convert, dumps, loads, parse_datetime
 from ._options import Duration, format_options
-from ._round_trip import check_round_trip
+from ._round_trip import check_payload
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -76,7 +76,7 @@ class StoredSchedule(Generic[P_co]):
 
 def format_schedule(schedule: Schedule[Any], payload_type: Any) -> bytes:
     data, fields = dumps(schedule.payload), format_options(schedule.options, ScheduleOptions, "schedule")
-    check_round_trip(schedule.payload, data, payload_type, "payload")
+    check_payload(schedule.payload, data, payload_type)
     if "timezone" in fields:
         fields["timezone"] = str(fields["timezone"])
     return dumps({"key": schedule.key, "schedule": schedule.schedule, "payload": loads(data), **fields})
