@@ -31,6 +31,8 @@ export interface SessionOptions {
 /** With the time for the first answer, this keeps a chunked request below the server's timeout of 30 s. */
 const LIFETIME_MS = 20_000;
 const CHECK_MS = 4_500;
+/** With this many buffered replies the lease stops answering, as it does for a full connection. */
+const REPLIES_MAX = 8;
 
 export class StreamSession {
   readonly #options: SessionOptions;
@@ -39,6 +41,7 @@ export class StreamSession {
   readonly #replies: StreamReply[] = [];
   #attempts = 0;
   #checkedMs: number;
+  #isChannelFull = false;
   #isCongested = false;
   #hasEnded = false;
   #lifetime: Timer | undefined;
@@ -72,9 +75,8 @@ export class StreamSession {
   }
 
   drained(): void {
-    if (!this.#isCongested) return;
-    this.#isCongested = false;
-    this.#toLease({ type: 'congestion', isOn: false });
+    this.#isChannelFull = false;
+    this.#reportCongestion();
   }
 
   /** Ends the stream after a last answer. */
@@ -102,6 +104,7 @@ export class StreamSession {
     const needsCheck = this.#hasToken && tasksOf(reply).length > 0;
     if (!needsCheck && this.#replies.length === 0) this.#deliver(reply, true);
     else if (this.#replies.push(reply) === 1) void this.#deliverChecked();
+    this.#reportCongestion();
   }
 
   async #deliverChecked(): Promise<void> {
@@ -109,6 +112,7 @@ export class StreamSession {
       const isAllowed = await this.#mayReceive(tasksOf(reply)).catch((error: unknown) => this.fail(error));
       this.#deliver(reply, isAllowed === true);
       this.#replies.shift();
+      this.#reportCongestion();
     }
   }
 
@@ -153,8 +157,15 @@ export class StreamSession {
   #write(seq: number, answer: WorkerAnswer): void {
     this.#attempts = Math.max(0, this.#attempts + answer.start.length - answer.done.length);
     if (this.#options.channel.write(writeAnswerLine(seq, answer))) return;
-    this.#isCongested = true;
-    this.#toLease({ type: 'congestion', isOn: true });
+    this.#isChannelFull = true;
+    this.#reportCongestion();
+  }
+
+  #reportCongestion(): void {
+    const isOn = this.#isChannelFull || this.#replies.length >= REPLIES_MAX;
+    if (isOn === this.#isCongested) return;
+    this.#isCongested = isOn;
+    this.#toLease({ type: 'congestion', isOn });
   }
 }
 

@@ -142,7 +142,7 @@ export class WorkerOrders {
     if (!this.#isUnstarted(order, () => this.#accept(order))) return;
     if (order.session !== this.#holder.session.session || results.mayHaveEnded(order.execution, order.sequence))
       this.#refuse(order, 'undelivered');
-    else if (results.isFull) this.#refuse(order, 'outbox-full');
+    else if (!results.makeRoom()) this.#refuse(order, 'outbox-full');
     else if (this.#waiting.size >= QUEUE_MAX) this.#refuse(order, 'no-slot');
     else this.#waiting.set(order.execution, order);
   }

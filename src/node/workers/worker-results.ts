@@ -3,6 +3,7 @@
  * result until it is committed.
  */
 import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/telemetry.ts';
 import { type OutputChunk, outputMessage } from '../../executors/protocol.ts';
 import {
   approximateBytes,
@@ -16,6 +17,7 @@ import type { Finish } from '../../jobs/execution.ts';
 
 export interface WorkerResultsOptions extends FinishSenderOptions {
   readonly clock: Clock;
+  readonly log: Log;
   readonly servers: () => readonly string[];
   readonly toServer: (server: string, message: OutputChunk) => void;
 }
@@ -38,8 +40,7 @@ interface Pending {
 /** Beyond either limit, new attempts are refused. */
 const PENDING_MAX = 50_000;
 const BYTES_MAX = 256 * 1024 * 1024;
-/** Beyond this, outputs that one server has stored get no second copy. */
-const SPARE_BYTES_MAX = 64 * 1024 * 1024;
+const WARNING_INTERVAL_MS = 60_000;
 const OUTPUT_BURST_BYTES = 4 * 1024 * 1024;
 /** A committed attempt is remembered for one to two such periods. */
 const GENERATION_MS = 2_000;
@@ -50,6 +51,11 @@ export class WorkerResults {
   readonly #pending = new Map<string, Pending>();
   readonly #copies: TailCopies;
   readonly #outputs = new Map<string, Uint8Array>();
+  /** The outputs that are kept only to make a second copy, oldest first. */
+  readonly #spare = new Set<string>();
+  /** Spare outputs evicted since the last warning. */
+  #evicted = 0;
+  #warnedMs = Number.NEGATIVE_INFINITY;
   #bytes = 0;
   #recent = new Generation();
   #earlier = new Generation();
@@ -65,8 +71,14 @@ export class WorkerResults {
     this.#copies = new TailCopies(RESEND, options.node);
   }
 
-  get isFull(): boolean {
-    return this.#pending.size >= PENDING_MAX || this.#bytes >= BYTES_MAX;
+  /** Evicts spare outputs, as an agent's outbox does. Returns false if there is still no room for a new attempt. */
+  makeRoom(): boolean {
+    for (const execution of this.#spare) {
+      if (this.#bytes < BYTES_MAX) break;
+      this.#releaseOutput(execution);
+      this.#evicted += 1;
+    }
+    return this.#pending.size < PENDING_MAX && this.#bytes < BYTES_MAX;
   }
 
   isPending(execution: string): boolean {
@@ -124,7 +136,7 @@ export class WorkerResults {
 
   stored(execution: string, server: string): void {
     this.#copies.stored(execution, server);
-    this.#releaseOutput(execution);
+    this.#settleOutput(execution);
   }
 
   onNewLeader(): void {
@@ -133,7 +145,8 @@ export class WorkerResults {
 
   tick(nowMs: number): void {
     this.#tombstones.expire(nowMs);
-    for (const execution of this.#outputs.keys()) this.#releaseOutput(execution);
+    for (const execution of this.#outputs.keys()) this.#settleOutput(execution);
+    this.#warnOfEvictions(nowMs);
     if (nowMs - this.#rotatedMs < GENERATION_MS) return;
     this.#rotatedMs = nowMs;
     this.#forgottenFence = Math.max(this.#forgottenFence, this.#earlier.fence);
@@ -161,9 +174,21 @@ export class WorkerResults {
     return pending;
   }
 
+  #warnOfEvictions(nowMs: number): void {
+    if (this.#evicted === 0 || nowMs - this.#warnedMs < WARNING_INTERVAL_MS) return;
+    this.#options.log.warn('the outbox is full: some outputs are stored on only one server', { count: this.#evicted });
+    this.#evicted = 0;
+    this.#warnedMs = nowMs;
+  }
+
+  #settleOutput(execution: string): void {
+    const copies = this.#copies.copies(execution);
+    if (copies >= copiesWanted(this.#options.servers())) this.#releaseOutput(execution);
+    else if (copies > 0) this.#spare.add(execution);
+  }
+
   #releaseOutput(execution: string): void {
-    const wanted = this.#bytes > SPARE_BYTES_MAX ? 1 : copiesWanted(this.#options.servers());
-    if (this.#copies.copies(execution) < wanted) return;
+    this.#spare.delete(execution);
     this.#bytes -= this.#outputs.get(execution)?.length ?? 0;
     this.#outputs.delete(execution);
     this.#copies.delete(execution);

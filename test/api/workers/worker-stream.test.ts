@@ -319,6 +319,28 @@ test("when a job leaves the token's scope, a stream with a running attempt stays
   assert.deepEqual([start, stop, server.servers.outcomes], [[], ['a'], ['b refused']]);
 });
 
+test('a stream buffers few replies behind a slow permission check, and then delivers all tasks in order', async () => {
+  const server = await startServer();
+  const token = await tokenFor(server, { role: 'runner', labels: { team: 'images' } });
+  const { read } = await server.open([], token, { ...FIRST_LINE, slots: 100 });
+  const { jobs } = server.backend;
+  const toRun = jobs.toRun.bind(jobs);
+  let finishCheck = (): void => {};
+  const checked = new Promise<void>((resolve) => (finishCheck = resolve));
+  Object.assign(jobs, { toRun: (...args: Parameters<typeof toRun>) => checked.then(() => toRun(...args)) });
+  const assigned = Array.from({ length: 50 }, (_, index) => `e${index}`);
+
+  for (const execution of assigned) {
+    server.servers.assign(execution);
+    await turn();
+  }
+  finishCheck();
+
+  const lines: string[][] = [];
+  while (lines.flat().length < assigned.length) lines.push(executionIds((await read()).start));
+  assert.deepEqual(lines, [...assigned.slice(0, 8).map((execution) => [execution]), assigned.slice(8)]);
+});
+
 test("a worker's WebSocket gets no more runs once the API token has been rotated", async () => {
   const { context, servers } = await startServer();
   let token = 'old';
