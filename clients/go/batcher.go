@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"container/list"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"runtime"
@@ -16,6 +17,8 @@ const (
 	batchRunsMax  = 500
 	batchBytesMax = 300_000 - len(`{"runs":[]}`)
 )
+
+const overloadedPauseMax = 500 * time.Millisecond
 
 // batch collects the encoded runs of one request.
 type batch struct {
@@ -114,7 +117,10 @@ type enqueueCall struct {
 	ctx      context.Context
 	run      []byte
 	queuedAt time.Time
-	// Set once the call is part of a request. It cancels the request if no other caller is waiting for it.
+	element  *list.Element
+	// The last refusal, if the call is being retried.
+	refusal error
+	// Set while the call is part of a request. It cancels the request if no other caller is waiting for it.
 	abandon func()
 	done    chan struct{}
 	id      string
@@ -133,7 +139,7 @@ func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte) (
 		c.batchers[queue] = b
 		go c.sendBatches(queue, b)
 	}
-	element := b.waiting.PushBack(call)
+	call.element = b.waiting.PushBack(call)
 	c.mu.Unlock()
 
 	select {
@@ -145,7 +151,10 @@ func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte) (
 		if call.abandon != nil {
 			call.abandon()
 		} else {
-			b.waiting.Remove(element)
+			b.waiting.Remove(call.element)
+		}
+		if call.refusal != nil {
+			return "", fmt.Errorf("%w; last error: %w", ctx.Err(), call.refusal)
 		}
 		return "", ctx.Err()
 	}
@@ -153,6 +162,7 @@ func (c *Client) enqueueBatched(ctx context.Context, queue string, run []byte) (
 
 func (c *Client) sendBatches(queue string, b *batcher) {
 	var succeededAt time.Time
+	refusals := 0
 	for {
 		// Let callers that are already runnable join this request.
 		runtime.Gosched()
@@ -177,11 +187,33 @@ func (c *Client) sendBatches(queue string, b *batcher) {
 		if err == nil {
 			succeededAt = time.Now()
 		}
+		var refused []*enqueueCall
 		for index, call := range calls {
 			if call.err = err; err == nil {
 				call.id, call.err = outcomes[index].result()
 			}
-			close(call.done)
+			if errors.Is(call.err, ErrOverloaded) && time.Since(call.queuedAt) <= c.retryFor {
+				refused = append(refused, call)
+			} else {
+				refusals = 0
+				close(call.done)
+			}
+		}
+		if len(refused) > 0 {
+			c.mu.Lock()
+			b.putBack(refused)
+			c.mu.Unlock()
+			refusals++
+			time.Sleep(c.backoff(refusals, overloadedPauseMax))
+		}
+	}
+}
+
+// putBack queues refused calls ahead of all later ones, unless their callers have given up.
+func (b *batcher) putBack(refused []*enqueueCall) {
+	for _, call := range slices.Backward(refused) {
+		if call.ctx.Err() == nil {
+			call.element, call.refusal, call.abandon = b.waiting.PushFront(call), call.err, nil
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 )
 
 // Queue is a handle to a job whose runs have payloads of type P and results of type R. Use struct{} for a queue
@@ -69,16 +68,7 @@ func (q *Queue[P, R]) sendOne(ctx context.Context, request *EnqueueRequest) (str
 	if request.RequestID != "" {
 		return q.client.enqueueAlone(ctx, q.name, run, request.RequestID)
 	}
-	started := time.Now()
-	for refusals := 1; ; refusals++ {
-		id, err := q.client.enqueueBatched(ctx, q.name, run)
-		if !errors.Is(err, ErrOverloaded) || time.Since(started) > q.client.retryFor {
-			return id, err
-		}
-		if !sleep(ctx, q.client.backoff(refusals, time.Second)) {
-			return "", fmt.Errorf("%w; last error: %w", ctx.Err(), err)
-		}
-	}
+	return q.client.enqueueBatched(ctx, q.name, run)
 }
 
 // Item is one run for [Queue.EnqueueMany].
@@ -90,8 +80,8 @@ type Item[P any] struct {
 // EnqueueMany enqueues any number of runs in order, in as many requests as necessary, and returns their IDs.
 //
 // Each run is accepted or refused independently. If any is not enqueued, its ID is empty and the error is an
-// [*EnqueueManyError]. If a whole request fails, the remaining runs are not sent and get its error too. If a payload
-// cannot be encoded, nothing is sent.
+// [*EnqueueManyError]. If a whole request fails or the queue is full, the remaining runs are not sent and get that error
+// too. If a payload cannot be encoded, nothing is sent.
 func (q *Queue[P, R]) EnqueueMany(ctx context.Context, items []Item[P]) ([]string, error) {
 	requests := make([]*EnqueueRequest, len(items))
 	for index, item := range items {
@@ -121,16 +111,19 @@ func (q *Queue[P, R]) sendMany(ctx context.Context, requests []*EnqueueRequest) 
 		outcomes, err := q.client.enqueue(ctx, q.name, part, request{})
 		if errors.Is(err, ErrTooLarge) && len(part) == 1 {
 			failures[start] = err
-		} else if err != nil {
-			for index := start; index < len(runs); index++ {
-				failures[index] = err
+			start++
+			continue
+		}
+		for _, outcome := range outcomes {
+			if ids[start], failures[start] = outcome.result(); errors.Is(failures[start], ErrOverloaded) {
+				// The next request would overtake this run.
+				err = failures[start]
 			}
-			break
+			start++
 		}
-		for offset, outcome := range outcomes {
-			ids[start+offset], failures[start+offset] = outcome.result()
+		for ; err != nil && start < len(runs); start++ {
+			failures[start] = err
 		}
-		start += len(part)
 	}
 	if slices.ContainsFunc(failures, func(err error) bool { return err != nil }) {
 		return ids, &EnqueueManyError{failures}

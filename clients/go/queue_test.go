@@ -123,6 +123,62 @@ func TestEnqueueRetriesWhileTheQueueIsFull(t *testing.T) {
 	})
 }
 
+func (e *exchange) refuseAsFull() {
+	outcomes := decode[struct{ Runs []object }](e.t, e.body()).Runs
+	for index := range outcomes {
+		outcomes[index] = object{"problem": problem(429, "overloaded")}
+	}
+	e.reply(202, object{"runs": outcomes})
+}
+
+func TestRefusedCallsAreRetriedAheadOfLaterOnesUnlessCancelled(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		cancelled, cancel := context.WithCancel(t.Context())
+		enqueue(t.Context(), n, 0)
+		enqueue(t.Context(), n, 1)
+		dropped := enqueue(cancelled, n, "dropped")
+		enqueue(t.Context(), n, 2)
+		n.expect(enqueueRoute).accept()
+		full := n.expect(enqueueRoute)
+		enqueue(t.Context(), n, 3)
+
+		full.refuseAsFull()
+		synctest.Wait()
+		cancel()
+
+		err := (<-dropped).err
+		is(t, err, context.Canceled)
+		is(t, err, ErrOverloaded)
+		equal(t, n.expect(enqueueRoute).accept(), []string{"1", "2", "3"})
+	})
+}
+
+func TestEnqueueFailsIfTheQueueIsStillFullAfterTheRetryPeriod(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		n.client.retryFor = time.Millisecond
+		done := enqueue(t.Context(), n, 1)
+
+		n.expect(enqueueRoute).refuseAsFull()
+		n.expect(enqueueRoute).refuseAsFull()
+
+		is(t, (<-done).err, ErrOverloaded)
+	})
+}
+
+func TestEnqueueManyStopsAtAFullQueue(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		items := make([]Item[int], batchRunsMax+1)
+		done := background(func() ([]string, error) { return NewQueue[int, any](n.client, "q").EnqueueMany(t.Context(), items) })
+
+		n.expect(enqueueRoute).refuseAsFull()
+
+		var many *EnqueueManyError
+		equal(t, errors.As((<-done).err, &many), true)
+		is(t, many.Errors[batchRunsMax], ErrOverloaded)
+		equal(t, len(n.requests), 0)
+	})
+}
+
 func TestAnUnusablePayloadOrNameFailsWithoutARequest(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		contains(t, (<-enqueue(t.Context(), n, make(chan int))).err.Error(), "encoding the payload")

@@ -12,6 +12,7 @@ export const FEATURES = {
   'event-headers': [12, 'Runs receive the headers of NATS messages'],
   'exception-groups': [12, 'Error groups use exception messages'],
   'failure-trends': [12, 'Jobs record their latest failure and the trend of failures'],
+  'list-order': [13, 'No run overtakes an earlier run of its list that was refused for backpressure'],
   'logical-recovery': [12, 'Recovery and deadlines compare logical times'],
   'metrics-role': [12, 'The token role `metrics`'],
   'nats-logins': [12, 'New tokens can log in to the built-in NATS'],

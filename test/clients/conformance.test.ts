@@ -8,6 +8,7 @@ import { Barrier } from './barrier.ts';
 import { DRIVERS, IS_RELEASE } from './driver-programs.ts';
 import { ScenarioContext, type Scenarios } from './scenario-context.ts';
 import { APPLICATION_SCENARIOS } from './scenarios/application.ts';
+import { BACKPRESSURE_SCENARIOS } from './scenarios/backpressure.ts';
 import { HANDLER_SCENARIOS, RUN_OPTION_SCENARIOS } from './scenarios/handler.ts';
 import { NETWORK_SCENARIOS } from './scenarios/network.ts';
 import { CLUSTER_SCENARIOS, RESTART_SCENARIOS } from './scenarios/outage.ts';
@@ -44,6 +45,7 @@ describe('client libraries', { concurrency: true }, () => {
       'on one node',
       {
         ...PRODUCER_SCENARIOS,
+        ...skipForReleasedLibraries(BACKPRESSURE_SCENARIOS),
         ...HANDLER_SCENARIOS,
         ...skipForReleasedLibraries(RUN_OPTION_SCENARIOS),
         ...WORKER_SCENARIOS,

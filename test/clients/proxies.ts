@@ -25,6 +25,8 @@ export interface DisconnectRule {
 export interface TcpProxy extends Proxy {
   /** Each is applied once, and then removed. */
   readonly cuts: DisconnectRule[];
+  /** What clients have sent on all connections, in the order of arrival. */
+  readonly traffic: readonly string[];
   /**
    * The open connections stay open but carry nothing more, as when a NAT gateway forgets them. A pattern selects
    * connections by what their clients have sent.
@@ -34,6 +36,7 @@ export interface TcpProxy extends Proxy {
 
 export async function openTcpProxy(target: string): Promise<TcpProxy> {
   const cuts: DisconnectRule[] = [];
+  const traffic: string[] = [];
   const connections: { sent: string; isFrozen: boolean }[] = [];
   const consumeRule = (lose: DisconnectRule['lose'], text: string): boolean => {
     const index = cuts.findIndex((rule) => rule.lose === lose && rule.pattern.test(text));
@@ -50,6 +53,7 @@ export async function openTcpProxy(target: string): Promise<TcpProxy> {
       const text = decode(data);
       if (consumeRule('request', text)) return void client.destroy();
       connection.sent += text;
+      traffic.push(text);
       losesResponse ||= consumeRule('response-to', text);
       upstream.write(data);
     });
@@ -64,6 +68,7 @@ export async function openTcpProxy(target: string): Promise<TcpProxy> {
   return {
     ...(await listen(server)),
     cuts,
+    traffic,
     count: (pattern) => countIn(connections.map(({ sent }) => sent).join('\n'), pattern),
     freeze(pattern) {
       for (const connection of connections) connection.isFrozen ||= pattern?.test(connection.sent) ?? true;

@@ -10,6 +10,7 @@ import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { Intent, ListedOutcome, ManyRuns } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
+import { ListOrder } from '../../scheduler/state/runs/list-order.ts';
 import { LEADER_HEADER } from '../http-constants.ts';
 import { checkJson, type JsonOut, parseBody, readBody } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
@@ -56,6 +57,7 @@ interface RunList extends WrittenList {
   /** The valid runs, by position. */
   readonly runs: ReadonlyMap<number, Run>;
   readonly parts: Part[];
+  readonly order: ListOrder;
 }
 
 interface SubmittedList {
@@ -93,7 +95,7 @@ async function submitList(context: ApiContext, request: ApiRequest, kind: ListKi
   // The first part confirms the job's version for the whole request. Once it is stored, nothing may be repeated.
   const { list, batch, job } = await withJobToRun(context, request.name, async (found, version) => {
     const { answers, runs, parts } = await readList(context, request, { given, written, kind, found, followUp });
-    const list = { given, written, kind, found, requestId, followUp, answers, runs, parts };
+    const list = { given, written, kind, found, requestId, followUp, answers, runs, parts, order: new ListOrder() };
     try {
       return { list, job: found.job, batch: await submitPart(context, request, list, 0, version) };
     } catch (error) {
@@ -205,7 +207,7 @@ function earlierSplits({ written, found, followUp, runs, parts }: RunList, numbe
 async function sendPart(
   context: ApiContext,
   request: ApiRequest,
-  { given, kind, requestId, answers, runs: valid, parts, followUp }: RunList,
+  { given, kind, requestId, answers, runs: valid, parts, followUp, order }: RunList,
   number: number,
   position: Position,
 ): Promise<string> {
@@ -215,7 +217,7 @@ async function sendPart(
     ? []
     : tracedPart(
         request,
-        places.map((place) => valid.get(place) as Run),
+        places.map((place) => order.mark(valid.get(place) as Run)),
       );
   const isLast = number === parts.length - 1;
   const first = number === 0 ? followUp : undefined;
@@ -227,10 +229,12 @@ async function sendPart(
   // Hash the runs as written: a time of day would resolve differently on a retry.
   const body = JSON.stringify(places.map((index) => withoutTrace(given[index] ?? null))) + (first?.text ?? '');
   const result = expectResult(await submit(context, own, intent, { body }), 'runs');
-  for (const [order, outcome] of result.runs.entries()) {
+  for (const [index, outcome] of result.runs.entries()) {
+    const place = places[index] as number;
+    order.record(valid.get(place) ?? {}, outcome);
     // The call that a client repeats has succeeded, even if its run is gone by now.
     const id = outcome.type === 'refused' && kind.isUnbatched === true ? outcome.removedRun : undefined;
-    answers[places[order] as number] = id === undefined ? writeOutcome(outcome) : { id };
+    answers[place] = id === undefined ? writeOutcome(outcome) : { id };
   }
   return result.batch;
 }

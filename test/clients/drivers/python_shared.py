@@ -94,6 +94,7 @@ def run_options(run: dict[str, Any]) -> carillon.RunOptions:
     return {
         "delay": duration(run, "delay_ms"),
         "key": run.get("key"),
+        "concurrency_key": run.get("concurrency_key"),
         "attempt_timeout": duration(run, "timeout_ms"),
         "retries": run.get("retries"),
         "headers": run.get("headers"),

@@ -18,6 +18,7 @@ interface Run {
   readonly timeout_ms?: number;
   readonly retries?: number;
   readonly headers?: Readonly<Record<string, string>>;
+  readonly concurrency_key?: string;
   readonly request_id?: string;
 }
 
@@ -121,8 +122,8 @@ async function execute(command: Command): Promise<unknown> {
   }
 }
 
-function optionsOf({ delay_ms: delay, key, timeout_ms: timeout, retries, headers }: Run) {
-  return { delay, key, attempt_timeout: timeout, retries, ...(headers && { headers }) };
+function optionsOf({ delay_ms: delay, key, concurrency_key, timeout_ms: timeout, retries, headers }: Run) {
+  return { delay, key, concurrency_key, attempt_timeout: timeout, retries, ...(headers && { headers }) };
 }
 
 function observer(name: string): Middleware {

@@ -132,6 +132,7 @@ const INTENTS: IntentDraws = {
       }
       const runs = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({
         terms: drawEnqueueOptions(context),
+        ...(chance(random, 0.05) ? ({ isBehindRefusal: true } as const) : {}),
       }));
       const name = drawName(random);
       const kind = chance(random, 0.5) ? ({ isUnbatched: true } as const) : {};

@@ -130,6 +130,8 @@ export interface ManyRuns extends CheckedVersion {
     readonly change?: RunOverrides;
     readonly terms?: EnqueueOptions;
     readonly scheduledAtMs?: number;
+    /** It would overtake a refused run of its request (`list-order.ts`). Ignored below the feature `list-order`. */
+    readonly isBehindRefusal?: true;
   }[];
   /** The batch id returned for the first part. */
   readonly batch?: string;

@@ -48,6 +48,8 @@ export interface Offer {
   readonly replaces?: RunRow | undefined;
   /** Its deduplication key stays reserved for some time, which takes a timer. */
   readonly reservesKey?: boolean;
+  /** It would overtake a run that has just been refused for lack of room. */
+  readonly isBehindRefusal?: boolean;
   /** It can no longer be rejected, and stays delayed instead. */
   readonly isAccepted?: true;
 }
@@ -138,14 +140,20 @@ function capacityRefusal(
   row: JobRow,
   { cause, change }: RunRequest,
   admission: Admission,
-  { reservesKey = false }: Offer,
+  { reservesKey = false, isBehindRefusal = false }: Offer,
 ): Refusal | undefined {
   const { state } = applying;
   const mustWait = admission.type !== 'start';
   if (!isRequestedCause(cause)) return isDiskScarce(state) || mustShed(state, row, mustWait) ? SHED : undefined;
   const full = backlogRefusal(state, row, { isDelayed: isDeferred(admission), mustWait, reservesKey, change });
-  return full ?? (mustWait ? capRefusal(applying) : undefined);
+  return full ?? (mustWait ? capRefusal(applying) : undefined) ?? (isBehindRefusal ? BEHIND_REFUSAL : undefined);
 }
+
+const BEHIND_REFUSAL: Refusal = {
+  type: 'refused',
+  code: 'overloaded',
+  message: 'there was no room for an earlier run of this request, which this run must not overtake: try again later',
+};
 
 const SHED: Refusal = { type: 'refused', code: 'overloaded', message: describeReason('shed') };
 

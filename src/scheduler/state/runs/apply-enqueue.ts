@@ -47,6 +47,7 @@ import { type Admission, admit, isDeferred } from './admission.ts';
 import { cancelIfPurged } from './apply-queue-purge.ts';
 import { createRun, requestOf } from './apply-runs.ts';
 import { deduplicate } from './deduplicate.ts';
+import { ListOrder } from './list-order.ts';
 
 type RunJob = Extract<Command, { type: 'run-job' }>;
 type RunJobs = Extract<Command, { type: 'run-jobs' }>;
@@ -62,6 +63,7 @@ interface Enqueued
   /** The request's idempotency key, if the request contains only this run. */
   readonly scope?: string;
   readonly batch?: string | undefined;
+  readonly isBehindRefusal?: true;
   /** The key of a queue schedule. The run then has a scheduled time without being a backfill. */
   readonly schedule?: string | undefined;
   /** For a retry: what it keeps of the earlier run. */
@@ -88,13 +90,17 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   if (command.events !== undefined) return runEvents(applying, command, command.events);
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
-  const submit = (run: RunJobs['runs'][number], place: number, batch?: string): RunOutcome =>
-    submitRun(applying, found, {
-      ...run,
+  const order = new ListOrder();
+  const submit = (run: RunJobs['runs'][number], place: number, batch?: string): RunOutcome => {
+    const outcome = submitRun(applying, found, {
+      ...order.mark(run),
       ...offsetOf(command),
       batch,
       targets: command.targets?.[place] ?? [],
     });
+    order.record(run, outcome);
+    return outcome;
+  };
   if (command.isUnbatched === true) {
     const { unplaceable, nowMs } = command;
     const outcomes = command.runs.map(
@@ -214,7 +220,9 @@ export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued):
 
   const run = requestedRun(applying, row, requested, terms);
   const replaces = terms.onSameKey === 'replace' && known !== undefined && 'type' in known ? known : undefined;
-  const admission = admit(applying, row, run, { targets, replaces, reservesKey: terms.keyForMs !== undefined });
+  const reservesKey = terms.keyForMs !== undefined;
+  const isBehindRefusal = requested.isBehindRefusal === true && hasFeature(applying.state, 'list-order');
+  const admission = admit(applying, row, run, { targets, replaces, reservesKey, isBehindRefusal });
   if (admission.type === 'reject') return admission.refusal;
   return { type: 'run', run: runView(createRequestedRun(applying, row, requested, terms, run, admission)) };
 }

@@ -39,17 +39,19 @@ type command struct {
 }
 
 type run struct {
-	Payload   json.RawMessage   `json:"payload"`
-	DelayMs   *int              `json:"delay_ms"`
-	Key       string            `json:"key"`
-	TimeoutMs *int              `json:"timeout_ms"`
-	Retries   *int              `json:"retries"`
-	Headers   map[string]string `json:"headers"`
-	RequestID string            `json:"request_id"`
+	Payload        json.RawMessage   `json:"payload"`
+	DelayMs        *int              `json:"delay_ms"`
+	Key            string            `json:"key"`
+	TimeoutMs      *int              `json:"timeout_ms"`
+	Retries        *int              `json:"retries"`
+	Headers        map[string]string `json:"headers"`
+	RequestID      string            `json:"request_id"`
+	ConcurrencyKey string            `json:"concurrency_key"`
 }
 
 func (r run) options() []carillon.Option {
 	options := []carillon.Option{carillon.Key(r.Key), carillon.RequestID(r.RequestID), carillon.Headers(r.Headers)}
+	options = append(options, carillon.ConcurrencyKey(r.ConcurrencyKey))
 	if r.DelayMs != nil {
 		options = append(options, carillon.Delay(milliseconds(*r.DelayMs)))
 	}
