@@ -69,7 +69,9 @@ def _compare(sent: Any, received: Any, kinds: list[Any], path: str, on_recast: _
         for (key, item), converted in zip(sent.items(), received, strict=True):
             arrived_key = key if key in received else converted
             _compare(key, arrived_key, key_kinds, f"a key of {path}", on_recast)
-            _compare(item, received[arrived_key], [item_type(kind, key) for kind in declared], f"{path}.{key}", on_recast)
+            _compare(
+                item, received[arrived_key], [item_type(kind, key) for kind in declared], f"{path}.{key}", on_recast
+            )
     elif isinstance(sent, list | tuple) and isinstance(received, list | tuple):
         _require(len(sent) == len(received), sent, received, path)
         if type(sent) is not type(received) and type(sent) in map(origin_of, declared):
@@ -77,11 +79,14 @@ def _compare(sent: Any, received: Any, kinds: list[Any], path: str, on_recast: _
             on_recast(sent, received, path)
         containers = [member for member in members if _is_instance(received, member)]
         for index, item in enumerate(sent):
-            _compare(item, received[index], [item_type(kind, index) for kind in containers], f"{path}[{index}]", on_recast)
+            _compare(
+                item, received[index], [item_type(kind, index) for kind in containers], f"{path}[{index}]", on_recast
+            )
     elif declared or type(sent) is type(received) or (received is None and not isinstance(sent, enum.Enum)):
-        if not _is_equal(sent, received):
-            _require(_is_restorable(sent, received), sent, received, path)
-            on_recast(sent, received, path)
+        if _is_equal(sent, received):
+            return
+        _require(_is_restorable(sent, received), sent, received, path)
+        on_recast(sent, received, path)
     # Otherwise the declaration asks for a conversion: a dict to a dataclass, or a date to plain JSON under `Any`.
 
 
