@@ -2,7 +2,7 @@
 import { CodedError } from '../../base/errors.ts';
 import { isProblem } from '../../jobs/run.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
-import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';
+import { failureRetentionMs } from '../../jobs/runs/retention-policy.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
 import type { Settled } from '../../scheduler/state/model/intent.ts';
@@ -42,12 +42,11 @@ async function listFailures(context: ApiContext, request: ApiRequest): Promise<A
   const page = await context.backend.failures.kept(name, { filter, range, limit, purpose: 'list' });
   if (page === undefined) throw unknownJob(name);
   const { groups, items, next, status } = page;
-  const { failuresForMs } = retentionPolicy(view.job);
   const body = {
     job: name,
     count: groups.reduce((sum, { count }) => sum + count, 0),
     groups: groups.toSorted((left, right) => right.count - left.count).map(writeGroup),
-    items: items.map((item) => writeFailure(item, failuresForMs)),
+    items: items.map((item) => writeFailure(item, failureRetentionMs(view.job, item))),
     next: next && writeFailureCursor(next),
     dropped: status.droppedFailures,
     expired: status.expiredFailures,

@@ -28,7 +28,7 @@ export interface KeptFailuresQuery {
   readonly purpose: 'list' | 'settle';
 }
 
-export interface FoundFailure extends Pick<FailureRow, 'atMs' | 'group' | 'key' | 'concurrencyKey'> {
+export interface FoundFailure extends Pick<FailureRow, 'atMs' | 'group' | 'key' | 'concurrencyKey' | 'isInterrupted'> {
   readonly number: number;
   readonly run: string;
   readonly error?: string;

@@ -25,3 +25,8 @@ export function retentionPolicy({
     resultsForMs: keepResultsForMs ?? (isDefault ? RESULTS_FOR_MS : 0),
   };
 }
+
+/** Work that a restore has interrupted did not fail by itself, so the job's settings can only extend its retention. */
+export function failureRetentionMs(job: Job, { isInterrupted }: { readonly isInterrupted?: true }): number {
+  return Math.max(retentionPolicy(job).failuresForMs, isInterrupted ? FAILURES_FOR_MS : 0);
+}

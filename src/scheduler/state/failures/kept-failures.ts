@@ -10,11 +10,14 @@ import type { Job } from '../../../jobs/job-fields.ts';
 import { CAUSE, hasOwnInput, isOwed, isProblem, isRequestedCause } from '../../../jobs/run.ts';
 import { isOnlyTrace } from '../../../jobs/runs/enqueue-options.ts';
 import { isRepeatKey } from '../../../jobs/runs/repeat-key.ts';
+import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { isOwnWork } from '../history/job-status.ts';
 import type { FailureRow } from '../model/failure-rows.ts';
+import { hasFeature } from '../model/feature-level.ts';
+import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { PurgeRow } from '../model/rows.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
@@ -27,8 +30,13 @@ export function isSubmitted({ cause, change }: RunRow): boolean {
 }
 
 /** Whether the run has failed, and holds something that running the job again would not bring back. */
-export function isWorthKeeping({ ephemeral }: Job, run: EndedRun): boolean {
+export function isWorthKeeping(state: State, job: Job, run: EndedRun): boolean {
   if (!isProblem(run.phase) || run.isStopped === true || !isOwed(run) || !isOwnWork(run.change)) return false;
+  const { ephemeral } = job;
+  const isInterrupted = isEndedByRestore(state, run);
+  if (!isInterrupted && retentionPolicy(job).failuresForMs === 0) return false;
+  // Nobody would know how many runs to enqueue again.
+  if (isInterrupted && run.cause === CAUSE.hand && !ephemeral) return true;
   // A child run has its parents' results. An ephemeral job needs only one of them to succeed.
   if (run.parents !== undefined && !ephemeral) return true;
   if (run.cause === CAUSE.event || run.retriesFailure === true) return true;
@@ -37,23 +45,30 @@ export function isWorthKeeping({ ephemeral }: Job, run: EndedRun): boolean {
   return hasInput || Object.keys(keysOfRun(run)).length > 0 || (run.batch !== undefined && run.scheduledAtMs === null);
 }
 
+/** Delayed runs that fell due since the backup end only after the restore. */
+function isEndedByRestore(state: State, { reason }: EndedRun): boolean {
+  return hasFeature(state, 'interrupted-runs') && (state.meta.restoring !== undefined || reason === RESTORED);
+}
+
 /** The keys that the run was enqueued with, without those that Carillon sets itself. */
 export function keysOfRun({ key = '', line = '' }: RunRow): Pick<FailureRow, 'key' | 'concurrencyKey'> {
   return { ...(key === '' || isRepeatKey(key) ? {} : { key }), ...(line === '' ? {} : { concurrencyKey: line }) };
 }
 
 /** `number` is the run's position in the job's list of finished runs. */
-export function addFailure(applying: ApplyContext, run: RunRow, number: number): void {
+export function addFailure(applying: ApplyContext, run: EndedRun, number: number): void {
   const { state, loggedMs } = applying;
   const [uid, key] = partsOfRun(run.id);
-  const { failedRuns, oldestFailure, newestFailure: older } = statusRow(state, uid);
+  const { failedRuns, interruptedRuns, oldestFailure, newestFailure: older } = statusRow(state, uid);
   const group = joinGroup(applying, uid, run);
   const row = { type: 'failure', run: key, atMs: loggedMs, group, ...keysOfRun(run), older, newer: null } as const;
-  state.create(keys.failure(uid, number), row);
+  const isInterrupted = isEndedByRestore(state, run);
+  state.create(keys.failure(uid, number), isInterrupted ? { ...row, isInterrupted } : row);
   if (older !== null) patchFailure(state, uid, older, { newer: number });
   patchRun(state, uid, key, { failure: number });
   patchStatus(state, uid, {
     failedRuns: failedRuns + 1,
+    interruptedRuns: interruptedRuns + Number(isInterrupted),
     oldestFailure: oldestFailure ?? number,
     newestFailure: number,
   });
@@ -76,13 +91,15 @@ export function keptFailure(
 export function removeFailure(state: State, uid: string, number: number): FailureRow {
   const row = state.get<FailureRow>(keys.failure(uid, number)) as FailureRow;
   const { older, newer } = row;
-  const { failedRuns, oldestFailure, newestFailure } = statusRow(state, uid);
+  const { failedRuns, interruptedRuns, interruptedThrough, oldestFailure, newestFailure } = statusRow(state, uid);
   state.delete(keys.failure(uid, number));
   if (older !== null) patchFailure(state, uid, older, { newer });
   if (newer !== null) patchFailure(state, uid, newer, { older });
   leaveGroup(state, uid, row.group);
   patchStatus(state, uid, {
     failedRuns: failedRuns - 1,
+    interruptedRuns: interruptedRuns - Number(row.isInterrupted === true),
+    interruptedThrough: interruptedThrough === number ? older : interruptedThrough,
     oldestFailure: older === null ? newer : oldestFailure,
     newestFailure: newer === null ? older : newestFailure,
   });
@@ -98,7 +115,13 @@ export function detachFailures(state: State, uid: string): Pick<PurgeRow, 'failu
   if (failureHead !== undefined && state.has(keys.failure(uid, newestFailure)))
     patchFailure(state, uid, newestFailure, { newer: failureHead });
   state.delete(keys.errors(uid));
-  patchStatus(state, uid, { failedRuns: 0, oldestFailure: null, newestFailure: null });
+  patchStatus(state, uid, {
+    failedRuns: 0,
+    interruptedRuns: 0,
+    interruptedThrough: null,
+    oldestFailure: null,
+    newestFailure: null,
+  });
   return { failureHead: oldestFailure };
 }
 

@@ -11,6 +11,8 @@ export interface FailureRow {
   /** Copies from the run, so that a filter need not read payloads. */
   readonly key?: string;
   readonly concurrencyKey?: string;
+  /** A restore or recovery ended the run, so the job's limits do not apply to it. */
+  readonly isInterrupted?: true;
   /** The run has left the job's history, so it is deleted with this row. */
   readonly isUnlisted?: true;
   /** No longer kept: the row is in the list of its job's `PurgeRow`. */

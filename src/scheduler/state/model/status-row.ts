@@ -45,6 +45,10 @@ export interface StatusRow extends ResultSummary {
   readonly failedRuns: number;
   readonly oldestFailure: number | null;
   readonly newestFailure: number | null;
+  /** Those of `failedRuns` that a restore has ended. */
+  readonly interruptedRuns: number;
+  /** All kept failures up to this one were interrupted, so the job's limits apply only after it. */
+  readonly interruptedThrough: number | null;
   /** Kept failures that a count limit has dropped, and the end time of the newest of them. */
   readonly droppedFailures: number;
   readonly droppedUntilMs: number | null;
@@ -188,6 +192,8 @@ export const NEW_STATUS: StatusRow = {
   failedRuns: 0,
   oldestFailure: null,
   newestFailure: null,
+  interruptedRuns: 0,
+  interruptedThrough: null,
   droppedFailures: 0,
   droppedUntilMs: null,
   expiredFailures: 0,

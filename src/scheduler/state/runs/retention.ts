@@ -1,6 +1,7 @@
 /**
  * Run retention. A job's history has its newest `keep_runs` runs plus as many older failures, so a burst of successes
  * cannot push out a failure. Submitted runs stay in it for `keep_results_for`, and kept failures outlive it.
+ * Those that a restore has interrupted are exempt from the job's limits.
  *
  *   runs end ──► history/<uid> ──failures──► failed/<uid>/<n> ──kept failures──► only in failure/<uid>/<n>
  *
@@ -9,7 +10,7 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { isProblem } from '../../../jobs/run.ts';
-import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
+import { failureRetentionMs, retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
 import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
 import { setRetentionTimer } from '../core/retention-timer.ts';
 import type { State } from '../core/state.ts';
@@ -22,6 +23,7 @@ import {
   removeFailure,
 } from '../failures/kept-failures.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge } from '../history/large-run.ts';
+import type { FailureRow } from '../model/failure-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import { type FinishedRow, type JobRow, NEVER_MS, type PurgeRow } from '../model/rows.ts';
 import { type HistoryEntry, historyEntry, historyText, type Seal } from '../model/run-history.ts';
@@ -51,7 +53,7 @@ export function retainRun(applying: ApplyContext, row: JobRow, status: StatusRow
     hash: state.seal(keys.runById(run.id)),
   };
   state.index(keys.history(uid)).add(historyText(seal ? { number, run: key, seal } : { number, run: key }));
-  if (isWorthKeeping(row.job, run) && retentionPolicy(row.job).failuresForMs > 0) addFailure(applying, run, number);
+  if (isWorthKeeping(state, row.job, run)) addFailure(applying, run, number);
   trim(applying, row, status, TRIMMED_PER_RUN);
 }
 
@@ -106,8 +108,9 @@ function trimOlderFailures(applying: ApplyContext, { uid, job }: JobRow, status:
   const run = listedRun(state, uid, key);
   const isOld = isOlderThan(job.keepRunsForMs, run, loggedMs);
   if (count <= job.keepRuns && !isOld) return null;
-  const number = keptFailure(state, uid, status, run?.failure) === undefined ? undefined : run?.failure;
-  if (number !== undefined && retentionPolicy(job).outlivesHistory) {
+  const failure = keptFailure(state, uid, status, run?.failure);
+  const number = failure === undefined ? undefined : run?.failure;
+  if (number !== undefined && (failure?.isInterrupted === true || retentionPolicy(job).outlivesHistory)) {
     state.delete(key);
     patchFailure(state, uid, number, { isUnlisted: true });
     spend(applying, undefined);
@@ -120,12 +123,25 @@ function trimOlderFailures(applying: ApplyContext, { uid, job }: JobRow, status:
 
 function trimKeptFailures(applying: ApplyContext, { uid, job }: JobRow, status: StatusRow): StatusRow | null {
   const { state, loggedMs } = applying;
-  const { oldestFailure, failedRuns } = status;
-  const oldest = keptFailure(state, uid, status, oldestFailure);
-  if (oldest === undefined || oldestFailure === null) return null;
-  const isOld = oldest.atMs + retentionPolicy(job).failuresForMs <= loggedMs;
-  if (!isOld && failedRuns <= job.keepFailures) return null;
-  return dropFailure(applying, uid, oldestFailure, isOld ? 'age' : 'count');
+  const { oldestFailure, failedRuns, interruptedRuns } = status;
+  if (oldestFailure === null) return null;
+  const next = afterInterrupted(state, uid, status);
+  for (const number of [oldestFailure, next ?? oldestFailure]) {
+    const failure = keptFailure(state, uid, status, number);
+    if (failure === undefined) return null;
+    if (failure.atMs + failureRetentionMs(job, failure) <= loggedMs) return dropFailure(applying, uid, number, 'age');
+  }
+  if (next === null) return null;
+  if (keptFailure(state, uid, status, next)?.isInterrupted !== true)
+    return failedRuns - interruptedRuns > job.keepFailures ? dropFailure(applying, uid, next, 'count') : null;
+  spend(applying, undefined);
+  return patchStatus(state, uid, { interruptedThrough: next });
+}
+
+/** The oldest kept failure to which the job's limits may apply. */
+function afterInterrupted(state: State, uid: string, status: StatusRow): number | null {
+  const passed = keptFailure(state, uid, status, status.interruptedThrough);
+  return passed === undefined ? status.oldestFailure : passed.newer;
 }
 
 function dropFailure(applying: ApplyContext, uid: string, number: number, limit: 'age' | 'count'): StatusRow {
@@ -238,14 +254,21 @@ function nextExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): nu
   const { finishedFirst, finishedNext, failedFirst, failedNext, oldestFailure, failedRuns } = status;
   const finished = finishedNext - finishedFirst;
   const isExcess = finished > Math.max(job.keepRuns, job.keepResults) || failedNext - failedFirst > job.keepRuns;
-  if (isExcess || failedRuns > job.keepFailures) return 0;
+  if (isExcess || failedRuns - status.interruptedRuns > job.keepFailures) return 0;
   if (finished <= job.keepRuns && oldestFailure === null) return null;
-  const { failuresForMs, resultsForMs } = retentionPolicy(job);
+  const { resultsForMs } = retentionPolicy(job);
   const slackMs = (forMs: number): number => Math.min(SLACK_MS, Math.floor(SLACK_SHARE * forMs));
-  const failure = keptFailure(state, uid, status, oldestFailure);
+  const next = keptFailure(state, uid, status, afterInterrupted(state, uid, status));
+  if (next?.isInterrupted === true) return 0;
+  const expiryMs = (failure: FailureRow | undefined): number => {
+    if (failure === undefined) return NEVER_MS;
+    const forMs = failureRetentionMs(job, failure);
+    return failure.atMs + forMs + slackMs(forMs);
+  };
   const result = () => oldestOf(state, uid, status).end;
   const dueMs = Math.min(
-    failure === undefined ? NEVER_MS : failure.atMs + failuresForMs + slackMs(failuresForMs),
+    expiryMs(keptFailure(state, uid, status, oldestFailure)),
+    expiryMs(next),
     finished <= job.keepRuns ? NEVER_MS : resultUntilMs(job, status, result()) + slackMs(resultsForMs),
   );
   return dueMs < NEVER_MS ? dueMs : null;
