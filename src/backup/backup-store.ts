@@ -6,6 +6,7 @@ export interface BackupStore {
   list(prefix: string): Promise<readonly StoredFile[]>;
   /** Stores a file, which becomes visible only once it is complete. Returns its size. */
   put(name: string, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<number>;
+  read(name: string): AsyncIterable<Uint8Array>;
   remove(name: string): Promise<void>;
 }
 

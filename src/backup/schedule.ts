@@ -2,14 +2,15 @@
  * Scheduled backups, taken by the leader. File names record when each was taken, so a new leader continues the schedule
  * if all servers use the same destination.
  *
- *   every few seconds: leader? ─► a backup is due, and none is running ─► take it ─► remove old ones
+ *   every few seconds: leader? ─► a backup is due, and none is running ─► take it ─► verify it ─► remove old ones
  *                        └─► metrics
  */
 
 import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Log, SeriesSets } from '../base/telemetry.ts';
-import { type BackupStore, backupName, readBackupName } from './backup-store.ts';
+import { type BackupStore, backupName, readBackupName, type StoredFile } from './backup-store.ts';
+import { verifyStored } from './verify-stored.ts';
 
 export interface ScheduleOptions {
   readonly cluster: string;
@@ -39,6 +40,10 @@ interface Newest {
   readonly bytes: number;
 }
 
+interface StoredBackup extends StoredFile {
+  readonly atMs: number;
+}
+
 /** Starts the schedule. Returns a function that stops it and aborts any running backup. */
 export function startBackupSchedule(options: ScheduleOptions): () => void {
   const ending = new AbortController();
@@ -66,6 +71,8 @@ export class BackupSchedule {
   #newest: Newest | undefined;
   /** When the next missing backup is or was due; null if not computed. */
   #dueMs: number | null = null;
+  /** Backups from this time on have not passed verification, and do not count. */
+  #unverifiedSinceMs = Number.POSITIVE_INFINITY;
   #retryAtMs = 0;
   #hasNotified = false;
   #isWorking = false;
@@ -81,6 +88,7 @@ export class BackupSchedule {
     if (!isLeader() || !hadJobs()) {
       this.#newest = undefined;
       this.#dueMs = null;
+      this.#unverifiedSinceMs = Number.POSITIVE_INFINITY;
       this.#retryAtMs = 0;
     } else if (this.#isDue() && !this.#isWorking && clock.now() >= this.#retryAtMs) {
       await this.#attempt().catch((error: unknown) => this.#fail(error));
@@ -113,14 +121,17 @@ export class BackupSchedule {
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    const { cluster, store, clock, take, log } = this.#options;
+    const { store, clock, everyMs, log } = this.#options;
     // Another leader may have taken a backup meanwhile.
-    this.#newest = await this.#findNewest();
+    const backups = await this.#list();
+    this.#newest = backups.find(({ atMs }) => atMs < this.#unverifiedSinceMs) ?? { atMs: null, bytes: 0 };
     if (!this.#isDue()) return;
     const nowMs = clock.now();
-    const name = backupName(cluster, nowMs);
-    const bytes = await store.put(name, await take(), signal);
-    this.#newest = { atMs: nowMs, bytes };
+    // This interval's unverified backup is verified again, so that retries do not fill the store.
+    const backup = backups.find(({ atMs }) => atMs >= nowMs - (nowMs % everyMs)) ?? (await this.#take(nowMs, signal));
+    await this.#verify(backup, signal);
+    const { name, bytes } = backup;
+    this.#newest = backup;
     this.#dueMs = null;
     this.#hasNotified = false;
     log.info(`backup ${name} is in ${store.place}`, { bytes, ms: clock.now() - nowMs });
@@ -139,9 +150,22 @@ export class BackupSchedule {
     this.#hasNotified = true;
   }
 
-  async #findNewest(): Promise<Newest> {
-    const [newest] = await this.#list();
-    return newest ?? { atMs: null, bytes: 0 };
+  async #take(atMs: number, signal: AbortSignal): Promise<StoredBackup> {
+    const { cluster, store, take } = this.#options;
+    const name = backupName(cluster, atMs);
+    // A name has whole seconds. An upload that reports a failure may still have stored its file.
+    this.#unverifiedSinceMs = Math.min(this.#unverifiedSinceMs, atMs - (atMs % 1_000));
+    return { name, atMs, bytes: await store.put(name, await take(), signal) };
+  }
+
+  async #verify({ name }: StoredBackup, signal: AbortSignal): Promise<void> {
+    const { store, log } = this.#options;
+    const problem = await verifyStored(this.#options, name, signal);
+    if (problem?.isDamaged === true)
+      await store.remove(name).catch((error: unknown) => log.warn(`${name} could not be removed: ${messageOf(error)}`));
+    if (problem !== undefined)
+      throw new Error(`${name} did not pass verification, so older backups are kept: ${problem.message}`);
+    this.#unverifiedSinceMs = Number.POSITIVE_INFINITY;
   }
 
   async #removeOld(): Promise<void> {
@@ -150,7 +174,7 @@ export class BackupSchedule {
   }
 
   /** Lists this cluster's backups, newest first. Ignores those dated in the future by a skewed clock. */
-  async #list(): Promise<readonly (Newest & { readonly atMs: number; readonly name: string })[]> {
+  async #list(): Promise<readonly StoredBackup[]> {
     const { cluster, store, clock } = this.#options;
     const files = await store.list(`carillon-${cluster}-`);
     const nowMs = clock.now();

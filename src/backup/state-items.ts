@@ -140,7 +140,7 @@ function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
 }
 
-class Throttle {
+export class Throttle {
   readonly #clock: Clock;
   #dueMs = 0;
 

@@ -78,6 +78,7 @@ export function openS3Store(location: string, environment: NodeJS.ProcessEnv, pa
         await parts.return(undefined);
       }
     },
+    read: (name) => readS3File(`${location.replace(/\/+$/, '')}/${name}`, environment),
     async remove(name) {
       await requestS3(account, { method: 'DELETE', key: `${prefix}${name}` });
     },

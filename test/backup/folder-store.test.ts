@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { openFolderStore } from '../../src/backup/system-folder-store.ts';
 
@@ -18,6 +19,7 @@ test('a new backup removes day-old partial files, but not one that another serve
   await openFolderStore(folder).put('carillon-dev.gz', completeStream(), new AbortController().signal);
 
   assert.deepEqual((await readdir(folder)).sort(), [recentFile, 'carillon-dev.gz']);
+  assert.equal(await text(openFolderStore(folder).read('carillon-dev.gz')), 'whole');
 });
 
 test('an interrupted backup leaves no file', async () => {

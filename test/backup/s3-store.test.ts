@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { text } from 'node:stream/consumers';
 import { after, beforeEach, describe, test } from 'node:test';
 import { missingForS3, openS3Store, readS3File } from '../../src/backup/system-s3-store.ts';
 import { startS3Server } from '../helpers/s3-server.ts';
@@ -23,6 +24,7 @@ describe('the S3 backup store', () => {
     assert.equal(String(s3.objects.get("bucket/it's (new) & old/a.gz")), 'hello');
     assert.equal(s3.requests.length, 1);
     assert.deepEqual(await store.list('a'), [{ name: 'a.gz', bytes: 5 }]);
+    assert.equal(await text(store.read('a.gz')), 'hello');
     await store.remove('a.gz');
     assert.deepEqual(await store.list('a'), []);
   });

@@ -1,11 +1,26 @@
 import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
 import { describe, test } from 'node:test';
+import type { BackupHead, BackupItem, BackupRow } from '../../src/backup/backup-format.ts';
 import type { BackupStore } from '../../src/backup/backup-store.ts';
 import { BackupSchedule } from '../../src/backup/schedule.ts';
+import { packBackup } from '../../src/backup/state-items.ts';
 import { type Sample, silentLog } from '../../src/base/telemetry.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 const HOUR_MS = 3_600_000;
+const HEAD: BackupHead = {
+  ...{ format: 1, dataFormat: 2, cluster: 'dev', uuid: 'u', index: 7, loggedMs: 1, rowHash: 0 },
+  ...{ featureLevel: 12, version: '0.12.0', isJobsOnly: false, hasOutputs: false },
+};
+const BACKUP = await pack([]);
+const OLDER = 'carillon-dev-20260104T000000Z.jsonl.gz';
+const NEWER = 'carillon-dev-20260105T000000Z.jsonl.gz';
+
+async function pack(rows: readonly BackupRow[]): Promise<Buffer> {
+  const items: BackupItem[] = [{ type: 'head', head: HEAD }, ...rows.map((row) => ({ type: 'row' as const, row }))];
+  return Buffer.concat(await Readable.from(packBackup(Readable.from([items]))).toArray());
+}
 
 describe('scheduled backups', () => {
   test('a scheduled backup is taken immediately if no backup exists, and then at intervals aligned to midnight', async () => {
@@ -129,13 +144,48 @@ describe('scheduled backups', () => {
     await poll();
     assert.equal(metric('carillon_backup_late_seconds'), 2 * 3_600);
     assert.equal(metric('carillon_backup_age_seconds'), 7 * 3_600);
-    assert.equal(metric('carillon_backup_bytes'), 5);
+    assert.equal(metric('carillon_backup_bytes'), BACKUP.length);
 
     failUploadsWith(null);
     clock.advance(5 * 60_000);
     await poll();
     assert.equal(files.size, 2);
     assert.equal(metric('carillon_backup_late_seconds'), 0);
+  });
+
+  test('a backup that reads back damaged is deleted and taken again, and the older one stays until then', async () => {
+    const { clock, files, poll, notifications, readBack } = setup(Date.UTC(2026, 0, 5), { keep: 1 });
+    files.set(OLDER, 1);
+    readBack(BACKUP.subarray(0, -20));
+
+    await poll();
+    assert.deepEqual([...files.keys()], [OLDER]);
+    assert.match(notifications.join(), /did not pass verification.*it is cut off/);
+    readBack(BACKUP);
+    clock.advance(5 * 60_000);
+    await poll();
+
+    assert.deepEqual([...files.keys()], ['carillon-dev-20260105T000500Z.jsonl.gz']);
+  });
+
+  test('a backup that cannot be read back or restored is kept, but does not count until it is verified', async () => {
+    for (const content of [new Error('AccessDenied'), await pack([{ key: 'run/1', value: '[2,{"type":"?"}]' }])]) {
+      const { clock, files, poll, notifications, metric, readBack } = setup(Date.UTC(2026, 0, 5), { keep: 1 });
+      files.set(OLDER, 1);
+      readBack(content);
+
+      for (let hour = 0; hour <= 6; hour += 1) {
+        await poll();
+        clock.advance(HOUR_MS);
+      }
+      const newest = 'carillon-dev-20260105T060000Z.jsonl.gz';
+      assert.deepEqual([...files.keys()], [OLDER, NEWER, newest]);
+      assert.deepEqual([notifications.length, metric('carillon_backup_age_seconds')], [1, 30 * 3_600]);
+      readBack(BACKUP);
+      await poll();
+
+      assert.deepEqual([[...files.keys()], metric('carillon_backup_late_seconds')], [[newest], 0]);
+    }
   });
 });
 
@@ -146,6 +196,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true } = {}) {
   const metrics = new Map<string, readonly Sample[]>();
   let failure: Error | null = null;
   let isStalled = false;
+  let stored: Uint8Array | Error = BACKUP;
   const listing = { calls: 0, answer: Promise.resolve(), release: () => {} };
   const store: BackupStore = {
     place: 'memory',
@@ -163,6 +214,10 @@ function setup(startMs: number, { keep = 10, hadJobs = true } = {}) {
       files.set(name, size);
       return size;
     },
+    async *read() {
+      if (stored instanceof Error) throw stored;
+      yield stored;
+    },
     remove: async (name) => void files.delete(name),
   };
   const createServer = (startsAsLeader: boolean) => {
@@ -173,7 +228,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true } = {}) {
         ...{ store, clock, log: silentLog },
         take: async () =>
           (async function* () {
-            yield Buffer.from('state');
+            yield BACKUP;
           })(),
         isLeader: () => isLeader,
         hadJobs: () => hadJobs,
@@ -202,6 +257,9 @@ function setup(startMs: number, { keep = 10, hadJobs = true } = {}) {
         listing.release = resolve;
       });
       return listing;
+    },
+    readBack: (content: Uint8Array | Error) => {
+      stored = content;
     },
     putJob: () => {
       hadJobs = true;
