@@ -10,7 +10,7 @@ import type { MetaRow } from '../scheduler/state/model/rows.ts';
 import { type BackupEnd, type BackupItem, type BackupRow, readItem } from './backup-format.ts';
 
 /** Far longer than any line of a valid backup. */
-const LINE_BYTES_MAX = 64 * 1024 * 1024;
+export const LINE_BYTES_MAX = 64 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 /** Yields items in batches. Throws `invalid` on any problem; checksum and counts are verified only at the end. */

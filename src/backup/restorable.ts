@@ -5,32 +5,33 @@
  */
 
 import { CodedError } from '../base/errors.ts';
-import { depthOfJson } from '../base/text/json-depth.ts';
 import { DEFAULT_LIMITS, ENTRY_HEADROOM_BYTES } from '../raft/core/state.ts';
-import { isKnownKind, isRestoredKind } from '../scheduler/state/cluster/restore.ts';
+import { parseBackupRow } from '../scheduler/state/cluster/restore.ts';
 import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
-import { encodeRow, readRow } from '../scheduler/state/model/row-bytes.ts';
-import type { StateRow } from '../scheduler/state/model/state-row.ts';
+import type { RestoredRow, RowPart } from '../scheduler/state/model/meta-fields.ts';
+import { readRow } from '../scheduler/state/model/row-bytes.ts';
 import { isStorageKey } from '../store/storage.ts';
 import type { BackupHead, BackupItem, BackupRow } from './backup-format.ts';
+import { LINE_BYTES_MAX } from './read-backup.ts';
 
-/** A row must fit in one log entry, together with the rest of its command. */
-const ROW_BYTES_MAX = DEFAULT_LIMITS.entryBytesMax + ENTRY_HEADROOM_BYTES - 4 * 1024;
-/** Far more than a request may have, and less than what overflows the stack when a row is copied between threads. */
-const ROW_DEPTH_MAX = 1_000;
-
+/** The largest row that fits in one log entry, together with the rest of its command. */
+const WHOLE_ROW_BYTES_MAX = DEFAULT_LIMITS.entryBytesMax + ENTRY_HEADROOM_BYTES - 4 * 1024;
 /** The rows of one request, unless a single row is larger: half the maximum size of a log entry. */
-const STEP_BYTES = 256 * 1024;
+export const STEP_BYTES = 256 * 1024;
 const STEP_ROWS = 500;
+/** Fills a step, as base64. */
+const PART_BYTES = (STEP_BYTES / 4) * 3;
+export const ROW_PARTS_MAX = Math.ceil(LINE_BYTES_MAX / PART_BYTES);
 
 /** Returns why a server rejects the row, or undefined if it accepts it. */
-export function whyUnrestorable(row: BackupRow): string | undefined {
-  const { key, value } = row;
+export function whyUnrestorable({ key, value }: BackupRow): string | undefined {
   if (!isStorageKey(key)) return 'has a key that is not printable ASCII';
-  if (bytesOf(row) > ROW_BYTES_MAX) return `has more than ${ROW_BYTES_MAX} bytes`;
-  if (value.length > ROW_DEPTH_MAX && depthOfJson(value) > ROW_DEPTH_MAX)
-    return `is nested deeper than ${ROW_DEPTH_MAX} levels`;
-  return decode(value) === undefined ? 'is not a row that this version supports' : undefined;
+  const parsed = parseBackupRow(value);
+  return typeof parsed === 'string' ? parsed : undefined;
+}
+
+export function needsParts(row: BackupRow): boolean {
+  return bytesOf(row) > WHOLE_ROW_BYTES_MAX;
 }
 
 /** Only a build that knows a backup's feature level can judge its rows. */
@@ -46,7 +47,8 @@ export function levelOfRows({ featureLevel, dataFormat }: BackupHead): number {
 /** Whether the row stands for an unfinished attempt. In format 1, each of them has an `open/` row. */
 export function isOpenAttempt({ dataFormat }: BackupHead, { key, value }: BackupRow): boolean {
   if (dataFormat === undefined || !value.includes('"state":"assigned"')) return key.startsWith('open/');
-  const row = decode(value);
+  const written = parseBackupRow(value);
+  const row = typeof written === 'string' ? undefined : readRow(written);
   const attempt = row?.type === 'run' ? row.attempt : row;
   return attempt?.type === 'execution' && attempt.state === 'assigned';
 }
@@ -71,60 +73,52 @@ export class RestoreCheck {
   }
 
   #check(row: BackupRow): string | undefined {
-    const sent = fitted(row);
-    const problem = row.key < this.#lastKey ? 'is out of order' : sent && whyUnrestorable(sent);
+    const problem = row.key < this.#lastKey ? 'is out of order' : whyUnrestorable(row);
     this.#lastKey = `${row.key}\0`;
     return problem && `the row ${JSON.stringify(row.key)} ${problem}`;
   }
 }
 
-/** Splits a backup's rows into the steps of a restore. */
+export type RowsStep =
+  | { readonly step: 'rows'; readonly rows: readonly RestoredRow[] }
+  | ({ readonly step: 'part' } & RowPart);
+
+/** Splits a backup's rows into the steps of a restore, starting after the key `after`. */
 export async function* restoreSteps(
   batches: AsyncIterable<readonly BackupRow[]>,
-): AsyncGenerator<readonly BackupRow[]> {
-  let step: BackupRow[] = [];
+  after = '',
+): AsyncGenerator<RowsStep> {
+  let rows: RestoredRow[] = [];
   let bytes = 0;
   for await (const batch of batches) {
-    for (const row of batch.flatMap((one) => fitted(one) ?? [])) {
+    for (const row of batch.filter(({ key }) => key > after)) {
       const size = bytesOf(row);
-      if (step.length === STEP_ROWS || (step.length > 0 && bytes + size > STEP_BYTES)) {
-        yield step;
-        step = [];
+      if (rows.length === STEP_ROWS || (rows.length > 0 && bytes + size > STEP_BYTES)) {
+        yield { step: 'rows', rows };
+        rows = [];
         bytes = 0;
       }
-      step.push(row);
-      bytes += size;
+      if (needsParts(row)) yield* partsOfRow(row);
+      else {
+        rows.push([row.key, JSON.parse(row.value)]);
+        bytes += size;
+      }
     }
   }
-  if (step.length > 0) yield step;
+  if (rows.length > 0) yield { step: 'rows', rows };
 }
 
-/** Shortens a row that has outgrown a log entry, if possible. Returns undefined if a restore discards it anyway. */
-function fitted(row: BackupRow): BackupRow | undefined {
-  const oversized = bytesOf(row) > ROW_BYTES_MAX ? decode(row.value) : undefined;
-  if (oversized === undefined) return row;
-  if (!isRestoredKind(oversized)) return undefined;
-  const shorter = withLessHistory(oversized);
-  return shorter === undefined ? row : fitted({ key: row.key, value: Buffer.from(encodeRow(shorter)).toString() });
-}
-
-/** Drops a calendar's oldest version, or names `executorConfig` in an audit record instead of each changed option. */
-function withLessHistory(row: StateRow): StateRow | undefined {
-  if (row.type === 'record' && 'closed' in row.value) {
-    const { earlier = [] } = row.value;
-    return earlier.length === 0 ? undefined : { ...row, value: { ...row.value, earlier: earlier.slice(0, -1) } };
-  }
-  if (row.type !== 'audit' || row.fields?.some((field) => field.includes('.')) !== true) return undefined;
-  return { ...row, fields: [...new Set(row.fields.map((field) => field.replace(/\..*/s, '')))] };
-}
-
-function decode(value: string): StateRow | undefined {
-  try {
-    const row = readRow(JSON.parse(value));
-    return isKnownKind(row) ? row : undefined;
-  } catch {
-    return undefined;
-  }
+export function* partsOfRow({ key, value }: BackupRow, partBytes = PART_BYTES): Generator<RowsStep> {
+  const bytes = Buffer.from(value);
+  const count = Math.ceil(bytes.length / partBytes);
+  for (let index = 0; index < count; index += 1)
+    yield {
+      step: 'part',
+      key,
+      index,
+      count,
+      data: bytes.toString('base64', index * partBytes, (index + 1) * partBytes),
+    };
 }
 
 function bytesOf({ key, value }: BackupRow): number {

@@ -7,9 +7,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
 import { openBackup } from '../../src/backup/backup-file.ts';
-import { restoreSteps } from '../../src/backup/restorable.ts';
+import { partsOfRow, ROW_PARTS_MAX, restoreSteps, STEP_BYTES } from '../../src/backup/restorable.ts';
 import { packBackup } from '../../src/backup/state-items.ts';
-import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
 import type { StateRow } from '../../src/scheduler/state/model/state-row.ts';
 import { at, type Reply } from '../api/http-transport.ts';
 import { VirtualCluster } from '../api/virtual-cluster.ts';
@@ -59,8 +58,7 @@ async function restoredRows(source: VirtualCluster): Promise<Rows> {
   const { cluster, callOk } = await startCluster();
   const send = (step: object) => callOk('POST', 'cluster/restore', { backup: backup.end.sha256, ...step });
   await send({ step: 'begin', level: backup.head.featureLevel });
-  for await (const rows of restoreSteps(backup.rows()))
-    await send({ step: 'rows', rows: rows.map(({ key, value }) => [key, JSON.parse(value)]) });
+  for await (const step of restoreSteps(backup.rows())) await send(step);
   while (at(await send({ step: 'end' }), 'done') !== true) await cluster.runFor(100);
   await callOk('PUT', 'queues/after-restore', {});
   return cluster.replica.rows();
@@ -170,7 +168,7 @@ test('a job of the maximum size and a payload full of JSON escapes survive backu
   await roundTrip(cluster, ['job', 'run']);
 });
 
-test('version history too large for one Raft log entry is truncated by a restore, but kept complete in a snapshot', async () => {
+test('version history too large for one Raft log entry survives backup and restore', async () => {
   const { cluster, callOk } = await startCluster();
   const closedDaysOf = (version: number) => Array.from({ length: 325 }, () => `12-25 # ${version} `.padEnd(200, 'x'));
   for (let version = 0; version <= 10; version += 1)
@@ -185,15 +183,7 @@ test('version history too large for one Raft log entry is truncated by a restore
     });
   }
 
-  const rows = await roundTrip(cluster, ['job', 'version']);
-
-  const { value } = rows.get('calendar/c') as RecordRow<'calendar'>;
-  const versions = [value, ...(value.earlier ?? [])].map((version) => version.closed);
-  assertSame('the calendar', versions, [10, 9, 8, 7, 6, 5, 4, 3].map(closedDaysOf));
-  assert.deepEqual(
-    [...rows.values()].flatMap((row) => (row.type === 'audit' && row.fields) || []),
-    ['executorConfig'],
-  );
+  await roundTrip(cluster, ['job', 'version', 'record', 'audit']);
 });
 
 test('a stored payload with a __proto__ key survives backup and restore as plain data', async () => {
@@ -211,4 +201,33 @@ test('a stored payload with a __proto__ key survives backup and restore as plain
 
   const run = [...rows.values()].find((row) => row.type === 'run');
   assert.equal(run?.change?.payload, input);
+});
+
+test('a row in parts is stored only when complete and valid, also after repeated parts, a restart and a resume', async () => {
+  const { cluster, call } = await startCluster();
+  const send = async (...steps: readonly (object | undefined)[]): Promise<number[]> => {
+    const statuses: number[] = [];
+    for (const step of steps) statuses.push((await call('POST', 'cluster/restore', { backup: 'b', ...step })).status);
+    return statuses;
+  };
+  const key = 'secret/large';
+  const row = { type: 'record', name: 'large', value: { sealed: '😀語\u0001'.repeat(40_000) } };
+  const [first, second, last] = partsOfRow({ key, value: JSON.stringify([2, row]) });
+  const begin = { step: 'begin', level: cluster.state.meta.featureLevel };
+  const skipping = [last, { ...first, key: 'z' }, { step: 'rows', rows: [['z', [2, row]]] }, { step: 'end' }];
+  const malformed = [
+    ...[{ key: 'é' }, { index: -1 }, { index: 3 }, { count: ROW_PARTS_MAX + 1 }],
+    ...[{ data: '?' }, { data: 'A'.repeat(STEP_BYTES + 4) }, { data: 'AAAA' }],
+  ];
+
+  assert.deepEqual(await send(begin, first, ...skipping), [200, 200, 409, 409, 409, 409]);
+  assert.deepEqual(await send(begin, second, first, second, first), [200, 409, 200, 200, 200]);
+  assert.deepEqual(await send(...malformed.map((fields) => ({ ...last, ...fields }))), Array(7).fill(400));
+  cluster.crash(cluster.server);
+  await cluster.start();
+  assert.deepEqual(await send(last, last, first, { step: 'end' }), [200, 200, 200, 200]);
+
+  const rows = cluster.replica.rows();
+  assertSame(key, rows.get(key), row);
+  assert.ok([...rows.values()].every(({ type }) => type !== 'payload'));
 });

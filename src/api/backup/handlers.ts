@@ -1,15 +1,17 @@
 /** Backups are streamed as they are generated. A restore arrives in idempotent steps that return the progress. */
 import { backupName } from '../../backup/backup-store.ts';
-import { whyUnrestorable } from '../../backup/restorable.ts';
+import { needsParts, ROW_PARTS_MAX, STEP_BYTES, whyUnrestorable } from '../../backup/restorable.ts';
 import { packBackup } from '../../backup/state-items.ts';
+import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import type { Json } from '../../jobs/job.ts';
-import { isJsonMap } from '../../jobs/values/field-types.ts';
-import type { RestoredRow, RestoreStep } from '../../scheduler/state/model/meta-fields.ts';
+import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
+import type { RestoredRow, RestoreStep, RowPart } from '../../scheduler/state/model/meta-fields.ts';
+import { isStorageKey } from '../../store/storage.ts';
 import { parseBody } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { invalidField, readFields } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, warningHeader } from '../request.ts';
 import { expectResult, submit, writeAuditNote } from '../submit.ts';
 
 export const BACKUP_HANDLERS = { backup: getBackup, restore: applyRestoreStep };
@@ -44,6 +46,7 @@ async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiR
 
 async function applyRestoreStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const step = readStep(parseBody(request.body));
+  if (step.step === 'part') await requireFeatureLevel(context, 'rows in parts', levelOf('row-parts'));
   const result = await submit(context, request, { type: 'restore', ...step }, { body: sha256Hex(request.body) });
   const { after, rows, isDone } = expectResult(result, 'restore').progress;
   return { status: 200, headers: {}, body: { after, rows, done: isDone } };
@@ -56,7 +59,8 @@ function readStep(value: Json): RestoreStep {
     throw invalidField('backup', backup, `the checksum of the file, at most ${NAME_MAX} characters`, 'is missing');
   if (step === 'end') return { backup, step };
   if (step === 'rows') return { backup, step, rows: readRows(rows) };
-  if (step !== 'begin') throw invalidField('step', step, 'begin, rows or end', 'is not a restore step');
+  if (step === 'part') return { backup, step, ...readPart(fields) };
+  if (step !== 'begin') throw invalidField('step', step, 'begin, rows, part or end', 'is not a restore step');
   if (typeof level !== 'number')
     throw invalidField('level', level, 'the feature level of the backup', 'is not a number');
   return { backup, step, level, version: typeof version === 'string' ? version.slice(0, NAME_MAX) : '' };
@@ -71,10 +75,24 @@ function readRows(rows: Json | undefined): readonly RestoredRow[] {
   return rows.map((row, index) => {
     const [key, written = null] = Array.isArray(row) ? row : [];
     const name = typeof key === 'string' ? key : '';
-    const problem = whyUnrestorable({ key: name, value: textOf(written) });
+    const sent = { key: name, value: textOf(written) };
+    const problem = needsParts(sent) ? 'is too large for one step: send it in parts' : whyUnrestorable(sent);
     if (problem !== undefined) throw invalidField(`rows[${index}]`, name, allowed, problem);
     return [name, written];
   });
+}
+
+function readPart({ key, index, count, data }: JsonMap): RowPart {
+  const isBelow = (value: Json | undefined, end: number): value is number =>
+    typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < end;
+  if (typeof key !== 'string' || !isStorageKey(key))
+    throw invalidField('key', key, 'printable ASCII', 'is not a row key');
+  if (!isBelow(count, ROW_PARTS_MAX + 1) || count === 0)
+    throw invalidField('count', count, `1 to ${ROW_PARTS_MAX}`, 'is not a number of parts');
+  if (!isBelow(index, count)) throw invalidField('index', index, `0 to ${count - 1}`, 'is not the index of a part');
+  if (typeof data !== 'string' || data.length > STEP_BYTES || Buffer.from(data, 'base64').toString('base64') !== data)
+    throw invalidField('data', null, `at most ${STEP_BYTES} characters of base64`, 'is not a part of a row');
+  return { key, index, count, data };
 }
 
 /** Returns an empty string, which is not a row, if the value is nested too deeply to serialise. */

@@ -69,10 +69,14 @@ export type Limit = ValueOf<typeof LIMIT>;
 
 export const RESTORE_STEP = object({
   backup: text('the checksum of the file, the same in all steps'),
-  step: word(['begin', 'rows', 'end']),
+  step: word(['begin', 'rows', 'part', 'end']),
   level: optional(integer('for `begin`: the feature level of the backup')),
   version: optional(text('for `begin`: the build that wrote the backup')),
   rows: optional(listOf(anything(), 'for `rows`: key and row pairs, in key order')),
+  key: optional(text('for `part`: the key of a row that is too large for one step')),
+  index: optional(integer('for `part`: its position, from 0')),
+  count: optional(integer("for `part`: the number of the row's parts")),
+  data: optional(text("for `part`: up to 192 KiB of the row's JSON, in base64")),
 });
 export const RESTORE_PROGRESS = object({
   after: text('the key of the last restored row; the next step continues after it'),

@@ -5,6 +5,7 @@
  * restored from the first that succeeds.
  */
 
+import { partsOfRow } from '../../../src/backup/restorable.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { HASH_KEY } from '../../../src/scheduler/state/core/overlay.ts';
 import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
@@ -30,6 +31,8 @@ const BACKUP_SHARE = 0.5;
 /** Short enough to elect a leader in time even if two are down at once. */
 const OUTAGE_MS_MAX = 3_000;
 const ROWS_PER_STEP = 100;
+/** The probability of sending a step's first row in parts, as if it were large. */
+const PARTS_SHARE = 0.1;
 const STEP_MS = 30_000;
 const RESTORE_TIMEOUT_MS = 60_000;
 
@@ -94,8 +97,13 @@ async function restoreAfter(
     return isDone;
   };
   await send({ step: 'begin', level: meta.featureLevel, version: '' });
-  for (let from = 0; from < rows.length; from += ROWS_PER_STEP)
+  for (let from = 0; from < rows.length; from += ROWS_PER_STEP) {
+    const [key, written] = rows[from] as RestoredRow;
+    const value = JSON.stringify(written);
+    if (chance(random, PARTS_SHARE))
+      for (const part of partsOfRow({ key, value }, Math.ceil(value.length / 3))) await send(part);
     await send({ step: 'rows', rows: rows.slice(from, from + ROWS_PER_STEP) });
+  }
   const untilMs = world.clock.monotonic() + RESTORE_TIMEOUT_MS;
   while (!(await send({ step: 'end' }))) {
     check(world.clock.monotonic() < untilMs, () => 'the restore did not finish');

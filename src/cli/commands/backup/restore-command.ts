@@ -1,8 +1,9 @@
 /** `carillon restore`: restores a full backup into a new cluster, or only its jobs into any cluster. */
 import { Command } from 'commander';
-import { type Backup, openBackup } from '../../../backup/backup-file.ts';
+import { type Backup, type BackupRow, openBackup } from '../../../backup/backup-file.ts';
 import { isOpenAttempt, levelOfRows, restoreSteps } from '../../../backup/restorable.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
@@ -56,7 +57,7 @@ interface Progress {
   readonly done: boolean;
 }
 
-async function restoreAll(session: Session, { head, end, rows }: Backup): Promise<void> {
+async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: Backup): Promise<void> {
   const { isJson, note, print, retryPolicy } = session;
   const backup = end.sha256;
   const ask = retrying(session.ask, retryPolicy);
@@ -64,6 +65,7 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
     const reply = await ask({ operation: 'restore', body: JSON.stringify({ backup, ...step }) });
     return parseReply(reply) as unknown as Progress;
   };
+  if (hasLargeRows) await whenFormed(() => requireRowParts(ask));
   const startedMs = performance.now();
   const begin = { step: 'begin', level: levelOfRows(head), version: head.version };
   let progress = await whenFormed(() => send(begin));
@@ -71,15 +73,19 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
   const counts = { jobs: 0, runs: 0, open: 0 };
   let reportedMs = startedMs;
   let hasAgents = false;
-  for await (const part of restoreSteps(rows())) {
-    for (const { key, value } of part) {
-      if (key.startsWith('job/')) counts.jobs += 1;
-      else if (key.startsWith('run/')) counts.runs += 1;
-      hasAgents ||= key.startsWith('agent/');
-      if (isOpenAttempt(head, { key, value })) counts.open += 1;
+  async function* countedRows(): AsyncGenerator<readonly BackupRow[]> {
+    for await (const batch of rows()) {
+      for (const { key, value } of batch) {
+        if (key.startsWith('job/')) counts.jobs += 1;
+        else if (key.startsWith('run/')) counts.runs += 1;
+        hasAgents ||= key.startsWith('agent/');
+        if (isOpenAttempt(head, { key, value })) counts.open += 1;
+      }
+      yield batch;
     }
-    if ((part.at(-1)?.key ?? '') <= progress.after) continue;
-    progress = await send({ step: 'rows', rows: part.map(({ key, value }) => [key, JSON.parse(value)]) });
+  }
+  for await (const step of restoreSteps(countedRows(), progress.after)) {
+    progress = await send(step);
     if (performance.now() - reportedMs < PROGRESS_EVERY_MS) continue;
     reportedMs = performance.now();
     note(`${progress.rows} of ${end.rows} rows, ${Math.floor((100 * progress.rows) / end.rows)} %`);
@@ -95,6 +101,18 @@ async function restoreAll(session: Session, { head, end, rows }: Backup): Promis
   print('runs scheduled since the backup are recorded as missed (restored)\n');
   if (counts.runs > 0) note('runs that were waiting are missed too: carillon queue list shows the failures to retry');
   await warnUndecryptableSecrets(session);
+}
+
+/** Older servers would reject a part only after the restore has begun. */
+async function requireRowParts(ask: Session['ask']): Promise<void> {
+  if (Number(parseReply(await ask({ operation: 'cluster' }))['feature_level']) >= levelOf('row-parts')) return;
+  throw new CodedError(
+    'conflict',
+    'the backup has rows that are too large for these servers: upgrade all of them first',
+    {
+      reason: 'upgrade-pending',
+    },
+  );
 }
 
 /** Warns about secrets that cannot be decrypted: backups do not include the cluster key. */

@@ -5,8 +5,10 @@
  *             in key order       finish lost:restored, expire missed:restored
  *
  * Until then nothing runs and other changes are refused. An interrupted restore resumes after the last row received.
+ * A row that exceeds a log entry arrives in parts (`row-parts.ts`).
  */
 
+import { depthOfJson } from '../../../base/text/json-depth.ts';
 import { convertMeta } from '../../../format-1/rows/convert-rows.ts';
 import { isOnlyInFormat1, OLD_TYPES, type OldRow } from '../../../format-1/rows/old-rows.ts';
 import { restoreOldRow } from '../../../format-1/rows/restore-rows.ts';
@@ -15,13 +17,14 @@ import { addAuditNotes } from '../audit/audit.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
-import { FORMAT_2_LEVEL } from '../model/feature-level.ts';
+import { FORMAT_2_LEVEL, type WrittenRow } from '../model/feature-level.ts';
 import {
   isPartial,
   PARTIAL_BACKUP_MESSAGE,
   type RestoredRow,
   type RestoreStep,
   type Restoring,
+  type RowPart,
 } from '../model/meta-fields.ts';
 import type { RecordRow } from '../model/record-rows.ts';
 import { readRow } from '../model/row-bytes.ts';
@@ -30,6 +33,7 @@ import type { MetaRow, NodeRow } from '../model/rows.ts';
 import type { StateRow } from '../model/state-row.ts';
 import { INDEX_GAP, idIndex, offsetForNow } from './id-index.ts';
 import { nextCalendarVersion } from './records.ts';
+import { dropParts, isPartInOrder, joinRow, stagePart } from './row-parts.ts';
 
 /**
  * Row types that a restore copies. Nodes and responses belong to the old cluster, and its notifications have been sent
@@ -95,11 +99,11 @@ const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
   message: false,
 };
 
-export function isKnownKind({ type }: StateRow): boolean {
+function isKnownKind({ type }: StateRow): boolean {
   return Object.hasOwn(RESTORED_TYPES, type) || OLD_TYPES.some((old: string) => old === type);
 }
 
-export function isRestoredKind({ type }: StateRow): boolean {
+function isRestoredKind({ type }: StateRow): boolean {
   return RESTORED_TYPES[type] === true;
 }
 
@@ -155,6 +159,24 @@ export const RESTORING_MESSAGE =
 const MISLABELLED_MESSAGE =
   'the backup was taken during the switch to data format 2: restore it into a new cluster with the command line of this version';
 
+const MISSING_PARTS_MESSAGE = 'parts of a large row are missing: run the restore again to resume it';
+
+/** Far more than a request may have, and less than what overflows the stack when a row is copied between threads. */
+const ROW_DEPTH_MAX = 1_000;
+
+/** Returns the row, or why it cannot be stored. */
+export function parseBackupRow(text: string): WrittenRow | string {
+  if (text.length > ROW_DEPTH_MAX && depthOfJson(text) > ROW_DEPTH_MAX)
+    return `is nested deeper than ${ROW_DEPTH_MAX} levels`;
+  const unsupported = 'is not a row that this version supports';
+  try {
+    const written: WrittenRow = JSON.parse(text);
+    return isKnownKind(readRow(written)) ? written : unsupported;
+  } catch {
+    return unsupported;
+  }
+}
+
 export function restore(applying: ApplyContext, command: RestoreStep): Applied {
   const { state } = applying;
   const { backup } = command;
@@ -170,22 +192,49 @@ export function restore(applying: ApplyContext, command: RestoreStep): Applied {
       const isNew = restoring?.backup !== backup;
       const refusal = isNew ? refusalOf(state, command) : undefined;
       if (refusal !== undefined) return refused('conflict', refusal);
+      dropParts(state);
       if (isNew) startRestore(state, backup, command.level);
       break;
     }
     case 'rows':
-      if (command.rows.some(isOfPartialState)) return refused('conflict', PARTIAL_BACKUP_MESSAGE);
-      if (restoring?.isFormat1 !== true && command.rows.some(([key, [, row]]) => isOnlyInFormat1(key, row as object)))
-        return refused('conflict', MISLABELLED_MESSAGE);
-      for (const row of command.rows) restoreRow(applying, row);
+      if (restoring?.parts === undefined) return restoreRows(applying, command);
+      if (command.rows.some(([key]) => key > restoring.after)) return refused('conflict', MISSING_PARTS_MESSAGE);
       break;
+    case 'part':
+      return restorePart(applying, restoring as Restoring, command);
     case 'end':
+      if (restoring?.parts !== undefined) return refused('conflict', MISSING_PARTS_MESSAGE);
       if (restoring?.isComplete === true) break;
       state.meta = { ...state.meta, restoring: { ...(restoring as Restoring), isComplete: true } };
       addAuditNotes(applying, [{ operation: 'restore', about: backup }]);
       applying.events.push({ type: 'restore-complete' });
   }
   return progress(state);
+}
+
+function restoreRows(applying: ApplyContext, command: { readonly rows: readonly RestoredRow[] }): Applied {
+  const { state } = applying;
+  const { restoring } = state.meta;
+  if (command.rows.some(isOfPartialState)) return refused('conflict', PARTIAL_BACKUP_MESSAGE);
+  if (restoring?.isFormat1 !== true && command.rows.some(([key, [, row]]) => isOnlyInFormat1(key, row as object)))
+    return refused('conflict', MISLABELLED_MESSAGE);
+  dropParts(state);
+  for (const row of command.rows) restoreRow(applying, row);
+  return progress(state);
+}
+
+function restorePart(applying: ApplyContext, restoring: Restoring, part: RowPart): Applied {
+  const { state } = applying;
+  const { key, index, count } = part;
+  if (restoring.isComplete === true || key <= restoring.after) return progress(state);
+  if (!isPartInOrder(restoring, part)) return refused('conflict', MISSING_PARTS_MESSAGE);
+  if (index < count - 1) {
+    stagePart(state, restoring, part);
+    return progress(state);
+  }
+  const written = parseBackupRow(joinRow(state, part));
+  if (typeof written === 'string') return refused('invalid', `the row ${JSON.stringify(key)} ${written}`);
+  return restoreRows(applying, { rows: [[key, written]] });
 }
 
 function isOfPartialState([key, written]: RestoredRow): boolean {

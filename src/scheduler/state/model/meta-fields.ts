@@ -11,6 +11,8 @@ export interface Restoring {
   readonly rows: number;
   /** The rows are in data format 1, and are converted as they arrive. */
   readonly isFormat1?: true;
+  /** The row that is arriving in parts, and how many of them are staged. */
+  readonly parts?: { readonly key: string; readonly count: number };
   /** All rows have arrived, and the leader is ending the backup's active runs. */
   readonly isComplete?: true;
 }
@@ -36,8 +38,18 @@ export const RESTORED = 'restored';
 export type RestoreStep = { readonly backup: string } & (
   | { readonly step: 'begin'; readonly level: number; readonly version: string }
   | { readonly step: 'rows'; readonly rows: readonly RestoredRow[] }
+  | ({ readonly step: 'part' } & RowPart)
   | { readonly step: 'end' }
 );
+
+/** One of the `count` parts of a row that does not fit in a log entry. */
+export interface RowPart {
+  readonly key: string;
+  readonly index: number;
+  readonly count: number;
+  /** In base64. */
+  readonly data: string;
+}
 
 export type RestoredRow = readonly [key: string, row: WrittenRow];
 

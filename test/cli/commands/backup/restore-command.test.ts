@@ -11,6 +11,7 @@ import { SecretBox } from '../../../../src/cluster/secret-box.ts';
 import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import type { RecordRow } from '../../../../src/scheduler/state/model/record-rows.ts';
 import { NOW_MS } from '../../../api/views.ts';
+import { statusOf } from '../../../calls/membership-status.ts';
 import { serve } from '../../cli.ts';
 
 const HEAD: BackupHead = {
@@ -102,7 +103,6 @@ test('backup verification detects each kind of row that a server would reject, a
     [FUTURE_ROW, /"run\/1" is not a row that this version supports/],
     [{ key: 'run/1', value: '[3,{"type":"run"}]' }, /is not a row/],
     [runRow('1', 'run/é'), /not printable ASCII/],
-    [runRow(`"${'語'.repeat(200_000)}"`), /has more than 585728 bytes/],
     [runRow('['.repeat(999) + ']'.repeat(999)), /nested deeper than 1000/],
     [runRow('['.repeat(30_000) + ']'.repeat(30_000)), /nested deeper than 1000/],
   ];
@@ -152,4 +152,31 @@ test('the backup command fails if the new backup could not be restored, but keep
 
   assert.deepEqual([code, existsSync(file)], [125, true]);
   assert.match(error, /cannot be restored in full: the row "run\/1"/);
+});
+
+test('a run that exceeds a log entry is sent in parts, and the restore does not start on servers without them', async (context) => {
+  const { backend, cli } = await serve();
+  const file = await backupFile([runRow(JSON.stringify('\u0001'.repeat(100_000)))]);
+  backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };
+  backend.membershipAnswer = { type: 'done', status: statusOf([]), leader: 'a' };
+  const restoreAt = (featureLevel: number) => {
+    backend.knownServers = { known: [], waiting: [], level: { featureLevel } };
+    return cli(['restore', file]);
+  };
+  let nowMs = performance.now();
+  const clock = context.mock.method(performance, 'now', () => {
+    nowMs += 20_000;
+    return nowMs;
+  });
+
+  const refused = await restoreAt(12);
+  clock.mock.restore();
+  const restored = await restoreAt(13);
+
+  assert.match(refused.error, /too large for these servers: upgrade/);
+  assert.match(restored.out, /restored 0 jobs and 1 run /, restored.error);
+  assert.deepEqual(
+    backend.submissions.map(({ intent }) => intent.type === 'restore' && intent.step),
+    ['begin', 'part', 'part', 'part', 'part', 'end'],
+  );
 });
