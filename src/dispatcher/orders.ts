@@ -95,8 +95,14 @@ export function itemWithPayload(state: State, execution: string): ExecuteItem | 
 }
 
 function taskWorkflow(context: WorkflowContext): TaskWorkflow {
-  const { id, logicalMs, inputs = {} } = context;
-  return { id, logicalTime: writeInstant(logicalMs), logicalDate: logicalDateOf(context), inputs };
+  const { id, logicalMs, inputs = {}, omittedInputs } = context;
+  return {
+    id,
+    logicalTime: writeInstant(logicalMs),
+    logicalDate: logicalDateOf(context),
+    inputs,
+    ...(omittedInputs === undefined ? {} : { omittedInputs }),
+  };
 }
 
 /** Total size of the parent results sent with an order. The most recently finished parents take precedence. */

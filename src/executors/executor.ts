@@ -32,6 +32,8 @@ export interface TaskWorkflow {
   /** Such as `2026-12-01`, in the root job's time zone. */
   readonly logicalDate: string;
   readonly inputs: InputValues;
+  /** The number of inputs that were too large to pass on. */
+  readonly omittedInputs?: number;
 }
 
 /** One attempt to start. Plain data, because it crosses threads and processes. */

@@ -11,8 +11,8 @@ export interface RunOverrides extends Partial<Pick<Job, 'executor' | 'executorCo
   readonly payload?: string;
   /** The payload has secret references that its caller was allowed to use, and may have escapes. */
   readonly hasReferences?: true;
-  /** The fields of a function's payload that are also inputs of the job. A workflow run passes them on. */
-  readonly payloadInputs?: InputValues;
+  /** The fields of a function's payload that are also inputs, for a workflow run to pass on. Null if too large. */
+  readonly payloadInputs?: Readonly<Record<string, InputValues[string] | null>>;
   /** Values for the job's inputs. As in variables, literal text that looks like a secret reference is escaped. */
   readonly inputValues?: InputValues;
   /** The job's executor when the payload or inputs were accepted. The run keeps it if a later one cannot take them. */

@@ -157,3 +157,9 @@ test("a worker's handler gets the workflow run and the batch", async () => {
   const times = { logical_time: '2026-11-30T23:30:00Z', logical_date: '2026-12-01' };
   assert.deepEqual(result, [{ id: '0-7-wa', ...times, inputs }, batch]);
 });
+
+test('`CARILLON_INPUTS_OMITTED` also counts the inputs that the workflow run could not store', () => {
+  const item = dispatchedItem({ workflow: { ...workflow, omittedInputs: 2 } });
+
+  assert.deepEqual(environmentOf(item, /INPUTS_OMITTED/), { CARILLON_INPUTS_OMITTED: '2' });
+});

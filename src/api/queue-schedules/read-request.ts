@@ -16,7 +16,7 @@ import { invalid, quotedName } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type Query, wallClockIn } from '../request.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from '../runs/overrides.ts';
-import { fitsInRow } from '../runs/store-payload.ts';
+import { inlinePayload } from '../runs/store-payload.ts';
 import { SCHEDULE_KEY } from './definitions.ts';
 import { RUN_TERMS, SCHEDULE_FIELDS, SCHEDULES_MAX, TIMING } from './schemas.ts';
 
@@ -151,7 +151,8 @@ function readTiming(
 /** `text` is the schedule as it was written, since parsing may round numbers. */
 function readPayload(job: Job, item: JsonMap, text: string): RunOverrides {
   const change = withLiteralInputs(parseOverrides(job, pick(item, ['payload']), membersOf(text).get('payload')));
-  if (fitsInRow(job, change)) return change;
+  const inline = inlinePayload(job, change);
+  if (inline !== undefined) return inline;
   throw invalidField('payload', null, `${RUN_OVERRIDES_BYTES_MAX} bytes in a schedule`, 'is too large');
 }
 

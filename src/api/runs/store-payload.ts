@@ -1,5 +1,6 @@
 /** Decides whether a payload stays in its run's row, and uploads it if not. Every source of runs calls this. */
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { configWithFields } from '../../jobs/executor-kinds/shell-fields.ts';
@@ -9,8 +10,8 @@ import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
 import { optionsOfRun } from '../../jobs/runs/payload-options.ts';
 import { EVENT_BYTES_MAX, packPayload } from '../../jobs/runs/stored-payload.ts';
 import { inputText, WRITTEN_INPUT } from '../../jobs/values/raw-input.ts';
-import { withPayloadInputs } from '../../jobs/workflows/run-inputs.ts';
-import type { ApiContext } from '../request.ts';
+import { oversizedInputs, withPayloadInputs } from '../../jobs/workflows/run-inputs.ts';
+import { type ApiContext, hasFeatureLevel } from '../request.ts';
 import { submit } from '../submit.ts';
 
 const ID_LENGTH = 24;
@@ -27,7 +28,7 @@ export async function storePayload(
   const { name } = job;
   const inline = isListed ? undefined : inlinePayload(job, change);
   if (inline !== undefined) return inline;
-  const { payload = 'null', ...others } = change;
+  const { payload = 'null', ...others } = isListed ? change : await withFittingInputs(context, job, change);
   const bytes = Buffer.byteLength(payload);
   if (bytes > EVENT_BYTES_MAX)
     throw new CodedError('too-large', `the payload has ${bytes} bytes as JSON, but the limit is ${EVENT_BYTES_MAX}`);
@@ -44,8 +45,22 @@ export async function storePayload(
 
 /** Like `storePayload`, but returns undefined if the payload must be uploaded. */
 export function inlinePayload(job: Job, change: RunOverrides): RunOverrides | undefined {
-  const { inputs } = job;
-  if (!fitsInRow(job, change)) return undefined;
+  return fitsInRow(job, change) ? withInputs(job, change) : undefined;
+}
+
+/** Only a stored payload can have more inputs than fit in a row. */
+async function withFittingInputs(context: ApiContext, job: Job, given: RunOverrides): Promise<RunOverrides> {
+  const change = withInputs(job, given);
+  const oversized = new Set(oversizedInputs(change));
+  if (oversized.size === 0) return change;
+  const canOmit = await hasFeatureLevel(context, levelOf('omitted-inputs'));
+  const fields = Object.entries(change.payloadInputs ?? {})
+    .filter(([name]) => canOmit || !oversized.has(name))
+    .map(([name, value]) => [name, oversized.has(name) ? null : value]);
+  return { ...change, payloadInputs: Object.fromEntries(fields) };
+}
+
+function withInputs({ inputs }: Job, change: RunOverrides): RunOverrides {
   return inputs === null ? change : withPayloadInputs(change, (field) => Object.hasOwn(inputs, field));
 }
 

@@ -84,6 +84,7 @@ const WORKFLOW_FIELDS = {
   logical_time: time('the scheduled time of the root, or else the time for which it was requested'),
   logical_date: text('the date of that time in the time zone of the root job, such as `2026-12-01`'),
   inputs: mapOf(anything(), 'the inputs of the root'),
+  inputs_omitted: optional(integer('the number of inputs that were too large to pass on')),
   backfill: bool('whether the root is a backfill'),
   created_at: time('when the workflow run started'),
   finished_at: orNull(time('when its last step finished')),

@@ -24,6 +24,7 @@ export function writeWorkflow(view: ReadWorkflow): WorkflowRun {
     logical_time: writeInstant(view.logicalMs),
     logical_date: logicalDateOf(view),
     inputs: view.inputs ?? {},
+    ...(view.omittedInputs === undefined ? {} : { inputs_omitted: view.omittedInputs }),
     backfill: view.isBackfill === true,
     created_at: writeInstant(view.createdMs),
     finished_at: writeInstantOrNull(view.endedMs),

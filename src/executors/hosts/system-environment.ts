@@ -76,7 +76,8 @@ const INPUTS_BYTES_MAX = 96 * 1024;
 const BYTES_PER_INPUT = 24;
 
 /** If the inputs are too large, the largest are omitted and counted. */
-function workflowVariables({ id, logicalTime, logicalDate, inputs }: TaskWorkflow): Readonly<Record<string, string>> {
+function workflowVariables(workflow: TaskWorkflow): Readonly<Record<string, string>> {
+  const { id, logicalTime, logicalDate, inputs, omittedInputs = 0 } = workflow;
   const all = Object.entries(inputs);
   const sizes = all.map((input) => ({ input, bytes: BYTES_PER_INPUT + Buffer.byteLength(JSON.stringify(input)) }));
   let left = INPUTS_BYTES_MAX;
@@ -93,7 +94,7 @@ function workflowVariables({ id, logicalTime, logicalDate, inputs }: TaskWorkflo
     CARILLON_LOGICAL_DATE: logicalDate,
     CARILLON_WORKFLOW_INPUTS: JSON.stringify(Object.fromEntries(passed)),
     ...Object.fromEntries(passed.map(([name, value]) => [`CARILLON_INPUT_${name}`, String(value)])),
-    ...(omitted.size === 0 ? {} : { CARILLON_INPUTS_OMITTED: String(omitted.size) }),
+    ...(omitted.size + omittedInputs === 0 ? {} : { CARILLON_INPUTS_OMITTED: String(omitted.size + omittedInputs) }),
   };
 }
 

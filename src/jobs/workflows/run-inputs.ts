@@ -1,13 +1,17 @@
 /** Finds the values of a job's inputs for one run, which a workflow run passes on to the job's descendants. */
 import type { Job } from '../job-fields.ts';
-import type { RunOverrides } from '../run.ts';
+import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../run.ts';
 import { variablesOfRun } from '../runs/run-executor.ts';
 import { withEscapedPayload } from '../secrets/payload-references.ts';
 import { fillText, secretNamesIn } from '../secrets/references.ts';
 import type { JsonMap } from '../values/field-types.ts';
 import { defaultInputs, type InputValues, readInputs } from '../values/inputs.ts';
+import type { WorkflowContext } from './workflow.ts';
 
-export function inputsOfRun({ inputs }: Job, change: RunOverrides = {}): { readonly inputs?: InputValues } {
+export function inputsOfRun(
+  { inputs }: Job,
+  change: RunOverrides = {},
+): Pick<WorkflowContext, 'inputs' | 'omittedInputs'> {
   if (inputs === null) return {};
   const given = { ...change.payloadInputs, ...variablesOfRun(change), ...change.inputValues };
   // Other fields and variables are not inputs, so their validation errors are ignored.
@@ -17,7 +21,9 @@ export function inputsOfRun({ inputs }: Job, change: RunOverrides = {}): { reado
     const text = given[name];
     return [name, typeof text === 'string' && text !== String(value) ? text : value] as const;
   });
-  return { inputs: { ...defaultInputs(inputs), ...Object.fromEntries(values) } };
+  const defaults = Object.entries(defaultInputs(inputs)).filter(([name]) => given[name] !== null);
+  const omittedInputs = Object.keys(inputs).filter((name) => given[name] === null).length;
+  return { inputs: Object.fromEntries([...defaults, ...values]), ...(omittedInputs > 0 && { omittedInputs }) };
 }
 
 /** Notes the fields of a function's payload that set inputs, so that the state machine need not parse the payload. */
@@ -28,6 +34,18 @@ export function withPayloadInputs(change: RunOverrides, isInput: (name: string) 
     ([name, value]) => isInput(name) && typeof value !== 'object',
   );
   return fields.length === 0 ? change : { ...change, payloadInputs: Object.fromEntries(fields) as InputValues };
+}
+
+/** Every run of a workflow run has a copy of the inputs. Returns the largest ones, without which the rest fit in a row. */
+export function oversizedInputs({ payloadInputs = {} }: RunOverrides): readonly string[] {
+  let left = RUN_OVERRIDES_BYTES_MAX;
+  return Object.entries(payloadInputs)
+    .map(([name, value]) => ({ name, bytes: name.length + Buffer.byteLength(JSON.stringify(value)) }))
+    .sort((one, other) => one.bytes - other.bytes)
+    .flatMap(({ name, bytes }) => {
+      left -= bytes;
+      return left < 0 ? [name] : [];
+    });
 }
 
 /** Descendants get their inputs literally, so escapes are removed here. A real reference stays text. */

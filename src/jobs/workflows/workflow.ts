@@ -11,6 +11,8 @@ export interface WorkflowContext extends LogicalTime {
   readonly id: string;
   /** The root's inputs, including defaults. Absent if the root job has none. */
   readonly inputs?: InputValues;
+  /** The number of the root's inputs that were too large to pass on. */
+  readonly omittedInputs?: number;
   /** In a run's context: the branch of its step, unless that is the main one. */
   readonly branch?: string;
 }

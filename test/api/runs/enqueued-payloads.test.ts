@@ -8,6 +8,7 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { overrides } from '../run-overrides.ts';
+import { VirtualCluster } from '../virtual-cluster.ts';
 import { FUNCTION, INPUTS, inputOf, noise, webhookFixture } from '../webhook-job.ts';
 
 const RUN_URL = '/v1/jobs/deploy/run';
@@ -106,13 +107,58 @@ test('a full payload quota rejects only new large payloads, and evicts the paylo
   assert.deepEqual([afterEviction.status, fixture.retry(failed).type], [202, 'retried']);
 });
 
-test("the fields of a function's payload are inputs of its workflow run", async () => {
+test("the fields of a function's payload are inputs of its workflow run, at any size and by any route", async () => {
   const fixture = webhookFixture({ ...FUNCTION, inputs: INPUTS });
   fixture.machine.put({ name: 'notify', schedule: '', parentJob: 'deploy' });
 
-  const reply = await fixture.call('POST', RUN_URL, { payload: { env: 'prod', other: 1 }, delay });
+  for (const bytes of [1, 60_000, 70_000, 500_000]) {
+    const run = { payload: { env: 'prod', other: noise(bytes) }, delay };
+    const keyed = { key: `k${bytes}`, on_same_key: 'update' };
+    await fixture.call('POST', RUN_URL, { ...keyed, payload: { note: 'replaced' }, delay });
+    const replies = [
+      await fixture.call('POST', RUN_URL, run),
+      await fixture.call('POST', BULK_URL, { runs: [run] }),
+      await fixture.call('POST', RUN_URL, { ...run, ...keyed }),
+    ];
 
-  assert.deepEqual(fixture.start(idOf(reply)).workflow?.inputs, { env: 'prod', note: '' });
+    for (const reply of replies)
+      assert.deepEqual(fixture.start(idOf(reply)).workflow?.inputs, { env: 'prod', note: '' });
+  }
+});
+
+test('an input that is too large to pass on is omitted and counted, and never replaced by its default', async () => {
+  const fixture = webhookFixture({ ...FUNCTION, inputs: INPUTS });
+  fixture.machine.put({ name: 'notify', schedule: '', parentJob: 'deploy' });
+  const run = { payload: { note: noise(900_000), env: 'prod' }, delay };
+  await fixture.call('POST', RUN_URL, { ...run, key: 'k' });
+
+  const large = await fixture.call('POST', RUN_URL, run);
+  const updated = await fixture.call('POST', RUN_URL, { payload: { note: 'short' }, key: 'k', on_same_key: 'update' });
+
+  const [first, second] = [large, updated].map((reply) => fixture.start(idOf(reply)).workflow);
+  assert.deepEqual([first?.inputs, first?.omittedInputs], [{ env: 'prod' }, 1]);
+  assert.deepEqual([second?.inputs['note'], second?.omittedInputs], ['short', undefined]);
+});
+
+test("the fields of a queue schedule's payload are inputs of its workflow runs", async () => {
+  const cluster = new VirtualCluster(1);
+  await cluster.start();
+  Object.assign(cluster.context, { executors: ['function', 'shell'] });
+  const call = async (method: string, url: string, body?: object) => {
+    const [reply] = await cluster.send([{ method, url: `/v1/${url}`, body }]);
+    assert.ok(reply !== undefined && reply.status < 300, reply?.text);
+  };
+  const executor = { executor: 'function', executor_config: { module: 'load.mjs' } };
+  await call('POST', 'jobs', { name: 'load', schedule: '@manually', ...executor, inputs: { region: 'eu' } });
+  await call('POST', 'jobs', { name: 'publish', after: ['load'], command: 'true' });
+
+  await call('PUT', 'queues/load/schedules', {
+    schedules: [{ key: 'k', schedule: '@every 1m', payload: { region: 'us' } }],
+  });
+  await cluster.runFor(MINUTE_MS + 1_000);
+
+  const workflow = [...cluster.replica.rows().values()].find((row) => row.type === 'workflow');
+  assert.deepEqual(workflow?.inputs, { region: 'us' });
 });
 
 test('a repeated enqueue request is deduplicated after the job was edited, even if the edit makes the request invalid', async () => {

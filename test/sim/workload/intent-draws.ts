@@ -14,7 +14,7 @@ import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { backfillsOf } from '../../../src/scheduler/state/model/backfill-lookup.ts';
 import type { FailureRow } from '../../../src/scheduler/state/model/failure-rows.ts';
-import { isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
+import { hasFeature, isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
 import type {
   CheckedVersion,
   ImportedResults,
@@ -386,7 +386,9 @@ const RUN_OVERRIDES: { readonly [Name in keyof Required<RunOverrides>]: Draw<Non
   payload: { draw: ({ random }) => pick(random, ['"text"', '{"a":"secret:x"}']) },
   acceptedFor: { draw: ({ random }) => pick(random, ['shell', 'worker']) },
   inputValues: { draw: ({ random }) => ({ A: randomInteger(random, 1, 3) }) },
-  payloadInputs: { draw: () => ({ A: 0 }) },
+  payloadInputs: {
+    draw: ({ random, state }) => ({ A: hasFeature(state, 'omitted-inputs') ? pick(random, [0, null]) : 0 }),
+  },
   scope: { draw: ({ random }) => pick(random, TEAMS) },
   /** Simulated nodes cannot decrypt secrets. */
   hasReferences: { draw: () => undefined },

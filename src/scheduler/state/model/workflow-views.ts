@@ -46,13 +46,21 @@ export function findWorkflow(source: Rows, id: string): WorkflowRow | undefined 
   return row?.isDropped === true ? undefined : row;
 }
 
-export function contextOf({ id, logicalMs, offsetMs, isBackfill, inputs }: WorkflowContext): WorkflowContext {
+export function contextOf({
+  id,
+  logicalMs,
+  offsetMs,
+  isBackfill,
+  inputs,
+  omittedInputs,
+}: WorkflowContext): WorkflowContext {
   return {
     id,
     logicalMs,
     ...(offsetMs === undefined ? {} : { offsetMs }),
     ...(isBackfill === undefined ? {} : { isBackfill }),
     ...(inputs === undefined ? {} : { inputs }),
+    ...(omittedInputs === undefined ? {} : { omittedInputs }),
   };
 }
 

@@ -67,7 +67,8 @@ export function updateWorkflowInputs(applying: ApplyContext, { job }: JobRow, { 
   const { state } = applying;
   const row = workflow === undefined || workflow.branch !== undefined ? undefined : workflowRow(state, workflow.id);
   if (row === undefined || row.job !== job.name || change === undefined) return;
-  const updated = { ...row, ...inputsOfRun(job, change) };
+  const { omittedInputs: _outdated, ...kept } = row;
+  const updated = { ...kept, ...inputsOfRun(job, change) };
   storeWorkflow(applying, updated);
   putStep(applying, row.id, { ...(stepRow(state, row.id, job.name) as Step), hasOverrides: true });
   patchRun(state, ...partsOfRun(id), { workflow: contextOf(updated) });
