@@ -34,12 +34,7 @@ const drivers = await Promise.all(
 let contextCount = 0;
 
 describe('client libraries', { concurrency: true }, () => {
-  suite(
-    'on a faulty network',
-    { ...NETWORK_SCENARIOS, ...skipForReleasedLibraries(REQUEST_STREAM_SCENARIOS) },
-    4,
-    oneNode,
-  );
+  suite('on a faulty network', { ...NETWORK_SCENARIOS, ...REQUEST_STREAM_SCENARIOS }, 4, oneNode);
   describe('serially', { concurrency: 1 }, () => {
     suite(
       'on one node',
@@ -47,9 +42,9 @@ describe('client libraries', { concurrency: true }, () => {
         ...PRODUCER_SCENARIOS,
         ...skipForReleasedLibraries(BACKPRESSURE_SCENARIOS),
         ...HANDLER_SCENARIOS,
-        ...skipForReleasedLibraries(RUN_OPTION_SCENARIOS),
+        ...RUN_OPTION_SCENARIOS,
         ...WORKER_SCENARIOS,
-        ...skipForReleasedLibraries(APPLICATION_SCENARIOS),
+        ...APPLICATION_SCENARIOS,
       },
       2,
       oneNode,
