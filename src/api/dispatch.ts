@@ -64,6 +64,7 @@ import { RUN_READ_HANDLERS } from './runs/read-handlers.ts';
 import { countRefusedRun } from './runs/refused-runs.ts';
 import { handleRequestStream } from './runs/request-stream.ts';
 import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
+import { withUploads } from './runs/unused-uploads.ts';
 import { SEARCH_HANDLERS } from './search/handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
 import { rejectEmptySelectors, SELECTORS } from './selectors.ts';
@@ -171,7 +172,7 @@ async function attempt(
     const answer =
       isRead === true
         ? await read(context, operation, request)
-        : (rejectExpired(context, request) ?? (await run(context, request)));
+        : (rejectExpired(context, request) ?? (await withUploads(context, request, run)));
     return whileValid(context, request, operation.isUnredacted ? answer : redactSecrets(request.rights, answer));
   } catch (error) {
     return problemOf(error, fullContext.log, 'a request failed', { operation: name });

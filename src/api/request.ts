@@ -77,6 +77,8 @@ export interface ApiContext {
   readonly joinTerms?: () => JoinTerms;
   /** Shuts this node down gracefully once in-flight requests have been answered. */
   readonly leave: () => void;
+  /** Called before parts of a payload are staged for this job (`unused-uploads.ts`). */
+  readonly onUpload?: (name: string, id: string) => void;
   /** For requests that carry no request ID. */
   readonly makeRequestId: () => string;
   /** Requests waiting for a run, across all transports. */

@@ -16,6 +16,8 @@ const REQUEST_ID_BYTES_MAX = 255;
 interface SubmitOptions {
   /** Request data beyond the operation and job. It is hashed, and a retry with the same request ID must match. */
   readonly body?: Uint8Array | string;
+  /** See `Submission`. */
+  readonly callerKey?: string | undefined;
   readonly waitMs?: number | undefined;
   /** The ID of a run that this request ID started earlier. If that run did not succeed, the job runs again. */
   readonly again?: string | undefined;
@@ -26,11 +28,12 @@ export async function submit(
   context: ApiContext,
   request: Pick<ApiRequest, 'requestId' | 'by'>,
   intent: Intent,
-  { body = '', waitMs, again }: SubmitOptions = {},
+  { body = '', waitMs, again, callerKey }: SubmitOptions = {},
 ): Promise<Submitted> {
   const requestId = requestIdOf(context, request);
   const submission: Writable<Submission> = { requestId, bodyHash: sha256Hex(body), intent };
   if (request.by !== undefined) submission.by = request.by;
+  if (callerKey !== undefined) submission.callerKey = callerKey;
   if (again !== undefined) submission.again = again;
   const result = await context.backend.submit(submission, waitMs);
   if (result.type === 'failed') throw new CodedError(result.code, result.message);

@@ -14,6 +14,8 @@ export const FEATURES = {
   'failure-trends': [12, 'Jobs record their latest failure and the trend of failures'],
   'interrupted-runs': [13, "Runs that a restore ends are kept failures, whatever their job's limits"],
   'list-order': [13, 'No run overtakes an earlier run of its list that was refused for backpressure'],
+  'held-responses': [13, 'An idempotency key holds until all its runs have ended, and survives a restore'],
+  'late-eviction': [13, 'Only an accepted payload evicts others, evictions are counted, and unused uploads are freed'],
   'logical-recovery': [12, 'Recovery and deadlines compare logical times'],
   'metrics-role': [12, 'The token role `metrics`'],
   'nats-logins': [12, 'New tokens can log in to the built-in NATS'],

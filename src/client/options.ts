@@ -45,7 +45,7 @@ export interface CallOptions {
 export type OrIndex<Options> = Options | (number & Options);
 
 export interface RequestOptions extends CallOptions {
-  /** Idempotency key: repeating the call within ten minutes returns the same run. Default: random. */
+  /** Idempotency key: repeating the call returns the same run, until ten minutes after it finishes. Default: random. */
   readonly requestId?: string | undefined;
 }
 

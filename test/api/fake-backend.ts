@@ -153,6 +153,7 @@ export class FakeBackend implements Backend {
       case 'note-attention':
       case 'note-deliveries':
       case 'stage-payload':
+      case 'discard-upload':
         return { type: 'noted' };
       case 'note-results':
         return {

@@ -72,6 +72,7 @@ function checkCounts(machine: Machine, rows: ReadonlyMap<string, StateRow>): voi
   assert.equal(count('message'), (messages?.due ?? 0) + undelivered, 'notifications are counted');
   const unlistedResponses = [...rows.values()].filter((row) => row.type === 'request' && row.isAside === true).length;
   checkRequests(machine, count('request') - unlistedResponses);
+  checkHeldResponses(rows);
   checkKeys(rows);
   checkBatches(rows);
   const dueJobs = [...rows.values()].filter((row) => row.type === 'status' && row.nextMs !== null).length;
@@ -166,6 +167,24 @@ function checkFailures(rows: ReadonlyMap<string, StateRow>): void {
   const keysLike = (pattern: RegExp) => [...rows.keys()].filter((key) => pattern.test(key)).length;
   const actualCounts = { failure: keysLike(/^failure\//), errors: keysLike(/^errors\//), timers: timers.length };
   assert.deepEqual(actualCounts, counts, 'each retention row belongs to a job');
+}
+
+/** A response counts exactly the rows that will release it, and each later part belongs to a first part. */
+function checkHeldResponses(rows: ReadonlyMap<string, StateRow>): void {
+  const holds = new Map<string, number>();
+  const parts = new Set<string>();
+  for (const row of rows.values()) {
+    if (row.type === 'request') for (const part of row.parts ?? []) parts.add(keys.request(part));
+    const isOpen =
+      (row.type === 'run' && !hasEnded(row)) || (row.type === 'batch' && row.endedMs === null) || row.type === 'member';
+    const key = isOpen && row.request !== undefined ? keys.request(row.request) : '';
+    holds.set(key, (holds.get(key) ?? 0) + 1);
+  }
+  for (const [key, row] of rows) {
+    if (row.type !== 'request') continue;
+    if (row.open !== undefined) assert.equal(row.open, holds.get(key) ?? 0, `${key} counts its active runs`);
+    assert.equal(row.isPart === true, parts.has(key), `${key} is a part exactly if a response lists it`);
+  }
 }
 
 /** All stored responses are in one chronological list. */

@@ -132,6 +132,12 @@ export const LARGEST: Entries = {
     machine.put({ name: 'job' });
     return commandFor(machine, { type: 'stage-payload', name: 'job', id: 'a', index: 0, data: 'A'.repeat(196_608) });
   },
+  'discard-upload': (machine) => {
+    machine.put({ name: 'job' });
+    for (let index = 0; index < 28; index += 1)
+      machine.submit({ type: 'stage-payload', name: 'job', id: 'a', index, data: 'A'.repeat(196_608) });
+    return commandFor(machine, { type: 'discard-upload', name: 'job', id: 'a' });
+  },
   'note-results': (machine) => {
     const importedResult = {
       successCount: 1,

@@ -22,7 +22,14 @@ export function FailuresCard({ queue: { name } }: { readonly queue: Queue }): Re
   const found = useApi<KeptFailures>(`/v1/queues/${encodeSegment(name)}/failures?limit=${EXAMPLES_MAX}`);
   const actions = useFailureActions(name);
   const [question, setQuestion] = useState<Question>();
-  const { count: total = 0, groups = [], items = [], dropped = 0, expired = 0 } = found.data?.body ?? {};
+  const {
+    count: total = 0,
+    groups = [],
+    items = [],
+    dropped = 0,
+    expired = 0,
+    evicted_payloads: evicted = 0,
+  } = found.data?.body ?? {};
   const buttons = (group?: FailureGroup): ReactNode => {
     // Runs that fail while the dialog is open are not in its count, so they are left alone.
     const filter = { ...(group === undefined ? {} : { group: group.id }), until: items[0]?.failed_at ?? '' };
@@ -62,6 +69,11 @@ export function FailuresCard({ queue: { name } }: { readonly queue: Queue }): Re
         <p className="warning backlog">
           Retention has dropped {count(dropped + expired, 'failed run')} so far: {figure(expired)} for their age,{' '}
           {figure(dropped)} for their number.
+        </p>
+      )}
+      {evicted > 0 && (
+        <p className="warning backlog">
+          The quota for large payloads has evicted the payload of {count(evicted, 'failed run')} so far.
         </p>
       )}
       {question !== undefined && (

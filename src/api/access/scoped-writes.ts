@@ -104,6 +104,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'remove-schedule':
     case 'purge-queue':
     case 'stage-payload':
+    case 'discard-upload':
       await ownJob(check, intent.name);
       return intent;
     case 'cancel-workflow':

@@ -51,6 +51,7 @@ async function listFailures(context: ApiContext, request: ApiRequest): Promise<A
     dropped: status.droppedFailures,
     expired: status.expiredFailures,
     dropped_results: status.droppedResults,
+    evicted_payloads: status.evictedFailedPayloads,
   };
   return { status: 200, headers: indexHeader(page.index), body };
 }

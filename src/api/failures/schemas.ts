@@ -47,6 +47,9 @@ export const KEPT_FAILURES = object(
     dropped: integer('failures of the job that `keep_failures` or `keep_runs` has dropped, in total'),
     expired: integer('failures of the job that were dropped because of their age, in total'),
     dropped_results: integer('results of the job that `keep_results` has dropped early, in total'),
+    evicted_payloads: optional(
+      integer("large payloads of failed runs that the job's quota has evicted, in total; absent if none"),
+    ),
   },
   'KeptFailures',
 );

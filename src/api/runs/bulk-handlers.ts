@@ -228,7 +228,7 @@ async function sendPart(
   const own = { by: request.by, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
   // Hash the runs as written: a time of day would resolve differently on a retry.
   const body = JSON.stringify(places.map((index) => withoutTrace(given[index] ?? null))) + (first?.text ?? '');
-  const result = expectResult(await submit(context, own, intent, { body }), 'runs');
+  const result = expectResult(await submit(context, own, intent, { body, callerKey: request.requestId }), 'runs');
   for (const [index, outcome] of result.runs.entries()) {
     const place = places[index] as number;
     order.record(valid.get(place) ?? {}, outcome);

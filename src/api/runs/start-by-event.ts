@@ -1,4 +1,5 @@
 /** Starts runs from webhooks and NATS messages. Each event starts one run, with its body as the payload. */
+
 import { messageOf } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { isSameJson } from '../../base/json/same-json.ts';
@@ -13,6 +14,7 @@ import type { ApiContext, ApiResponse } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { eventOverrides, messageOverrides } from './event-overrides.ts';
 import type { RequestFields } from './overrides.ts';
+import { discardUpload } from './unused-uploads.ts';
 
 type Started = Extract<Submitted, { readonly type: 'run' }>;
 
@@ -46,7 +48,13 @@ export async function startByWebhook(context: ApiContext, job: Job, delivery: We
     hash === '' || gatherMs === null
       ? {}
       : { terms: { delayMs: gatherMs, key: `webhook:${hash}`, onSameKey: 'update' } as const };
-  const call = { name, body: isIdSigned === true ? NO_BODY : payload, requestId: id?.concat(hash), by };
+  const call = {
+    name,
+    body: isIdSigned === true ? NO_BODY : payload,
+    requestId: id?.concat(hash),
+    by,
+    isCallerKey: true,
+  };
   return startByEvent(context, call, { ...changeField(named), ...terms, ...(headers && { headers }) });
 }
 
@@ -55,17 +63,20 @@ interface EventCall {
   readonly body: Uint8Array;
   /** Shared by duplicates. */
   readonly requestId: string | undefined;
+  /** The sender chose `requestId`. That of a NATS message may be generated. */
+  readonly isCallerKey?: boolean;
   readonly by: Caller | undefined;
 }
 
 async function startByEvent(
   context: ApiContext,
-  { name, body, requestId, by }: EventCall,
+  { name, body, requestId, isCallerKey, by }: EventCall,
   given: Pick<Extract<Intent, { type: 'run-job' }>, 'change' | 'terms' | 'headers'>,
 ): Promise<Started> {
   const intent = { type: 'run-job', name, isEvent: true, ...given } as const;
   const own = { by, requestId: requestId === undefined ? undefined : ownRequestId(requestId) };
-  return expectResult(await submit(context, own, intent, { body }), 'run');
+  const callerKey = isCallerKey === true ? own.requestId : undefined;
+  return expectResult(await submit(context, own, intent, { body, callerKey }), 'run');
 }
 
 export interface JobEvent extends EventHeaders, Pick<EventRun, 'subjectHash'> {
@@ -99,7 +110,8 @@ export async function startByEvents(
   const startAlone = async (event: JobEvent): Promise<EventOutcome> => {
     try {
       const earlier = uploads.get(event);
-      const overrides = earlier && isSameJson(earlier.job, job) ? earlier.overrides : await overridesOf(event);
+      if (earlier && !isSameJson(earlier.job, job)) forgetUpload(context, event);
+      const overrides = uploads.get(event)?.overrides ?? (await overridesOf(event));
       if (event.body.byteLength > RUN_OVERRIDES_BYTES_MAX) uploads.set(event, { job, overrides });
       if (event.subjectHash === undefined) return await startByEvent(context, { ...event, name: job.name }, overrides);
       // Only the events of a batch are deduplicated by subject.
@@ -127,11 +139,19 @@ export async function startByEvents(
   return outcomes;
 }
 
-/** Kept while a large event waits, because repeated uploads would fill the job's quota and evict other payloads. */
+/** Kept while a large event waits, so that it is uploaded only once. */
 const uploads = new WeakMap<
   JobEvent,
   { readonly job: Job; readonly overrides: Pick<EventRun, 'change' | 'headers'> }
 >();
+
+/** Frees the event's upload unless a run has taken it. Call it when the event will not be submitted again. */
+export function forgetUpload(context: ApiContext, event: JobEvent): void {
+  const upload = uploads.get(event);
+  if (upload === undefined) return;
+  uploads.delete(event);
+  discardUpload(context, upload.job.name, upload.overrides.change);
+}
 
 /** Prepares as many events as fit in one entry. Invalid events become failed outcomes. */
 async function prepareBatch(

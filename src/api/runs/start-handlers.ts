@@ -147,11 +147,12 @@ async function awaitRun(
   const { wait, timeoutMs, again } = readRunQuery(request.query);
   const isWaiting = wait === undefined ? !isLater && !(await isDelayed(context, intent)) : wait === 'true';
   const { backend, clock } = context;
+  const callerKey = intent.type === 'run-job' ? request.requestId : undefined;
   const send = async (waitMs?: number): Promise<Extract<Submitted, { readonly type: 'run' }>> => {
-    const result = await submit(context, request, intent, { body, again, waitMs });
+    const result = await submit(context, request, intent, { body, again, waitMs, callerKey });
     if (result.type !== 'refused' || result.code !== 'request-id-reused' || released === undefined)
       return expectResult(result, 'run');
-    return expectResult(await submit(context, request, intent, { body: released(), again, waitMs }), 'run');
+    return expectResult(await submit(context, request, intent, { body: released(), again, waitMs, callerKey }), 'run');
   };
   if (!isWaiting) return runResponse(context, await send());
   return whileWaiting(context, async () => {

@@ -34,6 +34,7 @@ export async function storePayload(
     throw new CodedError('too-large', `the payload has ${bytes} bytes as JSON, but the limit is ${EVENT_BYTES_MAX}`);
   const id = sha256Hex(context.makeRequestId()).slice(0, ID_LENGTH);
   const parts = packPayload(payload);
+  if (parts.length > 1) context.onUpload?.(name, id);
   for (const [index, data] of parts.slice(0, -1).entries()) {
     const { type } = await submit(context, {}, { type: 'stage-payload', name, id, index, data });
     // The request is submitted all the same: it is refused for the same reason, unless it repeats an accepted one.

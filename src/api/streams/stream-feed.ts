@@ -2,6 +2,7 @@
  * Turns the messages of a job's stream into runs, exactly once each. The log entry that creates the runs also advances the
  * job's cursor, and is refused unless the cursor is where this feed expects it. After any error, open a new feed.
  */
+
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
@@ -13,6 +14,7 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { ApiContext } from '../request.ts';
 import { messageOverrides } from '../runs/event-overrides.ts';
 import { BATCH_BYTES_MAX, changeField } from '../runs/start-by-event.ts';
+import { discardUpload } from '../runs/unused-uploads.ts';
 import { expectResult, submit } from '../submit.ts';
 
 export interface StreamMessage extends StreamPosition {
@@ -40,7 +42,7 @@ export class StreamFeed {
   #cursor: StreamCursor | null;
   /** Includes the messages that are still being submitted, and those without a run. */
   #seen: StreamCursor | null;
-  /** Kept between attempts, because repeated uploads would fill the job's quota and evict other payloads. */
+  /** Kept between attempts, so that a payload is uploaded only once. */
   #overrides = new WeakMap<StreamMessage, RunOverrides>();
 
   constructor(context: ApiContext, view: FedJob, signal: AbortSignal) {
@@ -61,6 +63,18 @@ export class StreamFeed {
       if (isNew) this.#seen = advanceCursor(this.#seen, natsStream, message);
       (isNew ? waiting : skipped).push(message);
     }
+    try {
+      await this.#drain(waiting);
+    } finally {
+      for (const message of waiting) discardUpload(this.#context, this.#view.job.name, this.#overrides.get(message));
+    }
+    // Not earlier: the first copy of a repeated message may have been among those that waited.
+    for (const message of skipped) message.acknowledge();
+  }
+
+  /** Removes each message from `waiting` once it is settled. */
+  async #drain(waiting: StreamMessage[]): Promise<void> {
+    const { natsStream } = this.#view.job;
     let [countMax, waitMs] = [COMMAND_ITEMS_MAX, WAIT_MS_MIN];
     while (waiting.length > 0) {
       this.#signal.throwIfAborted();
@@ -76,8 +90,6 @@ export class StreamFeed {
       waitMs = accepted > 0 ? WAIT_MS_MIN : Math.min(isLarge ? LARGE_WAIT_MS_MAX : WAIT_MS_MAX, 2 * waitMs);
       if (accepted < runs.length) await pauseOn(this.#context.clock, waitMs);
     }
-    // Not earlier: the first copy of a repeated message may have been among those that waited.
-    for (const message of skipped) message.acknowledge();
   }
 
   /** Returns runs for as many of the first messages as fit in one entry, and removes the invalid ones among them. */

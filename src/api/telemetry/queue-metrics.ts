@@ -39,6 +39,10 @@ const SERIES: Readonly<Record<string, (queue: QueueView, nowMs: number) => reado
     { labels: { reason: 'age' }, value: status.expiredFailures },
   ],
   carillon_queue_dropped_results_total: ({ status }) => only(status.droppedResults),
+  carillon_queue_evicted_payloads_total: ({ status }) => [
+    { labels: { outcome: 'failed' }, value: status.evictedFailedPayloads ?? 0 },
+    { labels: { outcome: 'other' }, value: status.evictedOtherPayloads ?? 0 },
+  ],
 };
 
 /** Called before each scrape. */

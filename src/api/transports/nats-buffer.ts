@@ -15,7 +15,13 @@ import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
 import { overlapMessage } from '../../scheduler/state/runs/admission.ts';
 import { problem, problemOf } from '../problem.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
-import { acceptedEvent, type EventOutcome, type JobEvent, startByEvents } from '../runs/start-by-event.ts';
+import {
+  acceptedEvent,
+  type EventOutcome,
+  forgetUpload,
+  type JobEvent,
+  startByEvents,
+} from '../runs/start-by-event.ts';
 
 export interface JobMessage extends JobEvent {
   readonly subject: string;
@@ -227,6 +233,7 @@ export class MessageBuffer {
   }
 
   #release({ message, usage }: Buffered): void {
+    forgetUpload(this.#context, message);
     usage.bytes -= bytesOf(message);
     this.#messages -= 1;
     this.#bytes -= bytesOf(message);

@@ -187,6 +187,15 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     ),
     isStored: true,
   },
+  carillon_queue_evicted_payloads_total: {
+    ...counter(
+      "Large payloads of finished runs that were deleted to stay within the queue's quota.",
+      '`failed`: a retry of the run needs a new payload; `other`: the run had succeeded or was cancelled',
+      'job_name',
+      'outcome',
+    ),
+    isStored: true,
+  },
   carillon_queues_omitted: gauge(
     'Queues without metrics because of `--queue-metrics`.',
     'the queues with the fewest unfinished runs are omitted, unless they need attention',

@@ -13,7 +13,7 @@ import type { JobOfRun } from '../../jobs/run.ts';
 import { startsLater, withEnqueueDefaults } from '../../jobs/runs/enqueue-options.ts';
 import { isRestoring, RESTORING_MESSAGE } from '../state/cluster/restore.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
-import { RESPONSE_RETENTION_MS, REUSED_ID, storedResponse } from '../state/core/idempotency.ts';
+import { REUSED_ID, storedResponse } from '../state/core/idempotency.ts';
 import { isUnchanged } from '../state/jobs/apply-jobs.ts';
 import type { ClientCommand, JobPut, Target } from '../state/model/command.ts';
 import { hasFeature } from '../state/model/feature-level.ts';
@@ -50,7 +50,7 @@ const NAMES_MAX = 10;
 export function complete(completing: CompletionContext, call: WriteCall): Completed {
   const { state, nowMs } = completing;
   const { request, intent } = call;
-  const repeated = storedResponse(state, request, nowMs - RESPONSE_RETENTION_MS);
+  const repeated = storedResponse(state, request, nowMs);
   if (repeated !== undefined) return { type: 'result', result: repeated };
   if ('isLookup' in intent) return { type: 'result', result: REUSED_ID };
   // During a restore `apply` refuses every command, so propose the one that is cheapest to build.
@@ -99,6 +99,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'note-attention':
     case 'note-deliveries':
     case 'stage-payload':
+    case 'discard-upload':
     case 'note-results':
     case 'forget-runs':
     case 'settle-failures':

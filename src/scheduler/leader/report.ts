@@ -57,6 +57,11 @@ export class Report {
         return this.#logEnd(event);
       case 'follow-up-refused':
         return this.#losses.warn(`follow-up refused: ${event.message}`, { job: event.job, batch: event.batch });
+      case 'payload-evicted':
+        return this.#losses.warn("payload evicted: the job's quota is full, and this failed run has lost its payload", {
+          job: event.job,
+          run: event.run,
+        });
       case 'late-finish':
         return metrics.count('carillon_late_finishes_total');
       default:

@@ -9,7 +9,7 @@ import { idIndex, newLeaderMeta } from './cluster/id-index.ts';
 import { setRecord } from './cluster/records.ts';
 import { endRestore, isRestoring, RESTORING_MESSAGE, restore } from './cluster/restore.ts';
 import { type Applied, type ApplyContext, jobNamed, jobRow, refused, StaleCommand } from './core/apply-context.ts';
-import { expireResponses, storedResponse, storeResponse } from './core/idempotency.ts';
+import { storedResponse, storeResponse } from './core/idempotency.ts';
 import {
   contain,
   containUnlessSuspended,
@@ -17,9 +17,10 @@ import {
   refusedByQuarantine,
   unquarantineJob,
 } from './core/quarantine.ts';
+import { expireResponses } from './core/response-expiry.ts';
 import type { State } from './core/state.ts';
 import { noteDeliveries } from './events/note-deliveries.ts';
-import { stagePayload } from './events/stored-payloads.ts';
+import { discardUpload, stagePayload } from './events/stored-payloads.ts';
 import { recordActivity } from './history/activity.ts';
 import { deleteJob, putJob, putJobs, refuse, replanJobs, toggleJob } from './jobs/apply-jobs.ts';
 import { putSchedules, removeSchedule } from './jobs/apply-schedules.ts';
@@ -129,6 +130,7 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
     case 'remove-schedule':
     case 'purge-queue':
     case 'stage-payload':
+    case 'discard-upload':
     case 'forget-runs':
       return jobNamed(state, command.name)?.uid;
     default:
@@ -214,6 +216,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return noteDeliveries(applying, command.jobs);
     case 'stage-payload':
       return stagePayload(applying, command);
+    case 'discard-upload':
+      return discardUpload(applying, command);
     case 'note-results':
       return importResults(applying, command.results);
     case 'forget-runs':

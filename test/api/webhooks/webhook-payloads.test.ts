@@ -149,11 +149,11 @@ test('a full payload quota evicts the payload of the oldest finished run, or els
   assert.match(JSON.stringify(hook.retry(finishedRun)), /the payload of the run was deleted to make room/);
 });
 
-test('the stored chunks of a rejected delivery are cleaned up later, and deleting a job deletes all its payloads', async () => {
-  const hook = webhookFixture({ disabled: true });
-  assert.equal((await hook.deliver(noise(500_000))).status, 404);
+test('the stored chunks of an abandoned upload are cleaned up later, and deleting a job deletes all its payloads', async () => {
+  const hook = webhookFixture();
+  for (const index of [0, 1])
+    hook.machine.submit({ type: 'stage-payload', name: 'deploy', id: 'a', index, data: 'AAAA' });
   const orphanedChunks = hook.payloadRows().filter((key) => key.startsWith('payload/'));
-  hook.put({});
   hook.machine.nowMs += 5 * MINUTE_MS;
 
   await hook.deliver(noise(3_000_000));

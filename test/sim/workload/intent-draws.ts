@@ -38,6 +38,7 @@ import { RUN_KEYS } from './job-field-draws.ts';
 import { drawPromotion } from './promotion-draws.ts';
 import { drawWorkflow } from './recent-workflow.ts';
 import { drawSchedules, drawUnschedule } from './schedule-draws.ts';
+import { UPLOAD_DRAWS } from './upload-draws.ts';
 
 export interface DrawContext extends JobDrawContext {
   /** Names of all nodes. */
@@ -52,7 +53,7 @@ interface Draw<Drawn> {
 }
 
 type Typed<Union extends { readonly type: string }, Type> = Union & { readonly type: Type };
-type IntentDraws = {
+export type IntentDraws = {
   readonly [Type in Intent['type']]: Draw<Typed<Intent, Type>> & { readonly weight: number };
 };
 
@@ -322,16 +323,7 @@ const INTENTS: IntentDraws = {
     },
   },
   /** Uploads that are abandoned. */
-  'stage-payload': {
-    weight: 1,
-    draw: ({ random }) => ({
-      type: 'stage-payload',
-      name: drawName(random),
-      id: 'upload',
-      index: randomInteger(random, 0, 1),
-      data: 'AAAA',
-    }),
-  },
+  ...UPLOAD_DRAWS,
   /** Imports counters from another scheduler. */
   'note-results': {
     weight: 3,

@@ -104,7 +104,15 @@ export class Workload extends Participant {
   make(intent: Intent): Submission {
     this.#requests += 1;
     const by = { door: 'http', name: 'sim' } as const;
-    return { requestId: this.#requestIdOf(intent), bodyHash: sha256Hex(JSON.stringify(intent)), intent, by };
+    const requestId = this.#requestIdOf(intent);
+    const hasKey = (intent.type === 'run-job' || intent.type === 'run-jobs') && this.#requests % 3 !== 0;
+    return {
+      requestId,
+      bodyHash: sha256Hex(JSON.stringify(intent)),
+      intent,
+      by,
+      ...(hasKey && { callerKey: requestId }),
+    };
   }
 
   /** Each run that the request enqueues gets a unique payload. */

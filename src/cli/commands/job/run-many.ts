@@ -40,7 +40,7 @@ export function addRunMany(job: Command): void {
     .option('--wait', 'wait for all runs, and the job in --then, to finish; exit with status 1 unless all succeed')
     .option(
       '--request-id <id>',
-      'idempotency key: repeating the command with this ID starts no new runs; the ID is kept for at least ten minutes',
+      'idempotency key: repeating the command with this ID starts no new runs; the ID is kept until ten minutes after the last run finishes',
     )
     .addHelpText(
       'after',

@@ -142,11 +142,17 @@ function retryingText({ total, count, groups, items, is_cut: isCut }: RetryingRu
   return `\n${table(['GROUP', 'RETRYING', 'LAST', 'ERROR'], byError, '')}\n${newest}${more}${cut}`;
 }
 
-function dropNotes({ dropped, expired, dropped_results: results }: KeptFailures): readonly string[] {
+function dropNotes({
+  dropped,
+  expired,
+  dropped_results: results,
+  evicted_payloads: payloads = 0,
+}: KeptFailures): readonly string[] {
   const counts = [
     [dropped, 'failed run', 'dropped by keep_failures or keep_runs'],
     [expired, 'failed run', 'dropped by age (keep_failures_for)'],
     [results, 'result', 'dropped early by keep_results'],
+    [payloads, 'failed run', 'payload evicted by the quota for large payloads'],
   ] as const;
   return counts.filter(([count]) => count > 0).map(([count, noun, why]) => `${why} so far: ${pluralize(count, noun)}`);
 }

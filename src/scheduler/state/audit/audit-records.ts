@@ -290,6 +290,7 @@ function operationOf(command: ClientCommand): string {
     case 'note-attention':
     case 'note-deliveries':
     case 'stage-payload':
+    case 'discard-upload':
     case 'restore':
     case 'refuse':
       return command.type;

@@ -15,6 +15,7 @@ import { restoreOldRow } from '../../../format-1/rows/restore-rows.ts';
 import { restoreAgentRow } from '../agents/apply-agents.ts';
 import { addAuditNotes } from '../audit/audit.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
+import { restoreResponse } from '../core/response-expiry.ts';
 import type { State } from '../core/state.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
 import { FORMAT_2_LEVEL, type WrittenRow } from '../model/feature-level.ts';
@@ -280,6 +281,7 @@ function restoreRow(applying: ApplyContext, [key, written]: RestoredRow): void {
   const { isFormat1 = false } = restoring;
   if (row.type === 'meta') restoreMeta(applying, isFormat1 ? convertMeta({ state, events: [] }, row) : row);
   else if (row.type === 'record') restoreRecord(applying, key, row);
+  else if (row.type === 'request') restoreResponse(applying, key, row);
   else if (row.type === 'agent' || row.type === 'join-token' || row.type === 'revoked-agents')
     restoreAgentRow(applying, row);
   else if (isRestoredKind(row) && isFormat1) restoreOldRow(state, key, row as OldRow);

@@ -1,11 +1,9 @@
 /**
  * Idempotency. The response to each mutating request is kept for ten minutes under its "scope", a hash of the
  * operation, job and request id. A retry by the client or a forwarding server gets that response and has no second
- * effect. If the request created a run, the ten minutes start when the run ends. A refusal is kept only under the call
+ * effect. If the request created runs, `response-expiry.ts` keeps it for longer. A refusal is kept only under the call
  * id, which a server's resends share: a delete that found no job must not succeed a second later, but the client may
  * try again. Requests with sequenced keys share one row per producer, which holds the newest response.
- *
- *   oldest ──► … ──► newest     a row that is still valid when it reaches the old end is appended again
  */
 import type { Writable } from '../../../base/defined-fields.ts';
 import { sha256Hex } from '../../../base/hash.ts';
@@ -29,16 +27,10 @@ import type {
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
+import { hasEnded, type RunRow } from '../model/run-row.ts';
 import { type ApplyContext, jobRow } from './apply-context.ts';
-import { patchRun } from './run-store.ts';
+import { putHeldResponse, putResponse, unexpiredRow } from './response-expiry.ts';
 import type { State } from './state.ts';
-
-export const RESPONSE_RETENTION_MS = 600_000;
-/** Maximum expired responses dropped per entry. */
-const DROPPED_PER_ENTRY = 100;
-/** A response may expire this much early, so that the rows of short runs need not be appended again. */
-const EARLY_MS = 60_000;
 
 export const REUSED_ID: Refusal = {
   type: 'refused',
@@ -53,7 +45,7 @@ const SUPERSEDED: Refusal = {
 };
 
 export function callOf(submission: Submission, callId: string, awaitsEnd = false): WriteCall {
-  const { requestId, bodyHash, intent, by, again, cap } = submission;
+  const { requestId, bodyHash, intent, by, again, cap, callerKey } = submission;
   const request: Writable<RequestKey> = {
     scope: scopeOf(submission),
     bodyHash: bodyHash.slice(0, 32),
@@ -62,8 +54,11 @@ export function callOf(submission: Submission, callId: string, awaitsEnd = false
   if (again !== undefined) request.again = again;
   if (cap !== undefined) request.cap = cap;
   if (by !== undefined) request.by = by;
-  const sequenced = operationOf(intent) === 'enqueue' ? readSequencedKey(requestId) : undefined;
-  if (sequenced !== undefined) {
+  const sequenced = operationOf(intent) === 'enqueue' ? readSequencedKey(callerKey ?? requestId) : undefined;
+  const isFirstPart = (callerKey ?? requestId) === requestId;
+  if (sequenced === undefined && callerKey !== undefined)
+    request.holder = isFirstPart ? '' : scopeOf({ intent, requestId: callerKey });
+  if (sequenced !== undefined && isFirstPart) {
     request.producer = sha256Hex(sequenced.producer + nameOf(intent)).slice(0, 32);
     request.sequence = sequenced.sequence;
   }
@@ -98,19 +93,16 @@ function operationOf(intent: Intent): string {
   return intent.disabled ? 'disable-job' : 'enable-job';
 }
 
-/**
- * Returns the stored response to this request, or a refusal if the id was used with another body. Rows older than
- * `sinceMs` are ignored.
- */
-export function storedResponse(state: State, request: RequestKey, sinceMs = keptSinceMs(state)): Result | undefined {
+/** Returns the stored response to this request, or a refusal if the id was used with another body. */
+export function storedResponse(state: State, request: RequestKey, nowMs = state.meta.loggedMs): Result | undefined {
   const { scope, callId, producer, sequence = 0 } = request;
   // Refusals are rare, and checking their count first saves a disk read for each new request.
-  const refusal = () => (state.meta.refusals === 0 ? undefined : unexpiredRow(state, callId, sinceMs));
-  const newest = producer === undefined ? undefined : unexpiredRow(state, producer, sinceMs);
+  const refusal = () => (state.meta.refusals === 0 ? undefined : unexpiredRow(state, callId, nowMs));
+  const newest = producer === undefined ? undefined : unexpiredRow(state, producer, nowMs);
   if ((newest?.sequence ?? 0) > sequence) return SUPERSEDED;
   // A producer without a row may be repeating a request that was stored under its scope, below level 12.
   const own =
-    newest === undefined ? unexpiredRow(state, scope, sinceMs) : newest.sequence === sequence ? newest : undefined;
+    newest === undefined ? unexpiredRow(state, scope, nowMs) : newest.sequence === sequence ? newest : undefined;
   const isAnother = own?.bodyHash === request.bodyHash && isRerunRequest(state, request, own);
   const row = isAnother ? refusal() : (own ?? refusal());
   if (row === undefined) return undefined;
@@ -124,105 +116,17 @@ function isRerunRequest(state: State, { again }: RequestKey, { answer }: Request
   return run === undefined || (hasEnded(run) && run.phase !== 'succeeded');
 }
 
-function keptSinceMs(state: State): number {
-  return state.meta.loggedMs - RESPONSE_RETENTION_MS;
-}
-
-/** Returns the row unless both the request and the end of its run are older than `sinceMs`. */
-function unexpiredRow(state: State, key: string, sinceMs: number): RequestRow | undefined {
-  const row = state.get<RequestRow>(keys.request(key));
-  if (row === undefined) return undefined;
-  return (row.calledMs ?? row.atMs) > sinceMs || hasRunSince(state, row, sinceMs) ? row : undefined;
-}
-
-function hasRunSince(state: State, { answer }: RequestRow, sinceMs: number): boolean {
-  if (answer.type !== 'run') return false;
-  const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));
-  return run !== undefined && (run.finishedMs ?? Number.POSITIVE_INFINITY) > sinceMs;
-}
-
 export function storeResponse(applying: ApplyContext, request: RequestKey, given: RequestRow['answer']): void {
   const { state, loggedMs } = applying;
-  const { bodyHash, callId, producer, sequence = 0 } = request;
+  const { bodyHash, callId, holder, producer, sequence = 0 } = request;
   const answer = given.type === 'run' ? { callId, ...given } : given;
   const isSequenced = producer !== undefined && answer.type !== 'refused' && hasFeature(state, 'sequenced-requests');
   const scope = isSequenced ? producer : answer.type === 'refused' ? callId : request.scope;
-  const key = keys.request(scope);
-  const known = state.get<RequestRow>(key);
-  if (known === undefined) {
-    const row = { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer } as const;
-    return append(state, scope, isSequenced ? { ...row, sequence } : row);
-  }
-  // Overwrite an expired or confirmed response, keeping the row's position in the list.
-  const row = { ...known, bodyHash, calledMs: loggedMs, answer };
-  if (isSequenced) row.sequence = sequence;
-  state.put(key, row);
-}
-
-function append(state: State, scope: string, row: RequestRow): void {
-  const { requests, refusals, requestOldest, requestNewest } = state.meta;
-  if (requestNewest !== null) {
-    const key = keys.request(requestNewest);
-    state.put(key, { ...(state.get<RequestRow>(key) as RequestRow), newer: scope });
-  }
-  state.put(keys.request(scope), row);
-  state.meta = {
-    ...state.meta,
-    requests: requests + 1,
-    refusals: refusals + (row.answer.type === 'refused' ? 1 : 0),
-    requestOldest: requestOldest ?? scope,
-    requestNewest: scope,
-  };
-}
-
-/** Expires responses by cluster time. Called for every entry. */
-export function expireResponses({ state, loggedMs }: ApplyContext): void {
-  const oldMs = loggedMs - RESPONSE_RETENTION_MS;
-  for (let dropped = 0; dropped < DROPPED_PER_ENTRY; dropped += 1) {
-    const { requests, refusals, requestOldest, requestNewest } = state.meta;
-    if (requestOldest === null) return;
-    const row = state.get<RequestRow>(keys.request(requestOldest)) as RequestRow;
-    if (row.atMs > oldMs) return;
-    state.delete(keys.request(requestOldest));
-    state.meta = {
-      ...state.meta,
-      requests: requests - 1,
-      refusals: refusals - (row.answer.type === 'refused' ? 1 : 0),
-      requestOldest: row.newer,
-      requestNewest: row.newer === null ? null : requestNewest,
-    };
-    const calledMs = row.calledMs ?? row.atMs;
-    const delayed = waitingRun(state, row, requestOldest);
-    // Take the row out of the list: millions of runs may wait for months.
-    if (delayed?.request === requestOldest)
-      state.put(keys.request(requestOldest), { ...row, calledMs, newer: null, isAside: true });
-    // Keep a row that is still valid. One that points to another request's delayed run may go: the run's key finds it.
-    else if (calledMs > oldMs || (delayed === undefined && hasRunSince(state, row, oldMs + EARLY_MS)))
-      append(state, requestOldest, { ...row, atMs: loggedMs, calledMs, newer: null });
-  }
-}
-
-/** Returns the response's run if it has not started. A pending run adopts the response. */
-function waitingRun(state: State, { answer }: RequestRow, scope: string): RunRow | undefined {
-  const run = answer.type === 'run' ? state.get<RunRow>(keys.run(...partsOfRun(answer.run))) : undefined;
-  if (run === undefined || stateOf(run) === 'delayed') return run;
-  if (stateOf(run) !== 'pending') return undefined;
-  if (run.request === undefined) return patchRun(state, ...partsOfRun(run.id), { request: scope });
-  return run.request === scope ? run : undefined;
-}
-
-/** Returns a response to the expiry list when its run ends. */
-export function relistResponse({ state, loggedMs }: ApplyContext, scope: string): void {
-  const row = state.get<RequestRow>(keys.request(scope));
-  if (row?.isAside !== true) return;
-  const { isAside: _aside, ...answer } = row;
-  append(state, scope, { ...answer, atMs: loggedMs });
-}
-
-/** Deletes the response of an unfinished run that was removed. */
-export function dropUnlistedResponse({ state }: ApplyContext, scope: string): void {
-  const key = keys.request(scope);
-  if (state.get<RequestRow>(key)?.isAside === true) state.delete(key);
+  const row = { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer } as const;
+  if (isSequenced) putResponse(state, scope, { ...row, sequence });
+  else if (holder !== undefined && answer.type !== 'refused' && hasFeature(state, 'held-responses'))
+    putHeldResponse(applying, scope, holder || scope, row);
+  else putResponse(state, scope, row);
 }
 
 /** Rebuilds a response from the ids stored in the row and the current state. */

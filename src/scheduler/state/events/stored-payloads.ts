@@ -5,13 +5,16 @@
  *
  * A job's payloads have a quota. To stay within it, those of the oldest ended runs are deleted early, failures last,
  * and such a run cannot be retried. If active runs use the whole quota, new payloads are refused.
+ * Only an accepted payload evicts others, so uploads in progress can take up to the same space again.
  */
+
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { isProblem, type RunOverrides, type StoredPayload } from '../../../jobs/run.ts';
 import { EVENT_BYTES_MAX, joinParts } from '../../../jobs/runs/stored-payload.ts';
-import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
+import { type Applied, type ApplyContext, jobNamed, patchStatus, refused, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal, StagedPart } from '../model/intent.ts';
 import type { PayloadEntry, PayloadPartRow, PayloadsRow } from '../model/payload-rows.ts';
 import { keys } from '../model/row-keys.ts';
@@ -20,7 +23,7 @@ import { hasEnded, type RunRow } from '../model/run-row.ts';
 
 const STORED_BYTES_MAX = 128 * 1024 * 1024;
 export const STORED_PAYLOADS_MAX = 1_000;
-/** An upload that no run has claimed after this long was abandoned, or its run was refused. */
+/** An upload that no run has claimed after this long was abandoned: its server could not discard it. */
 const ABANDONED_MS = 300_000;
 const ABANDONED_PER_ENTRY = 2;
 /** Gathered payloads share a part up to this length, so that a long list has few rows. */
@@ -43,7 +46,20 @@ export function stagePayload(applying: ApplyContext, { name, id, index, data }: 
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
 }
 
-/** Makes room for a requested run's payload, or returns why the run is refused. */
+export function discardUpload(applying: ApplyContext, { name, id }: Pick<StagedPart, 'name' | 'id'>): Applied {
+  const { state } = applying;
+  const uid = jobNamed(state, name)?.uid;
+  if (uid !== undefined && entryOf(state, uid, id)?.runs.length === 0) deletePayload(applying, uid, id);
+  return { result: { type: 'noted' }, answer: { type: 'noted' } };
+}
+
+/** Frees a request's upload, unless a run has taken it. */
+export function discardUploadOf(applying: ApplyContext, { job }: JobRow, change?: RunOverrides): void {
+  if (change?.storedPayload?.upload !== undefined && hasFeature(applying.state, 'late-eviction'))
+    discardUpload(applying, { name: job.name, id: change.storedPayload.id });
+}
+
+/** Returns why a requested run is refused, if its payload is gone or cannot be given room. */
 export function admitPayload(applying: ApplyContext, row: JobRow, change?: RunOverrides): Refusal | undefined {
   if (change?.storedPayload === undefined) return undefined;
   const { id, upload } = change.storedPayload;
@@ -65,6 +81,7 @@ export function completePayload(applying: ApplyContext, uid: string, change: Run
   if (change.storedPayload?.upload === undefined) return change;
   const { upload, ...storedPayload } = change.storedPayload;
   addPart(applying, uid, storedPayload.id, upload.last);
+  evictFor(applying, uid, storedPayload.id);
   return { ...change, storedPayload };
 }
 
@@ -85,11 +102,12 @@ export function gatherPayload(applying: ApplyContext, run: Owner, change: RunOve
     const parts = [...payloadParts(state, uid, added.id), added.upload.last];
     deletePayload(applying, uid, added.id);
     for (const part of parts) appendPart(applying, uid, list.id, part);
+    evictFor(applying, uid, list.id);
     return { id: list.id, bytes: list.bytes + added.bytes, count: list.count + 1 };
   }
+  if (list?.id !== added?.id) releasePayload(applying, run);
   const completed = completePayload(applying, uid, change);
   holdPayload(state, { id: run.id, change: completed });
-  if (list?.id !== added?.id) releasePayload(applying, run);
   return completed.storedPayload;
 }
 
@@ -152,22 +170,69 @@ function admitPart(
     deletePayload(applying, uid, entry.id);
   if ((entryOf(state, uid, id)?.parts ?? 0) !== index)
     return { type: 'refused', code: 'conflict', message: 'the upload of the payload was interrupted: send it again' };
-  const isEvictable = (entry: PayloadEntry, sparesFailures: boolean): boolean =>
-    entry.runs.length === 0
-      ? isAbandoned(entry)
-      : entry.runs.every((key) => {
-          const run = state.get<RunRow>(keys.run(uid, key));
-          return run === undefined ? key !== FOLLOW_UP : hasEnded(run) && !(sparesFailures && isProblem(run.phase));
-        });
-  for (;;) {
-    const entries = entriesOf(state, uid);
-    const bytes = entries.reduce((sum, { storedBytes }) => sum + storedBytes, data.length);
-    if (bytes <= STORED_BYTES_MAX && (index > 0 || entries.length < STORED_PAYLOADS_MAX)) return undefined;
-    const unused =
-      entries.find((entry) => isEvictable(entry, true)) ?? entries.find((entry) => isEvictable(entry, false));
-    if (unused === undefined) return noRoom(row);
-    deletePayload(applying, uid, unused.id);
+  const isLate = hasFeature(state, 'late-eviction');
+  const excess = excessOf(entriesOf(state, uid), data.length, index === 0 ? 1 : 0);
+  // An upload takes its place in the count with its first part.
+  if (index > 0) excess.count = 0;
+  for (const entry of evictionOrder(state, uid, excess, isAbandoned))
+    if (!isLate || entry.runs.length === 0) deletePayload(applying, uid, entry.id);
+  return isOver(excess) ? noRoom(row) : undefined;
+}
+
+/** Brings the payloads of runs back within the quota, now that the payload `id` is among them. */
+function evictFor(applying: ApplyContext, uid: string, id: string): void {
+  const { state, events } = applying;
+  if (!hasFeature(state, 'late-eviction')) return;
+  const excess = excessOf(entriesOf(state, uid).filter((entry) => entry.runs.length > 0 || entry.id === id));
+  for (const entry of evictionOrder(state, uid, excess, () => false)) {
+    const key = entry.runs.at(-1) as string;
+    const last = state.get<RunRow>(keys.run(uid, key));
+    const isFailed = last !== undefined && hasEnded(last) && isProblem(last.phase);
+    const counter = isFailed ? 'evictedFailedPayloads' : 'evictedOtherPayloads';
+    deletePayload(applying, uid, entry.id);
+    patchStatus(state, uid, { [counter]: (statusRow(state, uid)[counter] ?? 0) + 1 });
+    if (isFailed) events.push({ type: 'payload-evicted', job: last.job, run: last.id });
   }
+}
+
+/** How far a job is above its quota. */
+interface Excess {
+  bytes: number;
+  count: number;
+}
+
+function excessOf(entries: readonly PayloadEntry[], addedBytes = 0, addedCount = 0): Excess {
+  const bytes = entries.reduce((sum, { storedBytes }) => sum + storedBytes, addedBytes);
+  return { bytes: bytes - STORED_BYTES_MAX, count: entries.length + addedCount - STORED_PAYLOADS_MAX };
+}
+
+function isOver({ bytes, count }: Excess): boolean {
+  return bytes > 0 || count > 0;
+}
+
+/** Returns the payloads to delete, oldest first and failures last, and subtracts them from `excess`. */
+function evictionOrder(
+  state: State,
+  uid: string,
+  excess: Excess,
+  isAbandoned: (upload: PayloadEntry) => boolean,
+): ReadonlySet<PayloadEntry> {
+  const chosen = new Set<PayloadEntry>();
+  for (const sparesFailures of [true, false]) {
+    const isEvictable = (key: string): boolean => {
+      const run = state.get<RunRow>(keys.run(uid, key));
+      return run === undefined ? key !== FOLLOW_UP : hasEnded(run) && !(sparesFailures && isProblem(run.phase));
+    };
+    for (const entry of entriesOf(state, uid)) {
+      if (!isOver(excess)) return chosen;
+      if (chosen.has(entry) || !(entry.runs.length === 0 ? isAbandoned(entry) : entry.runs.every(isEvictable)))
+        continue;
+      chosen.add(entry);
+      excess.bytes -= entry.storedBytes;
+      excess.count -= 1;
+    }
+  }
+  return chosen;
 }
 
 /** After this refusal, the payload must be uploaded again. */

@@ -72,6 +72,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'note':
     case 'note-attention':
     case 'note-deliveries':
+    case 'discard-upload':
     case 'note-results':
     case 'forget-runs':
     case 'promote-runs':

@@ -77,6 +77,8 @@ export type StateEvent =
   | { readonly type: 'node-changed'; readonly node: string }
   | { readonly type: 'node-forgotten'; readonly node: string; readonly name: string }
   | { readonly type: 'follow-up-refused'; readonly batch: string; readonly job: string; readonly message: string }
+  /** Only for a failed run. */
+  | { readonly type: 'payload-evicted'; readonly job: string; readonly run: string }
   | { readonly type: 'purge-left'; readonly uid: string }
   | { readonly type: 'purge-continued' }
   /** A new notification is due. Retries have no event; the leader's periodic scan finds them. */

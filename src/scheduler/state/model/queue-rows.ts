@@ -18,6 +18,8 @@ export interface BatchRow {
   readonly failed: number;
   readonly cancelled: number;
   readonly missed: number;
+  /** The scope of the stored response that is kept until the batch has ended. */
+  readonly request?: string;
   /** All parts of the request have been applied. */
   readonly isWhole: boolean;
   /** Null while runs are outstanding. */
@@ -64,10 +66,13 @@ export interface BatchPartRow extends Attributed {
   readonly change?: RunOverrides;
 }
 
-/** `member/<id>`: a batch that counts a run which it did not create. */
+export const MEMBER_PREFIX = 'j';
+
+/** `member/<id>`: a batch, or else the stored response with the scope `request`, that counts a run which it did not create. */
 export interface BatchMemberRow {
   readonly type: 'member';
-  readonly batch: string;
+  readonly batch?: string;
+  readonly request?: string;
   /** The id of the run's previous row of this type. */
   readonly older?: string;
   /** Set if the run has ended, and a timer will count it in this batch and the older ones. */

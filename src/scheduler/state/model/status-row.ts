@@ -56,6 +56,9 @@ export interface StatusRow extends ResultSummary {
   readonly expiredFailures: number;
   /** Results that `keep_results` has dropped before their time. */
   readonly droppedResults: number;
+  /** Stored payloads that the quota has evicted, by whether their last run had failed. Absent while 0. */
+  readonly evictedFailedPayloads?: number;
+  readonly evictedOtherPayloads?: number;
   /** The time of the job's retention timer. */
   readonly retentionMs: number | null;
   /** The batches that keep their results (`batch-holds.ts`), and when the oldest was created. */

@@ -2,16 +2,24 @@
  * Batches: tracks the runs that one request enqueued or matched by key, how many of them have ended, and what became of
  * the job that follows them (`follow-ups.ts`).
  */
+
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { isProblem, type RunOverrides, type RunState } from '../../../jobs/run.ts';
 import { type ApplyContext, jobNamed } from '../core/apply-context.ts';
+import { releaseResponse } from '../core/response-expiry.ts';
 import { patchRun } from '../core/run-store.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { admitPayload, holdForFollowUp, releaseForFollowUp } from '../events/stored-payloads.ts';
 import type { FollowUpRequest, Refusal, RunOutcome } from '../model/intent.ts';
 import { RESTORED } from '../model/meta-fields.ts';
-import type { BatchMemberRow, BatchPartRow, BatchRow, FollowUp } from '../model/queue-rows.ts';
+import {
+  type BatchMemberRow,
+  type BatchPartRow,
+  type BatchRow,
+  type FollowUp,
+  MEMBER_PREFIX,
+} from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { type RunRow, stateOf } from '../model/run-row.ts';
@@ -22,7 +30,6 @@ const RETENTION_MS = 7 * 86_400_000;
 /** A large request is applied in parts. After this long, the missing ones are assumed never to arrive. */
 const PARTS_TIMEOUT_MS = 3_600_000;
 const ID_PREFIX = 'm';
-const MEMBER_PREFIX = 'j';
 /** Per log entry. Any number of batches can wait for one run, so a timer counts it in the rest. */
 const MEMBERS_MAX = 200;
 /** An unfinished run is counted when it is deleted with its job. */
@@ -121,7 +128,8 @@ function countForMembers(applying: ApplyContext, newest: string, end: RunState):
       return addTimer(applying, id, loggedMs);
     }
     state.delete(keys.member(id));
-    countEnd(applying, row.batch, end);
+    if (row.batch !== undefined) countEnd(applying, row.batch, end);
+    if (row.request !== undefined) releaseResponse(applying, row.request);
     id = row.older;
   }
 }
@@ -213,4 +221,5 @@ function storeBatch(applying: ApplyContext, id: string, row: BatchRow): void {
   const ended = row.endedMs === null && isComplete(row) ? { ...row, endedMs: loggedMs } : undefined;
   state.put(keys.batch(id), ended ?? row);
   if (ended !== undefined) addTimer(applying, id, timerOf(ended) as number);
+  if (ended?.request !== undefined) releaseResponse(applying, ended.request);
 }

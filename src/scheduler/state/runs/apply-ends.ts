@@ -16,7 +16,7 @@ import {
   runRow,
   statusRow,
 } from '../core/apply-context.ts';
-import { relistResponse } from '../core/idempotency.ts';
+import { releaseResponse } from '../core/response-expiry.ts';
 import type { State } from '../core/state.ts';
 import { markEnded, markRunning } from '../core/transitions.ts';
 import { endBackfill, fireTimeOf, resolveFire } from '../history/fires.ts';
@@ -90,7 +90,7 @@ export function endRun(
     reason,
     number,
   });
-  if (run.request !== undefined) relistResponse(applying, run.request);
+  if (run.request !== undefined) releaseResponse(applying, run.request);
   releaseUnits(state, run.holds);
   releaseKey(applying, run);
   countInBatch(applying, run);

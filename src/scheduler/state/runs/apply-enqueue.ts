@@ -24,10 +24,10 @@ import {
   StaleCommand,
   statusRow,
 } from '../core/apply-context.ts';
-import { expireResponses } from '../core/idempotency.ts';
+import { expireResponses } from '../core/response-expiry.ts';
 import type { Mutable } from '../core/state.ts';
 import { deduplicateEvent } from '../events/deduplicate-event.ts';
-import { admitPayload, completePayload } from '../events/stored-payloads.ts';
+import { admitPayload, completePayload, discardUploadOf } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
@@ -215,6 +215,8 @@ export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued):
   const known = terms.key === undefined ? undefined : unpurgedRunWithKey(applying, row.uid, terms.key);
   const shared = known && deduplicate(applying, row, known, { ...requested, onSameKey: terms.onSameKey, beginsMs });
   if (shared !== undefined && 'type' in shared) return shared;
+  // The server would discard it only with its response, which may wait for the run.
+  if (shared !== undefined) discardUploadOf(applying, row, change);
   // An event that joins an existing run is not a duplicate.
   if (shared !== undefined) return { type: 'run', run: shared, ...(isEvent ? {} : { isRepeated: true }) };
 

@@ -8,8 +8,8 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import { dropBackfill } from '../backfills/backfill-store.ts';
 import { countCalendars } from '../cluster/records.ts';
 import { type ApplyContext, markSubjectsChanged, moveDue, statusRow } from '../core/apply-context.ts';
-import { dropUnlistedResponse } from '../core/idempotency.ts';
 import { contain, endQuarantine } from '../core/quarantine.ts';
+import { abandonResponse } from '../core/response-expiry.ts';
 import { setRetentionTimer } from '../core/retention-timer.ts';
 import { deleteRun, patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
@@ -234,7 +234,7 @@ export function dropRun(applying: ApplyContext, run: RunRow): void {
     dropKey(applying, run);
     countInBatch(applying, run);
     endStepOfRun(applying, run);
-    if (run.request !== undefined) dropUnlistedResponse(applying, run.request);
+    if (run.request !== undefined) abandonResponse(applying, run.request);
   }
   for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
     endTargetWait(applying, run, ordinal);

@@ -142,7 +142,7 @@ function stateWith(key: string, row: object) {
   return state;
 }
 
-test('a restore copies all row types except nodes, stored responses and notifications', () => {
+test('a restore copies all row types except nodes, responses without runs and notifications', () => {
   const copied: StateRow['type'][] = [
     ...(['name', 'job', 'status', 'orphans', 'generation', 'run', 'execution', 'open', 'later'] as const),
     ...([
@@ -164,7 +164,14 @@ test('a restore copies all row types except nodes, stored responses and notifica
   ];
 
   const present = [...copied, 'node', 'request', 'message'].filter((type) =>
-    stateWith(`${type}/a`, { type, job: makeJob(), run: 'a', ordinal: null, phase: 'ready' }).has(`${type}/a`),
+    stateWith(`${type}/a`, {
+      type,
+      job: makeJob(),
+      run: 'a',
+      ordinal: null,
+      phase: 'ready',
+      answer: { type: 'noted' },
+    }).has(`${type}/a`),
   );
 
   assert.deepEqual(present, copied);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../../../src/jobs/job.ts';
-import { RESPONSE_RETENTION_MS } from '../../../../src/scheduler/state/core/idempotency.ts';
+import { RESPONSE_RETENTION_MS } from '../../../../src/scheduler/state/core/response-expiry.ts';
 import { COMMAND_ITEMS_MAX } from '../../../../src/scheduler/state/model/command.ts';
 import type { EventRun, RunOutcome } from '../../../../src/scheduler/state/model/intent.ts';
 import { checkState } from '../../invariants.ts';
