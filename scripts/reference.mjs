@@ -23,7 +23,8 @@ const { HAPPENINGS } = await load('jobs/happening');
 const { RECEIVERS } = await load('messages/receivers/receivers');
 const { PROCESSORS: PROCESSOR_KINDS } = await load('jobs/options/processor-kinds');
 const { VARIABLES } = await load('jobs/options/templates');
-const { DOCUMENT_FIELDS } = await load('jobs/job-fields');
+const { effectOn, FIELD_SOURCES, RUN_SOURCES, SOURCE_NAMES } = await load('jobs/field-sources');
+const { DOCUMENT_FIELDS, JOB_FIELDS } = await load('jobs/job-fields');
 const { REQUIRED } = await load('startup/settings/definition');
 const { DATA_DIRECTORY, PROCESSORS, HOST_NAME, SETTINGS, variableOf } = await load('startup/settings/table');
 const { publicName } = await load('startup/settings/renamed');
@@ -57,6 +58,7 @@ export function referencePages(operations = API) {
           meaning,
         ]),
       ),
+      ...sourceTexts(),
     ),
     'job-file.schema.json': `${JSON.stringify(JOB_FILE_SCHEMA, null, 2)}\n`,
     'executors.md': page(
@@ -169,7 +171,7 @@ const INDEX = [
   ['[Commands](commands.md)', 'CLI commands and their options'],
   ['[Exit codes](exit-codes.md)', 'exit codes of nodes and CLI commands'],
   ['[Node settings](settings.md)', 'flags, environment variables and settings file keys'],
-  ['[Job fields](job-fields.md)', 'types and defaults'],
+  ['[Job fields](job-fields.md)', 'types, defaults, and the runs to which each field applies'],
   ['[Job file schema](job-file.schema.json)', 'a JSON schema for editors'],
   ['[Executors](executors.md)', 'the options of each executor'],
   ['[Outcomes](outcomes.md)', 'why a scheduled time was skipped or missed'],
@@ -223,6 +225,41 @@ function alertRules() {
     .map((rule) =>
       Object.fromEntries([...rule.matchAll(/^ *(\w+): "?(.+?)"?$/gm)].map(([, key, value]) => [key, value])),
     );
+}
+
+function sourceTexts() {
+  const fields = Object.entries(FIELD_SOURCES).map(([key, scope]) => ({ ...scope, name: code(JOB_FIELDS[key].json) }));
+  const triggers = fields.filter(({ isTrigger }) => isTrigger).map(({ name }) => name);
+  const cells = { applies: 'yes', ignored: 'no', refused: 'refused' };
+  const row = (name, scope) => [
+    name,
+    ...SOURCE_NAMES.map((source) => cells[effectOn(scope, source)]),
+    scope.note ?? '',
+  ];
+  const rows = fields.flatMap(({ name, variant, isTrigger, ...scope }) => {
+    if (variant !== undefined) return [row(name, scope), row(`${name} ${variant.label}`, variant)];
+    return isTrigger || scope.appliesTo.length === SOURCE_NAMES.length ? [] : [row(name, scope)];
+  });
+  return [
+    '## Which fields apply to which runs',
+    `The fields below apply only to some sources of runs; "refused" means that the combination is an error. ${triggers.join(', ')} define the sources. All other fields apply to every run.`,
+    table(['Field', ...Object.values(RUN_SOURCES).map(({ title }) => title), 'Note'], rows),
+    'Carillon accepts a field that has no effect, and warns:',
+    table(
+      ['When you', 'About'],
+      [
+        [
+          'save a job',
+          'fields that all of its triggers ignore. Manual and enqueued runs count as a trigger only for a queue, or a job without other triggers',
+        ],
+        [
+          'save a queue schedule',
+          "the queue's fields for scheduled or enqueued runs that the schedule ignores, unless it sets its own",
+        ],
+        ['start a backfill', '`concurrency`, if several times will run at once'],
+      ],
+    ),
+  ];
 }
 
 function executorText(name, { meaning, options, payload, needs, sameAs }) {

@@ -34,6 +34,7 @@ const SYSTEM = [
   'executors/shell/shell-spawn',
   // They simulate days, or process large inputs.
   'api/backlog-reads',
+  'api/jobs/field-sources',
   'api/webhooks/webhook-payloads',
   'jobs/schedule/cron/cron-engines',
   'linearizability/checker',

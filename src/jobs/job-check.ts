@@ -9,6 +9,7 @@ import type { ExecutorKind } from './executor-kinds/executor-kind.ts';
 import { describeRequirements, kindOf } from './executor-kinds/executor-kinds.ts';
 import { readByTable, readOptions } from './executor-kinds/read-options.ts';
 import { checkInputs, checkShellFields, configWithFields } from './executor-kinds/shell-fields.ts';
+import { fieldWarnings } from './field-warnings.ts';
 import { START_WITHIN_MS_MIN } from './fields/run-fields.ts';
 import { isJobName } from './ids.ts';
 import type { Job } from './job.ts';
@@ -78,50 +79,12 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
     ...(job.retries > RETRIES_MADE_MAX
       ? [`retries ${job.retries}: a run is retried at most ${RETRIES_MADE_MAX} times`]
       : []),
-    ...unusedRetryWarnings(job),
+    ...fieldWarnings(job),
     ...catchUpWarnings(job),
-    ...calendarWarnings(job),
-    ...matchingWarnings(job),
-    ...(job.maxRuns === null || triggersOf(job).isScheduled
-      ? []
-      : ['max_runs has no effect on a job without a schedule']),
-    ...deadlineWarnings(job, timing.schedule),
+    ...recipientWarnings(job),
     ...processorWarnings(job),
   ];
   return { faults, warnings, schedule: timing.schedule };
-}
-
-/** Whether several parents together trigger the job. */
-export function isJoin(job: Job): boolean {
-  const { isScheduled, isOneEnough } = triggersOf(job);
-  return !isScheduled && !isOneEnough;
-}
-
-/** A queue gets both fields by default, and they apply to runs that are enqueued with their own `retries`. */
-function unusedRetryWarnings({ retries, retry, onLost, onPause }: Job): readonly string[] {
-  if (retries > 0 || onPause === 'hold') return [];
-  return [
-    ...(onLost === 'retry'
-      ? ['on_lost: retry has no effect without retries: retrying a lost attempt counts against retries']
-      : []),
-    ...(retry === null ? [] : ['retry has no effect without retries: set retries to 1 or more']),
-  ];
-}
-
-function matchingWarnings(job: Job): readonly string[] {
-  const { isScheduled, parents } = triggersOf(job);
-  const [match, window, timeout] = [
-    job.afterMatch !== 'newest',
-    job.afterWindowMs !== null,
-    job.afterTimeoutMs !== null,
-  ];
-  if (isJoin(job))
-    return window && !match ? ['after_window applies only to backfills and retries without after_match: date'] : [];
-  if (isScheduled && parents.length > 0)
-    return timeout ? ['after_timeout has no effect on a job with a schedule: set start_within'] : [];
-  const fields = Object.entries({ after_match: match, after_window: window, after_timeout: timeout });
-  const why = parents.length > 1 ? 'with after_any' : 'without several jobs in after';
-  return fields.filter(([, isSet]) => isSet).map(([field]) => `${field} has no effect ${why}`);
 }
 
 /** Only a step of a workflow run can wait for an approval, so any other trigger would bypass it. */
@@ -133,14 +96,6 @@ function checkApproval(job: Job): readonly ValidationError[] {
   if (!triggersOf(job).isScheduled && !hasEventTriggers(job)) return [];
   const allowed = 'a job with after, and without a schedule, webhook or NATS trigger';
   return [validationError('approve_within', value, allowed, 'requires that only parent jobs start the job')];
-}
-
-function calendarWarnings(job: Job): readonly string[] {
-  if (job.calendars === null && job.blackout === null)
-    return job.onClosed === 'skip' ? [] : [`on_closed: ${job.onClosed} has no effect without calendars`];
-  return triggersOf(job).isScheduled || job.calendars === null
-    ? []
-    : ['calendars have no effect on a job without a schedule'];
 }
 
 /** Rejects masked secrets. They come from a job exported with a viewer token, and would overwrite the real secrets. */
@@ -308,17 +263,7 @@ export function checkDeadlines(job: Job): readonly ValidationError[] {
   ];
 }
 
-export function deadlineWarnings(job: Job, schedule: Schedule | null): readonly string[] {
-  const { mustStartWithinMs, mustSucceedBy, notify, ownerEmail } = job;
-  const deadlines = [
-    ...(mustStartWithinMs === null ? [] : ['must_start_within']),
-    ...(mustSucceedBy === null ? [] : ['must_succeed_by']),
-  ];
+export function recipientWarnings({ notify, ownerEmail }: Job): readonly string[] {
   const hasNoRecipient = notify !== null && notify.on !== undefined && notify.to === undefined && ownerEmail === '';
-  return [
-    ...(schedule?.type === 'manual' && deadlines.length > 0
-      ? [`${deadlines.join(' and ')} without effect: manual runs have no scheduled time`]
-      : []),
-    ...(hasNoRecipient ? ['notify has no recipient: set owner_email, or notify.to'] : []),
-  ];
+  return hasNoRecipient ? ['notify has no recipient: set owner_email, or notify.to'] : [];
 }

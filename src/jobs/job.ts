@@ -37,6 +37,11 @@ export function queuesAllRuns(job: ConcurrencyFields): boolean {
   return job.concurrency === 'queue-all' || (job.concurrency === 'queue' && hasEventTriggers(job));
 }
 
+/** Whether the job is defined as a queue. Other jobs are listed as queues while they have a backlog or failures. */
+export function isQueue({ executor, onPause }: Job): boolean {
+  return executor === 'worker' || onPause === 'hold';
+}
+
 /** The compact form in which a job is sent and stored: fields with default values may be omitted. */
 export type ShortJob = Partial<Job> & Pick<Job, 'name'>;
 

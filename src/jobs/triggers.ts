@@ -44,6 +44,17 @@ export function isManualOnly(job: TriggerFields): boolean {
   return triggersOf(job).parents.length === 0 && !hasEventTriggers(job) && MANUAL_SCHEDULE.test(job.schedule ?? '');
 }
 
+export function hasScheduledTimes(job: TriggerFields): boolean {
+  const { isScheduled, isOnBoot } = triggersOf(job);
+  return isScheduled && !isOnBoot && !MANUAL_SCHEDULE.test(job.schedule ?? '');
+}
+
+/** Whether several parents together trigger the job. */
+export function isJoin(job: TriggerFields): boolean {
+  const { isScheduled, isOneEnough } = triggersOf(job);
+  return !isScheduled && !isOneEnough;
+}
+
 /** Whether webhooks or NATS messages trigger the job, in which case it needs no schedule. */
 export function hasEventTriggers(job: TriggerFields): boolean {
   return (job.webhookSecret ?? '') !== '' || consumedSubjects(job).length > 0;

@@ -4,6 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { TokenCache } from '../../src/api/access/token-cache.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
 import type { Task } from '../../src/executors/executor.ts';
+import type { Notifier } from '../../src/messages/notification.ts';
 import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
@@ -31,6 +32,9 @@ export interface ApiRequest {
 export interface ClusterOptions {
   /** Agents in addition to `agent`. */
   readonly moreAgents?: number;
+  /** Of each node. Default: 3. */
+  readonly slots?: number;
+  readonly notifier?: Notifier;
   /** Replaces the simulated `shell` executor of each node. */
   readonly executors?: Required<Pick<NodeEnvironment, 'executor' | 'executorKinds'>>;
 }
@@ -56,13 +60,13 @@ export class VirtualCluster {
   #requestIds = 0;
   #boots = 0;
 
-  constructor(seed: number, { moreAgents = 0, executors }: ClusterOptions = {}) {
+  constructor(seed: number, { moreAgents = 0, slots = 3, notifier = NOOP_NOTIFIER, executors }: ClusterOptions = {}) {
     this.#random = seededRandom(seed);
-    const environment = { ...this.#environment(), ...executors };
+    const environment = { ...this.#environment(notifier), ...executors };
     this.#executorKinds = [...(executors?.executorKinds ?? ['shell', 'http']), 'worker'];
     const node = (id: string, nodeName: string) => {
       const config = {
-        ...{ nodeName, cluster: 'test', isServer: id === SERVER_ID, tags: { role: nodeName }, slots: 3 },
+        ...{ nodeName, cluster: 'test', isServer: id === SERVER_ID, tags: { role: nodeName }, slots },
         ...{ formation: { clusterUuid: CLUSTER_UUID, voters: [SERVER_ID] }, minFreeBytes: 0, version: '', address: '' },
       };
       // Each start of a node is a reboot of its machine.
@@ -190,7 +194,7 @@ export class VirtualCluster {
     if (level === 'error') this.#failures.push(new Error(`error logged: ${message} ${JSON.stringify(fields)}`));
   }
 
-  #environment(): NodeEnvironment {
+  #environment(notifier: Notifier): NodeEnvironment {
     const [clock, random] = [this.#clock, this.#random];
     const onStart = (task: Task): AttemptBehaviour =>
       this.fateOf?.(task) ?? {
@@ -209,7 +213,7 @@ export class VirtualCluster {
       isThreaded: false,
       isNewer: () => false,
       executor: (_node, incarnation) => new SimExecutor({ clock: incarnation.main.clock, onStart }),
-      messenger: () => NOOP_NOTIFIER,
+      messenger: () => notifier,
       probes: () => ({
         onApplied: (state, entry, events) => {
           try {

@@ -229,7 +229,7 @@ test('calendars that have no effect are accepted with a warning', () => {
   assert.equal(warningsOf({ onClosed: 'next' }), 'on_closed: next has no effect without calendars');
   assert.equal(
     warningsOf({ calendars, schedule: '', after: ['load'] }),
-    'calendars have no effect on a job without a schedule',
+    "calendars has no effect on runs triggered by parents: it applies only to the job's own schedule and backfills",
   );
   assert.equal(warningsOf({ calendars, onClosed: 'next' }), '');
 });

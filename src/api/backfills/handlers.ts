@@ -1,6 +1,8 @@
 /** Handlers that start, list, show and cancel backfills. */
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
+import { backfillWarnings } from '../../jobs/field-warnings.ts';
+import { fullJob } from '../../jobs/job.ts';
 import { KEPT_BACKFILLS_MAX } from '../../jobs/runs/backfill.ts';
 import { type JsonOut, parseJson } from '../json.ts';
 import { readAfterWrite } from '../partial-write.ts';
@@ -13,6 +15,7 @@ import {
   indexHeader,
   type Query,
   whileWaiting,
+  withWarnings,
 } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { stateOfBackfill, writeBackfill, writeBackfillTime } from './backfill-json.ts';
@@ -43,7 +46,8 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
     Object.keys(BACKFILL_OPERATIONS['backfill-start'].fields).map((field) => (sent as Query)[field]),
   );
   const { backfill } = expectResult(await submit(context, request, intent, { body }), 'backfill');
-  return changed(context, backfill, 202);
+  const warnings = backfillWarnings(fullJob(view.job), Math.min(intent.parallel, intent.times.length));
+  return withWarnings(await changed(context, backfill, 202), warnings);
 }
 
 async function cancelBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

@@ -1,6 +1,6 @@
 /** Collects the facts for `carillon doctor` from this server's state, the leader, and a survey of all nodes. */
 import { CodedError } from '../../base/errors.ts';
-import type { Job } from '../../jobs/job.ts';
+import { isQueue, type Job } from '../../jobs/job.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { matchingSubscriptions, type NotificationSubscription } from '../../messages/subscriptions.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
@@ -10,7 +10,6 @@ import type { Cluster } from '../cluster/schemas.ts';
 import { channelWarnings } from '../notifications/handlers.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
-import { isQueue } from '../state/job-entry.ts';
 import type { Facts, JobFacts, NodeFacts } from './facts.ts';
 import { readNodeReport } from './node-report.ts';
 

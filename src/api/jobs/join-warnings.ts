@@ -1,8 +1,7 @@
 /** Warns about a join that would pair runs of different nights. This needs the ancestors of the job. */
 import { fullJob, type Job } from '../../jobs/job.ts';
-import { isJoin } from '../../jobs/job-check.ts';
 import { previewTimes } from '../../jobs/schedule/preview.ts';
-import { triggersOf } from '../../jobs/triggers.ts';
+import { isJoin, triggersOf } from '../../jobs/triggers.ts';
 import { DAY_MS } from '../../jobs/workflows/workflow.ts';
 import type { ApiContext } from '../request.ts';
 

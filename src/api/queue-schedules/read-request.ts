@@ -2,7 +2,8 @@
 import { CodedError } from '../../base/errors.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
-import { type Job, shortJob } from '../../jobs/job.ts';
+import { queueScheduleWarnings } from '../../jobs/field-warnings.ts';
+import { fullJob, type Job, shortJob } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
 import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
@@ -83,7 +84,8 @@ export function readSchedules(
     }
   });
   const more = warnings.length > WARNINGS_MAX ? [`and ${warnings.length - WARNINGS_MAX} more`] : [];
-  return { schedules, warnings: [...warnings.slice(0, WARNINGS_MAX), ...more] };
+  const ignored = queueScheduleWarnings(fullJob(queue.job), items as readonly JsonMap[], Object.keys(TIMING));
+  return { schedules, warnings: [...ignored, ...warnings.slice(0, WARNINGS_MAX), ...more] };
 }
 
 export function readKey(fields: Query): string {

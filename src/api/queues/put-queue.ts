@@ -4,7 +4,7 @@
  */
 import { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
-import { fullJob, type Job } from '../../jobs/job.ts';
+import { fullJob, isQueue, type Job } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { isJsonMap, type Json } from '../../jobs/values/field-types.ts';
@@ -18,7 +18,6 @@ import { parseJson, shorten, shortenValue, writeJson } from '../json.ts';
 import { invalid } from '../problem.ts';
 import { withRawOptions, writeOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
-import { isQueue } from '../state/job-entry.ts';
 import { type Fields, mergeFields, QUEUE_DEFAULTS } from './queue-document.ts';
 import type { SavedQueue } from './schemas.ts';
 

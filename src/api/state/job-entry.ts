@@ -2,7 +2,7 @@
 
 import { lruSet } from '../../base/lru-map.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
-import type { Job } from '../../jobs/job.ts';
+import { isQueue, type Job } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
 import { dependsOnName } from '../../jobs/schedule/schedule.ts';
 import { type ScheduledJob, scheduleSettingsOf } from '../../jobs/schedule/schedule-settings.ts';
@@ -182,11 +182,6 @@ function mayNeedAttention(row: StatusRow): boolean {
 
 function backlogIn(fits: BacklogScope['fits'], entry: JobEntry | undefined): number {
   return entry?.queue !== undefined && entry.queue.backlog > 0 && fits(entry) ? entry.queue.backlog : 0;
-}
-
-/** Whether the job is defined as a queue. Other jobs are listed as queues while they have a backlog or failures. */
-export function isQueue({ executor, onPause }: Job): boolean {
-  return executor === 'worker' || onPause === 'hold';
 }
 
 function queueOf(job: Job, status: StatusRow): Pick<JobEntry, 'queue'> {

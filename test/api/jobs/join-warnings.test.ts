@@ -73,6 +73,6 @@ test('`after_match`, `after_window` and `after_timeout` cause a warning where th
       'after_match has no effect without several jobs in after; after_timeout has no effect without several jobs in after',
     either: 'after_window has no effect with after_any',
     newest: 'after_window applies only to backfills and retries without after_match: date',
-    scheduled: 'after_timeout has no effect on a job with a schedule: set start_within',
+    scheduled: "after_timeout has no effect on the job's own schedule: set start_within",
   });
 });

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ValidationError } from '../../../src/base/errors.ts';
+import { fieldWarnings } from '../../../src/jobs/field-warnings.ts';
 import { notify } from '../../../src/jobs/fields/notify.ts';
 import { succeedBy } from '../../../src/jobs/fields/run-fields.ts';
 import { fullJob } from '../../../src/jobs/job.ts';
-import { checkDeadlines, deadlineWarnings } from '../../../src/jobs/job-check.ts';
+import { checkDeadlines, recipientWarnings } from '../../../src/jobs/job-check.ts';
 import type { Json } from '../../../src/jobs/values/field-types.ts';
 
 function errorsOf(fieldType: typeof succeedBy | typeof notify, value: Json): string[] {
@@ -82,11 +83,9 @@ test('saving a job reports deadlines and notifications that can have no effect',
     ['must_succeed_by'],
   );
   assert.deepEqual(checkDeadlines(job({ parentJob: 'other', mustSucceedBy: 1_000 })), []);
-  assert.deepEqual(deadlineWarnings(job({ mustStartWithinMs: 1 }), { type: 'manual' }), [
-    'must_start_within without effect: manual runs have no scheduled time',
-  ]);
-  assert.deepEqual(deadlineWarnings(job({ notify: { on: ['failed'] } }), null), [
+  assert.match(fieldWarnings(job({ mustStartWithinMs: 1 })).join(), /^must_start_within has no effect on manual/);
+  assert.deepEqual(recipientWarnings(job({ notify: { on: ['failed'] } })), [
     'notify has no recipient: set owner_email, or notify.to',
   ]);
-  assert.deepEqual(deadlineWarnings(job({ notify: { after: 3 } }), null), []);
+  assert.deepEqual(recipientWarnings(job({ notify: { after: 3 } })), []);
 });

@@ -9,6 +9,7 @@ import { BACKFILL_PARALLEL_MAX, BACKFILL_TIMES_MAX } from '../../../jobs/runs/ba
 import type { WallClock } from '../../../jobs/schedule/time/instant.ts';
 import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
 import { UTC } from '../../../jobs/schedule/time/zone.ts';
+import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { JOB_FAILED } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
 import {
@@ -100,7 +101,8 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
     if (missing === true) return backfillAll(session, flags, parallel ?? 10);
     throw new CodedError('invalid', '--all and --label require --missing');
   }
-  const { zone, created_at: created } = parseReply(await session.ask({ operation: 'get', name }));
+  const document = parseReply(await session.ask({ operation: 'get', name }));
+  const { zone, created_at: created } = document;
   const nowMs = Date.now();
   const clock = { nowMs, zone: openZones().table(String(zone)) ?? UTC };
   const shown = (instantMs: number) => formatTime(instantMs, String(zone));
@@ -121,6 +123,9 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
   }
   const left = others === '' ? '' : `; ${others}`;
   if (!session.isJson) session.note(`to backfill: ${pluralize(times.length, 'time')} of job ${name}${left}`);
+  // The server warns when it starts a detached backfill.
+  if (flags.detach !== true || flags.dryRun === true)
+    await warnOfIgnoredFields(session, document, Math.min(parallel ?? 1, times.length));
   if (flags.dryRun === true) {
     for (const time of times) session.print(lineOf(session, { scheduled_at: time }, shown(Date.parse(time))));
     return 0;
@@ -146,6 +151,14 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
   if (hasWorkflows && !waitWorkflow && !session.isJson) session.note(notAwaitedText(session, name));
   if (outcome.left > 0) session.note(stoppedText(name, outcome));
   return outcome.failed + outcome.left === 0 ? 0 : JOB_FAILED;
+}
+
+/** Imports on demand, so that other commands do not load the job parser. */
+async function warnOfIgnoredFields({ warn }: Session, document: Document, runsAtOnce: number): Promise<void> {
+  const { readCheckedJob } = await import('../../../api/jobs/job-document.ts');
+  const { backfillWarnings } = await import('../../../jobs/field-warnings.ts');
+  const job = readCheckedJob(document as JsonMap, { zones: openZones(), defaultZone: 'UTC', nowMs: Date.now() });
+  for (const warning of backfillWarnings(job, runsAtOnce)) warn(warning);
 }
 
 function lineOf({ isJson }: Session, document: Document, text: string): string {

@@ -28,6 +28,18 @@ test('`job backfill` runs a job for each scheduled time in a range, oldest first
   assert.match(error, /3 times of job a/);
 });
 
+test('`job backfill --parallel` warns that it ignores `concurrency: forbid`', async () => {
+  const { cli, backend } = await setup();
+  const view = jobView('a');
+  backend.stored.set('a', { ...view, job: { ...view.job, concurrency: 'forbid' } });
+  const command = ['job', 'backfill', 'a', '--from', '2026-11-25T12:02:00Z', '--to', '2026-11-25T12:07:00Z'];
+
+  const [serial, parallel] = [await cli(command), await cli([...command, '--parallel', '2'])];
+
+  assert.doesNotMatch(serial.error, /warning/);
+  assert.match(parallel.error, /warning: concurrency has no effect on backfills/);
+});
+
 test('`job backfill --missing` runs the times recorded as missed, and reports how many more --paused would include', async () => {
   const { cli, backend, submittedTimes } = await setup();
   backend.missedTimes.set('a', missedTimesAt(['12:06', '12:04'], { paused: 3 }));
