@@ -1,13 +1,12 @@
 /** Reads backfills and their results. */
 
 import { partsOfRun } from '../../jobs/ids.ts';
-import { backfillsOf, findBackfill } from '../../scheduler/state/model/backfill-lookup.ts';
+import { backfillsOf, findBackfill, keyOfPart } from '../../scheduler/state/model/backfill-lookup.ts';
 import {
   type BackfillListRow,
   type BackfillPartRow,
   type BackfillRow,
   type BackfillTime,
-  keyOfPart,
   resultCount,
   TIMES_PER_PART,
 } from '../../scheduler/state/model/backfill-rows.ts';

@@ -6,13 +6,12 @@ import { countedAs } from '../../../jobs/runs/backfill.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
-import { activeBackfills, backfillsOf, findBackfill } from '../model/backfill-lookup.ts';
+import { activeBackfills, backfillsOf, findBackfill, keyOfPart } from '../model/backfill-lookup.ts';
 import {
   type BackfillPartRow,
   type BackfillRow,
   type BackfillTime,
   hasTimesLeft,
-  keyOfPart,
   mayStartNext,
   resultCount,
   TIMES_PER_PART,

@@ -6,10 +6,9 @@ import {
   type BackfillPartRow,
   type BackfillRow,
   hasTimesLeft,
-  keyOfPart,
   TIMES_PER_PART,
 } from './backfill-rows.ts';
-import { keys } from './row-keys.ts';
+import { type KeyOfKind, keys } from './row-keys.ts';
 import type { RowLookup } from './state-row.ts';
 
 export function findBackfill(source: RowLookup, id: string): BackfillRow | undefined {
@@ -29,4 +28,9 @@ export function* timesLeft(source: RowLookup, row: BackfillRow): Iterable<number
   if (!hasTimesLeft(row)) return;
   for (let at = row.started; at < row.total; at += TIMES_PER_PART - (at % TIMES_PER_PART))
     yield* source.get<BackfillPartRow>(keyOfPart(row.id, at))?.times.slice(at % TIMES_PER_PART) ?? [];
+}
+
+/** The key of the part that holds the time or result at `position`. */
+export function keyOfPart(id: string, position: number): KeyOfKind<'backfillPart'> {
+  return keys.backfillPart(id, Math.floor(position / TIMES_PER_PART));
 }

@@ -5,7 +5,6 @@ import type { Attributed, Caller } from '../../../jobs/caller.ts';
 import type { RunEnd } from '../../../jobs/run.ts';
 import type { BackfillCounts } from '../../../jobs/runs/backfill.ts';
 import type { WorkflowState } from '../../../jobs/workflows/workflow.ts';
-import { keys } from './row-keys.ts';
 
 /** `backfill/<uid>/<key>`. */
 export interface BackfillRow extends Attributed {
@@ -57,11 +56,6 @@ export interface BackfillListRow {
 export type BackfillRows = BackfillRow | BackfillPartRow | BackfillListRow;
 
 export const TIMES_PER_PART = 100;
-
-/** The key of the part that holds the time or result at `position`. */
-export function keyOfPart(id: string, position: number): string {
-  return keys.backfillPart(id, Math.floor(position / TIMES_PER_PART));
-}
 
 export function hasTimesLeft({ started, total, cancelled }: BackfillRow): boolean {
   return cancelled === undefined && started < total;

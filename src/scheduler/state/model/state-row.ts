@@ -85,6 +85,11 @@ export type StateRow =
   | VersionRow
   | WorkflowRows;
 
+declare const ROW: unique symbol;
+
+/** A key that tells the compiler the type of its row. At run time it is a plain string. */
+export type RowKey<Row extends StateRow> = string & { readonly [ROW]: Row };
+
 export interface RowLookup {
   get<Row extends StateRow>(key: string): Row | undefined;
 }

@@ -17,8 +17,8 @@ import { dropBackfill, storeBackfill, withWorkflowResult } from '../backfills/ba
 import { type Applied, type ApplyContext, jobRow, nextRunOrder, refused } from '../core/apply-context.ts';
 import { isRangeUnchanged } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
-import { backfillsOf, findBackfill, timesLeft } from '../model/backfill-lookup.ts';
-import { type BackfillRow, hasTimesLeft, keyOfPart, mayStartNext, TIMES_PER_PART } from '../model/backfill-rows.ts';
+import { backfillsOf, findBackfill, keyOfPart, timesLeft } from '../model/backfill-lookup.ts';
+import { type BackfillRow, hasTimesLeft, mayStartNext, TIMES_PER_PART } from '../model/backfill-rows.ts';
 import type { BackfillStep, Command } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
