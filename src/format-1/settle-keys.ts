@@ -9,6 +9,7 @@ import { addTimer } from '../scheduler/state/core/timers.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { findRun } from '../scheduler/state/model/run-lookup.ts';
 import type { Run } from '../scheduler/state/model/run-row.ts';
+import { timerId } from '../scheduler/state/model/timer-kinds.ts';
 import { convertLine, uidInKey } from './rows/convert-rows.ts';
 import { isBehindKey } from './rows/convert-runs.ts';
 import type { OldLine, OldRow, OldRun } from './rows/old-rows.ts';
@@ -30,7 +31,7 @@ export function* settleKey(syncing: Syncing, key: string): Iterable<void> {
     const row = { ...convertLine(line), turns: validTurns(syncing, key, line) };
     if (row.turns.length === 0 && line.first === undefined && row.timerMs === undefined) syncing.state.delete(key);
     else syncing.state.put(key, row);
-    addTimer(syncing, `${uid}-m`, 0);
+    addTimer(syncing, timerId('key-sweep', uid), 0);
   }
   // The old order was a linked list. The new one is by time and number, which differs for runs that joined after a delay.
   let ahead: Run | undefined;

@@ -131,7 +131,7 @@ export function parseRunId(text: string): RunIdParts | undefined {
   return nominalMs === undefined ? undefined : { uid, cause: letter, key, nominalMs };
 }
 
-const WORKFLOW_LETTER = 'w';
+export const WORKFLOW_LETTER = 'w';
 export const BACKFILL_LETTER = 'f';
 
 export function workflowIdOf(uid: string, order: RunOrder): string {

@@ -4,10 +4,11 @@
  */
 import type { Writing } from '../../scheduler/state/core/apply-context.ts';
 import { addTimer, removeTimer } from '../../scheduler/state/core/timers.ts';
-import { CONVERTED_LIST, triggerTimerOf } from '../../scheduler/state/dependencies/trigger-lists.ts';
+import { CONVERTED_LIST } from '../../scheduler/state/dependencies/trigger-lists.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JoinRow, TriggerRow } from '../../scheduler/state/model/workflow-rows.ts';
 import type { OldMeta } from './old-rows.ts';
+import { timerId } from '../../scheduler/state/model/timer-kinds.ts';
 
 export function storeTrigger({ state }: Writing, key: string, old: TriggerRow | undefined): void {
   state.replace(keys.trigger(CONVERTED_LIST, Number(key.slice('trigger/'.length))), old ?? null);
@@ -17,7 +18,7 @@ export function storeTriggerList(writing: Writing, bounds: OldMeta['triggers']):
   const { first = 0, next = 0 } = bounds ?? {};
   const isEmpty = first === next;
   writing.state.replace(keys.triggers(CONVERTED_LIST), isEmpty ? null : { type: 'triggers', first, next, timerMs: 0 });
-  (isEmpty ? removeTimer : addTimer)(writing, triggerTimerOf(CONVERTED_LIST), 0);
+  (isEmpty ? removeTimer : addTimer)(writing, timerId('triggers', CONVERTED_LIST), 0);
 }
 
 export function storeJoin({ state }: Writing, key: string, old: JoinRow | undefined): void {

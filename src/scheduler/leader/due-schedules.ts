@@ -1,13 +1,13 @@
 /** Adds to due timers the steps of their queues' due schedules. The queues share one entry's budget. */
 
-import { causeOfRun, partsOfRun } from '../../jobs/ids.ts';
+import { partsOfRun } from '../../jobs/ids.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { ScheduleSteps } from '../state/model/command.ts';
 import { scheduleSummary } from '../state/model/schedule-lookup.ts';
 import { type KeyedStep, SCHEDULES_PER_ENTRY } from '../state/model/schedule-rows.ts';
-import { isBatch } from '../state/queue/batches.ts';
+import { kindOfTimer } from '../state/model/timer-kinds.ts';
 import { BACKOFF_MS_MIN } from '../state/runs/fire-schedules.ts';
-import { SCHEDULES_LETTER, schedulesDueBy } from '../state/schedules/schedule-store.ts';
+import { schedulesDueBy } from '../state/schedules/schedule-store.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
 import { type Planning, planStep, workOf } from './planning/schedule-steps.ts';
 
@@ -20,7 +20,7 @@ export function dueSchedules(
   timerIds: readonly string[],
 ): ScheduleSteps {
   const { state, nowMs } = context;
-  const ids = timerIds.filter((id) => !isBatch(id) && (causeOfRun(id) as string) === SCHEDULES_LETTER);
+  const ids = timerIds.filter((id) => kindOfTimer(id) === 'schedules');
   const share = SCHEDULES_PER_ENTRY / Math.min(ids.length, QUEUES_MAX);
   const schedules: Record<string, readonly KeyedStep[]> = {};
   let work = 0;

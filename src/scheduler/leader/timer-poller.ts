@@ -1,7 +1,6 @@
 /** Fires due timers (`state/core/timers.ts`), one entry at a time. Their owners take turns within each entry. */
 
 import type { State } from '../state/core/state.ts';
-import { triggerTimerOf } from '../state/dependencies/trigger-lists.ts';
 import { mayReleaseDelayed } from '../state/limits/backlog-caps.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
@@ -9,6 +8,7 @@ import type { StateEvent } from '../state/model/event.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { ownerOfTimer, partsOfTimer, timerEntry } from '../state/model/run-index.ts';
 import { LAST } from '../state/model/sorted-index.ts';
+import { kindOfTimer } from '../state/model/timer-kinds.ts';
 import { backfillSteps } from './backfill-steps.ts';
 import { DeadlineQueue } from './cache/deadline-queue.ts';
 import { TimeIndex } from './cache/time-index.ts';
@@ -101,7 +101,7 @@ export class TimerPoller {
       const [id] = partsOfTimer(entry);
       // A backoff ends regardless: its run may hold the units that the whole backlog waits for. Children are
       // notified too, and admission sheds them if it must.
-      if (this.#hasBackpressure && !id.includes('.') && id !== triggerTimerOf(owner)) this.#skipped.add(owner);
+      if (this.#hasBackpressure && !['backoff', 'triggers'].includes(kindOfTimer(id))) this.#skipped.add(owner);
       else ids.push(id);
       if (turns.push(owner) === owners.length + COMMAND_ITEMS_MAX) break;
     }

@@ -11,11 +11,11 @@ import { contain } from '../core/quarantine.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { timerId } from '../model/timer-kinds.ts';
 import type { StepEnd, TriggerListRow, TriggerRow } from '../model/workflow-rows.ts';
 
 /** No job has this uid. Its list holds the ends from before a conversion, which precede all others. */
 export const CONVERTED_LIST = '0-0';
-const TIMER_SUFFIX = 't';
 const STARTED_PER_ENTRY = 40;
 const STEPS_PER_ENTRY = 500;
 const EMPTY: TriggerListRow = { type: 'triggers', first: 0, next: 0 };
@@ -29,10 +29,6 @@ export function appendTrigger(applying: ApplyContext, uid: string, ended: StepEn
   state.create(keys.trigger(uid, list.next), { type: 'trigger', ended, children });
   state.put(keys.triggers(uid), { ...list, next: list.next + 1 });
   addTurn(applying, uid);
-}
-
-export function triggerTimerOf(uid: string): string {
-  return `${uid}-${TIMER_SUFFIX}`;
 }
 
 export function onTriggerTimer(applying: ApplyContext, id: string): void {
@@ -56,7 +52,7 @@ export function drainTriggers(applying: ApplyContext, notify: Notify): void {
       const list = listOf(applying, uid);
       if (list === undefined || list.timerMs !== undefined) return;
       state.put(keys.triggers(uid), { ...list, timerMs: loggedMs });
-      addTimer(applying, triggerTimerOf(uid), loggedMs);
+      addTimer(applying, timerId('triggers', uid), loggedMs);
     });
 }
 
@@ -69,7 +65,7 @@ function takeTurn(applying: ApplyContext, uid: string, notify: Notify): void {
   if (children.length > 0) state.put(keys.trigger(uid, number), { ...trigger, children });
   else state.delete(keys.trigger(uid, number));
   const { timerMs, ...list } = listOf(applying, uid) as TriggerListRow;
-  if (timerMs !== undefined) removeTimer(applying, triggerTimerOf(uid), timerMs);
+  if (timerMs !== undefined) removeTimer(applying, timerId('triggers', uid), timerMs);
   const first = children.length > 0 ? number : number + 1;
   if (first === list.next) return state.delete(keys.triggers(uid));
   state.put(keys.triggers(uid), { ...list, first });

@@ -9,6 +9,7 @@ import { isRequestedCause, type RunEnd } from '../../../jobs/run.ts';
 import { keys, padded } from './row-keys.ts';
 import { deadlineOf, hasEnded, isBackoff, type Run, type RunRow, stateOf, type Wait, type WaitId } from './run-row.ts';
 import { entriesOf, type IndexRange, type IndexSource, LAST, readIndex } from './sorted-index.ts';
+import { kindOfTimer } from './timer-kinds.ts';
 
 export const SECTION = {
   /** Behind a concurrency key: `k/<hash of the key>/`, in the order of their turns. */
@@ -150,7 +151,7 @@ export function partsOfTimer(entry: string): readonly [id: string, atMs: number]
 
 /** A timer belongs to the job whose uid starts its id. Those of batches share an owner. */
 export function ownerOfTimer(id: string): string {
-  return id.includes('-') ? partsOfRun(id)[0] : 'batches';
+  return kindOfTimer(id) === 'batch' ? 'batches' : partsOfRun(id)[0];
 }
 
 const TIME_LENGTH = 10;

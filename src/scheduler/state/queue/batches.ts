@@ -63,11 +63,6 @@ function newFollowUp(
   return refusal ?? { job: name, uid: row.uid, offsetMs, parts: 0, refusedRuns: invalidRuns };
 }
 
-/** Whether a timer's id is that of a batch or a `member/` row. All other timer ids start with a job uid and a hyphen. */
-export function isBatch(id: string): boolean {
-  return !id.includes('-');
-}
-
 export interface BatchPart {
   /** The runs that the batch now waits for, in addition to those of earlier parts. */
   readonly added: readonly string[];

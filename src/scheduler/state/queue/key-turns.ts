@@ -18,6 +18,7 @@ import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { behindEntry, behindPrefix, firstIn, headsOf, idsIn, SECTION } from '../model/run-index.ts';
 import type { Run, RunRequest, RunRow, Wait } from '../model/run-row.ts';
+import { partsOfTimerId, timerId } from '../model/timer-kinds.ts';
 import { type FoundWait, setWait, startWaiting } from './job-queue.ts';
 import { isKeyExhausted, limitsOfKey, nextTurnMs, startsOf } from './key-limits.ts';
 import { firstBehind, type KeyQueue, queueOf } from './serial-queues.ts';
@@ -118,28 +119,27 @@ export function passTurn(applying: ApplyContext, { row: job, run, wait }: FoundW
 /** Applies edited limits to all keys with runs behind them. */
 export function applyKeyLimits(applying: ApplyContext, { uid, job }: JobRow, before: Job): void {
   const isChanged = job.keyConcurrency !== before.keyConcurrency || !isSameJson(job.keyRate, before.keyRate);
-  if (isChanged && firstIn(applying.state, uid, SECTION.behind) !== undefined) addTimer(applying, `${uid}-m`, 0);
+  if (isChanged && firstIn(applying.state, uid, SECTION.behind) !== undefined)
+    addTimer(applying, timerId('key-sweep', uid), 0);
 }
 
-/** Continues that sweep. Its timer is `<uid>-m<hash of the next key>`, and is always due. */
+/** Continues that sweep. Its timer has the hash of the next key, and is always due. */
 export function onSweepTimer(applying: ApplyContext, id: string): void {
   const { state, work } = applying;
-  const [uid, key] = partsOfRun(id);
+  const [uid, fromHash] = partsOfTimerId(id);
   const job = jobRow(state, uid);
   removeTimer(applying, id, 0);
   if (job === undefined) return;
-  for (const { queue: hash } of headsOf(state, uid, 'behind', key.slice(1))) {
-    if (work.linedUp >= TURNS_MAX) return addTimer(applying, `${uid}-m${hash}`, 0);
+  for (const { queue: hash } of headsOf(state, uid, 'behind', fromHash)) {
+    if (work.linedUp >= TURNS_MAX) return addTimer(applying, timerId('key-sweep', uid, hash), 0);
     giveTurns(applying, queueOf(state, job, hash));
     work.linedUp += 1;
   }
 }
 
-/** A key's timer is `<uid>-l<hash>`. */
 export function onTurnTimer(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
-  const [uid, key] = partsOfRun(id);
-  const hash = key.slice(1);
+  const [uid, hash] = partsOfTimerId(id);
   const { timerMs = null, ...row } = state.get<SerialQueueRow>(keys.line(uid, hash)) ?? {};
   if (timerMs === null || timerMs > loggedMs) return void events.push({ type: 'later', id, atMs: timerMs });
   const job = jobRow(state, uid);
@@ -153,7 +153,7 @@ export function dropKey(applying: ApplyContext, { id, line }: Run): void {
   if (line === undefined) return;
   const [[uid], hash] = [partsOfRun(id), hashKey(line)];
   const timerMs = applying.state.replace<SerialQueueRow>(keys.line(uid, hash), null)?.timerMs;
-  if (timerMs !== undefined) removeTimer(applying, `${uid}-l${hash}`, timerMs);
+  if (timerMs !== undefined) removeTimer(applying, timerId('key-turn', uid, hash), timerMs);
 }
 
 function giveTurns(applying: ApplyContext, before: KeyQueue): void {
@@ -194,8 +194,9 @@ function storeQueue(applying: ApplyContext, queue: KeyQueue): void {
   const { timerMs: beforeMs, ...row } = queue.row;
   const hasRuns = firstBehind(state, job.uid, hash) !== undefined;
   const timerMs = hasRuns ? turnTimeOf(applying, queue) : expiryOf(applying, queue);
-  if (beforeMs !== undefined && beforeMs !== timerMs) removeTimer(applying, `${job.uid}-l${hash}`, beforeMs);
-  if (timerMs !== undefined && beforeMs !== timerMs) addTimer(applying, `${job.uid}-l${hash}`, timerMs);
+  if (beforeMs !== undefined && beforeMs !== timerMs)
+    removeTimer(applying, timerId('key-turn', job.uid, hash), beforeMs);
+  if (timerMs !== undefined && beforeMs !== timerMs) addTimer(applying, timerId('key-turn', job.uid, hash), timerMs);
   if (row.turns.length === 0 && !hasRuns && timerMs === undefined) state.delete(keys.line(job.uid, hash));
   else state.put(keys.line(job.uid, hash), timerMs === undefined ? row : { ...row, timerMs });
 }

@@ -6,10 +6,8 @@ import type { RunKeyRow } from '../model/queue-rows.ts';
 import { runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import { hasEnded, type RunRow } from '../model/run-row.ts';
+import { partsOfTimerId, timerId } from '../model/timer-kinds.ts';
 import type { RunView } from '../model/views.ts';
-
-/** The id of a key's timer is `<job uid>-k<hash>`: like a run id, with this letter in place of the cause. */
-const ID_PREFIX = 'k';
 
 /** Returns the run that holds the key, if any. Checks the expiry itself, since timers fire late under backpressure. */
 export function runWithKey({ state, loggedMs }: ApplyContext, uid: string, key: string): RunRow | RunView | undefined {
@@ -32,7 +30,7 @@ export function acquireKey(
   deleteKey(applying, uid, hash);
   const untilMs = keyForMs === undefined ? {} : { untilMs: loggedMs + keyForMs };
   state.put(keys.key(uid, hash), { type: 'key', run: own, ...untilMs });
-  if (untilMs.untilMs !== undefined) addTimer(applying, idOfKey(uid, hash), untilMs.untilMs);
+  if (untilMs.untilMs !== undefined) addTimer(applying, timerId('key-release', uid, hash), untilMs.untilMs);
 }
 
 /** Releases the key of an ended or deleted run, unless another run has taken it or it is still reserved. */
@@ -51,8 +49,8 @@ export function releaseKey(applying: ApplyContext, run: RunRow): void {
 /** Ends a key's reservation. A run that is still active keeps the key until it ends. */
 export function onKeyTimer(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
-  const [uid, letterAndHash] = partsOfRun(id);
-  const key = keys.key(uid, letterAndHash.slice(ID_PREFIX.length));
+  const [uid, hash] = partsOfTimerId(id);
+  const key = keys.key(uid, hash);
   const row = state.get<RunKeyRow>(key);
   const { untilMs = null, ...rest } = row ?? {};
   if (row === undefined || untilMs === null || untilMs > loggedMs)
@@ -67,9 +65,5 @@ function deleteKey(applying: ApplyContext, uid: string, hash: string): void {
   const row = applying.state.get<RunKeyRow>(keys.key(uid, hash));
   if (row === undefined) return;
   applying.state.delete(keys.key(uid, hash));
-  if (row.untilMs !== undefined) removeTimer(applying, idOfKey(uid, hash), row.untilMs);
-}
-
-function idOfKey(uid: string, hash: string): string {
-  return `${uid}-${ID_PREFIX}${hash}`;
+  if (row.untilMs !== undefined) removeTimer(applying, timerId('key-release', uid, hash), row.untilMs);
 }

@@ -1,6 +1,6 @@
 /** Handles due timers: delayed runs start waiting for a slot, keys are released or give turns, batches and runs expire. */
 
-import { BACKFILL_LETTER, causeOfRun, parseRunId, partsOfRun } from '../../../jobs/ids.ts';
+import { parseRunId, partsOfRun } from '../../../jobs/ids.ts';
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { contain, containUnlessSuspended } from '../core/quarantine.ts';
 import type { State } from '../core/state.ts';
@@ -12,11 +12,11 @@ import { parseWaitId, partsOfTimer, timerEntry } from '../model/run-index.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { isBackoff } from '../model/run-row.ts';
 import { entriesOf } from '../model/sorted-index.ts';
-import { isBatch, onBatchTimer } from '../queue/batches.ts';
+import { kindOfTimer, type TimerKind } from '../model/timer-kinds.ts';
+import { onBatchTimer } from '../queue/batches.ts';
 import { findWait, setWait } from '../queue/job-queue.ts';
 import { onSweepTimer, onTurnTimer } from '../queue/key-turns.ts';
 import { onKeyTimer } from '../queue/run-keys.ts';
-import { SCHEDULES_LETTER } from '../schedules/schedule-store.ts';
 import { onJoinTimer } from '../workflows/matching.ts';
 import { onWorkflowRetentionTimer } from '../workflows/workflow-retention.ts';
 import { admit } from './admission.ts';
@@ -29,39 +29,34 @@ import { startFollowUp } from './follow-ups.ts';
 import { onRetentionTimer } from './retention.ts';
 import { onWorkflowTimer } from './review-workflow.ts';
 
-type Handler = (applying: ApplyContext, id: string) => void;
+type EndDelays = Extract<Command, { type: 'end-delays' }>;
 
-/** A timer's id is like that of a run, with one of these letters in place of the cause. These outlast a quarantine. */
-const OF_WORKFLOWS: Readonly<Record<string, Handler>> = {
-  w: onWorkflowTimer,
-  t: onTriggerTimer,
-  d: onJoinTimer,
-  x: onWorkflowRetentionTimer,
+const HANDLERS: Readonly<Record<TimerKind, (applying: ApplyContext, id: string, command: EndDelays) => void>> = {
+  delay: endDelay,
+  backoff: endBackoff,
+  batch: (applying, id) => startFollowUp(applying, id) || onBatchTimer(applying, id),
+  'key-release': onKeyTimer,
+  'key-turn': onTurnTimer,
+  'key-sweep': onSweepTimer,
+  retention: onRetentionTimer,
+  schedules: (applying, id, { schedules }) => onSchedulesTimer(applying, id, schedules?.[id]),
+  backfill: (applying, id, { backfills }) => onBackfillTimer(applying, id, backfills?.[id]),
+  workflow: onWorkflowTimer,
+  'workflow-retention': onWorkflowRetentionTimer,
+  triggers: onTriggerTimer,
+  join: onJoinTimer,
 };
-const OF_JOBS: Readonly<Record<string, Handler>> = {
-  k: onKeyTimer,
-  l: onTurnTimer,
-  m: onSweepTimer,
-  r: onRetentionTimer,
-};
+
+/** These concern several jobs, so they fire during a quarantine too. */
+const SHARED_KINDS = new Set<TimerKind>(['batch', 'workflow', 'workflow-retention', 'triggers', 'join']);
 
 /** Two leaders may both propose a timer, so each handler checks that it is still due. */
-export function endDelays(
-  applying: ApplyContext,
-  { ids, backfills, schedules }: Extract<Command, { type: 'end-delays' }>,
-): void {
-  for (const id of ids) {
-    const letter: string = causeOfRun(id);
-    if (isBatch(id)) contain(applying, undefined, () => startFollowUp(applying, id) || onBatchTimer(applying, id));
-    else if (letter in OF_WORKFLOWS) contain(applying, undefined, () => OF_WORKFLOWS[letter]?.(applying, id));
-    else if (letter === SCHEDULES_LETTER)
-      containUnlessSuspended(applying, partsOfRun(id)[0], () => onSchedulesTimer(applying, id, schedules?.[id]));
-    else if (letter === BACKFILL_LETTER)
-      containUnlessSuspended(applying, partsOfRun(id)[0], () => onBackfillTimer(applying, id, backfills?.[id]));
-    else
-      containUnlessSuspended(applying, partsOfRun(id)[0], () =>
-        (OF_JOBS[letter] ?? (id.includes('.') ? endBackoff : endDelay))(applying, id),
-      );
+export function endDelays(applying: ApplyContext, command: EndDelays): void {
+  for (const id of command.ids) {
+    const kind = kindOfTimer(id);
+    const fire = (): void => HANDLERS[kind](applying, id, command);
+    if (SHARED_KINDS.has(kind)) contain(applying, undefined, fire);
+    else containUnlessSuspended(applying, partsOfRun(id)[0], fire);
   }
   applying.events.push({ type: 'delays-ended' });
 }

@@ -11,9 +11,8 @@ import { partsOfTimer, timerEntry } from '../model/run-index.ts';
 import { findSchedule, scheduleSummary } from '../model/schedule-lookup.ts';
 import type { NextTime, QueueSchedule, ScheduleRow, SchedulesRow } from '../model/schedule-rows.ts';
 import { entriesOf } from '../model/sorted-index.ts';
+import { timerId } from '../model/timer-kinds.ts';
 
-/** The id of a queue's timer is `<uid>-q`. */
-export const SCHEDULES_LETTER = 'q';
 const BYTES_PER_WEIGHT = 4_096;
 
 /** The caller must call `armSchedules` before the entry ends. */
@@ -42,7 +41,7 @@ export function detachSchedules(applying: ApplyContext, uid: string): void {
   const { state } = applying;
   const summary = scheduleSummary(state, uid);
   if (summary === undefined) return;
-  if (summary.timerMs !== null) removeTimer(applying, timerOf(uid), summary.timerMs);
+  if (summary.timerMs !== null) removeTimer(applying, timerId('schedules', uid), summary.timerMs);
   countCalendars(state, { calendars: Object.keys(summary.calendarUses), blackout: null }, -1);
   countInMeta(state, 'scheduledQueues', -1);
   state.delete(keys.schedules(uid));
@@ -80,8 +79,8 @@ export function armSchedules(applying: ApplyContext, uid: string, pace?: Pace): 
   const isDue = dueMs <= loggedMs;
   if (pace === undefined && isDue && (beforeMs ?? NEVER_MS) <= loggedMs + (backoffMs ?? 0)) return;
   const timerMs = isDue ? loggedMs + (pace?.backoffMs ?? 0) : dueMs < NEVER_MS ? dueMs : null;
-  if (beforeMs !== null) removeTimer(applying, timerOf(uid), beforeMs);
-  if (timerMs !== null) addTimer(applying, timerOf(uid), timerMs);
+  if (beforeMs !== null) removeTimer(applying, timerId('schedules', uid), beforeMs);
+  if (timerMs !== null) addTimer(applying, timerId('schedules', uid), timerMs);
   state.put(keys.schedules(uid), { ...rest, timerMs, ...(isDue && pace && definedFields(pace)) });
 }
 
@@ -97,10 +96,6 @@ export function dueTimeOf({ nextMs, delayMs = 0 }: NextTime): number {
 /** A schedule without a next time is listed last, so that a purge finds it. */
 export function dueEntry(row: ScheduleRow): string {
   return timerEntry(escaped(row.key), dueTimeOf(row));
-}
-
-function timerOf(uid: string): string {
-  return `${uid}-${SCHEDULES_LETTER}`;
 }
 
 function deleteRow(state: State, uid: string, row: ScheduleRow): void {

@@ -14,14 +14,13 @@ import { newestFire } from '../history/fires.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { NEW_STATUS, type ParentRunEnd } from '../model/status-row.ts';
+import { partsOfTimerId, timerId } from '../model/timer-kinds.ts';
 import type { JoinRow, Slot, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { parentRunOf } from './join.ts';
 import { reviewWorkflowsOf } from './steps.ts';
 
 /** How long a step waits for parents from other workflow runs, unless its job has `after_timeout`. */
 export const MATCH_TIMEOUT_MS = 7 * DAY_MS;
-/** The id of a `join/` row's timer is `<uid>-d<slot>`. A minus sign in a day would be taken for a separator. */
-const TIMER_PREFIX = 'd';
 const ROWS_WITH_TIMER = 3;
 
 export function slotOf(state: State, { afterMatch, afterWindowMs }: Job, workflow: WorkflowRow): Slot {
@@ -104,7 +103,7 @@ export function storeSlot(
   const untilMs = Math.max(beforeMs, loggedMs + (job.afterTimeoutMs ?? MATCH_TIMEOUT_MS));
   state.put(keys.join(uid, slot), { type: 'join', arrived, untilMs });
   state.index(keys.joins(uid)).add(String(slot));
-  addTimer(applying, `${uid}-${TIMER_PREFIX}${slot}`, untilMs);
+  addTimer(applying, timerId('join', uid, slot), untilMs);
 }
 
 /** Removes the parent runs that a step has put into a slot. Does nothing if the job was deleted. */
@@ -144,8 +143,7 @@ export function purgeJoin(applying: ApplyContext, uid: string): number {
 /** Deletes the parent runs of a slot that has found no match. Their steps have their own deadlines. */
 export function onJoinTimer(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
-  const [uid, key] = partsOfRun(id);
-  const slot = key.slice(TIMER_PREFIX.length) as Slot;
+  const [uid, slot] = partsOfTimerId(id) as [string, Slot];
   const atMs = state.get<JoinRow>(keys.join(uid, slot))?.untilMs ?? null;
   if (atMs === null || atMs > loggedMs) events.push({ type: 'later', id, atMs });
   else deleteJoin(applying, uid, slot);
@@ -155,7 +153,7 @@ export function onJoinTimer(applying: ApplyContext, id: string): void {
 function deleteJoin(applying: ApplyContext, uid: string, slot: Slot): number {
   const row = applying.state.get<JoinRow>(keys.join(uid, slot));
   if (row === undefined) return 0;
-  removeTimer(applying, `${uid}-${TIMER_PREFIX}${slot}`, row.untilMs);
+  removeTimer(applying, timerId('join', uid, slot), row.untilMs);
   applying.state.delete(keys.join(uid, slot));
   applying.state.index(keys.joins(uid)).delete(String(slot));
   return row.untilMs;

@@ -11,6 +11,7 @@ import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
+import { timerId } from '../model/timer-kinds.ts';
 import { keyOfStep } from '../model/workflow-branches.ts';
 import {
   type EndedWorkflowRow,
@@ -22,8 +23,6 @@ import {
 } from '../model/workflow-rows.ts';
 import { ownStateOf } from '../model/workflow-views.ts';
 
-/** The id of a root job's timer is `<uid>-x`. */
-const TIMER_SUFFIX = 'x';
 /** Approximate number of rows that one entry removes. */
 const ROWS_PER_ENTRY = 1_000;
 const ROWS_PER_WORKFLOW = 3;
@@ -115,8 +114,8 @@ function storeLists(applying: ApplyContext, uid: string, lists: WorkflowListsRow
   const atMs = Math.max(dueMs, loggedMs) + slackMs;
   const isNeeded = Number.isFinite(atMs);
   if (isNeeded && timerMs !== undefined && timerMs <= atMs) return state.put(keys.workflows(uid), lists);
-  if (timerMs !== undefined) removeTimer(applying, `${uid}-${TIMER_SUFFIX}`, timerMs);
-  if (isNeeded) addTimer(applying, `${uid}-${TIMER_SUFFIX}`, atMs);
+  if (timerMs !== undefined) removeTimer(applying, timerId('workflow-retention', uid), timerMs);
+  if (isNeeded) addTimer(applying, timerId('workflow-retention', uid), atMs);
   if (WORKFLOW_LISTS.every((list) => row[list].first === row[list].next)) state.delete(keys.workflows(uid));
   else state.put(keys.workflows(uid), isNeeded ? { ...row, timerMs: atMs } : row);
 }
