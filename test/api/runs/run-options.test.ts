@@ -1,7 +1,7 @@
 /** Per-run timeout, retries and headers, from the HTTP routes to the assignment sent to a node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { redactSecrets } from '../../../src/api/access/authorize.ts';
+import { redactSecrets } from '../../../src/api/access/redact.ts';
 import { OPERATIONS } from '../../../src/api/operation-table.ts';
 import { executeItem } from '../../../src/dispatcher/orders.ts';
 import { EXECUTORS } from '../../../src/jobs/executor-kinds/executor-kinds.ts';
