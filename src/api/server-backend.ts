@@ -8,7 +8,6 @@ import type { MembershipAnswer, MembershipRequest } from '../calls/membership-re
 import type { Schedules } from '../scheduler/leader/planning/schedules.ts';
 import type { Submission } from '../scheduler/state/model/intent.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { tokenReads } from './access/reads.ts';
 import { type CapRequest, WaitingCaps } from './access/waiting-caps.ts';
 import { StoredAgents } from './agents/stored-agents.ts';
@@ -155,7 +154,7 @@ export function serverBackend(options: ServerBackendOptions) {
       changes.listen((changed, index) => listener(options.names.named(changed), index)),
     health(): Promise<HealthView> {
       const { leader, term, appliedIndex, commitIndex } = progressNow();
-      const row = leader === null ? undefined : reader.get<NodeRow>(keys.node(leader));
+      const row = leader === null ? undefined : reader.get(keys.node(leader));
       return Promise.resolve({
         isLeader: base.isLeading(),
         leader: leader === null ? null : { node: leader, name: row?.name ?? leader },

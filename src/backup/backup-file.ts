@@ -3,6 +3,7 @@ import { CodedError, messageOf } from '../base/errors.ts';
 import { hasPauseEnded } from '../jobs/pause.ts';
 import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
+import { kindOfKey } from '../scheduler/state/model/row-kinds.ts';
 import type { JobRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import type { BackupEnd, BackupHead, BackupItem, BackupOutput, BackupRow } from './backup-format.ts';
 import { readBackup } from './read-backup.ts';
@@ -83,7 +84,7 @@ export interface JobInBackup {
   readonly isDisabled: boolean;
 }
 
-const COUNTED = { jobs: 'job/', runs: 'run/', tokens: 'token/', secrets: 'secret/' } as const;
+const COUNTED = { jobs: 'job', runs: 'run', tokens: 'token', secrets: 'secret' } as const;
 const MISSING_SHOWN = 5;
 
 export class BackupContents {
@@ -111,8 +112,9 @@ export class BackupContents {
 
   #addRow({ key, value }: BackupRow): void {
     this.rows += 1;
-    for (const [name, prefix] of Object.entries(COUNTED))
-      if (key.startsWith(prefix)) this.counts[name as keyof typeof COUNTED] += 1;
+    const kind = kindOfKey(key);
+    for (const [name, counted] of Object.entries(COUNTED))
+      if (kind === counted) this.counts[name as keyof typeof COUNTED] += 1;
     if (key === keys.meta) {
       const { limits = [], pauses = [], scheduledQueues = 0, loggedMs } = decodeRow<MetaRow>(Buffer.from(value));
       this.scheduledQueues = scheduledQueues;
@@ -120,7 +122,7 @@ export class BackupContents {
       // The state keeps expired pauses for a while.
       this.counts.pauses = pauses.filter((pause) => !hasPauseEnded(pause, loggedMs)).length;
     }
-    if (this.jobs === undefined || !key.startsWith(COUNTED.jobs)) return;
+    if (this.jobs === undefined || kind !== 'job') return;
     const { job, zone } = decodeRow<JobRow>(Buffer.from(value));
     this.jobs.push({ name: job.name, schedule: job.schedule, zone, isDisabled: job.disabled });
   }

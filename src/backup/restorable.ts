@@ -10,6 +10,7 @@ import { parseBackupRow } from '../scheduler/state/cluster/restore.ts';
 import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import type { RestoredRow, RowPart } from '../scheduler/state/model/meta-fields.ts';
 import { readRow } from '../scheduler/state/model/row-bytes.ts';
+import { kindOfKey } from '../scheduler/state/model/row-kinds.ts';
 import { isStorageKey } from '../store/storage.ts';
 import type { BackupHead, BackupItem, BackupRow } from './backup-format.ts';
 import { LINE_BYTES_MAX } from './read-backup.ts';
@@ -46,7 +47,7 @@ export function levelOfRows({ featureLevel, dataFormat }: BackupHead): number {
 
 /** Whether the row stands for an unfinished attempt. In format 1, each of them has an `open/` row. */
 export function isOpenAttempt({ dataFormat }: BackupHead, { key, value }: BackupRow): boolean {
-  if (dataFormat === undefined || !value.includes('"state":"assigned"')) return key.startsWith('open/');
+  if (dataFormat === undefined || !value.includes('"state":"assigned"')) return kindOfKey(key) === 'open';
   const written = parseBackupRow(value);
   const row = typeof written === 'string' ? undefined : readRow(written);
   const attempt = row?.type === 'run' ? row.attempt : row;

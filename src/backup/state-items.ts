@@ -13,7 +13,8 @@ import { HASH_KEY } from '../scheduler/state/core/overlay.ts';
 import { hashRow } from '../scheduler/state/core/row-hash.ts';
 import { isPartial } from '../scheduler/state/model/meta-fields.ts';
 import { decodeRow, metaForBackup } from '../scheduler/state/model/row-bytes.ts';
-import { keys } from '../scheduler/state/model/row-keys.ts';
+import { keys, prefixOf } from '../scheduler/state/model/row-keys.ts';
+import { KIND_NAMES, ROW_KINDS } from '../scheduler/state/model/row-kinds.ts';
 import type { ExecutionRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import type { RunRow } from '../scheduler/state/model/run-row.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts';
@@ -36,8 +37,10 @@ export interface StateSource extends BackupScope, Pick<BackupHead, 'uuid' | 'ver
 
 /** Key prefixes, in key order. */
 const ALL_ROWS = [''];
-const JOBS_ONLY = ['calendar/', 'job/', keys.meta, 'status/'];
-const WITH_ATTEMPTS = ['execution/', 'run/'];
+const JOBS_ONLY = KIND_NAMES.filter((kind) => ROW_KINDS[kind].backup === 'jobs-only')
+  .map(prefixOf)
+  .sort();
+const WITH_ATTEMPTS = [prefixOf('execution'), prefixOf('run')];
 const ROWS_PER_PAGE = 200;
 const OUTPUT_CONCURRENCY = 8;
 /** The throttle's rate. A 1 GB backup then takes about a minute, and uses a quarter of a CPU core. */

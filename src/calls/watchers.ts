@@ -87,7 +87,7 @@ export class Watchers {
 
   #rowOf(run: string): RunRow | undefined {
     const parts = parseRunId(run);
-    return parts && this.#state.get<RunRow>(keys.run(parts.uid, `${parts.cause}${parts.key}`));
+    return parts && this.#state.get(keys.run(parts.uid, `${parts.cause}${parts.key}`));
   }
 
   /** For a large run, reads only the last attempt of each target, because the read blocks this thread. */

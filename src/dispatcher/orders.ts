@@ -18,13 +18,11 @@ import { logicalDateOf, type WorkflowContext } from '../jobs/workflows/workflow.
 import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { payloadParts } from '../scheduler/state/events/stored-payloads.ts';
-import type { RecordRow } from '../scheduler/state/model/record-rows.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
 import { findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
 import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
-import type { StepRow } from '../scheduler/state/model/workflow-rows.ts';
 
 /** Minimum time for an order to reach its node and start, even if its start deadline is about to pass. */
 const START_WINDOW_MS_MIN = 1_000;
@@ -131,18 +129,18 @@ function resultOf(
 ): { readonly result?: string | null; readonly isOmitted?: boolean } {
   const { targets, attempt } = findRun(state, run) ?? {};
   if (targets === 1) return { result: attempt?.result ?? null, isOmitted: isResultOmitted(attempt) };
-  const step = workflow === undefined ? undefined : state.get<StepRow>(keys.step(workflow, job, branch));
+  const step = workflow === undefined ? undefined : state.get(keys.step(workflow, job, branch));
   return step?.run === run ? { result: step.result ?? null, isOmitted: step.isResultOmitted === true } : {};
 }
 
 function knownLevelOf(state: State, node: string): number {
-  return state.get<NodeRow>(keys.node(node))?.knownLevel ?? 1;
+  return state.get(keys.node(node))?.knownLevel ?? 1;
 }
 
 /** Returns the encrypted secrets. The node decrypts them and reports any that are missing. */
 function sealedSecrets(state: State, names: readonly string[]): Readonly<Record<string, string>> {
   const found = names.flatMap((name) => {
-    const row = state.get<RecordRow<'secret'>>(keys.record('secret', name));
+    const row = state.get(keys.record('secret', name));
     return row === undefined ? [] : [[name, row.value.sealed] as const];
   });
   return Object.fromEntries(found);

@@ -5,7 +5,6 @@ import { uidOfExecution } from '../jobs/ids.ts';
 import type { LeaderQuarantine } from '../scheduler/leader/leader-quarantine.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { alikeOrders } from './alike-orders.ts';
 import { ACKNOWLEDGES_PER_MESSAGE, add, chunks, executeBatches } from './batches.ts';
 import { executeItem, itemWithPayload, type Orders, rowsOf } from './orders.ts';
@@ -101,7 +100,7 @@ export class Outgoing {
   #buildAll(node: string, executions: readonly string[]): readonly ExecuteItem[] {
     const { state } = this.#options;
     const build = (execution: string): ExecuteItem | undefined => this.#build(node, execution, executeItem);
-    const { via, knownLevel = 1 } = state.get<NodeRow>(keys.node(node)) ?? {};
+    const { via, knownLevel = 1 } = state.get(keys.node(node)) ?? {};
     if (via !== undefined && knownLevel >= levelOf('worker-streams') && executions.length > 1)
       return alikeOrders(state, executions, build);
     return executions.flatMap((execution) => build(execution) ?? []);

@@ -15,7 +15,6 @@ import type { FromNode, NodeState, ToNode } from '../executors/protocol.ts';
 import type { Roster } from '../scheduler/leader/cache/roster.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { State } from '../scheduler/state/core/state.ts';
-import type { AgentRow } from '../scheduler/state/model/agent-rows.ts';
 import { COMMAND_ITEMS_MAX, type Command, type Target } from '../scheduler/state/model/command.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import { hasFeature } from '../scheduler/state/model/feature-level.ts';
@@ -296,7 +295,7 @@ export class Sessions {
   }
 
   row(node: string): NodeRow | undefined {
-    return this.#options.state.get<NodeRow>(keys.node(node));
+    return this.#options.state.get(keys.node(node));
   }
 
   #recordStatus({ node, boot, isDraining, isAway, shortage }: NodeMessage<'hello' | 'heartbeat'>): void {
@@ -333,7 +332,7 @@ export class Sessions {
     const self = { node, boot, name, isServer, tags, slots, version, knownLevel, address, ...executorsField, ...start };
     const viaField = via !== undefined ? { via } : {};
     const outlived = outlivedMs !== undefined ? { outlivedMs } : {};
-    const agent = via === undefined ? this.#options.state.get<AgentRow>(keys.agent(node)) : undefined;
+    const agent = via === undefined ? this.#options.state.get(keys.agent(node)) : undefined;
     const isEphemeral = agent?.maxOfflineMs !== undefined || this.row(node)?.isRetired === true;
     const optional = { ...viaField, ...outlived, ...(sharing && { sharing }), ...(isEphemeral && { isEphemeral }) };
     this.#options.propose({ type: 'open-session', nowMs: this.#nowMs, ...self, ...optional });

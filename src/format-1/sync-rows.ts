@@ -6,7 +6,7 @@
 import { type ExecutionIdParts, parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import { findStatus, type Writing } from '../scheduler/state/core/apply-context.ts';
 import { deleteRun, storeRun, storeTargetWait } from '../scheduler/state/core/run-store.ts';
-import { keys } from '../scheduler/state/model/row-keys.ts';
+import { afterPrefix, type KeyOfKind, keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow } from '../scheduler/state/model/rows.ts';
 import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import { convertMeta, DERIVED, reserveStatus, storeOldRow, uidInKey } from './rows/convert-rows.ts';
@@ -29,7 +29,7 @@ export function ownersOf(key: string): readonly string[] {
 /** `old` is undefined if the row has been deleted. */
 export function syncRow(syncing: Syncing, key: string, old: OldRow | undefined): void {
   const { state, read } = syncing;
-  if (prefixOf(key) === 'run') syncRun(syncing, key, old as OldRun | undefined);
+  if (prefixOf(key) === 'run') syncRun(syncing, key as KeyOfKind<'run'>, old as OldRun | undefined);
   else if (old?.type === 'meta') state.meta = convertMeta(syncing, old);
   else if (old?.type === 'open') storeOldRow(syncing, key, read(keys.held(attemptOfOpen(key).run)) && old);
   else storeOldRow(syncing, key, old);
@@ -40,9 +40,9 @@ export function syncRow(syncing: Syncing, key: string, old: OldRow | undefined):
     if (run !== null) syncRun(syncing, keys.run(uid, run), read(keys.run(uid, run)));
 }
 
-function syncRun(syncing: Syncing, key: string, old: OldRun | undefined): void {
+function syncRun(syncing: Syncing, key: KeyOfKind<'run'>, old: OldRun | undefined): void {
   const { state, read } = syncing;
-  const before = state.get<RunRow>(key);
+  const before = state.get(key);
   if (before !== undefined) removeFurtherRows(syncing, before);
   if (old === undefined) return before && deleteRun(syncing, before.id);
   const [uid] = partsOfRun(old.id);
@@ -84,5 +84,5 @@ function removeFurtherRows(syncing: Syncing, run: RunRow): void {
 }
 
 function attemptOfOpen(key: string): ExecutionIdParts {
-  return parseExecutionId(key.slice('open/'.length)) as ExecutionIdParts;
+  return parseExecutionId(afterPrefix(key)) as ExecutionIdParts;
 }

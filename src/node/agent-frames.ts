@@ -6,9 +6,7 @@
 import { decodeFrame } from '../cluster/transport/json-frame.ts';
 import type { Arrival } from '../cluster/transport/transport.ts';
 import { readAgentOutput, readAgentReport } from '../executors/untrusted-messages.ts';
-import type { AgentRow } from '../scheduler/state/model/agent-rows.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { OpenRow } from '../scheduler/state/model/rows.ts';
 import { findAttempt } from '../scheduler/state/model/run-lookup.ts';
 import type { Consensus } from './consensus.ts';
 import type { Work } from './work.ts';
@@ -30,13 +28,13 @@ export function routeAgentFrame(
     return message !== undefined;
   }
   // A revoked agent has no identity, so its reports stop counting even before NATS disconnects it.
-  const agent = consensus?.state.get<AgentRow>(keys.agent(from));
+  const agent = consensus?.state.get(keys.agent(from));
   const report = agent && readAgentReport(fields, agent, fromBoot);
   if (consensus === null || report === undefined) return false;
   // `apply` checks the reporter too, but a foreign result must not take the place of the real one on its way there.
   const isOwn = (execution: string): boolean =>
-    ((findAttempt(consensus.state, execution)?.row ?? consensus.state.get<OpenRow>(keys.open(execution)))?.node ??
-      from) === from;
+    ((findAttempt(consensus.state, execution)?.row ?? consensus.state.get(keys.open(execution)))?.node ?? from) ===
+    from;
   if (report.type === 'finish' && !report.finishes.every(({ execution }) => isOwn(execution))) return false;
   if (report.type === 'result-part' && !isOwn(report.part.execution)) return false;
   consensus.scheduler.send({ type: 'from-node', message: report });

@@ -35,7 +35,6 @@ import { State } from '../scheduler/state/core/state.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import type { CompleteAnswer } from '../scheduler/state/model/intent.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { type ComparisonMessage, createComparisonActor } from '../scheduler/storage/comparison-actor.ts';
 import type { StoredAnswer } from '../scheduler/storage/flusher.ts';
 import { distrustState, openVerifiedState } from '../scheduler/storage/open-state.ts';
@@ -124,7 +123,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   });
 
   const nameOf = (node: string): string =>
-    node === self.node ? self.name : (state.get<NodeRow>(keys.node(node))?.name ?? node.slice(0, 8));
+    node === self.node ? self.name : (state.get(keys.node(node))?.name ?? node.slice(0, 8));
   const unsealedFor = (node: string, message: ToNode): ToNode => {
     const { secretBox } = options;
     if (message.type !== 'execute' || secretBox === undefined) return message;
@@ -210,11 +209,11 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
           time,
           leader,
           toNode: (node, message, onUnheard) => {
-            const route = addressed(node, state.get<NodeRow>(keys.node(node))?.via, unsealedFor(node, message));
+            const route = addressed(node, state.get(keys.node(node))?.via, unsealedFor(node, message));
             if (route.to === self.node) return executor.send(route.message);
             // Tell the transport the node's restart count: after a restart, the node may never have contacted this
             // server.
-            const boot = state.get<NodeRow>(keys.node(route.to))?.boot;
+            const boot = state.get(keys.node(route.to))?.boot;
             if (boot !== undefined) transport?.recordBoot(route.to, boot);
             const body = encodeFrame(route.message);
             const hasPayload = message.type === 'execute' && message.items[0]?.payload !== undefined;

@@ -39,7 +39,7 @@ import { withRunOptions } from '../jobs/runs/run-options.ts';
 import { serversOf } from '../raft/model/membership.ts';
 import { Schedules } from '../scheduler/leader/planning/schedules.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { JobRow, NodeRow } from '../scheduler/state/model/rows.ts';
+import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { findAttempt } from '../scheduler/state/model/run-lookup.ts';
 import { acceptsLateResult } from '../scheduler/state/runs/redelivery.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
@@ -107,7 +107,7 @@ export class ServerSide {
   }
 
   rowOf(node: string): NodeRow | undefined {
-    return this.#reader?.get<NodeRow>(keys.node(node));
+    return this.#reader?.get(keys.node(node));
   }
 
   /** Whether the execution was assigned to `node`. Asks the leader only if this server does not know the execution. */
@@ -129,7 +129,7 @@ export class ServerSide {
       if (parts === undefined) return [];
       const [uid] = partsOfRun(parts.run);
       const { row, run } = findAttempt(reader, id) ?? {};
-      const job = reader.get<JobRow>(keys.job(uid));
+      const job = reader.get(keys.job(uid));
       if (row?.node !== node || run === undefined || job === undefined) return [];
       const isLate = acceptsLateResult(reader, row);
       if (row.state !== 'assigned' && !isLate) return [];

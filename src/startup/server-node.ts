@@ -23,7 +23,6 @@ import type { RunningNode } from '../node/node.ts';
 import { serversOf } from '../raft/model/membership.ts';
 import { readMeta } from '../scheduler/state/core/state.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { AgentGateway } from './agents/agent-gateway.ts';
 import { startClusterCertificate } from './cluster-certificate.ts';
 import {
@@ -218,7 +217,7 @@ export async function startServerNode(
   if (mesh !== null) mesh.steerOthers = moveNats;
   if (mesh !== null && node.consensus !== null) {
     const reader = new DiskReader(node.consensus.reader);
-    mesh.storedName = (id) => reader.get<NodeRow>(keys.node(id))?.name;
+    mesh.storedName = (id) => reader.get(keys.node(id))?.name;
     // The state is closed before the mesh.
     void Promise.race([stop.asked, removed]).then(() => {
       mesh.storedName = () => undefined;

@@ -37,7 +37,6 @@ import type { NodeConfig, Platform } from '../node/platform.ts';
 import { ServerSide } from '../node/server-side.ts';
 import { readMeta } from '../scheduler/state/core/state.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
-import type { MetaRow } from '../scheduler/state/model/rows.ts';
 import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
 import { markFormat } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
@@ -231,7 +230,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       const { isLeader, reader } = rows;
       const endBackups = startBackups({
         ...{ settings, backend, isLeader, metrics, log: nodeLog },
-        hadJobs: () => (reader.get<MetaRow>(keys.meta)?.namesIndex ?? 0) > 0,
+        hadJobs: () => (reader.get(keys.meta)?.namesIndex ?? 0) > 0,
         cluster: settings.cluster,
         clock: node.system.clock,
         notify: (text) => void sender.notify(text),

@@ -2,7 +2,6 @@
 import type { Ending, Executor, Task } from '../../src/executors/executor.ts';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { NameRow } from '../../src/scheduler/state/model/rows.ts';
 import { findRun } from '../../src/scheduler/state/model/run-lookup.ts';
 import { hasEnded } from '../../src/scheduler/state/model/run-row.ts';
 import { WorkerCluster } from '../node/workers/worker-cluster.ts';
@@ -56,7 +55,7 @@ export class HeldAttempts {
   /** The runs of `mail`, in creation order. */
   runs(): string[] {
     const { state, replica } = this.fixture.cluster;
-    const uid = state.get<NameRow>(keys.name('mail'))?.uid;
+    const uid = state.get(keys.name('mail'))?.uid;
     return replica.runIds.filter((id) => partsOfRun(id)[0] === uid);
   }
 

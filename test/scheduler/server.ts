@@ -381,7 +381,7 @@ export class Server {
   }
 
   node(node: string): NodeRow | undefined {
-    return this.machine.state.get<NodeRow>(keys.node(node));
+    return this.machine.state.get(keys.node(node));
   }
 
   /** Submits a request, and returns an array that receives its response. */

@@ -4,7 +4,6 @@ import { lruSet } from '../../base/lru-map.ts';
 import { admittedRuns } from '../../scheduler/state/limits/waiting-cap.ts';
 import type { WaitingCap } from '../../scheduler/state/model/intent.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { BacklogScope } from '../state/job-entry.ts';
 import type { JobIndex } from '../state/job-index.ts';
@@ -76,7 +75,7 @@ export class WaitingCaps {
     await stored();
     for (let reads = 1; ; reads += 1) {
       const admitted = admittedRuns(reader, counter);
-      const backlog = await jobIndex.backlog(reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0, scope);
+      const backlog = await jobIndex.backlog(reader.get(keys.meta)?.appliedIndex ?? 0, scope);
       if (reads === READS_MAX || admittedRuns(reader, counter) === admitted)
         return { admitted, backlog, atMs, requested: 0 };
     }

@@ -17,8 +17,8 @@ import {
 import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { StateSource } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow, NodeRow } from '../../scheduler/state/model/rows.ts';
+import { keys, type RowOfKind, rangeOf } from '../../scheduler/state/model/row-keys.ts';
+import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import type { Backend } from '../backend.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { OfflineTimers } from './offline-timers.ts';
@@ -52,8 +52,8 @@ export class StoredAgents implements AgentRegistry, AgentReads {
 
   async identities(): ReturnType<AgentReads['identities']> {
     await this.#stored();
-    return (await this.#rows<AgentRow>('agent', IDENTITIES_MAX)).map((row) => {
-      const { isOpen = false, closedMs = null } = this.#reader.get<NodeRow>(keys.node(row.node)) ?? {};
+    return (await this.#rows('agent', IDENTITIES_MAX)).map((row) => {
+      const { isOpen = false, closedMs = null } = this.#reader.get(keys.node(row.node)) ?? {};
       const lastSeenMs = isOpen ? this.#clock.now() : closedMs;
       return { ...row, isOnline: isOpen, ...(lastSeenMs === null ? {} : { lastSeenMs }) };
     });
@@ -61,15 +61,15 @@ export class StoredAgents implements AgentRegistry, AgentReads {
 
   async joinTokens(): Promise<readonly JoinTokenRow[]> {
     await this.#stored();
-    return this.#rows<JoinTokenRow>('join-token', JOIN_TOKENS_MAX);
+    return this.#rows('joinToken', JOIN_TOKENS_MAX);
   }
 
   async joinTokenOf(agent: string): Promise<JoinTokenRow | undefined> {
     // An ID has the form of a name too.
     if (!isNodeName(agent)) return undefined;
     await this.#stored();
-    const row = identityNamed(this.#reader, agent) ?? this.#reader.get<AgentRow>(keys.agent(agent));
-    return row && this.#reader.get<JoinTokenRow>(keys.joinToken(row.token));
+    const row = identityNamed(this.#reader, agent) ?? this.#reader.get(keys.agent(agent));
+    return row && this.#reader.get(keys.joinToken(row.token));
   }
 
   /** Never goes back: while this server rebuilds its state, agents stay admitted and revoked ones stay out. */
@@ -91,14 +91,14 @@ export class StoredAgents implements AgentRegistry, AgentReads {
     const isServer = known.some((server) => server.node === node || server.name === name);
     const join = { tokenId, tokenHash, node, name, key, hasClusterKey, isServer, ...(isRejoin && { isRejoin }) };
     if (isRestoring(this.#source())) throw new CodedError('overloaded', RESTORING_MESSAGE);
-    const pin = this.#reader.get<JoinTokenRow>(keys.joinToken(tokenId))?.pin;
+    const pin = this.#reader.get(keys.joinToken(tokenId))?.pin;
     if (pin !== undefined && pins?.includes(pin) === false)
       throw new CodedError('unauthorized', `join token ${tokenId} has expired with an earlier cluster key`);
     const found = checkJoin(this.#source(), join, this.#clock.now());
     if (found.type === 'refused') throw new CodedError(found.code, found.message);
     if (found.type === 'agent') return identityOf(found);
     await this.#submit({ action: 'join', ...join });
-    const row = this.#reader.get<AgentRow>(keys.agent(node));
+    const row = this.#reader.get(keys.agent(node));
     if (row === undefined) throw new CodedError('conflict', `agent '${name}' was revoked while it joined`);
     return identityOf(row);
   }
@@ -140,8 +140,8 @@ export class StoredAgents implements AgentRegistry, AgentReads {
 
   async #load(index: number): Promise<AgentDirectory> {
     const [agents, tokens] = await Promise.all([
-      this.#rows<AgentRow>('agent', IDENTITIES_MAX),
-      this.#rows<JoinTokenRow>('join-token', JOIN_TOKENS_MAX),
+      this.#rows('agent', IDENTITIES_MAX),
+      this.#rows('joinToken', JOIN_TOKENS_MAX),
     ]);
     this.#directory = { agents: agents.map(identityOf), tokens: tokens.map(({ id, hash }) => ({ id, hash })) };
     this.#agents = agents;
@@ -151,8 +151,8 @@ export class StoredAgents implements AgentRegistry, AgentReads {
   }
 
   /** Reads a single page, which is consistent: no key appears under two identities. */
-  async #rows<Row extends AgentRow | JoinTokenRow>(type: Row['type'], limit: number): Promise<readonly Row[]> {
-    return (await this.#reader.page(`${type}/`, `${type}0`, limit)).map(({ value }) => decodeRow<Row>(value));
+  async #rows<Kind extends 'agent' | 'joinToken'>(kind: Kind, limit: number): Promise<readonly RowOfKind<Kind>[]> {
+    return (await this.#reader.page(...rangeOf(kind), limit)).map(({ value }) => decodeRow<RowOfKind<Kind>>(value));
   }
 
   #source(): Pick<StateSource, 'get' | 'meta'> {
@@ -160,7 +160,7 @@ export class StoredAgents implements AgentRegistry, AgentReads {
   }
 
   #meta(): MetaRow {
-    return this.#reader.get<MetaRow>(keys.meta) ?? EMPTY_META;
+    return this.#reader.get(keys.meta) ?? EMPTY_META;
   }
 }
 

@@ -57,7 +57,7 @@ export class AttentionWatch {
     const { backend, reader, makeRequestId } = this.#options;
     const survey = await backend.attention.survey();
     this.#intervalMs = Math.min(INTERVAL_MS.max, Math.max(INTERVAL_MS.min, survey.jobCount * INTERVAL_MS.perJob));
-    const meta = reader.get<MetaRow>(keys.meta);
+    const meta = reader.get(keys.meta);
     if (!backend.isLeading() || meta === undefined || !hasFeature({ meta }, 'attention-notifications'))
       return this.#goneMs.clear();
     const notes = [...(await this.#begun(survey, meta)), ...this.#ended(survey)].slice(0, NOTES_MAX);

@@ -7,7 +7,6 @@ import { describeMiss, describeWait } from '../../jobs/runs/describe-wait.ts';
 import { logicalDateOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { findStatus, jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
-import type { FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { newestMiss, runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
@@ -66,7 +65,7 @@ export async function describeProblem(
       return { summary: `missed ${pluralize(count, 'scheduled time')}`, cause };
     }
     case 'unretried-failures': {
-      const kept = run?.failure === undefined ? undefined : reader.get<FailureRow>(keys.failure(job.uid, run.failure));
+      const kept = run?.failure === undefined ? undefined : reader.get(keys.failure(job.uid, run.failure));
       return {
         summary: `${pluralize(count, 'failed run')} to retry or discard`,
         ...errorOf(reader, run),

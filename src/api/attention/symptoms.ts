@@ -3,7 +3,6 @@
 import { causeOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { stepKindOf } from '../../jobs/workflows/workflow.ts';
-import type { FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
@@ -12,7 +11,6 @@ import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
 import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/model/status-row.ts';
-import type { StepRow, WorkflowListsRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, ownStateOf } from '../../scheduler/state/model/workflow-views.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
 import { oldestWaitingRun } from '../runs/waiting-runs.ts';
@@ -50,7 +48,7 @@ function failedAttempts(reader: DiskReader, uid: string, { trend }: StatusRow): 
 
 function keptFailures(reader: DiskReader, uid: string, status: StatusRow): Symptoms['kept'] {
   const [oldest, newest] = [status.oldestFailure, status.newestFailure].map((number) =>
-    number === null ? undefined : reader.get<FailureRow>(keys.failure(uid, number)),
+    number === null ? undefined : reader.get(keys.failure(uid, number)),
   );
   if (oldest === undefined || newest === undefined) return undefined;
   const run = `${uid}-${newest.run}`;
@@ -58,7 +56,7 @@ function keptFailures(reader: DiskReader, uid: string, status: StatusRow): Sympt
 }
 
 function failedWorkflow(reader: DiskReader, uid: string): Symptoms['workflow'] {
-  const { latest } = reader.get<WorkflowListsRow>(keys.workflows(uid)) ?? {};
+  const { latest } = reader.get(keys.workflows(uid)) ?? {};
   const row = latest && findWorkflow(reader, latest.id);
   if (row === undefined || ownStateOf(row) !== 'failed') return undefined;
   return { count: 1, sinceMs: row.endedMs ?? row.createdMs, workflow: row.id };
@@ -83,7 +81,7 @@ async function newestFailure(reader: DiskReader, uid: string, status: StatusRow)
 }
 
 function isStepRepaired(reader: DiskReader, { workflow, job }: RunRow): boolean {
-  const step = workflow && reader.get<StepRow>(keys.step(workflow.id, job, workflow.branch));
+  const step = workflow && reader.get(keys.step(workflow.id, job, workflow.branch));
   return step !== undefined && stepKindOf(step) !== 'failed';
 }
 

@@ -9,12 +9,9 @@ import {
   type AuditList,
   type AuditRow,
   type ChangeStamp,
-  type VersionRow,
-  type VersionsRow,
 } from '../../scheduler/state/model/audit-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow, NameRow } from '../../scheduler/state/model/rows.ts';
 import { DEFAULT_KEEP_AUDIT_MS } from '../../scheduler/state/model/settings.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope, JobScopeFields } from '../state/job-filters.ts';
@@ -55,7 +52,7 @@ const ROWS_PER_SCAN = 200;
 const ROWS_PER_TURN = 1_000;
 
 export async function listAudit(reader: DiskReader, filter: AuditFilter): Promise<AuditPage> {
-  const { audit, settings, loggedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};
+  const { audit, settings, loggedMs = 0 } = reader.get(keys.meta) ?? {};
   const keptSinceMs = loggedMs - (settings?.keepAuditMs ?? DEFAULT_KEEP_AUDIT_MS);
   const sinceMs = Math.max(filter.sinceMs ?? 0, keptSinceMs);
   const untilMs = filter.untilMs ?? Number.POSITIVE_INFINITY;
@@ -102,8 +99,8 @@ function isInScope(
   versionsOf: (job: string) => readonly VersionView[],
 ): boolean {
   if (fits === undefined) return true;
-  const uid = reader.get<NameRow>(keys.name(name))?.uid;
-  const current = uid === undefined ? undefined : reader.get<JobRow>(keys.job(uid));
+  const uid = reader.get(keys.name(name))?.uid;
+  const current = uid === undefined ? undefined : reader.get(keys.job(uid));
   if (current === undefined || !fits(current.job)) return false;
   if (index >= (parseUid(current.uid)?.index ?? Number.POSITIVE_INFINITY)) return true;
   // An ephemeral job leaves no version, so only a deletion proves for how long a version was in effect.
@@ -135,7 +132,7 @@ function firstAfter(
   if (untilMs === Number.POSITIVE_INFINITY) return high;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    const atMs = reader.get<AuditRow>(keys.audit(list, middle))?.atMs ?? 0;
+    const atMs = reader.get(keys.audit(list, middle))?.atMs ?? 0;
     if (atMs > untilMs) high = middle;
     else low = middle + 1;
   }
@@ -184,12 +181,12 @@ export interface VersionView extends ChangeStamp {
 
 /** The current and retained versions of an existing or recently deleted job, newest first. */
 export function readVersions(reader: Pick<DiskReader, 'get'>, name: string): readonly VersionView[] {
-  const uid = reader.get<NameRow>(keys.name(name))?.uid;
-  const row = uid === undefined ? undefined : reader.get<JobRow>(keys.job(uid));
+  const uid = reader.get(keys.name(name))?.uid;
+  const row = uid === undefined ? undefined : reader.get(keys.job(uid));
   const current = row === undefined ? [] : [{ ...lastChangeOf(row), job: row.job, isCurrent: true }];
-  const { first, next } = reader.get<VersionsRow>(keys.versions(name)) ?? { first: 0, next: 0 };
+  const { first, next } = reader.get(keys.versions(name)) ?? { first: 0, next: 0 };
   const earlier = Array.from({ length: next - first }, (_, place) => next - 1 - place).flatMap((number) => {
-    const version = reader.get<VersionRow>(keys.version(name, number));
+    const version = reader.get(keys.version(name, number));
     if (version === undefined) return [];
     const { type: _type, job, ...made } = version;
     return [{ ...made, job: fullJob(job), isCurrent: false }];

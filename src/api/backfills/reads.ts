@@ -4,14 +4,12 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { backfillsOf, findBackfill, keyOfPart } from '../../scheduler/state/model/backfill-lookup.ts';
 import {
   type BackfillListRow,
-  type BackfillPartRow,
   type BackfillRow,
   type BackfillTime,
   resultCount,
   TIMES_PER_PART,
 } from '../../scheduler/state/model/backfill-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow } from '../../scheduler/state/model/rows.ts';
 import type { JobScope, JobScopeFields } from '../state/job-filters.ts';
 import type { StoredState } from '../state/stored-state.ts';
 
@@ -36,25 +34,25 @@ const RESULTS_MAX = 1_000;
 export function backfillReads({ reader, stored }: StoredState) {
   const find = (id: string): FoundBackfill | undefined => {
     const row = findBackfill(reader, id);
-    const owner = row && reader.get<JobRow>(keys.job(partsOfRun(id)[0]));
+    const owner = row && reader.get(keys.job(partsOfRun(id)[0]));
     return row && owner && { row, job: owner.job, zone: owner.zone };
   };
   return {
     /** Newest first. Undefined if the filter names an unknown job. */
     async list({ job, isActiveOnly, limit, cursor, fits }: BackfillFilter) {
       const index = await stored();
-      const uid = job === null ? null : reader.get<NameRow>(keys.name(job))?.uid;
+      const uid = job === null ? null : reader.get(keys.name(job))?.uid;
       if (uid === undefined) return undefined;
       let ids: string[] = [];
       const add = ({ active, ended }: BackfillListRow, ownerUid: string): void => {
-        const owner = reader.get<JobRow>(keys.job(ownerUid));
+        const owner = reader.get(keys.job(ownerUid));
         if (owner === undefined || fits?.(owner.job) === false) return;
         const wanted = isActiveOnly ? active : [...active, ...ended];
         ids.push(...wanted.filter((id) => cursor === null || newestFirst(cursor, id) < 0));
         if (ids.length > 2 * limit) ids = ids.sort(newestFirst).slice(0, limit + 1);
       };
       if (uid !== null) add(backfillsOf(reader, uid), uid);
-      else await reader.each<BackfillListRow>('backfills/', 'backfills0', (list, key) => add(list, keys.uidAtEnd(key)));
+      else await reader.each('backfills', (list, key) => add(list, keys.uidAtEnd(key)));
       const page = ids.sort(newestFirst).slice(0, limit);
       return {
         items: page.flatMap((id) => find(id) ?? []),
@@ -70,7 +68,7 @@ export function backfillReads({ reader, stored }: StoredState) {
       const end = Math.min(resultCount(found.row), skipped + RESULTS_MAX);
       const results: BackfillTime[] = [];
       for (let at = skipped; at < end; at += TIMES_PER_PART - (at % TIMES_PER_PART))
-        results.push(...(reader.get<BackfillPartRow>(keyOfPart(id, at))?.results.slice(at % TIMES_PER_PART) ?? []));
+        results.push(...(reader.get(keyOfPart(id, at))?.results.slice(at % TIMES_PER_PART) ?? []));
       return { ...found, results: results.slice(0, end - skipped), index };
     },
   };

@@ -2,9 +2,7 @@
 import type { Sample } from '../../base/telemetry.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { calendarEnd, ENDING_DAYS, endMs, isEnding } from '../../jobs/schedule/calendar-end.ts';
-import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import type { Check } from '../health-checks.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
@@ -34,12 +32,12 @@ export class UsedCalendars {
 
   /** Omits calendars that never end. */
   #lastDays(): readonly (readonly [name: string, lastDay: string])[] {
-    const { calendarJobs = {}, calendarsChanged } = this.#reader.get<MetaRow>(keys.meta) ?? {};
+    const { calendarJobs = {}, calendarsChanged } = this.#reader.get(keys.meta) ?? {};
     if (calendarsChanged !== this.#changed) this.#ends.clear();
     this.#changed = calendarsChanged;
     return Object.keys(calendarJobs).flatMap((name) => {
       if (!this.#ends.has(name)) {
-        const row = this.#reader.get<RecordRow<'calendar'>>(keys.record('calendar', name));
+        const row = this.#reader.get(keys.record('calendar', name));
         this.#ends.set(name, calendarEnd(row?.value.closed ?? []));
       }
       const lastDay = this.#ends.get(name);

@@ -4,7 +4,6 @@ import { tagsOfNode } from '../../jobs/placement/placement.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../scheduler/state/model/settings.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
@@ -40,7 +39,7 @@ export class ClusterInfoCache {
   /** The cached information. Its feature level limits what may be stored, so it is re-read until it is the maximum. */
   get newest(): ClusterInfo {
     if (this.#info.level < KNOWN_LEVEL) {
-      const { featureLevel: level } = this.#reader.get<MetaRow>(keys.meta) ?? EMPTY_META;
+      const { featureLevel: level } = this.#reader.get(keys.meta) ?? EMPTY_META;
       this.#info = { ...this.#info, level };
     }
     return this.#info;
@@ -48,7 +47,7 @@ export class ClusterInfoCache {
 
   /** Cheap if nothing has been stored since the last refresh. */
   async refresh(): Promise<void> {
-    const meta = this.#reader.get<MetaRow>(keys.meta);
+    const meta = this.#reader.get(keys.meta);
     if (meta !== undefined && meta.appliedIndex === this.#index) return;
     const { settings, featureLevel: level } = meta ?? EMPTY_META;
     const { defaultZone, defaultTargets } = settings;
@@ -57,7 +56,7 @@ export class ClusterInfoCache {
     let rows = 0;
     const nodes: LiveNode[] = [];
     const known = new Set<string>();
-    await this.#reader.each<NodeRow>('node/', 'node0', (row) => {
+    await this.#reader.each('node', (row) => {
       rows += 1;
       for (const executor of selectableExecutors(row)) known.add(executor);
       if (row.isOpen && row.slots > 0)

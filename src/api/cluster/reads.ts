@@ -3,7 +3,6 @@
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import type { ClusterLevel } from '../../scheduler/state/model/feature-level.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { NodeRow } from '../../scheduler/state/model/rows.ts';
 import type { Progress } from '../../scheduler/storage/state-actor.ts';
 import { listNodes } from '../runs/list-executions.ts';
 import { singlePage } from '../state/page.ts';
@@ -52,7 +51,7 @@ export function clusterReads(
     async servers(): Promise<KnownServers> {
       const known = sources.servers().map((node) => ({
         node,
-        name: reader.get<NodeRow>(keys.node(node))?.name ?? sources.heardName(node) ?? '',
+        name: reader.get(keys.node(node))?.name ?? sources.heardName(node) ?? '',
       }));
       return { known, waiting: sources.waitingServers(), level: meta() ?? EMPTY_META };
     },

@@ -8,7 +8,6 @@ import { idIndex } from '../../scheduler/state/cluster/id-index.ts';
 import { RESTORING_MESSAGE } from '../../scheduler/state/cluster/restore.ts';
 import { shortageText } from '../../scheduler/state/model/meta-fields.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import { formatFreeSpace, type Shortage } from '../../store/disk-space.ts';
 import type { Check } from '../health-checks.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -73,12 +72,12 @@ function namesOf(reader: DiskReader, nodes: readonly string[]): string {
 }
 
 function nameOf(reader: DiskReader, node: string): string {
-  return reader.get<NodeRow>(keys.node(node))?.name ?? node;
+  return reader.get(keys.node(node))?.name ?? node;
 }
 
 /** Fails on a server that has just joined or lost its state, and so cannot serve reads yet. */
 export function stateCheck(reader: DiskReader, nowMs: number): Check {
-  const { appliedIndex = 0, restoring, quarantined, applyFailedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};
+  const { appliedIndex = 0, restoring, quarantined, applyFailedMs = 0 } = reader.get(keys.meta) ?? {};
   if (appliedIndex === 0)
     return { name: 'state', isOk: false, detail: 'this server has no state yet: waiting for the leader to send it' };
   const warnings = [
@@ -102,7 +101,7 @@ export function sessionCheck(
 ): Check {
   const name = 'session';
   if (slots === 0) return { name, isOk: true, detail: 'not needed: the node has no slots' };
-  const row = reader.get<NodeRow>(keys.node(node));
+  const row = reader.get(keys.node(node));
   const isOk = row?.isOpen === true && row.boot === boot;
   return { name, isOk, detail: isOk ? '' : 'the leader has not opened a session for this node since it started' };
 }
@@ -112,7 +111,7 @@ export function sessionCheck(
  * agent (`reader` is null) only runs jobs, so it fails the check.
  */
 export function diskSpaceCheck(reader: DiskReader | null, own: Shortage | null): Check {
-  const noted = reader?.get<MetaRow>(keys.meta)?.shortage;
+  const noted = reader?.get(keys.meta)?.shortage;
   const here = own === null ? [] : [`${formatFreeSpace(own)} free${own.isScarce ? ', no work starts here' : ''}`];
   const there = noted === undefined ? [] : [`the cluster takes no new jobs and runs (free: ${shortageText(noted)})`];
   const isOk = reader !== null || own?.isScarce !== true;
@@ -121,7 +120,7 @@ export function diskSpaceCheck(reader: DiskReader | null, own: Shortage | null):
 
 /** Whether a job was deleted, not merely absent because this server lags. A UID contains its creation log index. */
 export function isJobGone(reader: DiskReader, uid: string): boolean {
-  const newest = idIndex(reader.get<MetaRow>(keys.meta) ?? { appliedIndex: 0 });
+  const newest = idIndex(reader.get(keys.meta) ?? { appliedIndex: 0 });
   const index = parseUid(uid)?.index ?? Number.POSITIVE_INFINITY;
-  return index <= newest && reader.get<JobRow>(keys.job(uid)) === undefined;
+  return index <= newest && reader.get(keys.job(uid)) === undefined;
 }

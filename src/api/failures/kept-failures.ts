@@ -6,7 +6,6 @@ import { causeOfFailure, groupsOf } from '../../scheduler/state/failures/error-g
 import type { ErrorGroup, FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { ALL_FAILURES, type FailureRange, failureRows } from '../state/failure-rows.ts';
@@ -52,7 +51,7 @@ export async function readKeptFailures(
   { uid }: JobRow,
   { filter, range: given, limit, purpose }: KeptFailuresQuery,
 ): Promise<KeptFailuresPage | undefined> {
-  const status = reader.get<StatusRow>(keys.status(uid));
+  const status = reader.get(keys.status(uid));
   if (status === undefined) return undefined;
   const isList = purpose === 'list';
   const range = filter.run === undefined ? given : rangeOfRun(reader, filter.run, given);
@@ -66,7 +65,7 @@ export async function readKeptFailures(
     }
     if (isList ? row.atMs < (filter.sinceMs ?? 0) : row.atMs > (filter.untilMs ?? row.atMs)) break;
     if (!matchesFailure(`${uid}-${row.run}`, row, filter)) continue;
-    const run = isList ? reader.get<RunRow>(keys.run(uid, row.run)) : undefined;
+    const run = isList ? reader.get(keys.run(uid, row.run)) : undefined;
     items.push({ ...row, number, run: `${uid}-${row.run}`, ...(run && { error: causeOfFailure(reader, run).error }) });
     if (isList && items.length % RUNS_PER_TURN === 0) await pause();
   }
@@ -74,7 +73,7 @@ export async function readKeptFailures(
 }
 
 function rangeOfRun(reader: DiskReader, run: string, { from, to }: FailureRange): FailureRange {
-  const number = parseRunId(run) && reader.get<RunRow>(keys.run(...partsOfRun(run)))?.failure;
+  const number = parseRunId(run) && reader.get(keys.run(...partsOfRun(run)))?.failure;
   return number === undefined ? { from: 0, to: 0 } : { from: Math.max(from, number), to: Math.min(to, number + 1) };
 }
 

@@ -13,8 +13,7 @@ import { timelinePeriods } from '../../jobs/schedule/timeline.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { HISTORY_MS, RESOLUTIONS, type Resolution } from '../../scheduler/state/model/activity-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
-import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { FireRow } from '../../scheduler/state/model/rows.ts';
 import { endedRuns, jobMatcher } from '../runs/list-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -114,10 +113,10 @@ function addPast(ranges: TimeRanges, { newest, timing }: JobEntry, { fromMs }: S
 }
 
 function readPast(counts: number[], reader: DiskReader, schedules: Schedules, uid: string, range: StartsRange): void {
-  const row = reader.get<JobRow>(keys.job(uid));
-  let key = reader.get<StatusRow>(keys.status(uid))?.fireHead ?? null;
+  const row = reader.get(keys.job(uid));
+  let key = reader.get(keys.status(uid))?.fireHead ?? null;
   for (let visited = 0; row !== undefined && key !== null && visited < FIRES_MAX; visited += 1) {
-    const fire: FireRow | undefined = reader.get<FireRow>(keys.fire(uid, key));
+    const fire: FireRow | undefined = reader.get(keys.fire(uid, key));
     if (fire === undefined || fire.lastMs < range.fromMs) return;
     if (fire.isTrigger !== true && (fire.outcome === 'ran' || fire.outcome === 'open'))
       add(counts, schedules.timesOf(reader, row, fire.generation), fire.firstMs - 1, fire.lastMs, range, 1);

@@ -28,7 +28,7 @@ export function historyOfJob(reader: DiskReader, schedules: Schedules, row: JobR
     generation,
     openedMs,
     undecided() {
-      const status = reader.get<StatusRow>(keys.status(uid)) as StatusRow;
+      const status = reader.get(keys.status(uid)) as StatusRow;
       const timeline = { ...schedules.sourceOf(row, 0), disabled: false, expiresAtMs: endMsOf(job, status) };
       return { cursorMs: status.cursorMs, nextMs: status.nextMs, timeline };
     },
@@ -44,8 +44,8 @@ export async function* newestFires(reader: DiskReader, uid: string, untilMs: num
   const to = keys.fire(uid, Math.min(untilMs + 1, 999_999_999_999_999));
   for await (const rows of reader.pages(keys.fire(uid, 0), to, ROWS_PER_PAGE, true)) {
     for (const { key } of rows) {
-      const fire = reader.get<FireRow>(key);
-      if (fire !== undefined) yield fire;
+      const fire = reader.get(key);
+      if (fire?.type === 'fire') yield fire;
     }
   }
 }

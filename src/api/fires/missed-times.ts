@@ -65,7 +65,7 @@ export async function readMissed(
   row: JobRow,
   { fromMs, toMs, also, timesMax }: MissedRange,
 ): Promise<MissedTimes> {
-  const { fireHead, lastErrorMs, arrived } = reader.get<StatusRow>(keys.status(row.uid)) as StatusRow;
+  const { fireHead, lastErrorMs, arrived } = reader.get(keys.status(row.uid)) as StatusRow;
   const found: Found[] = [];
   const backfilledFires: FireRow[] = [];
   for await (const fire of newestFires(reader, row.uid, toMs)) {
@@ -177,7 +177,7 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
   for (const backfill of activeBackfills(reader, uid))
     for (const atMs of timesLeft(reader, backfill)) note(backfilled, atMs);
   // Of the active runs, only backfills matter.
-  const hasBackfills = (reader.get<StatusRow>(keys.status(uid))?.backfills ?? 0) > 0;
+  const hasBackfills = (reader.get(keys.status(uid))?.backfills ?? 0) > 0;
   for await (const run of runsOfJob(reader, uid, hasBackfills ? ACTIVE_MAX : 0)) {
     // A run never finishes before its scheduled time.
     if (hasEnded(run) && run.finishedMs < fromMs) break;

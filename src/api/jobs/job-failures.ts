@@ -8,7 +8,6 @@ import { historyOf } from '../../scheduler/state/model/run-history.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
-import type { StepRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { newestFires } from '../fires/fire-history.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -72,7 +71,7 @@ function isFailing({ disabled, hasUnresolvedFailure, isMissed }: JobEntry): bool
 
 /** A mark changes neither the run nor its job's status. */
 function isMarkedDone(reader: DiskReader, { workflow, job }: RunRow): boolean {
-  const mark = workflow && reader.get<StepRow>(keys.step(workflow.id, job, workflow.branch))?.mark;
+  const mark = workflow && reader.get(keys.step(workflow.id, job, workflow.branch))?.mark;
   return mark?.as === 'succeeded' || mark?.as === 'skipped';
 }
 

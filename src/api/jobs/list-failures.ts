@@ -8,8 +8,6 @@ import { CAUSE } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import { executionsOf, jobView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView, JobView } from '../../scheduler/state/model/views.ts';
 import { endedRuns } from '../runs/list-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -65,7 +63,7 @@ export async function listFailures(
   let [examined, rows] = [0, 0];
   for (const [at, job] of candidates.items.entries()) {
     if (rows >= ROWS_MAX) break;
-    const status = reader.get<StatusRow>(keys.status(job.uid));
+    const status = reader.get(keys.status(job.uid));
     examined += 1;
     // The job was deleted meanwhile.
     if (status === undefined) continue;
@@ -84,7 +82,7 @@ export async function listFailures(
     .sort(byWeight)
     .slice(0, limit)
     .flatMap(({ uid, ...failures }): JobFailures[] => {
-      const row = source.get<JobRow>(keys.job(uid));
+      const row = source.get(keys.job(uid));
       if (row === undefined || source.get(keys.status(uid)) === undefined) return [];
       const executions = failures.run === null ? [] : executionsOf(source, failures.run);
       return [

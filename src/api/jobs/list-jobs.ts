@@ -3,8 +3,7 @@ import { pause } from '../../base/system-clock.ts';
 import type { Job } from '../../jobs/job.ts';
 import { hasPauseEnded, pausedThroughMs, pausesOf, type SharedPause } from '../../jobs/pause.ts';
 import { jobView } from '../../scheduler/state/model/reader.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow, NameRow } from '../../scheduler/state/model/rows.ts';
+import { type KeyOfKind, keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -42,7 +41,7 @@ export async function listJobs({ reader, marks, entries }: JobSource, filter: Jo
   const source = reader.asSource();
   const views: JobView[] = [];
   for (const [at, { uid }] of items.entries()) {
-    const row = reader.get<JobRow>(keys.job(uid));
+    const row = reader.get(keys.job(uid));
     // It may have been deleted meanwhile.
     if (row !== undefined && reader.get(keys.status(uid)) !== undefined) views.push(jobView(source, row));
     if (at % VIEWS_PER_TURN === VIEWS_PER_TURN - 1) await pause();
@@ -79,7 +78,7 @@ export class SparseNameIndex {
   /** Returns the last sampled key at or before `start`, with its position. */
   async before(reader: DiskReader, start: number): Promise<{ readonly from: string; readonly position: number }> {
     if (start < NAMES_PER_SAMPLE) return { from: FIRST_NAME, position: 0 };
-    const namesIndex = reader.get<MetaRow>(keys.meta)?.namesIndex ?? 0;
+    const namesIndex = reader.get(keys.meta)?.namesIndex ?? 0;
     if (namesIndex !== this.#namesIndex) {
       const marks: string[] = [];
       for await (const rows of reader.pages(FIRST_NAME, NAMES_END, NAMES_PER_SCAN))
@@ -94,15 +93,14 @@ export class SparseNameIndex {
   }
 }
 
-const FIRST_NAME = 'name/';
-const NAMES_END = 'name0';
+const [FIRST_NAME, NAMES_END] = rangeOf('name');
 
 async function listByName(
   reader: DiskReader,
   marks: SparseNameIndex,
   { start, end }: JobFilter,
 ): Promise<Page<JobView>> {
-  const total = reader.get<MetaRow>(keys.meta)?.jobs ?? 0;
+  const total = reader.get(keys.meta)?.jobs ?? 0;
   const items: JobView[] = [];
   const source = reader.asSource();
   const until = Math.min(end ?? total, total);
@@ -113,8 +111,8 @@ async function listByName(
     for (const { key } of rows) {
       position += 1;
       if (position <= start) continue;
-      const uid = reader.get<NameRow>(key)?.uid;
-      const row = uid === undefined ? undefined : reader.get<JobRow>(keys.job(uid));
+      const uid = reader.get(key as KeyOfKind<'name'>)?.uid;
+      const row = uid === undefined ? undefined : reader.get(keys.job(uid));
       if (row !== undefined) items.push(jobView(source, row));
     }
     const last = rows.at(-1);

@@ -4,8 +4,7 @@ import type { Happening } from '../../jobs/happening.ts';
 import type { Undelivered } from '../../messages/notification.ts';
 import type { MessageRow } from '../../scheduler/state/model/notification-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow } from '../../scheduler/state/model/rows.ts';
+import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import { UNDELIVERED_KEPT_MS } from '../../scheduler/state/notifications/notification-queue.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
@@ -38,11 +37,12 @@ export interface NotificationsPage {
 
 export async function listNotifications(reader: DiskReader, filter: NotificationFilter): Promise<NotificationsPage> {
   const { isGivenUp, limit, after } = filter;
-  const { messages, loggedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};
+  const { messages, loggedMs = 0 } = reader.get(keys.meta) ?? {};
   if (messages === undefined) return { items: [], total: 0 };
+  const [from, to] = rangeOf(isGivenUp ? 'undelivered' : 'message');
   const rows = isGivenUp
-    ? await reader.page('undelivered/', after ?? 'undelivered0', limit, true)
-    : await reader.page(after === undefined ? 'message/' : `${after}\0`, 'message0', limit);
+    ? await reader.page(from, after ?? to, limit, true)
+    : await reader.page(after === undefined ? from : `${after}\0`, to, limit);
   const items = rows.map(({ key, value }) => viewOf(key, decodeRow<MessageRow>(value), isGivenUp));
   const isKept = ({ triedMs }: NotificationView): boolean => (triedMs ?? loggedMs) >= loggedMs - UNDELIVERED_KEPT_MS;
   const total = isGivenUp ? messages.undeliveredNext - messages.undeliveredFirst : messages.due;

@@ -3,7 +3,7 @@
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
 import { jobOfSchedule, type ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
@@ -62,7 +62,7 @@ export function historyOfSchedule(
     openedMs,
     undecided: () => ({ cursorMs, nextMs, timeline }),
     *newest(untilMs) {
-      const lastIndex = reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0;
+      const lastIndex = reader.get(keys.meta)?.appliedIndex ?? 0;
       for (const { run, ...fire } of fires.filter(({ firstMs }) => firstMs <= untilMs).reverse()) {
         const isOpen = run !== undefined && isUnstarted(findRun(reader, run));
         yield { ...fire, outcome: isOpen ? 'open' : fire.outcome, lastIndex };

@@ -6,7 +6,6 @@ import { jobsOfWorker } from '../../jobs/placement/node-executors.ts';
 import type { Activity } from '../../scheduler/state/model/activity-rows.ts';
 import { jobView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { JobView, NodeView, RunView } from '../../scheduler/state/model/views.ts';
@@ -142,7 +141,7 @@ export class QueueReader {
   }
 
   #figures(uid: string): QueueFigures | undefined {
-    const status = this.#reader.get<StatusRow>(keys.status(uid));
+    const status = this.#reader.get(keys.status(uid));
     return status && figuresOf(status);
   }
 
@@ -179,7 +178,7 @@ export class QueueReader {
   async #view(uid: string, workers: ReadonlyMap<string, readonly NodeView[]>): Promise<QueueView | undefined> {
     const reader = this.#reader;
     const oldest = await oldestWaitingRun(reader, uid);
-    const [row, status] = [reader.get<JobRow>(keys.job(uid)), reader.get<StatusRow>(keys.status(uid))];
+    const [row, status] = [reader.get(keys.job(uid)), reader.get(keys.status(uid))];
     if (row === undefined || status === undefined) return undefined;
     const figures = figuresOf(status);
     this.#history.track(uid, figures);

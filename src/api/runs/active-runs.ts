@@ -8,7 +8,7 @@
 import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
-import { padded } from '../../scheduler/state/model/row-keys.ts';
+import { padded } from '../../scheduler/state/model/key-parts.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import { openRunIds, SECTION, waitIdOfEntry } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';

@@ -2,7 +2,7 @@
 import { isResultOmitted } from '../../jobs/execution.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isProblem, type RunState } from '../../jobs/run.ts';
-import type { BatchPartRow, BatchRow } from '../../scheduler/state/model/queue-rows.ts';
+import type { BatchRow } from '../../scheduler/state/model/queue-rows.ts';
 import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { type RunRow, reasonOf, stateOf } from '../../scheduler/state/model/run-row.ts';
@@ -32,7 +32,7 @@ export interface FoundBatch extends BatchRow {
 }
 
 export function readBatch(reader: DiskReader, id: string, range?: BatchRange): FoundBatch | undefined {
-  const row = reader.get<BatchRow>(keys.batch(id));
+  const row = reader.get(keys.batch(id));
   return row === undefined || range === undefined ? row : { ...row, outcomes: batchOutcomes(reader, id, range) };
 }
 
@@ -44,7 +44,7 @@ function batchOutcomes(reader: DiskReader, batch: string, range: BatchRange): re
     if (bytes > RESULT_BYTES_MAX || attempts > ATTEMPTS_MAX) break;
     const [uid, runKey] = partsOfRun(id);
     // A deleted job's runs are removed gradually, so they may outlive it.
-    const run = reader.get(keys.job(uid)) && reader.get<RunRow>(keys.run(uid, runKey));
+    const run = reader.get(keys.job(uid)) && reader.get(keys.run(uid, runKey));
     if (run === undefined) {
       outcomes.push({ id, state: 'expired', result: null });
       continue;
@@ -73,7 +73,7 @@ function batchOutcomes(reader: DiskReader, batch: string, range: BatchRange): re
 function runsOfBatch(reader: DiskReader, batch: string, { start, limit }: BatchRange): readonly string[] {
   const runs: string[] = [];
   for (let number = 0; runs.length < start + limit; number += 1) {
-    const part = reader.get<BatchPartRow>(keys.batchPart(batch, number));
+    const part = reader.get(keys.batchPart(batch, number));
     if (part === undefined) break;
     runs.push(...part.runs);
   }

@@ -3,9 +3,9 @@
 import { hashKey, parseRunId, uidKey } from '../../jobs/ids.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
-import type { RunKeyRow } from '../../scheduler/state/model/queue-rows.ts';
-import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
-import { type NameRow, NEVER_MS } from '../../scheduler/state/model/rows.ts';
+import { padded } from '../../scheduler/state/model/key-parts.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { NEVER_MS } from '../../scheduler/state/model/rows.ts';
 import {
   parseWaitId,
   partsOfTimer,
@@ -70,7 +70,7 @@ export async function* delayedRunsWithKey(
   const lookUp = (own: string) => {
     for (const run of runsWithKey(reader, own, hashes)) if (stateOf(run) === 'delayed') cursors.push(cursorOf(run));
   };
-  if (uid === null) await reader.each<NameRow>('name/', 'name0', (row) => lookUp(row.uid));
+  if (uid === null) await reader.each('name', (row) => lookUp(row.uid));
   else lookUp(uid);
   yield* inOrder(cursors, after);
 }
@@ -82,8 +82,8 @@ export function hashesOf(key: string): readonly string[] {
 
 export function runsWithKey(reader: DiskReader, uid: string, hashes: readonly string[]): readonly RunRow[] {
   return hashes.flatMap((hash) => {
-    const row = reader.get<RunKeyRow>(keys.key(uid, hash));
-    return (row && reader.get<RunRow>(keys.run(uid, row.run))) ?? [];
+    const row = reader.get(keys.key(uid, hash));
+    return (row && reader.get(keys.run(uid, row.run))) ?? [];
   });
 }
 

@@ -3,8 +3,7 @@
 import { pause } from '../../base/system-clock.ts';
 import { parseRunId, timeOfRunId } from '../../jobs/ids.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import { historyOf, retainedRuns } from '../../scheduler/state/model/run-history.ts';
 import { groupOfEntry, OPEN_SECTIONS, SECTION, waitIdOfEntry } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
@@ -38,7 +37,7 @@ export async function listJobRuns(
   uid: string,
   { end, isSample = false }: RunsWanted,
 ): Promise<Page<RunRow>> {
-  const isLong = (reader.get<StatusRow>(keys.status(uid))?.openRuns ?? 0) > LIST_MAX;
+  const isLong = (reader.get(keys.status(uid))?.openRuns ?? 0) > LIST_MAX;
   const itemsMax = Math.min(end ?? LIST_MAX, isSample ? SAMPLE_MAX : LIST_MAX);
   const items: RunRow[] = [];
   let total = 0;
@@ -58,7 +57,7 @@ export async function listJobExecutions(
   uid: string,
   order: ExecutionOrder,
 ): Promise<Page<ExecutionView>> {
-  const { openRuns = 0, backoffRuns = 0 } = reader.get<StatusRow>(keys.status(uid)) ?? {};
+  const { openRuns = 0, backoffRuns = 0 } = reader.get(keys.status(uid)) ?? {};
   const isLong = openRuns > LIST_MAX;
   const page = await listExecutions(reader, runsOfJob(reader, uid, isLong ? ACTIVE_MAX : LIST_MAX), order);
   return isLong && backoffRuns > 0 ? { ...page, isCut: true } : page;
@@ -73,7 +72,7 @@ export async function* runsOfJob(
   uid: string,
   activeMax = Number.POSITIVE_INFINITY,
 ): AsyncIterable<RunRow> {
-  const status = reader.get<StatusRow>(keys.status(uid));
+  const status = reader.get(keys.status(uid));
   if (status === undefined) return;
   yield* openRunsOf(reader, uid, activeMax);
   for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) yield run;
@@ -116,7 +115,7 @@ export async function* finishedRuns(
   // Kept failures outlive the history.
   for await (const { number, row } of failureRows(reader, uid, status, { from: 0, to: oldest }, true)) {
     if (++rows % ROWS_PER_TURN === 0) await pause();
-    const run = reader.get<RunRow>(keys.run(uid, row.run));
+    const run = reader.get(keys.run(uid, row.run));
     if (run !== undefined) yield { number, run };
   }
 }
@@ -124,13 +123,13 @@ export async function* finishedRuns(
 /** For a run that was not found: the name of its job, if the job has dropped runs as old as this one. */
 export function jobOfExpiredRun(reader: DiskReader, run: string): string | undefined {
   const parts = parseRunId(run);
-  const status = parts && reader.get<StatusRow>(keys.status(parts.uid));
+  const status = parts && reader.get(keys.status(parts.uid));
   if (parts === undefined || status === undefined || status.finishedFirst === 0) return undefined;
   const atMs = timeOfRunId(parts);
   // A time far in the future comes from a hashed id, whose age is unknown.
-  const isHashed = parts.nominalMs === null && atMs > (reader.get<MetaRow>(keys.meta)?.loggedMs ?? 0) + HOUR_MS;
+  const isHashed = parts.nominalMs === null && atMs > (reader.get(keys.meta)?.loggedMs ?? 0) + HOUR_MS;
   const isRecent = !isHashed && atMs > (historyOf(reader, parts.uid, status).allMs ?? Number.POSITIVE_INFINITY);
-  return isRecent ? undefined : reader.get<JobRow>(keys.job(parts.uid))?.job.name;
+  return isRecent ? undefined : reader.get(keys.job(parts.uid))?.job.name;
 }
 
 /** Pending retries examined per run. */
@@ -143,7 +142,7 @@ export async function nextTryMs(
 ): Promise<number | null> {
   const run = state === 'running' ? findRun(reader, id) : undefined;
   if (run?.tally === undefined) return run?.wait?.fromMs ?? null;
-  const waits = await reader.page(`${keys.wait(id, null)}/`, `${keys.wait(id, null)}0`, WAITS_MAX);
+  const waits = await reader.page(...rangeOf('wait', id), WAITS_MAX);
   const times = waits.map(({ value }) => decodeRow<WaitRow>(value).fromMs);
   return times.length === 0 ? null : Math.min(...times);
 }

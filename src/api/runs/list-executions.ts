@@ -5,7 +5,7 @@ import { executorsOf } from '../../jobs/placement/node-executors.ts';
 import { lastOfTarget } from '../../scheduler/state/history/large-run.ts';
 import { executionView, type RowSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, NodeRow, OpenRow } from '../../scheduler/state/model/rows.ts';
+import type { ExecutionRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import { idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { attemptOf, findAttempt, findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
@@ -111,10 +111,10 @@ export async function listNodes(reader: DiskReader, leader: string | null): Prom
   const used = new Map<string, number>();
   const nodeOf = new Map<string, string>();
   await eachAssigned(reader, (_run, { id, node }) => nodeOf.set(keys.open(id), node));
-  await reader.each<OpenRow>('open/', 'open0', ({ node }, key) => nodeOf.set(key, node));
+  await reader.each('open', ({ node }, key) => nodeOf.set(key, node));
   for (const node of nodeOf.values()) used.set(node, (used.get(node) ?? 0) + 1);
   const nodes: NodeView[] = [];
-  await reader.each<NodeRow>('node/', 'node0', (row) => {
+  await reader.each('node', (row) => {
     const { node, name, boot, isServer, session, tags, slots, version, address, isOpen, hasLeft, drainedBy } = row;
     nodes.push({
       node,

@@ -8,12 +8,11 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { isFinished, type RunState } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
+import { padded } from '../../scheduler/state/model/key-parts.ts';
 import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
-import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow } from '../../scheduler/state/model/rows.ts';
-import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { hasEnded, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
-import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -73,7 +72,7 @@ export async function listRuns(
 ): Promise<(RunsPage & { readonly rows: number }) | undefined> {
   const { cursor, limit, untilMs, key } = filter;
   const lists = filter.states ?? (key === undefined ? LISTED : [...LISTED, 'delayed']);
-  const uid = filter.job === null ? null : reader.get<NameRow>(keys.name(filter.job))?.uid;
+  const uid = filter.job === null ? null : reader.get(keys.name(filter.job))?.uid;
   if (uid === undefined) return undefined;
   const items: ListedRun[] = [];
   const isOfWantedJob = jobMatcher(reader, filter);
@@ -153,7 +152,7 @@ async function* endedRunsOf(
   uid: string,
   { after, sinceMs, untilMs }: Wanted,
 ): AsyncIterable<Found> {
-  const status = reader.get<StatusRow>(keys.status(uid));
+  const status = reader.get(keys.status(uid));
   if (status === undefined) return;
   const before = Math.min(after === null ? status.finishedNext : Number(after.at), status.finishedNext);
   for await (const { number, run } of finishedRuns(reader, uid, status, before)) {
@@ -175,7 +174,7 @@ export function jobMatcher(
     const [uid] = partsOfRun(run);
     let isWanted = known.get(uid);
     if (isWanted === undefined) {
-      const row = reader.get<JobRow>(keys.job(uid));
+      const row = reader.get(keys.job(uid));
       isWanted =
         row !== undefined && hasMetadata(row.job, metadata) && hasText(row.job, text) && fits?.(row.job) !== false;
       known.set(uid, isWanted);
@@ -194,7 +193,7 @@ interface ReadRun {
 /** Undefined if the run was pruned or its job was deleted. */
 export function readListedRun(reader: DiskReader, run: string): ReadRun | undefined {
   const [uid, key] = partsOfRun(run);
-  const row = reader.get<RunRow>(keys.run(uid, key));
+  const row = reader.get(keys.run(uid, key));
   if (row === undefined || reader.get(keys.status(uid)) === undefined) return undefined;
   const executions = executionsOf(reader, row);
   const starts = executions.map(({ startedMs, assignedMs }) => startedMs ?? assignedMs);

@@ -11,7 +11,6 @@ import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { finishedRun, runView, type StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Page } from '../state/page.ts';
 import type { Indexed, StoredState } from '../state/stored-state.ts';
@@ -41,7 +40,7 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
     async get(run: string): Promise<FoundRun | undefined> {
       const index = await stored();
       const parts = parseRunId(run);
-      const row = parts && reader.get<RunRow>(keys.run(parts.uid, `${parts.cause}${parts.key}`));
+      const row = parts && reader.get(keys.run(parts.uid, `${parts.cause}${parts.key}`));
       const found = parts && row && finishedRun(reader, parts.uid, row);
       // A deleted job's runs are removed gradually, so they may outlive it.
       if (found === undefined || found.job === null) return undefined;

@@ -7,8 +7,6 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { jobOfRun } from '../../scheduler/state/core/apply-context.ts';
 import type { StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { blockerOf } from '../../scheduler/state/queue/blocker.ts';
 
 export interface Surroundings {
@@ -25,7 +23,7 @@ export function readBlocker(
   { schedules, nodes, nowMs }: Surroundings,
 ): Blocker | null {
   const [uid, key] = partsOfRun(id);
-  const [row, run] = [source.get<JobRow>(keys.job(uid)), source.get<RunRow>(keys.run(uid, key))];
+  const [row, run] = [source.get(keys.job(uid)), source.get(keys.run(uid, key))];
   const job = jobOfRun(source, id);
   if (row === undefined || run === undefined || job === undefined) return null;
   const { wait } = run;

@@ -7,10 +7,9 @@ import { CAUSE } from '../../jobs/run.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import { headsOf, idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
-import type { RunRow, Wait } from '../../scheduler/state/model/run-row.ts';
+import type { Wait } from '../../scheduler/state/model/run-row.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import { activePauses, deferringPause } from '../../scheduler/state/queue/pauses.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -54,7 +53,7 @@ export class WaitingRuns {
   }
 
   #oldestByJob(): Promise<ReadonlyMap<string, number>> {
-    const { waits = 0, lanes = 0, appliedIndex: index = 0 } = this.#reader.get<MetaRow>(keys.meta) ?? {};
+    const { waits = 0, lanes = 0, appliedIndex: index = 0 } = this.#reader.get(keys.meta) ?? {};
     if (waits === 0) return Promise.resolve(new Map());
     const atMs = this.#clock.monotonic();
     const cacheMs = lanes > MANY_ROWS ? MANY_CACHE_MS : index === this.#cached?.index ? CACHE_MS : 0;
@@ -71,7 +70,7 @@ export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise
   const heads: Head[] = [];
   for await (const head of laneHeads(reader, uid)) heads.push(head);
   const key = findStatus(reader, uid)?.queued ?? null;
-  const queued = key === null ? undefined : reader.get<RunRow>(keys.run(uid, key));
+  const queued = key === null ? undefined : reader.get(keys.run(uid, key));
   if (queued !== undefined) heads.push({ run: queued.id, fromMs: queued.createdMs });
   const [first] = idsIn(reader, uid, { prefix: SECTION.keyed });
   const row = first && findRun(reader, first.run);
@@ -85,7 +84,7 @@ export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise
 
 /** The longest current wait, excluding backfills and runs held back by a pause. */
 export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<number> {
-  if ((reader.get<MetaRow>(keys.meta)?.waits ?? 0) === 0) return 0;
+  if ((reader.get(keys.meta)?.waits ?? 0) === 0) return 0;
   const source = reader.asSource();
   const pauses = new Map<string, ReturnType<typeof activePauses>>();
   let oldestMs = nowMs;

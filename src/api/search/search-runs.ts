@@ -18,7 +18,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
 import { attemptOf } from '../../scheduler/state/model/run-lookup.ts';
 import { type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
-import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { NEW_STATUS } from '../../scheduler/state/model/status-row.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -241,7 +241,7 @@ class PageScan {
 
 /** A lower bound: the counters do not say how many kept failures are also in the job's history. */
 function estimateRuns(reader: DiskReader, uid: string): number {
-  const status = reader.get<StatusRow>(keys.status(uid)) ?? NEW_STATUS;
+  const status = reader.get(keys.status(uid)) ?? NEW_STATUS;
   const listed = status.finishedNext - status.finishedFirst + status.failedNext - status.failedFirst;
   return status.openRuns + status.delayedRuns + Math.max(listed, status.failedRuns);
 }

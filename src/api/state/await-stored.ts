@@ -5,7 +5,7 @@ import { askPromise } from '../../actors/ask.ts';
 import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import type { StoredAnswer } from '../../scheduler/storage/flusher.ts';
 import type { StateMessage } from '../../scheduler/storage/state-actor.ts';
 import type { DiskReader } from './disk-reader.ts';
@@ -44,7 +44,7 @@ export async function readJob(
  */
 async function awaitReplaced(reader: DiskReader, clock: Clock, index: number): Promise<number> {
   const least = Math.max(1, index);
-  for (let waitedMs = 0; (reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0) < least; waitedMs += POLL_MS) {
+  for (let waitedMs = 0; (reader.get(keys.meta)?.appliedIndex ?? 0) < least; waitedMs += POLL_MS) {
     if (waitedMs >= READ_MS)
       throw new CodedError('deadline', 'the state was replaced and cannot be read yet: try again');
     await pauseOn(clock, POLL_MS);

@@ -7,7 +7,6 @@
 import type { Actor } from '../../actors/actor.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { ALL_CHANGED, type Changes, hasNoChanges, NOTHING_CHANGED } from '../../scheduler/storage/changes.ts';
 import type { ConfigurationMessage, Progress } from '../../scheduler/storage/state-actor.ts';
 import type { DiskReader } from './disk-reader.ts';
@@ -137,7 +136,7 @@ export class JobNames {
   #nameOf(uid: string): string | undefined {
     const known = this.#names.get(uid);
     if (known !== undefined) return known;
-    const name = this.#reader.get<JobRow>(keys.job(uid))?.job.name;
+    const name = this.#reader.get(keys.job(uid))?.job.name;
     if (name !== undefined) this.keep(uid, name);
     return name;
   }

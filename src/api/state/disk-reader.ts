@@ -3,9 +3,8 @@
 import type { SharedPause } from '../../jobs/pause.ts';
 import type { RowSource } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow } from '../../scheduler/state/model/rows.ts';
-import type { StateRow } from '../../scheduler/state/model/state-row.ts';
+import { keys, type RowOfKind, rangeOf, type ScannedKind } from '../../scheduler/state/model/row-keys.ts';
+import { type RowAt } from '../../scheduler/state/model/state-row.ts';
 import type { Row, Storage, StorageSnapshot } from '../../store/storage.ts';
 
 const PAGE_ROWS = 1_000;
@@ -18,9 +17,9 @@ export class DiskReader {
     this.#storage = storage;
   }
 
-  get<RowType extends StateRow>(key: string): RowType | undefined {
+  get<Key extends string>(key: Key): RowAt<Key> | undefined {
     const bytes = this.#storage().get(key);
-    return bytes === undefined ? undefined : decodeRow<RowType>(bytes);
+    return bytes === undefined ? undefined : decodeRow<RowAt<Key>>(bytes);
   }
 
   snapshot(): StorageSnapshot {
@@ -28,7 +27,7 @@ export class DiskReader {
   }
 
   get pauses(): readonly SharedPause[] {
-    return this.get<MetaRow>(keys.meta)?.pauses ?? [];
+    return this.get(keys.meta)?.pauses ?? [];
   }
 
   /** A source for building many job views, which reads the shared pauses only once. */
@@ -61,16 +60,12 @@ export class DiskReader {
   /** Yields the UIDs of the jobs with active runs other than delayed ones, or only `uid` if that is given. */
   async *activeJobs(uid: string | null = null): AsyncIterable<string> {
     if (uid !== null) return yield uid;
-    for await (const rows of this.pages('runs/', 'runs0', JOBS_PER_TURN))
+    for await (const rows of this.pages(...rangeOf('runs'), JOBS_PER_TURN))
       for (const { key } of rows) yield keys.uidAtEnd(key);
   }
 
-  async each<RowType extends StateRow>(
-    from: string,
-    to: string,
-    visit: (row: RowType, key: string) => void,
-  ): Promise<void> {
-    for await (const rows of this.pages(from, to, PAGE_ROWS))
-      for (const { key, value } of rows) visit(decodeRow<RowType>(value), key);
+  async each<Kind extends ScannedKind>(kind: Kind, visit: (row: RowOfKind<Kind>, key: string) => void): Promise<void> {
+    for await (const rows of this.pages(...rangeOf(kind), PAGE_ROWS))
+      for (const { key, value } of rows) visit(decodeRow<RowOfKind<Kind>>(value), key);
   }
 }

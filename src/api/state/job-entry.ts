@@ -102,8 +102,8 @@ export class JobEntries {
 
   /** Reloads the entry from disk, or removes it if the job is gone. */
   read(uid: string): void {
-    const row = this.#reader.get<JobRow>(keys.job(uid));
-    const status = this.#reader.get<StatusRow>(keys.status(uid));
+    const row = this.#reader.get(keys.job(uid));
+    const status = this.#reader.get(keys.status(uid));
     if (row === undefined || status === undefined) this.#replace(uid, undefined);
     else this.take(row, status);
   }
@@ -111,14 +111,14 @@ export class JobEntries {
   take(row: JobRow, status: StatusRow): void {
     const { uid, job } = row;
     const { fireHead } = status;
-    const fire = fireHead === null ? undefined : this.#reader.get<FireRow>(keys.fire(uid, fireHead));
+    const fire = fireHead === null ? undefined : this.#reader.get(keys.fire(uid, fireHead));
     // If the latest scheduled time is still `open` (it has no outcome yet), look at the earlier ones.
     const isMissed =
       fire?.outcome === 'open'
         ? newestMiss(this.#reader, uid, fireHead) !== null
         : fire?.outcome === 'missed' && fire.isMadeUp !== true;
     const hasMissedSchedule = isQueue(job) && scheduleSummary(this.#reader, uid)?.missed !== undefined;
-    const lists = status.children.length === 0 ? undefined : this.#reader.get<WorkflowListsRow>(keys.workflows(uid));
+    const lists = status.children.length === 0 ? undefined : this.#reader.get(keys.workflows(uid));
     const isRoot = lists !== undefined || (status.children.length > 0 && triggersOf(job).parents.length === 0);
     this.#replace(uid, {
       uid,

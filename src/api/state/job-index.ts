@@ -7,8 +7,8 @@
 import { CodedError } from '../../base/errors.ts';
 import { pause, pauseFor } from '../../base/system-clock.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import { afterPrefix, type KeyRange, keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { Changes } from '../../scheduler/storage/changes.ts';
 import type { ChangeFeed } from './change-feed.ts';
@@ -145,7 +145,7 @@ export class JobIndex {
     const index = notifiedIndex();
     for (let waitedMs = 0; ; waitedMs += 1) {
       this.#assertOpen();
-      if ((reader.get<MetaRow>(keys.meta)?.appliedIndex ?? 0) >= index) return;
+      if ((reader.get(keys.meta)?.appliedIndex ?? 0) >= index) return;
       if (waitedMs >= FEED_WAIT_MS_MAX)
         throw new CodedError('deadline', 'the new state is not readable yet: try again');
       await pauseFor(1);
@@ -166,13 +166,13 @@ export class JobIndex {
     for (let from = ''; ; ) {
       // Both ranges are ordered by UID, and paging is several times faster than point reads.
       const [jobs, statuses] = await Promise.all([
-        reader.page(`job/${from}`, 'job0', JOBS_PER_PAGE),
-        reader.page(`status/${from}`, 'status0', JOBS_PER_PAGE),
+        reader.page(...rangeFrom('job', from), JOBS_PER_PAGE),
+        reader.page(...rangeFrom('status', from), JOBS_PER_PAGE),
       ]);
       this.#assertOpen();
-      const statusOf = new Map(statuses.map(({ key, value }) => [key.slice('status/'.length), value]));
+      const statusOf = new Map(statuses.map(({ key, value }) => [afterPrefix(key), value]));
       for (const [at, { key, value }] of jobs.entries()) {
-        from = key.slice('job/'.length);
+        from = afterPrefix(key);
         const status = statusOf.get(from);
         const row = decodeRow<JobRow>(value);
         // A job created between the two scans shifted the end of the status page.
@@ -185,4 +185,9 @@ export class JobIndex {
     }
     this.#entries = entries;
   }
+}
+
+function rangeFrom(kind: 'job' | 'status', from: string): KeyRange {
+  const [prefix, end] = rangeOf(kind);
+  return [`${prefix}${from}`, end];
 }

@@ -3,7 +3,7 @@
 import { pause } from '../../base/system-clock.ts';
 import { parseUid } from '../../jobs/ids.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import { headsOf, lanePrefix, type QueueHead, SECTION, timerEntry } from '../../scheduler/state/model/run-index.ts';
 import { entriesOf, LAST, positionOf } from '../../scheduler/state/model/sorted-index.ts';
@@ -51,7 +51,7 @@ export async function* timersInOrder(reader: DiskReader, uid: string | null, aft
     merge.add(entriesOf(reader, keys.timers(owner), { after }));
   };
   if (uid !== null) open(uid);
-  for await (const rows of uid === null ? reader.pages('later/', 'later0', RANGES_PER_TURN) : [])
+  for await (const rows of uid === null ? reader.pages(...rangeOf('later'), RANGES_PER_TURN) : [])
     for (const { key } of rows) {
       const [, atMs, owner = ''] = key.split('/');
       const end = timerEntry('', Number(atMs));

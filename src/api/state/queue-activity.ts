@@ -1,7 +1,6 @@
 /** Reads a period of a queue's stored history as equal intervals, including the idle ones. */
 import {
   type Activity,
-  type ActivityPageRow,
   type ActivityRow,
   depthOf,
   HISTORY_MS,
@@ -13,7 +12,7 @@ import {
 } from '../../scheduler/state/model/activity-rows.ts';
 import type { RowSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { NEW_STATUS } from '../../scheduler/state/model/status-row.ts';
 
 /** The intervals that start in [sinceMs, untilMs). */
 export interface ActivityPeriod {
@@ -46,8 +45,8 @@ export function readActivity(
   uid: string,
   { sinceMs, untilMs, stepMs, resolution }: ActivityPeriod,
 ): readonly Activity[] {
-  const current = depthOf(source.get<StatusRow>(keys.status(uid)) ?? NEW_STATUS);
-  const row = source.get<ActivityRow>(keys.activity(uid));
+  const current = depthOf(source.get(keys.status(uid)) ?? NEW_STATUS);
+  const row = source.get(keys.activity(uid));
   if (row === undefined) return [];
   const stored = storedIntervals(source, uid, row, resolution).filter(([firstMs]) => firstMs >= sinceMs);
   const intervals: Activity[] = [];
@@ -65,9 +64,7 @@ export function readActivity(
 function storedIntervals(source: Source, uid: string, row: ActivityRow, resolution: Resolution): readonly Activity[] {
   const { stepMs, slots } = resolution;
   const open = row.open.slice(0, RESOLUTIONS.indexOf(resolution) + 1);
-  const pages = Array.from({ length: slots }, (_, slot) =>
-    source.get<ActivityPageRow>(keys.activityPage(uid, stepMs, slot)),
-  );
+  const pages = Array.from({ length: slots }, (_, slot) => source.get(keys.activityPage(uid, stepMs, slot)));
   // An interval may have been closed since `row` was read.
   const closed = pages
     .flatMap((page) => page?.intervals ?? [])

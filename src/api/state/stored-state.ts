@@ -1,8 +1,9 @@
 /** The state on disk, which the reads of all resources share. */
 
 import type { RecordKind, RecordRow } from '../../scheduler/state/model/record-rows.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow, NameRow } from '../../scheduler/state/model/rows.ts';
+import { keys, type ScannedKind } from '../../scheduler/state/model/row-keys.ts';
+import { kindOfKey } from '../../scheduler/state/model/row-kinds.ts';
+import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import type { DiskReader } from './disk-reader.ts';
 import type { JobIndex } from './job-index.ts';
 import type { ReadableState } from './readable-state.ts';
@@ -21,7 +22,7 @@ export function storedState(reader: DiskReader, readable: ReadableState, jobInde
     jobIndex,
     /** Waits until every log entry applied so far is on disk, and returns that index. Most reads start with this. */
     stored,
-    meta: () => reader.get<MetaRow>(keys.meta),
+    meta: () => reader.get(keys.meta),
     /** Calls `read` after `stored`, and adds the index to its result. */
     async indexed<Found extends object>(read: (index: number) => Found | Promise<Found>): Promise<Found & Indexed> {
       const index = await stored();
@@ -40,13 +41,13 @@ export function storedState(reader: DiskReader, readable: ReadableState, jobInde
     async records<Kind extends RecordKind>(kind: Kind): Promise<readonly RecordRow<Kind>[]> {
       await stored();
       const rows: RecordRow<Kind>[] = [];
-      await reader.each<RecordRow<Kind>>(`${kind}/`, `${kind}0`, (row) => void rows.push(row));
+      await reader.each(kindOfKey(kind) as ScannedKind, (row) => void rows.push(row as RecordRow<Kind>));
       return rows;
     },
   };
 }
 
 export function jobNamed(reader: DiskReader, name: string): JobRow | undefined {
-  const uid = reader.get<NameRow>(keys.name(name))?.uid;
-  return uid === undefined ? undefined : reader.get<JobRow>(keys.job(uid));
+  const uid = reader.get(keys.name(name))?.uid;
+  return uid === undefined ? undefined : reader.get(keys.job(uid));
 }

@@ -9,10 +9,9 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { oneLine } from '../../messages/plain-text.ts';
 import { type AskPost, askPost, HttpStatusError } from '../../messages/system-webhook.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
+import { padded } from '../../scheduler/state/model/key-parts.ts';
 import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
-import { keys, padded } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow } from '../../scheduler/state/model/rows.ts';
-import type { RunRow } from '../../scheduler/state/model/run-row.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { attributesOf, type Span, spansOf } from './run-spans.ts';
@@ -90,7 +89,7 @@ class TraceSender {
     const { reader, isLeader, log } = this.#options;
     try {
       if (!isLeader() || this.#cursor === null) {
-        const loggedMs = reader.get<MetaRow>(keys.meta)?.loggedMs ?? 0;
+        const loggedMs = reader.get(keys.meta)?.loggedMs ?? 0;
         this.#cursor = { sinceMs: Math.max(0, loggedMs - OVERLAP_MS), read: new Set() };
       }
       while (isLeader() && !this.#end.signal.aborted) {
@@ -225,7 +224,7 @@ export async function readEnded(reader: DiskReader, cursor: ExportCursor, runsMa
     if (Number(at) !== sinceMs) [sinceMs, read] = [Number(at), new Set()];
     read.add(id);
     const [uid, own] = partsOfRun(id);
-    const row = reader.get<RunRow>(keys.run(uid, own));
+    const row = reader.get(keys.run(uid, own));
     if (row !== undefined) runs.push({ run: runView(row), executions: executionsOf(source, row) });
   }
   return { runs, next: { sinceMs, read }, hasMore: rows.length === runsMax + cursor.read.size };

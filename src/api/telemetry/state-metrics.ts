@@ -6,10 +6,9 @@
 import type { Clock } from '../../base/clock.ts';
 import { pause } from '../../base/system-clock.ts';
 import type { Sample, SeriesSets } from '../../base/telemetry.ts';
-import type { MessageRow } from '../../scheduler/state/model/notification-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { MetaRow, NameRow, NodeRow } from '../../scheduler/state/model/rows.ts';
+import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
+import type { NameRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import { UsedCalendars } from '../calendars/used-calendars.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
@@ -82,7 +81,7 @@ export class StateMetrics {
   /** Every server exports these: an unlabelled counter would otherwise read 0 on followers and jump on failover. */
   #showMessages(): void {
     const { reader, metrics } = this.#options;
-    const { messages } = reader.get<MetaRow>(keys.meta) ?? {};
+    const { messages } = reader.get(keys.meta) ?? {};
     metrics.replace('carillon_messages_due', [{ labels: {}, value: messages?.due ?? 0 }]);
     // Abandoned notifications are numbered consecutively, so the next number is the total.
     const undelivered = messages?.undeliveredNext ?? 0;
@@ -92,10 +91,10 @@ export class StateMetrics {
   /** Measured against the leader's timestamp on the last applied log entry, which each delivery attempt advances. */
   async #oldestMessageSeconds(): Promise<number> {
     const { reader } = this.#options;
-    const { messages, loggedMs = 0 } = reader.get<MetaRow>(keys.meta) ?? {};
+    const { messages, loggedMs = 0 } = reader.get(keys.meta) ?? {};
     if ((messages?.due ?? 0) === 0) return 0;
     let oldestMs = loggedMs;
-    await reader.each<MessageRow>('message/', 'message0', ({ sinceMs }) => {
+    await reader.each('message', ({ sinceMs }) => {
       oldestMs = Math.min(oldestMs, sinceMs);
     });
     return (loggedMs - oldestMs) / 1_000;
@@ -104,7 +103,7 @@ export class StateMetrics {
   /** Omits nodes that are gone for good, and earlier incarnations of a live node. */
   async #nodes(): Promise<Sample[]> {
     const rows: NodeRow[] = [];
-    await this.#options.reader.each<NodeRow>('node/', 'node0', (row) => {
+    await this.#options.reader.each('node', (row) => {
       if (row.isOpen || isExpectedBack(row)) rows.push(row);
     });
     const alive = new Set(rows.filter(({ isOpen }) => isOpen).map(({ name }) => name));
@@ -121,11 +120,11 @@ export class StateMetrics {
     const series = hasDkronNames ? { ...JOB_SERIES, ...DKRON_SERIES } : JOB_SERIES;
     const shown = new Map(Object.keys(series).map((name): [string, Sample[]] => [name, []]));
     const lastRuns = new Map<string, LastRun>();
-    const names = jobsMax === 0 ? [] : await reader.page(keys.name(''), 'name0', jobsMax);
+    const names = jobsMax === 0 ? [] : await reader.page(...rangeOf('name'), jobsMax);
     for (const [at, { key, value }] of names.entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
       const { uid } = decodeRow<NameRow>(value);
-      const status = reader.get<StatusRow>(keys.status(uid));
+      const status = reader.get(keys.status(uid));
       if (status === undefined) continue;
       const known = this.#lastRuns.get(uid);
       const last = known?.nextNumber === status.finishedNext ? known : await this.#lastRun(uid, status);

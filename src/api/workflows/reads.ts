@@ -5,11 +5,9 @@ import type { Job } from '../../jobs/job.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { logicalDateOf, NO_STEPS, stepKindOf, type WorkflowState } from '../../jobs/workflows/workflow.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import type { RunRow } from '../../scheduler/state/model/run-row.ts';
-import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
-import type { StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, type WorkflowView, workflowView } from '../../scheduler/state/model/workflow-views.ts';
 import { deletedJobAt, readVersions } from '../audit/list-audit.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -110,7 +108,7 @@ export class WorkflowReader {
   ): Promise<(ReadWorkflow & Indexed & { readonly root: JobScopeFields }) | undefined> {
     const index = await this.#stored();
     const isRun = parseRunId(id) !== undefined;
-    const own = isRun ? this.#reader.get<RunRow>(keys.run(...partsOfRun(id)))?.workflow?.id : id;
+    const own = isRun ? this.#reader.get(keys.run(...partsOfRun(id)))?.workflow?.id : id;
     const row = findWorkflow(this.#reader, own ?? '');
     return row && { ...(await this.#read(row, wanted)), root: this.#rootOf(row), index };
   }
@@ -133,13 +131,13 @@ export class WorkflowReader {
     uids.delete('');
     const jobs: JobScopeFields[] = [];
     for (const uid of uids) {
-      const job = reader.get<JobRow>(keys.job(uid))?.job;
+      const job = reader.get(keys.job(uid))?.job;
       if (job !== undefined) jobs.push(job);
-      for (const child of reader.get<StatusRow>(keys.status(uid))?.children ?? [])
-        if (!uids.has(child) && isStep(reader.get<JobRow>(keys.job(child)))) uids.add(child);
+      for (const child of reader.get(keys.status(uid))?.children ?? [])
+        if (!uids.has(child) && isStep(reader.get(keys.job(child)))) uids.add(child);
       if (jobs.length % ROWS_PER_SCAN === 0) await pause();
     }
-    const root = row && reader.get<StepRow>(keys.step(id, row.job));
+    const root = row && reader.get(keys.step(id, row.job));
     const isRetried = from === undefined ? root?.state !== 'succeeded' : from === root?.job;
     return { jobs, rootRun: isRetried ? root?.run : undefined };
   }
@@ -174,9 +172,10 @@ export class WorkflowReader {
         }
       return;
     }
-    const end = untilMs === null ? 'workflow-start0' : `${keys.workflowStart(Math.max(0, untilMs), '')}~`;
+    const [first, last] = rangeOf('workflowStart');
+    const end = untilMs === null ? last : `${keys.workflowStart(Math.max(0, untilMs), '')}~`;
     const to = cursor === null ? end : keys.workflowStart(cursor.createdMs, cursor.id);
-    for await (const rows of reader.pages('workflow-start/', to, ROWS_PER_SCAN, true))
+    for await (const rows of reader.pages(first, to, ROWS_PER_SCAN, true))
       for (const { key } of rows) {
         const [, at, id = ''] = key.split('/');
         yield { place: { createdMs: Number(at), id }, row: findWorkflow(reader, id) };
@@ -220,7 +219,7 @@ export class WorkflowReader {
 
   /** For a deleted job, its version at `atMs`. */
   #scopeFieldsOf({ uid, job: name }: { readonly uid: string; readonly job: string }, atMs: number): JobScopeFields {
-    const job = this.#reader.get<JobRow>(keys.job(uid))?.job;
+    const job = this.#reader.get(keys.job(uid))?.job;
     return job ?? deletedJobAt(name, readVersions(this.#reader, name), atMs);
   }
 }

@@ -3,8 +3,7 @@ import { triggersOf } from '../../jobs/triggers.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
-import type { JoinRow, StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import type { JoinRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow } from '../../scheduler/state/model/workflow-views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { jobNamed } from '../state/stored-state.ts';
@@ -39,11 +38,11 @@ export async function readRecentSteps(reader: DiskReader, row: JobRow): Promise<
   // A join with parents from other workflow runs can be much older.
   const prefix = keys.join(row.uid, 0).slice(0, -1);
   const dates = (await reader.page(prefix, `${prefix}~`, DATES_MAX)).map(({ value }) => decodeRow<JoinRow>(value));
-  for (const slot of [reader.get<StatusRow>(keys.status(row.uid)), ...dates])
+  for (const slot of [reader.get(keys.status(row.uid)), ...dates])
     for (const { workflow: id } of slot?.arrived ?? [])
       if (id !== undefined) workflows.set(id, findWorkflow(reader, id));
   const found = [...workflows.values()].flatMap((workflow) => {
-    const step = workflow && reader.get<StepRow>(keys.step(workflow.id, row.job.name));
+    const step = workflow && reader.get(keys.step(workflow.id, row.job.name));
     const isWanted = step?.uid === row.uid && (step.state === 'waiting' || step.state === 'upstream-failed');
     return workflow !== undefined && isWanted
       ? [{ workflow, step: explainStep(reader, workflow, mergeStep(undefined, step)) }]

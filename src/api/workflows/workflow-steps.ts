@@ -4,11 +4,10 @@ import { partsOfRun } from '../../jobs/ids.ts';
 import { logicalDayOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { stateOfRun } from '../../scheduler/state/model/run-lookup.ts';
-import type { ParentRunEnd, StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { ParentRunEnd } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
-import type { JoinRow, StepRow, StepRun, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import type { StepRow, StepRun, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import type { StepView } from '../../scheduler/state/model/workflow-views.ts';
 import { readListedRun } from '../runs/list-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -52,7 +51,7 @@ export function explainStep(reader: DiskReader, workflow: WorkflowRow, merged: M
   if ((state === 'failed' || state === 'partially-failed') && run !== undefined)
     return { ...step, state, blockers: [], failedAttempt: readListedRun(reader, run)?.item.telling };
   const hasFailed = (parent: string): boolean => {
-    const own = reader.get<StepRow>(keys.step(workflow.id, parent, step.branch));
+    const own = reader.get(keys.step(workflow.id, parent, step.branch));
     return own !== undefined && ['failed', 'cancelled'].includes(stepKindOf(own));
   };
   return { ...step, state, blockers: state === 'upstream-failed' ? after.filter(hasFailed) : [] };
@@ -65,7 +64,7 @@ function awaitedParents(reader: DiskReader, workflow: WorkflowRow, step: StepRow
   const counts = (end: ParentRunEnd): boolean => step.match !== undefined || !end.workflow?.startsWith(`${rootUid}-`);
   const outside = [...arrivalsFor(reader, workflow, step).filter(counts), ...(step.parents ?? []).filter(counts)];
   return (step.after ?? []).filter((parent) => {
-    const own = reader.get<StepRow>(keys.step(workflow.id, parent, step.branch));
+    const own = reader.get(keys.step(workflow.id, parent, step.branch));
     if (own === undefined || own.isVacant || own.state === 'continued')
       return !outside.some(({ job }) => job === parent);
     return own.state === 'waiting' || own.state === 'active';
@@ -73,8 +72,8 @@ function awaitedParents(reader: DiskReader, workflow: WorkflowRow, step: StepRow
 }
 
 function arrivalsFor(reader: DiskReader, workflow: WorkflowRow, { uid, match }: StepRow): readonly ParentRunEnd[] {
-  const job = reader.get<JobRow>(keys.job(uid))?.job;
+  const job = reader.get(keys.job(uid))?.job;
   const day = match ?? (job?.afterMatch === 'date' ? logicalDayOf(workflow, job.afterWindowMs ?? 0) : 'newest');
-  const row = day === 'newest' ? reader.get<StatusRow>(keys.status(uid)) : reader.get<JoinRow>(keys.join(uid, day));
+  const row = day === 'newest' ? reader.get(keys.status(uid)) : reader.get(keys.join(uid, day));
   return row?.arrived ?? [];
 }

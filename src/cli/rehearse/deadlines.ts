@@ -13,7 +13,6 @@ import type { State } from '../../scheduler/state/core/state.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 
 export interface MissedDeadline {
   readonly uid: string;
@@ -97,7 +96,7 @@ export class Deadlines {
 
   #started(run: string): void {
     const [uid, key] = partsOfRun(run);
-    const row = this.#open.has(uid) ? this.#state.get<RunRow>(keys.run(uid, key)) : undefined;
+    const row = this.#open.has(uid) ? this.#state.get(keys.run(uid, key)) : undefined;
     if (row === undefined || this.#createdMs.has(run)) return;
     this.#createdMs.set(run, row.createdMs);
     this.#meet(run, 'start');

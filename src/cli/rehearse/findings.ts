@@ -97,7 +97,7 @@ export class Findings {
   }
 
   #fired({ uid, firstMs, count, outcome, reason }: Extract<StateEvent, { type: 'fired' }>): void {
-    const run = this.#state.get<RunRow>(keys.run(uid, `s${firstMs}`));
+    const run = this.#state.get(keys.run(uid, `s${firstMs}`));
     if (outcome === 'open' && run !== undefined && stateOf(run) === 'pending')
       this.#waits.set(run.id, this.#waitReason(run.id));
     if ((outcome !== 'skipped' && outcome !== 'missed') || INTENDED_REASONS.has(reason)) return;
@@ -190,7 +190,7 @@ export class Findings {
 
   #rowOf(run: string): { readonly uid: string; readonly row: RunRow | undefined } {
     const [uid, key] = partsOfRun(run);
-    return { uid, row: this.#state.get<RunRow>(keys.run(uid, key)) };
+    return { uid, row: this.#state.get(keys.run(uid, key)) };
   }
 }
 

@@ -9,7 +9,7 @@ import type { Writing } from '../../scheduler/state/core/apply-context.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import { addTimer, removeTimer } from '../../scheduler/state/core/timers.ts';
 import type { SerialQueueRow } from '../../scheduler/state/model/queue-rows.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { type KeyOfKind, keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FinishedRow, MetaRow } from '../../scheduler/state/model/rows.ts';
 import { historyEntry, historyText } from '../../scheduler/state/model/run-history.ts';
 import type { StateRow } from '../../scheduler/state/model/state-row.ts';
@@ -33,7 +33,8 @@ export function storeOldRow(writing: Writing, key: string, old: OldRow | undefin
   else if (prefix === 'trigger') storeTrigger(writing, key, old as TriggerRow | undefined);
   else if (prefix === 'join') storeJoin(writing, key, old as JoinRow | undefined);
   else if (old === undefined) state.delete(key);
-  else if (old.type === 'status') state.put(key, convertStatus(old, state.get<StatusRow>(key) ?? NEW_STATUS));
+  else if (old.type === 'status')
+    state.put(key, convertStatus(old, state.get(key as KeyOfKind<'status'>) ?? NEW_STATUS));
   else state.put(key, convertRow(old));
 }
 

@@ -5,13 +5,13 @@
 import type { Writing } from '../../scheduler/state/core/apply-context.ts';
 import { addTimer, removeTimer } from '../../scheduler/state/core/timers.ts';
 import { CONVERTED_LIST } from '../../scheduler/state/dependencies/trigger-lists.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { afterPrefix, keys } from '../../scheduler/state/model/row-keys.ts';
+import { timerId } from '../../scheduler/state/model/timer-kinds.ts';
 import type { JoinRow, TriggerRow } from '../../scheduler/state/model/workflow-rows.ts';
 import type { OldMeta } from './old-rows.ts';
-import { timerId } from '../../scheduler/state/model/timer-kinds.ts';
 
 export function storeTrigger({ state }: Writing, key: string, old: TriggerRow | undefined): void {
-  state.replace(keys.trigger(CONVERTED_LIST, Number(key.slice('trigger/'.length))), old ?? null);
+  state.replace(keys.trigger(CONVERTED_LIST, Number(afterPrefix(key))), old ?? null);
 }
 
 export function storeTriggerList(writing: Writing, bounds: OldMeta['triggers']): void {

@@ -9,7 +9,7 @@ import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import type { Writing } from '../../scheduler/state/core/apply-context.ts';
 import { storeRun, storeTargetWait } from '../../scheduler/state/core/run-store.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { afterPrefix, keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { reserveStatus, storeOldRow, uidInKey } from './convert-rows.ts';
@@ -21,7 +21,7 @@ export function restoreOldRow(state: State, key: string, old: OldRow): void {
   const writing: Writing = { state, events: [] };
   if (old.type === 'run') return storeRun(writing, convertRun(old, takeLatestAttempt(state, old)));
   if (old.type === 'wait') return restoreWait(writing, old);
-  if (old.type === 'open' && !state.has(keys.held(parseExecutionId(key.slice('open/'.length))?.run ?? ''))) return;
+  if (old.type === 'open' && !state.has(keys.held(parseExecutionId(afterPrefix(key))?.run ?? ''))) return;
   storeOldRow(writing, key, old);
   if (old.type === 'job') reserveStatus(state, old.uid);
   if (old.type !== 'status' || old.queued === null) return;
@@ -32,7 +32,7 @@ export function restoreOldRow(state: State, key: string, old: OldRow): void {
 function takeLatestAttempt(state: State, { id, targets, attempts }: OldRun): ExecutionRow | undefined {
   for (let attempt = targets === 0 ? 0 : attempts; attempt > 0; attempt -= 1) {
     const key = keys.execution(...partsOfRun(id), 0, attempt);
-    if (state.has(key)) return state.replace<ExecutionRow>(key, null);
+    if (state.has(key)) return state.replace(key, null);
   }
   return undefined;
 }

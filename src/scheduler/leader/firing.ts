@@ -12,7 +12,7 @@ import type { State } from '../state/core/state.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
 import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type FireItem, type Target } from '../state/model/command.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { FireRow, JobRow } from '../state/model/rows.ts';
+import type { JobRow } from '../state/model/rows.ts';
 import { Backlog } from './backlog.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
 import type { Placed } from './cache/roster.ts';
@@ -163,7 +163,7 @@ export class Firing {
     }
     const pauses = pausesOf(job, paused, state.pauses).filter((pause) => !hasPauseEnded(pause, nowMs));
     if (pauses.length === 0 || fireHead === null || nextMs === null) return nowMs;
-    const newest = state.get<FireRow>(keys.fire(uid, fireHead));
+    const newest = state.get(keys.fire(uid, fireHead));
     const isRecorded = newest?.reason === 'paused' && pauses.some(({ sinceMs }) => sinceMs <= newest.lastMs);
     return isRecorded ? Math.min(pausedThroughMs(pauses) + 1, nextMs + PAUSED_EVERY_MS) : nowMs;
   }

@@ -96,7 +96,7 @@ export class NotificationDispatcher {
     this.#syncSubscriptions();
     for (const key of this.#settled) if (!state.has(key)) this.#settled.delete(key);
     this.#readDue();
-    if (this.#isGraceOver) this.#readChecks('check/', keys.endOf('check', leader.nowMs));
+    if (this.#isGraceOver) this.#readChecks(...keys.until('check', leader.nowMs));
     const slow = this.#slowRuns.find(state, leader.cache, leader.nowMs).slice(0, COMMAND_ITEMS_MAX);
     if (slow.length > 0) leader.propose({ type: 'check-times', nowMs: leader.nowMs, checks: [], slow });
   }
@@ -116,7 +116,7 @@ export class NotificationDispatcher {
     if (this.#isReading || (state.meta.messages?.due ?? 0) === 0) return;
     this.#isReading = true;
     this.#isBehind = false;
-    this.#scan('message/', keys.endOf('message', leader.nowMs));
+    this.#scan(...keys.until('message', leader.nowMs));
   }
 
   #scan(from: string, to: string): void {
@@ -157,8 +157,8 @@ export class NotificationDispatcher {
       return;
     }
     const { state, leader, askMessenger } = this.#options;
-    const row = state.get<MessageRow>(key);
-    if (row === undefined) return;
+    const row = state.get(key);
+    if (row?.type !== 'message') return;
     const { run, isStart } = subjectOf(row);
     if (this.#starting.has(run)) return void this.#starting.get(run)?.add(key);
     // A notification that cannot be rendered counts as undelivered, and does not stop its job.

@@ -29,7 +29,7 @@ import {
   type Target,
 } from '../state/model/command.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { JobRow, NameRow } from '../state/model/rows.ts';
+import type { JobRow } from '../state/model/rows.ts';
 import type { Wait } from '../state/model/run-row.ts';
 import { blockerOf, type Circumstances, needsUnits } from '../state/queue/blocker.ts';
 import { forbidsOverlapPerNode, placeAfterWait } from '../state/queue/busy-nodes.ts';
@@ -232,7 +232,7 @@ export class Placing {
     if (worker?.shares === undefined) return undefined;
     for (const name of worker.shares.before(queue, worker.queues)) {
       if (search.outOfTurn.get(name)?.size === 0) continue;
-      const uid = state.get<NameRow>(keys.name(name))?.uid;
+      const uid = state.get(keys.name(name))?.uid;
       if (uid === undefined) continue;
       const placement = quarantine.containUnlessSuspended(uid, 'place', () => {
         const heads = new Set(cache.waiting.headsOutOfTurn(uid, priority, search.outOfTurn.get(name)));

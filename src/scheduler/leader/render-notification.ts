@@ -14,7 +14,6 @@ import type { State } from '../state/core/state.ts';
 import type { MessageRow, NotifiedEvent, RunSummary } from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { findRun, stateOfRun } from '../state/model/run-lookup.ts';
-import type { StatusRow } from '../state/model/status-row.ts';
 import type { Roster } from './cache/roster.ts';
 import type { Leader } from './leader.ts';
 
@@ -24,7 +23,7 @@ export function notificationFromRow(
   { term, cache }: Pick<Leader, 'term' | 'cache'>,
 ): Exclude<NotifierMessage, { type: 'wishes' }> {
   const uid = about.type === 'news' ? about.uid : partsOfRun(about.run)[0];
-  const { nextMs = null, paused = null, lastSuccessMs = null } = state.get<StatusRow>(keys.status(uid)) ?? {};
+  const { nextMs = null, paused = null, lastSuccessMs = null } = state.get(keys.status(uid)) ?? {};
   const job: JobNotification['job'] = { ...about.job, nextMs };
   const mayHaveIt = undelivered === null ? tries > 0 : undelivered.some((failure) => failure.mayHaveIt);
   const mayBeRepeated = mayHaveIt || writtenIn !== term;

@@ -17,12 +17,14 @@ import { isOutdated } from '../state/cluster/records.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX, type Replan } from '../state/model/command.ts';
-import { keys } from '../state/model/row-keys.ts';
+import { keys, rangeOf } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import type { StatusRow } from '../state/model/status-row.ts';
 import { afterRead, type Leader } from './leader.ts';
 import { closeChain, reopenChain, undecided } from './planning/chain.ts';
 import type { Schedules } from './planning/schedules.ts';
+
+const [FIRST_JOB, JOBS_END] = rangeOf('job');
 
 export interface ReplannerOptions {
   readonly state: State;
@@ -93,7 +95,7 @@ export class Replanner {
     this.#hasNewZones = zoneVersion !== version;
     this.#calendars = calendarsChanged;
     this.#moved = 0;
-    this.#scanPage('job/', 0);
+    this.#scanPage(FIRST_JOB, 0);
   }
 
   #scanPage(from: string, retries: number): void {
@@ -195,7 +197,7 @@ function readPage(
   from: string,
   done: (error: Error | null, page: Page) => void,
 ): void {
-  state.scan({ from, to: 'job0', limit: PAGE_JOBS }, (error, found, nextFrom) => {
+  state.scan({ from, to: JOBS_END, limit: PAGE_JOBS }, (error, found, nextFrom) => {
     const rows = found
       .map(({ row }) => row as JobRow)
       .filter(

@@ -10,7 +10,7 @@ import type { State } from '../state/core/state.ts';
 import { attemptsOfJob } from '../state/history/large-run.ts';
 import { COMMAND_ITEMS_MAX, type Command } from '../state/model/command.ts';
 import { RESTORED } from '../state/model/meta-fields.ts';
-import { keys } from '../state/model/row-keys.ts';
+import { afterPrefix, keys, rangeOf } from '../state/model/row-keys.ts';
 import { idsIn, OPEN_SECTIONS, SECTION } from '../state/model/run-index.ts';
 import { findRun, waitOf } from '../state/model/run-lookup.ts';
 import type { WaitId } from '../state/model/run-row.ts';
@@ -52,11 +52,8 @@ export class RestoreFinisher {
     const [orphans, uids]: [string[], string[]] = [[], []];
     scanAll(
       this.#state,
-      [
-        ['open/', 'open0'],
-        ['runs/', 'runs0'],
-      ],
-      ({ key, row }) => (row.type === 'open' ? orphans.push(key.slice('open/'.length)) : uids.push(keys.uidAtEnd(key))),
+      [rangeOf('open'), rangeOf('runs')],
+      ({ key, row }) => (row.type === 'open' ? orphans.push(afterPrefix(key)) : uids.push(keys.uidAtEnd(key))),
       afterRead(this.#leader, () => this.#propose(this.#commands(orphans, uids))),
     );
   }

@@ -10,7 +10,7 @@ import { endOfPrefix } from '../../store/storage.ts';
 import { currentVersions, isOutdated } from '../state/cluster/records.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
-import { keys } from '../state/model/row-keys.ts';
+import { keys, rangeOf } from '../state/model/row-keys.ts';
 import {
   type KeyedStep,
   type PlannedWith,
@@ -23,6 +23,8 @@ import { afterRead, type Leader } from './leader.ts';
 import { planStep, workOf } from './planning/schedule-steps.ts';
 import type { Schedules } from './planning/schedules.ts';
 import { isAppended } from './proposals.ts';
+
+const [FIRST_QUEUE, QUEUES_END] = rangeOf('schedules');
 
 /** Between pages, which leaves most of the time to other work. */
 const PAUSE_MS = 25;
@@ -59,13 +61,13 @@ export class ScheduleReplanner {
     if (this.#isScanning || scheduledQueues === 0 || this.#scanned === calendarsChanged) return;
     this.#isScanning = true;
     this.#scanned = calendarsChanged;
-    this.#findQueue('schedules/');
+    this.#findQueue(FIRST_QUEUE);
   }
 
   #findQueue(from: string): void {
     const state = this.#state;
     const { version } = this.#schedules.zones;
-    this.#read(from, 'schedules0', (page, nextFrom) => {
+    this.#read(from, QUEUES_END, (page, nextFrom) => {
       for (const { key, row } of page) {
         const { zoneVersion, calendars } = row as SchedulesRow;
         if (zoneVersion === version && !isOutdated(state, { calendars })) continue;

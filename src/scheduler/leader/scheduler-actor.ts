@@ -23,7 +23,6 @@ import type { Command, SlotOffer } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import type { CompleteAnswer } from '../state/model/intent.ts';
 import { keys } from '../state/model/row-keys.ts';
-import type { NodeRow } from '../state/model/rows.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
 import { LeaderCache, type SweepResult } from './cache/leader-cache.ts';
 import { ClientRequests, type ClientRequestsOptions } from './client-requests.ts';
@@ -165,7 +164,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       log,
       metrics,
       jobName: (uid) => jobRow(options.state, uid)?.job.name ?? uid,
-      nodeName: (node) => options.state.get<NodeRow>(keys.node(node))?.name ?? node,
+      nodeName: (node) => options.state.get(keys.node(node))?.name ?? node,
     });
     this.#replanner = new Replanner({ state, schedules, leader: this, log });
     this.#scheduleReplanner = new ScheduleReplanner(state, schedules, this);

@@ -78,7 +78,7 @@ function limitOf(state: State, id: string, nowMs: number): Limit {
   const [uid, key] = partsOfRun(id);
   const job = jobRow(state, uid)?.job;
   if (job === undefined || !hasSubscribers(state, job, 'slow')) return NEVER;
-  const run = state.get<RunRow>(keys.run(uid, key));
+  const run = state.get(keys.run(uid, key));
   const beganMs = run && firstAssignedMs(state, run);
   if (beganMs === undefined || run?.isSlow === true) return NEVER;
   const ownMs = job.notify?.slowerThanMs;
@@ -89,7 +89,7 @@ function limitOf(state: State, id: string, nowMs: number): Limit {
 function usualMs(state: State, uid: string, job: Job): number {
   const times: number[] = [];
   let examined = 0;
-  for (const { run } of retainedRuns(state, uid, state.get<StatusRow>(keys.status(uid)) as StatusRow)) {
+  for (const { run } of retainedRuns(state, uid, state.get(keys.status(uid)) as StatusRow)) {
     const beganMs = run?.phase === 'succeeded' ? firstAssignedMs(state, run) : undefined;
     if (run !== undefined && beganMs !== undefined) times.push((run.finishedMs ?? beganMs) - beganMs);
     examined += 1;

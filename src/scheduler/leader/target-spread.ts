@@ -6,7 +6,6 @@ import { runRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { attemptOf, waitOf } from '../state/model/run-lookup.ts';
-import type { RunRow } from '../state/model/run-row.ts';
 import type { Reservations } from './cache/reservations.ts';
 
 interface Nodes {
@@ -67,6 +66,6 @@ export class TargetSpread {
   }
 
   #targets(run: string): number {
-    return this.#state.get<RunRow>(keys.run(...partsOfRun(run)))?.targets ?? 0;
+    return this.#state.get(keys.run(...partsOfRun(run)))?.targets ?? 0;
   }
 }

@@ -6,7 +6,6 @@
 import { hasMachineStarted } from '../../jobs/machine-boot.ts';
 import { type Applied, type ApplyContext, refused } from './core/apply-context.ts';
 import { startBootJobs } from './jobs/boot-jobs.ts';
-import type { AgentRow } from './model/agent-rows.ts';
 import type { Command } from './model/command.ts';
 import { hasFeature } from './model/feature-level.ts';
 import { keys } from './model/row-keys.ts';
@@ -19,7 +18,7 @@ export function openSession(applying: ApplyContext, command: Extract<Command, { 
   const { state, index, loggedMs, events } = applying;
   const { node, boot, name, isServer, tags, slots, version, knownLevel = 1, address } = command;
   const { executors, outlivedMs, via, sharing } = command;
-  const known = state.get<NodeRow>(keys.node(node));
+  const known = state.get(keys.node(node));
   const revokedMs = known?.revokedMs;
   const machine = command.machine ?? known?.machine;
   if (known !== undefined && !isNewSession(known, boot)) return;
@@ -63,7 +62,7 @@ function isNewSession(known: NodeRow, boot: number): boolean {
 export function closeSession(applying: ApplyContext, command: Extract<Command, { type: 'close-session' }>): void {
   const { state, loggedMs, events } = applying;
   const { node, session } = command;
-  const known = state.get<NodeRow>(keys.node(node));
+  const known = state.get(keys.node(node));
   if (known === undefined || known.session !== session || !known.isOpen) return;
   // Entries from older builds lack the field; their nodes could not leave gracefully.
   const hasLeft = command.hasLeft === true;
@@ -75,7 +74,7 @@ export function closeSession(applying: ApplyContext, command: Extract<Command, {
 export function updateExecutors(applying: ApplyContext, command: Extract<Command, { type: 'note-executors' }>): void {
   const { state, events } = applying;
   const { node, session, executors } = command;
-  const known = state.get<NodeRow>(keys.node(node));
+  const known = state.get(keys.node(node));
   if (known === undefined || known.session !== session || !known.isOpen) return;
   state.put(keys.node(node), { ...known, executors });
   events.push({ type: 'node-changed', node });
@@ -83,7 +82,7 @@ export function updateExecutors(applying: ApplyContext, command: Extract<Command
 
 export function noteStalls({ state, events }: ApplyContext, command: Extract<Command, { type: 'note-stalls' }>): void {
   for (const { node, session, isStalled } of command.workers) {
-    const known = state.get<NodeRow>(keys.node(node));
+    const known = state.get(keys.node(node));
     if (known === undefined || known.session !== session || !known.isOpen) continue;
     const { isStalled: _wasStalled, ...row } = known;
     state.put(keys.node(node), isStalled ? { ...row, isStalled } : row);
@@ -93,7 +92,7 @@ export function noteStalls({ state, events }: ApplyContext, command: Extract<Com
 
 export function drainNode(applying: ApplyContext, command: Extract<Command, { type: 'drain-node' }>): Applied {
   const { state, events, signature } = applying;
-  const known = state.get<NodeRow>(keys.node(command.node));
+  const known = state.get(keys.node(command.node));
   if (known === undefined) return refused('not-found', 'the node was forgotten meanwhile: it has been gone for long');
   const { isDrained = false, drainedBy: _by, ...row } = known;
   if (isDrained !== command.isDrained) {
@@ -112,10 +111,10 @@ export function drainNode(applying: ApplyContext, command: Extract<Command, { ty
 export function forgetNodes(applying: ApplyContext, command: Extract<Command, { type: 'forget-nodes' }>): void {
   const { state, events } = applying;
   for (const { node, session } of command.nodes) {
-    const known = state.get<NodeRow>(keys.node(node));
+    const known = state.get(keys.node(node));
     if (known === undefined || known.session !== session || known.isOpen) continue;
     state.delete(keys.node(node));
-    const agent = command.keepsLastSeen && state.get<AgentRow>(keys.agent(node));
+    const agent = command.keepsLastSeen && state.get(keys.agent(node));
     if (agent && known.closedMs !== null) state.put(keys.agent(node), { ...agent, lastSeenMs: known.closedMs });
     events.push({ type: 'node-forgotten', node, name: known.name });
   }

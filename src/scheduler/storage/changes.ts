@@ -1,6 +1,7 @@
 /** Summarises what a flush of the state to disk has changed, for clients that subscribe to changes. */
 import { uidFromKey } from '../../jobs/ids.ts';
 import type { State } from '../state/core/state.ts';
+import { KIND_NAMES, labelOfKind, ROW_KINDS } from '../state/model/row-kinds.ts';
 import type { MetaRow } from '../state/model/rows.ts';
 
 export type Changes = {
@@ -17,8 +18,8 @@ export const NOTHING_CHANGED: Changes = { jobs: [], nodes: false, cluster: false
 /** If more jobs changed, 'all' is reported. That is rare, and makes job lists reload everything. */
 export const CHANGED_JOBS_MAX = 20_000;
 
-/** A change to a workflow run is reported for its root job. */
-const JOB_KEY = /^(?:job|status|run|execution|fire|workflow|backfill|schedule)\/([^/]+)/;
+const JOB_KEY = patternOf('job');
+const NODE_KEY = patternOf('nodes');
 
 /** Summarises the next flush; `before` is the meta row of the previous one. */
 export function unflushedChanges(state: State, before: MetaRow): Changes {
@@ -30,7 +31,7 @@ export function unflushedChanges(state: State, before: MetaRow): Changes {
     if (seen !== undefined && key.slice(0, seen.length) === seen) continue;
     const [prefix, job] = JOB_KEY.exec(key) ?? [];
     seen = prefix ?? seen;
-    if (job === undefined) nodes ||= key.startsWith('node/') || key.startsWith('agent/');
+    if (job === undefined) nodes ||= NODE_KEY.test(key);
     else if (jobs.size <= CHANGED_JOBS_MAX) jobs.add(job);
   }
   return {
@@ -48,6 +49,12 @@ export function joinChanges(left: Changes, right: Changes): Changes {
 
 export function hasNoChanges({ jobs, nodes, cluster }: Changes): boolean {
   return jobs.length === 0 && !nodes && !cluster;
+}
+
+/** Matches the keys of the kinds with this part in the feed, and captures their second part. */
+function patternOf(feed: 'job' | 'nodes'): RegExp {
+  const labels = KIND_NAMES.filter((kind) => ROW_KINDS[kind].feed === feed).map(labelOfKind);
+  return new RegExp(`^(?:${labels.join('|')})/([^/]+)`);
 }
 
 function cappedJobs(uids: readonly string[]): Changes['jobs'] {

@@ -11,7 +11,6 @@ import type { FinishedRun } from '../../../src/scheduler/state/model/intent.ts';
 import { finishedRun, jobView, runView } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../../../src/scheduler/state/model/rows.ts';
-import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import type { RunView } from '../../../src/scheduler/state/model/views.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from '../../scheduler/machine.ts';
@@ -41,7 +40,7 @@ async function setupHourlyJob(changes: Partial<Job>, arrange: (machine: Machine,
   };
   backend.runs.get = async (run) => {
     const [, key] = partsOfRun(run);
-    const row = reader.get<RunRow>(keys.run(uid, key));
+    const row = reader.get(keys.run(uid, key));
     return row && { ...finishedRun(reader, uid, row), nextTryMs: null, index: 1 };
   };
   return async (time = '') => {

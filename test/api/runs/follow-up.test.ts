@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { type BatchRange, readBatch } from '../../../src/api/runs/batch-results.ts';
 import type { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
-import type { BatchPartRow } from '../../../src/scheduler/state/model/queue-rows.ts';
 import { jobView } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { at } from '../http-transport.ts';
@@ -56,7 +55,7 @@ test('only a batch with a follow-up may be empty, and the follow-up keeps its pa
 
   const [withoutFollowUp, reply] = [await post([], null), await ask('runner', 'POST', '/v1/jobs/job/runs', body)];
 
-  const { change, by } = machine.state.get<BatchPartRow>(keys.batchPart(String(at(reply.json, 'batch')), 0)) ?? {};
+  const { change, by } = machine.state.get(keys.batchPart(String(at(reply.json, 'batch')), 0)) ?? {};
   assert.deepEqual(
     [withoutFollowUp.status, reply.status, at(reply.json, 'follow_up'), by?.token],
     [400, 202, 'report', 'runner'],

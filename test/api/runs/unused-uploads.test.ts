@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MessageBuffer } from '../../../src/api/transports/nats-buffer.ts';
 import { STORED_PAYLOADS_MAX } from '../../../src/scheduler/state/events/stored-payloads.ts';
-import type { PayloadsRow } from '../../../src/scheduler/state/model/payload-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { HeldAttempts } from '../held-attempts.ts';
 import { at } from '../http-transport.ts';
@@ -23,7 +22,7 @@ async function fullQuota(limit: 'bytes' | 'count') {
   fixture.start(failed);
   fixture.end(failed, 'failed');
   await call('POST', RUN_URL, KEYED, IDEMPOTENT);
-  const payloads = () => machine.state.get<PayloadsRow>(keys.payloads(uid))?.payloads ?? [];
+  const payloads = () => machine.state.get(keys.payloads(uid))?.payloads ?? [];
   const active = payloads()[1] ?? assert.fail();
   const storedBytes = limit === 'bytes' ? 128 * 1024 * 1024 - 2 * active.storedBytes : 0;
   const length = limit === 'bytes' ? 1 : STORED_PAYLOADS_MAX - 2;
@@ -97,5 +96,5 @@ test('the upload of a NATS message is freed when the message is dropped or is a 
   await fixture.until(() => fates.length === 3, 20_000);
   await fixture.runFor(1_000);
 
-  assert.equal(cluster.state.get<PayloadsRow>(keys.payloads(view.uid))?.payloads.length, 1);
+  assert.equal(cluster.state.get(keys.payloads(view.uid))?.payloads.length, 1);
 });

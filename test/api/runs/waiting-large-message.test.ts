@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startByEvents } from '../../../src/api/runs/start-by-event.ts';
-import type { PayloadsRow } from '../../../src/scheduler/state/model/payload-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { HeldAttempts } from '../held-attempts.ts';
 import { noise } from '../webhook-job.ts';
@@ -22,7 +21,7 @@ test('the payload of a large NATS message is stored only once, however often its
 
   assert.deepEqual([await submit(), await submit(), await submit()], ['failed', 'failed', 'failed']);
 
-  assert.equal(cluster.state.get<PayloadsRow>(keys.payloads(view.uid))?.payloads.length, 1);
+  assert.equal(cluster.state.get(keys.payloads(view.uid))?.payloads.length, 1);
   await fixture.until(() => harness.attempts.length === 1, 20_000);
   harness.attempts[0]?.end('succeeded');
   await fixture.runFor(1_000);

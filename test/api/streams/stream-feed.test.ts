@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nextPullSize } from '../../../src/api/streams/nats-consumer.ts';
 import { StreamFeed } from '../../../src/api/streams/stream-feed.ts';
-import type { PayloadsRow } from '../../../src/scheduler/state/model/payload-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { HeldAttempts } from '../held-attempts.ts';
 import { noise } from '../webhook-job.ts';
@@ -31,7 +30,7 @@ for (const [expectation, waitMs] of [
     await fixture.runFor(waitMs);
 
     assert.deepEqual(acknowledged, [1]);
-    assert.equal(cluster.state.get<PayloadsRow>(keys.payloads(view.uid))?.payloads.length, 1);
+    assert.equal(cluster.state.get(keys.payloads(view.uid))?.payloads.length, 1);
     harness.attempts[0]?.end('succeeded');
     await fixture.until(() => harness.attempts.length === 2 && acknowledged.length === 2, 20_000);
     assert.ok(harness.attempts[1]?.payload === payloads[1]);

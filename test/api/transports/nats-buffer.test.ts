@@ -17,7 +17,6 @@ import { DEFAULT_LIMITS } from '../../../src/raft/core/state.ts';
 import { patchStatus } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { Machine } from '../../scheduler/machine.ts';
 import { FakeBackend, fakeContext } from '../fake-backend.ts';
@@ -34,7 +33,7 @@ function setup({ job = {}, limits }: Options = {}) {
   /** While `code` is set, submissions fail with it. The submission number `unknown` is applied, but its response is lost. */
   const outage: { code: Failed['code'] | null; unknown?: number } = { code: null };
   const backend = new FakeBackend();
-  backend.jobs.toRun = async (name) => (name === 'job' ? machine.state.get<JobRow>(keys.job(uid)) : undefined);
+  backend.jobs.toRun = async (name) => (name === 'job' ? machine.state.get(keys.job(uid)) : undefined);
   backend.submit = async (submission) => {
     const { intent, requestId } = submission;
     intents.push(intent);

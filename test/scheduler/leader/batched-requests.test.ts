@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Caller } from '../../../src/jobs/caller.ts';
 import type { EnqueueOptions } from '../../../src/jobs/runs/enqueue-options.ts';
-import type { AuditRow } from '../../../src/scheduler/state/model/audit-rows.ts';
 import type { ClientResult, Intent, ListedOutcome } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { checkState } from '../invariants.ts';
@@ -54,7 +53,7 @@ function idsOf(outcomes: readonly ListedOutcome[]) {
 
 function auditOf({ machine: { state } }: Server) {
   const { first = 0, next = 0 } = state.meta.audit?.run ?? {};
-  return Array.from({ length: next - first }, (_, index) => state.get<AuditRow>(keys.audit('run', first + index)));
+  return Array.from({ length: next - first }, (_, index) => state.get(keys.audit('run', first + index)));
 }
 
 test('concurrent requests share a log entry, and each has its own result and request ID', () => {

@@ -5,7 +5,7 @@ import type { NodeRow } from '../../../src/scheduler/state/model/rows.ts';
 import { Machine, NOON_MS, SECOND_MS } from '../machine.ts';
 
 function nodeRow(machine: Machine): NodeRow {
-  return machine.state.get<NodeRow>(keys.node('n1')) as NodeRow;
+  return machine.state.get(keys.node('n1')) as NodeRow;
 }
 
 test("a node's open session is replaced only by a session with a higher boot number", () => {

@@ -11,9 +11,8 @@ import { CONVERTED_LIST } from '../../../src/scheduler/state/dependencies/trigge
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
-import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
-import type { TriggerListRow, TriggerRow } from '../../../src/scheduler/state/model/workflow-rows.ts';
+import type { TriggerRow } from '../../../src/scheduler/state/model/workflow-rows.ts';
 import { linkedStep } from '../../../src/scheduler/state/workflows/steps.ts';
 import { fits, parentsOf } from './job-graph.ts';
 import type { Ledger } from './ledger.ts';
@@ -39,7 +38,7 @@ export class AfterChecks {
 
   restored(state: State, uids: readonly string[]): void {
     for (const uid of uids) {
-      const { arrived } = state.get<StatusRow>(keys.status(uid)) as StatusRow;
+      const { arrived } = state.get(keys.status(uid)) as StatusRow;
       this.#parentOutcomes.set(uid, new Map(arrived.map(({ job, state: outcome }) => [job, outcome])));
     }
     // Runs that ended before or during the restore, and whose children have not been notified yet.
@@ -89,7 +88,7 @@ export class AfterChecks {
 
   /** Neither a stopped run nor a run with another command has done the job's work. */
   #countsForChildren(state: State, { run, finished, rows }: RunEnded): boolean {
-    const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
+    const row = state.get(keys.run(...partsOfRun(run)));
     const { change, stoppedBy } = row ?? (finished ?? rows)?.run ?? {};
     const isStopped = this.#stopped.delete(run) || row?.isStopped === true || stoppedBy !== undefined;
     return !isStopped && change?.executorConfig?.['command'] === undefined;
@@ -111,9 +110,9 @@ export class AfterChecks {
   #checkStart(state: State, execution: string): void {
     const { run = '', attempt } = parseExecutionId(execution) ?? {};
     const [uid, key] = partsOfRun(run);
-    const row = state.get<JobRow>(keys.job(uid));
+    const row = state.get(keys.job(uid));
     if (row?.job.after == null || attempt !== 1 || causeOfRun(run) !== CAUSE.schedule) return;
-    const { createdMs = 0 } = state.get<RunRow>(keys.run(uid, key)) ?? {};
+    const { createdMs = 0 } = state.get(keys.run(uid, key)) ?? {};
     check(
       createdMs <= row.openedMs || isSatisfied(row.job, this.#parentOutcomes.get(uid) ?? new Map()),
       () => `${execution} was assigned while ${row.job.name} is still waiting for ${row.job.after?.join(', ')}`,
@@ -122,7 +121,7 @@ export class AfterChecks {
 }
 
 function pendingTriggers(state: State, uid: string): readonly TriggerRow[] {
-  const { first = 0, next = 0 } = state.get<TriggerListRow>(keys.triggers(uid)) ?? {};
+  const { first = 0, next = 0 } = state.get(keys.triggers(uid)) ?? {};
   return Array.from(
     { length: next - first },
     (_, offset) => state.get(keys.trigger(uid, first + offset)) as TriggerRow,

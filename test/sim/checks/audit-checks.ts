@@ -2,10 +2,9 @@
 
 import { idIndex } from '../../../src/scheduler/state/cluster/id-index.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
-import type { AuditList, AuditRow, VersionRow, VersionsRow } from '../../../src/scheduler/state/model/audit-rows.ts';
+import type { AuditList, AuditRow } from '../../../src/scheduler/state/model/audit-rows.ts';
 import type { Result } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import type { JobView } from '../../../src/scheduler/state/model/views.ts';
 import { check } from './violation.ts';
 
@@ -30,14 +29,14 @@ export function checkAuditRecord(
   }
   const changes = jobs.length === 0 ? [] : auditRecordsOf(state, 'change', index);
   for (const { uid, job } of jobs) {
-    const row = state.get<JobRow>(keys.job(uid));
+    const row = state.get(keys.job(uid));
     // Saving an unchanged job keeps its original author.
     if (row === undefined || row.made !== undefined) continue;
     const change = changes.find(({ about }) => about === job.name);
     check(change !== undefined, () => `entry ${index} changed job ${job.name} without an audit record`);
     if (change.fields === undefined) continue;
-    const { next } = state.get<VersionsRow>(keys.versions(job.name)) ?? { next: 1 };
-    const version = state.get<VersionRow>(keys.version(job.name, next - 1));
+    const { next } = state.get(keys.versions(job.name)) ?? { next: 1 };
+    const version = state.get(keys.version(job.name, next - 1));
     check(
       version !== undefined && version.index < index && version.deleted === undefined,
       () => `entry ${index} changed job ${job.name} without saving its previous version`,
@@ -50,7 +49,7 @@ function auditRecordsOf(state: State, list: AuditList, index: number): readonly 
   const { first, next } = state.meta.audit?.[list] ?? { first: 0, next: 0 };
   const rows: AuditRow[] = [];
   for (let number = next - 1; number >= first; number -= 1) {
-    const row = state.get<AuditRow>(keys.audit(list, number));
+    const row = state.get(keys.audit(list, number));
     if (row?.index !== index) break;
     rows.push(row);
   }

@@ -8,7 +8,6 @@ import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { Command } from '../../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { NameRow } from '../../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
 import { check } from './violation.ts';
 
@@ -90,7 +89,7 @@ export class CounterChecks {
   }
 
   #change(state: State, name: string, change: (before: Counts) => Counts): void {
-    const uid = state.get<NameRow>(keys.name(name))?.uid;
+    const uid = state.get(keys.name(name))?.uid;
     if (uid !== undefined) this.#counts.set(uid, change(this.#counts.get(uid) ?? NONE));
   }
 
@@ -101,5 +100,5 @@ export class CounterChecks {
 }
 
 function statusOf(state: State, uid: string): StatusRow | undefined {
-  return state.get<StatusRow>(keys.status(uid));
+  return state.get(keys.status(uid));
 }

@@ -9,7 +9,6 @@ import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import type { SerialQueueRow } from '../../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import { type RunRow, stateOf } from '../../../src/scheduler/state/model/run-row.ts';
 import { openRunsOf } from './active-runs.ts';
 import { check } from './violation.ts';
@@ -32,7 +31,7 @@ export class DelayChecks {
     if (execution !== undefined) this.#checkStart(state, execution.run);
     if (execution?.ordinal === 0 && execution.attempt === 1) this.#checkLimits(state, execution.run);
     if (event.type !== 'later' || parseRunId(event.id) === undefined) return;
-    const run = state.get<RunRow>(keys.run(...partsOfRun(event.id)));
+    const run = state.get(keys.run(...partsOfRun(event.id)));
     if (run?.key === undefined || this.#superseded.has(event.id)) return;
     const key = `${partsOfRun(event.id)[0]} ${run.key}`;
     const other = this.#delayed.get(key);
@@ -41,7 +40,7 @@ export class DelayChecks {
       if (other === event.id && run.phase !== 'delayed') this.#delayed.delete(key);
       return;
     }
-    const earlier = other === undefined ? undefined : state.get<RunRow>(keys.run(...partsOfRun(other)));
+    const earlier = other === undefined ? undefined : state.get(keys.run(...partsOfRun(other)));
     const hasPayloadList = (row: RunRow | undefined): boolean => row?.change?.storedPayload?.count !== undefined;
     if (earlier !== undefined && stateOf(earlier) === 'delayed' && other !== event.id) {
       const isEdited = run.key === '' && hasPayloadList(earlier) !== hasPayloadList(run);
@@ -54,8 +53,8 @@ export class DelayChecks {
   #checkLimits(state: State, id: string): void {
     const [uid, key] = partsOfRun(id);
     const { loggedMs } = state.meta;
-    const { job, generation } = state.get<JobRow>(keys.job(uid)) ?? {};
-    const run = state.get<RunRow>(keys.run(uid, key));
+    const { job, generation } = state.get(keys.job(uid)) ?? {};
+    const run = state.get(keys.run(uid, key));
     if (job === undefined || run === undefined || stateOf(run) !== 'running') return;
     const running = openRunsOf(state, uid).filter((other) => stateOf(other) === 'running');
     check(!queuesAllRuns(job) || running.length <= 1, () => `${id} overlaps another run despite queue-all`);
@@ -75,7 +74,7 @@ export class DelayChecks {
 
   #checkStart(state: State, id: string): void {
     const [uid, key] = partsOfRun(id);
-    const { beginsMs = 0, line } = state.get<RunRow>(keys.run(uid, key)) ?? {};
+    const { beginsMs = 0, line } = state.get(keys.run(uid, key)) ?? {};
     const admittedRuns = line === undefined ? [key] : (queueOf(state, uid, line)?.turns ?? []);
     check(admittedRuns.includes(key), () => `${id} started ahead of ${admittedRuns}`);
     check(
@@ -86,7 +85,7 @@ export class DelayChecks {
 }
 
 function queueOf(state: State, uid: string, line: string): SerialQueueRow | undefined {
-  return state.get<SerialQueueRow>(keys.line(uid, hashKey(line)));
+  return state.get(keys.line(uid, hashKey(line)));
 }
 
 /** Once the leader is stable, every overdue delayed run must have been released, unless backpressure applies. */

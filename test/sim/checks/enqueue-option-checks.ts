@@ -8,8 +8,7 @@ import { CAUSE } from '../../../src/jobs/run.ts';
 import type { EnqueueOptions } from '../../../src/jobs/runs/enqueue-options.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
-import { type RunRow, stateOf } from '../../../src/scheduler/state/model/run-row.ts';
+import { stateOf } from '../../../src/scheduler/state/model/run-row.ts';
 import type { RunView } from '../../../src/scheduler/state/model/views.ts';
 import { check } from './violation.ts';
 
@@ -22,7 +21,7 @@ export class EnqueueOptionChecks {
   record(state: State, run: RunView, requested: EnqueueOptions = {}): void {
     const { loggedMs } = state.meta;
     const [uid] = partsOfRun(run.id);
-    const job = state.get<JobRow>(keys.job(uid))?.job;
+    const job = state.get(keys.job(uid))?.job;
     if (job === undefined || run.createdMs !== loggedMs || this.#seen.has(run.id)) return;
     this.#seen.add(run.id);
     const { atMs, delayMs = 0, key, priority = 0 } = { ...defaultsOf(job, run), ...requested };
@@ -37,7 +36,7 @@ export class EnqueueOptionChecks {
     const [uid] = partsOfRun(id);
     const earlierId = this.#gathering.get(uid);
     const [earlier, current] = [earlierId, id].map((runId) =>
-      runId === undefined ? runId : state.get<RunRow>(keys.run(...partsOfRun(runId))),
+      runId === undefined ? runId : state.get(keys.run(...partsOfRun(runId))),
     );
     // After an edit of `gather_payloads`, events no longer fit the waiting run.
     const isSameForm =

@@ -3,7 +3,7 @@ import { partsOfRun } from '../../../src/jobs/ids.ts';
 import { jobRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
-import type { BatchPartRow, BatchRow, FollowUp } from '../../../src/scheduler/state/model/queue-rows.ts';
+import type { BatchRow, FollowUp } from '../../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { hasEnded, type RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import { check } from './violation.ts';
@@ -29,21 +29,21 @@ export class FollowUpChecks {
   }
 
   #verify(state: State, id: string): void {
-    const row = id.startsWith('m') ? state.get<BatchRow>(keys.batch(id)) : undefined;
+    const row = id.startsWith('m') ? state.get(keys.batch(id)) : undefined;
     if (row?.followUp === undefined) return;
     const { run, refusal } = row.followUp;
     const [before = null, outcome] = [this.#outcomes.get(id), run ?? (refusal === undefined ? null : 'refused')];
     check(before === null || before === outcome, () => `${id} has two follow-up outcomes: ${before} and ${outcome}`);
     this.#outcomes.set(id, outcome);
-    const started = run === undefined ? undefined : state.get<RunRow>(keys.run(...partsOfRun(run)));
+    const started = run === undefined ? undefined : state.get(keys.run(...partsOfRun(run)));
     if (before === null && started?.createdMs === state.meta.loggedMs) this.#checkStart(state, id, row, started);
   }
 
   #checkStart(state: State, id: string, { followUp }: BatchRow, { afterBatch }: RunRow): void {
     const runs = Array.from({ length: (followUp as FollowUp).parts }, (_, number) =>
       keys.batchPart(id, number),
-    ).flatMap((key) => state.get<BatchPartRow>(key)?.runs ?? []);
-    const rows = runs.map((run) => state.get<RunRow>(keys.run(...partsOfRun(run))));
+    ).flatMap((key) => state.get(key)?.runs ?? []);
+    const rows = runs.map((run) => state.get(keys.run(...partsOfRun(run))));
     check(
       afterBatch?.id === id && afterBatch.runs === runs.length,
       () => `the follow-up of ${id} refers to the wrong batch`,

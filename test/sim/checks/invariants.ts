@@ -20,7 +20,7 @@ import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import type { Result } from '../../../src/scheduler/state/model/intent.ts';
 import { jobView } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, MetaRow, NameRow } from '../../../src/scheduler/state/model/rows.ts';
+import type { MetaRow } from '../../../src/scheduler/state/model/rows.ts';
 import { stateOfRun } from '../../../src/scheduler/state/model/run-lookup.ts';
 import type { JobView, RunView } from '../../../src/scheduler/state/model/views.ts';
 import type { SimNode } from '../runtime/sim-node.ts';
@@ -305,7 +305,7 @@ export class Invariants {
       this.#counters.compare(state);
       for (const uid of this.ledger.uids) this.ledger.recount(uid);
       for (const [name, { uid, index }] of this.names) {
-        const found = state.get<NameRow>(keys.name(name))?.uid ?? null;
+        const found = state.get(keys.name(name))?.uid ?? null;
         check(found === uid, () => `${node.name}: '${name}' maps to ${found}, but entry ${index} set it to ${uid}`);
       }
       return;
@@ -357,7 +357,7 @@ export class Invariants {
   /** The event may be repeated later in an entry of its own, and must then get the same run. */
   #recordBatchedEvent(state: State, requestId: string, run: RunView): void {
     const scope = scopeOf({ intent: { type: 'run-job', name: run.job }, requestId });
-    const row = state.get<JobRow>(keys.job(partsOfRun(run.id)[0]));
+    const row = state.get(keys.job(partsOfRun(run.id)[0]));
     if (row === undefined || this.#retainedEffect(state, scope) !== undefined) return;
     const { appliedIndex: index, loggedMs } = state.meta;
     this.effects.set(scope, { index, loggedMs, result: { type: 'run', job: jobView(state, row), run }, count: 1 });
@@ -450,7 +450,7 @@ export class Invariants {
     const changed = jobsOf(result).filter(({ modifiedIndex }) => modifiedIndex === idIndex(state.meta));
     const isJobChange = changed.length > 0;
     for (const { uid } of changed) {
-      const row = state.get<JobRow>(keys.job(uid));
+      const row = state.get(keys.job(uid));
       if (row !== undefined) {
         this.ledger.put(state, row);
         this.names.set(row.job.name, { uid: row.uid, index });

@@ -17,6 +17,7 @@ import { fireTimeOf } from '../../../src/scheduler/state/history/fires.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import type { StateRow } from '../../../src/scheduler/state/model/state-row.ts';
+import { type RowAt } from '../../../src/scheduler/state/model/state-row.ts';
 import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
 import { delayedRunsOf } from './active-runs.ts';
 import { check } from './violation.ts';
@@ -70,7 +71,7 @@ export class Ledger {
   readonly #calendars = new Map<string, StateRow>();
 
   constructor(zones: Zones) {
-    const rows = { get: <Row extends StateRow>(key: string) => this.#calendars.get(key) as Row | undefined };
+    const rows = { get: <Key extends string>(key: Key) => this.#calendars.get(key) as RowAt<Key> | undefined };
     this.#schedules = new Schedules(zones, rows);
   }
 
@@ -107,7 +108,7 @@ export class Ledger {
    */
   put(state: State, row: JobRow): void {
     this.#cacheCalendars(state, row);
-    const { cursorMs } = state.get<StatusRow>(keys.status(row.uid)) as StatusRow;
+    const { cursorMs } = state.get(keys.status(row.uid)) as StatusRow;
     const { openedMs } = row;
     const isEarly = cursorMs < openedMs && cursorMs >= openedMs - CATCH_UP_WINDOW_MS - 1;
     check(
@@ -138,7 +139,7 @@ export class Ledger {
 
   /** Records a replan for new time zone data or calendars, unless the job has changed meanwhile. */
   replan(state: State, uid: string): void {
-    const row = state.get<JobRow>(keys.job(uid));
+    const row = state.get(keys.job(uid));
     const jobLedger = this.#jobLedgers.get(uid);
     if (row !== undefined && jobLedger !== undefined && row.generation > jobLedger.row.generation) this.put(state, row);
   }
@@ -157,22 +158,20 @@ export class Ledger {
   /** Initialises the ledger from the rows of a restored backup. */
   restored(state: State, uids: Iterable<string>): void {
     for (const uid of uids) {
-      const jobLedger = new JobLedger(state.get<JobRow>(keys.job(uid)) as JobRow);
+      const jobLedger = new JobLedger(state.get(keys.job(uid)) as JobRow);
       this.#cacheCalendars(state, jobLedger.row);
       const { calendars = {} } = jobLedger.row.exceptions ?? {};
       const versions = currentVersions(state, Object.keys(calendars));
       jobLedger.isCalendarGone = Object.entries(calendars).some(
         ([name, version]) => version !== 0 && versions[name] === 0,
       );
-      const { cursorMs, fireHead, startedRuns } = state.get<StatusRow>(keys.status(uid)) as StatusRow;
+      const { cursorMs, fireHead, startedRuns } = state.get(keys.status(uid)) as StatusRow;
       jobLedger.cursorMs = cursorMs;
       jobLedger.started = startedRuns;
       // A queued run is ended only when it reaches the front of its queue.
       const queuedTimes = delayedRunsOf(state, uid).map(fireTimeOf);
       for (let key = fireHead; key !== null; ) {
-        const { generation, firstMs, lastMs, count, outcome, older } = state.get<FireRow>(
-          keys.fire(uid, key),
-        ) as FireRow;
+        const { generation, firstMs, lastMs, count, outcome, older } = state.get(keys.fire(uid, key)) as FireRow;
         const isQueued = queuedTimes.includes(firstMs);
         check(outcome !== 'open' || isQueued, () => `${uid}: ${firstMs} was open in the backup and is still open`);
         jobLedger.ranges.unshift({ generation, firstMs, lastMs, count });
@@ -241,7 +240,7 @@ export class Ledger {
   #compareJob(state: State, uid: string, jobLedger: JobLedger): void {
     const { row } = jobLedger;
     const { name } = row.job;
-    const status = state.get<StatusRow>(keys.status(uid));
+    const status = state.get(keys.status(uid));
     check(status !== undefined, () => `${name}: no status row`);
     const hasReachedMaxRuns = row.job.maxRuns !== null && jobLedger.started >= row.job.maxRuns;
     const hasNoNextRun = row.job.disabled || !triggersOf(row.job).isScheduled || hasReachedMaxRuns;
@@ -267,7 +266,7 @@ export class Ledger {
     let openRows = 0;
     let newer: number | null = null;
     for (let key = status.fireHead; key !== null; ) {
-      const fire = state.get<FireRow>(keys.fire(uid, key));
+      const fire = state.get(keys.fire(uid, key));
       check(fire !== undefined, () => `${name}: fire row ${key} is missing`);
       check(fire.newer === newer && fire.firstMs === key, () => `${name}: fire row ${key} is linked wrongly`);
       if (fire.outcome === 'open') openRows += 1;

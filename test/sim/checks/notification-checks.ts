@@ -12,7 +12,6 @@ import type { NotificationSubscription } from '../../../src/messages/subscriptio
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import { between, chance, STREAMS, streamFor } from '../draw.ts';
 import type { World } from '../runtime/world.ts';
 import { check } from './violation.ts';
@@ -85,7 +84,7 @@ export class NotificationChecks {
     if (state.meta.wishes === undefined || event.type !== 'run-ended') return;
     const { run, state: runState, finished } = event;
     const eventType = EVENT_TYPES[runState];
-    const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
+    const row = state.get(keys.run(...partsOfRun(run)));
     // Cancelled runs and runs with overrides require no notification.
     const isOrdinary =
       (finished ?? event.rows)?.run.change === undefined && (runState === 'succeeded' || row?.isStopped === undefined);

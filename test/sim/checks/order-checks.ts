@@ -9,7 +9,7 @@ import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import { findRun } from '../../../src/scheduler/state/model/run-lookup.ts';
-import type { RunRow, Wait } from '../../../src/scheduler/state/model/run-row.ts';
+import type { Wait } from '../../../src/scheduler/state/model/run-row.ts';
 import { check } from './violation.ts';
 
 const STEP_MS = 60_000;
@@ -53,7 +53,7 @@ export class OrderChecks {
   #checkPriorityOrder(state: State, wait: WaitingRun, isHeld: (row: JobRow) => boolean): void {
     const { loggedMs } = state.meta;
     const [uid] = partsOfRun(wait.run);
-    const row = state.get<JobRow>(keys.job(uid));
+    const row = state.get(keys.job(uid));
     if (row === undefined || isHeld(row) || overridesPlacement(state, row, wait.run)) return;
     for (const other of this.#waits.values()) {
       const isCompetitor = partsOfRun(other.run)[0] === uid && priorityOf(other.run) === priorityOf(wait.run);
@@ -73,7 +73,7 @@ export class OrderChecks {
 
 /** Whether the run overrides its job's placement, and so may have no matching node. */
 function overridesPlacement(state: State, row: JobRow, id: string): boolean {
-  const run = state.get<RunRow>(keys.run(...partsOfRun(id)));
+  const run = state.get(keys.run(...partsOfRun(id)));
   const { node, tags, targets, executor = row.job.executor } = run?.change ?? {};
   return executor !== row.job.executor || (node ?? tags ?? targets ?? run?.leftOut) !== undefined;
 }

@@ -16,7 +16,6 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import { findAttempt, stateOfRun } from '../../../src/scheduler/state/model/run-lookup.ts';
 import { type RunRow, stateOf } from '../../../src/scheduler/state/model/run-row.ts';
-import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
 import { openRunsOf } from './active-runs.ts';
 import { check } from './violation.ts';
 
@@ -53,8 +52,8 @@ export class PolicyChecks {
     if (parts === undefined) return;
     this.#attempts.set(parts.run, (this.#attempts.get(parts.run) ?? new Set()).add(event.execution));
     const [uid, key] = partsOfRun(parts.run);
-    const run = state.get<RunRow>(keys.run(uid, key));
-    const row = state.get<JobRow>(keys.job(uid));
+    const run = state.get(keys.run(uid, key));
+    const row = state.get(keys.job(uid));
     if (run === undefined || row === undefined) return;
     // One entry can both create and replace a run, in which case its order is never sent.
     const wasStopped = run.isStopped === true && run.createdMs < state.meta.loggedMs;
@@ -74,7 +73,7 @@ export class PolicyChecks {
   }
 
   #checkPause(state: State, uid: string, scheduledMs: number): void {
-    const row = state.get<JobRow>(keys.job(uid));
+    const row = state.get(keys.job(uid));
     // Times before the last update belong to a generation that may have had other labels.
     if (row === undefined || scheduledMs <= row.openedMs) return;
     for (const pause of pausesOn(state, row)) {
@@ -176,8 +175,8 @@ export class PolicyChecks {
     attempts?.delete(execution);
     if (attempts?.size !== 0) return;
     this.#attempts.delete(run);
-    const job = state.get<JobRow>(keys.job(partsOfRun(run)[0]))?.job;
-    const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
+    const job = state.get(keys.job(partsOfRun(run)[0]))?.job;
+    const row = state.get(keys.run(...partsOfRun(run)));
     // Until its next attempt a run keeps its units, unless its job releases them or the run is queued again.
     const releases =
       (job?.releaseLimits === 'after-attempt' && row?.targets === 1) || stateOfRun(state, run) === 'pending';
@@ -188,7 +187,7 @@ export class PolicyChecks {
 
 /** The job's own, label and global pauses, including expired ones. */
 function pausesOn(state: State, { uid, job }: JobRow): readonly Pause[] {
-  const { paused = null } = state.get<StatusRow>(keys.status(uid)) ?? {};
+  const { paused = null } = state.get(keys.status(uid)) ?? {};
   const shared = (state.meta.pauses ?? []).filter(
     ({ label }) => label === null || job.metadata?.[label[0]] === label[1],
   );

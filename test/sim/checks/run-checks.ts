@@ -6,7 +6,6 @@ import { jobRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import { forbidsOverlapPerNode } from '../../../src/scheduler/state/queue/busy-nodes.ts';
 import type { Ledger } from './ledger.ts';
 import { check } from './violation.ts';
@@ -78,7 +77,7 @@ export class RunChecks {
     const cause = causeOfRun(run);
     const isAutomatic = cause === CAUSE.schedule || cause === CAUSE.parent;
     const row = jobRow(state, partsOfRun(run)[0]);
-    const { createdMs = 0 } = state.get<RunRow>(keys.run(...partsOfRun(run))) ?? {};
+    const { createdMs = 0 } = state.get(keys.run(...partsOfRun(run))) ?? {};
     // A run for all nodes may overlap the previous run, on different nodes.
     const isExclusive = row !== undefined && forbidsOverlap(row.job) && !forbidsOverlapPerNode(state, row.job);
     if (isAutomatic && isExclusive && createdMs > row.openedMs) this.#exclusiveRuns.add(run);

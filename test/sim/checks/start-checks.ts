@@ -70,7 +70,7 @@ export class StartChecks {
     if (event.type === 'assigned') {
       this.#running.set(run, event.node);
       this.#hasStarted.add(run);
-      const row = state.get<RunRow>(keys.run(...partsOfRun(run)));
+      const row = state.get(keys.run(...partsOfRun(run)));
       if (row?.line !== undefined) this.#keyStartedMs.set(`${row.job} ${row.line}`, loggedMs);
       if (job?.limits != null) this.#limitStartsMs.push(loggedMs);
       return;

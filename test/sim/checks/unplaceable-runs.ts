@@ -90,7 +90,7 @@ function eligibleNode(world: World, state: State, run: RunRow): NodeRow | undefi
   // A disabled job holds its waiting runs, and an operator may have left a limit without units.
   if (job === undefined || job.disabled || !hasUnits(state.limits, job.limits, state.meta.loggedMs)) return undefined;
   return world.nodes
-    .flatMap(({ id }) => state.get<NodeRow>(keys.node(id)) ?? [])
+    .flatMap(({ id }) => state.get(keys.node(id)) ?? [])
     .filter(({ name }) => job.node === undefined || job.node === name)
     .find((node) => node.isOpen && !node.isDrained && !usedNodes.has(node.node) && isCandidate(node, job));
 }

@@ -2,7 +2,6 @@
 
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { NodeRow } from '../../../src/scheduler/state/model/rows.ts';
 import { check } from '../checks/violation.ts';
 import type { SimNode } from './sim-node.ts';
 import type { World } from './world.ts';
@@ -15,7 +14,7 @@ export function followsLeader({ leader }: World, server: SimNode): boolean {
 
 export function hasSession({ leader }: World, node: SimNode): boolean {
   if (leader === undefined) return false;
-  const row = stateOf(leader).get<NodeRow>(keys.node(node.id));
+  const row = stateOf(leader).get(keys.node(node.id));
   return row?.isOpen === true && row.boot === node.running?.self.boot;
 }
 

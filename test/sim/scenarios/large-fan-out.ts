@@ -8,7 +8,6 @@ import type { Job } from '../../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../../src/jobs/runs/retry.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import { stateOf } from '../runtime/node-status.ts';
 import type { World } from '../runtime/world.ts';
 import { PLAIN_JOB } from '../workload/job-draws.ts';
@@ -61,7 +60,7 @@ export async function testLargeFanOut(world: World, workload: Workload): Promise
 
 function untilEnded(world: World, runs: readonly string[]): Promise<void> {
   const isEnded = (run: string): boolean =>
-    stateOf(world.steadyLeader).get<RunRow>(keys.run(...partsOfRun(run)))?.finishedMs != null;
+    stateOf(world.steadyLeader).get(keys.run(...partsOfRun(run)))?.finishedMs != null;
   return world.runUntil(
     () => runs.every(isEnded),
     RETRIES_TIMEOUT_MS,

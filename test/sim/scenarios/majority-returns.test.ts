@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { FireRow } from '../../../src/scheduler/state/model/rows.ts';
-import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
 import { STREAMS, streamFor } from '../draw.ts';
 import { ELECTION_WAIT_MS, healthyWorld, untilLeader } from '../runtime/quiet-world.ts';
 import type { SimNode } from '../runtime/sim-node.ts';
@@ -70,9 +69,9 @@ function finalOutcomes(world: World): Set<string> {
   assert.ok(state != null);
   const found = new Set<string>();
   for (const uid of world.invariants.ledger.uids) {
-    let key = state.get<StatusRow>(keys.status(uid))?.fireHead ?? null;
+    let key = state.get(keys.status(uid))?.fireHead ?? null;
     while (key !== null) {
-      const fire: FireRow | undefined = state.get<FireRow>(keys.fire(uid, key));
+      const fire: FireRow | undefined = state.get(keys.fire(uid, key));
       assert.ok(fire !== undefined);
       if (fire.outcome !== 'open') found.add(`${fire.outcome} ${fire.reason}`);
       key = fire.older;

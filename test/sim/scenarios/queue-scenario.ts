@@ -12,7 +12,6 @@ import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import type { Intent, RunOutcome } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import { checkBacklogCap } from '../checks/backlog-checks.ts';
 import { commandsOf } from '../checks/entry-commands.ts';
 import { payloadOf } from '../checks/event-checks.ts';
@@ -287,7 +286,7 @@ class QueueScenario {
     const world = this.#world;
     const { payloads } = world.invariants;
     const rows = this.#retainedFailures.map((run) => {
-      const row = stateOf(world.steadyLeader).get<RunRow>(keys.run(...partsOfRun(run)));
+      const row = stateOf(world.steadyLeader).get(keys.run(...partsOfRun(run)));
       check(row !== undefined, () => `failed run ${run} has a payload but was not retained`);
       return row;
     });
@@ -322,6 +321,6 @@ function outcomesIn(events: readonly StateEvent[]): readonly RunOutcome[] {
 
 /** A cancelled run also ends as failed if its attempt is lost, but must not be retried. */
 function isRetainedFailure(state: State, event: Extract<StateEvent, { readonly type: 'run-ended' }>): boolean {
-  const isStopped = state.get<RunRow>(keys.run(...partsOfRun(event.run)))?.isStopped === true;
+  const isStopped = state.get(keys.run(...partsOfRun(event.run)))?.isStopped === true;
   return event.state === 'failed' && !isStopped && jobNamed(state, event.job)?.job.keepFailuresForMs != null;
 }

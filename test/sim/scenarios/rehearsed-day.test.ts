@@ -9,7 +9,7 @@ import { statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { executionsOf } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { FireRow, NameRow, NodeRow } from '../../../src/scheduler/state/model/rows.ts';
+import type { FireRow, NameRow } from '../../../src/scheduler/state/model/rows.ts';
 import { retainedRuns } from '../../../src/scheduler/state/model/run-history.ts';
 import { bySize } from '../../helpers/size.ts';
 import { stateOf } from '../runtime/node-status.ts';
@@ -68,7 +68,7 @@ test('a rehearsal (schedule dry run) predicts the late, skipped, missed and lost
   failingNode.crash(() => 0, 'prefix');
   await world.runFor(EVENING_MS - NOON_MS);
   const state = stateOf(world.steadyLeader);
-  const nodes = world.nodes.flatMap(({ id }) => state.get<NodeRow>(keys.node(id)) ?? []);
+  const nodes = world.nodes.flatMap(({ id }) => state.get(keys.node(id)) ?? []);
   const prediction = rehearse({
     fromMs,
     untilMs: EVENING_MS,
@@ -104,7 +104,7 @@ function lineOf(job: string, kind: string, atMs: number): string {
 }
 
 function runsOf(state: State, name: string) {
-  const { uid } = state.get<NameRow>(keys.name(name)) as NameRow;
+  const { uid } = state.get(keys.name(name)) as NameRow;
   const runs = [...retainedRuns(state, uid, statusRow(state, uid))].flatMap(({ run }) => run ?? []);
   return runs.map((run) => ({ run, attempts: executionsOf(state, run) }));
 }
@@ -130,9 +130,9 @@ function findingsOf(state: State): Findings {
       if (first !== undefined && first.assignedMs - atMs >= 1_000) lines.push(lineOf(name, 'late', atMs));
       if (first?.state === 'lost') lines.push(lineOf(name, 'cut-off', atMs));
     }
-    const { uid } = state.get<NameRow>(keys.name(name)) as NameRow;
+    const { uid } = state.get(keys.name(name)) as NameRow;
     for (let fireKey = statusRow(state, uid).fireHead; fireKey !== null; ) {
-      const fire = state.get<FireRow>(keys.fire(uid, fireKey)) as FireRow;
+      const fire = state.get(keys.fire(uid, fireKey)) as FireRow;
       fireKey = fire.older;
       // The run is still waiting.
       if (fire.outcome === 'open') lines.push(lineOf(name, 'late', fire.firstMs));

@@ -10,7 +10,6 @@ import type { Job } from '../../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../../src/jobs/runs/retry.ts';
 import { DEFAULT_TIMING, type Timing } from '../../../src/node/self.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import { check } from '../checks/violation.ts';
 import { between, chance, pick, STREAMS, streamFor } from '../draw.ts';
 import { drawNodeFault, injectNodeFault } from '../faults/node-faults.ts';
@@ -103,8 +102,7 @@ async function runWithFault(scenario: Scenario, name: string): Promise<void> {
   await untilHealthy(world);
   const downtimeMs = Math.round(world.clock.monotonic() - fromMs);
 
-  const row = () =>
-    world.leader === undefined ? undefined : stateOf(world.leader).get<RunRow>(keys.run(...partsOfRun(run)));
+  const row = () => (world.leader === undefined ? undefined : stateOf(world.leader).get(keys.run(...partsOfRun(run))));
   await world.runUntil(
     () => row()?.finishedMs != null,
     runMs + REJOIN_MS,

@@ -139,7 +139,7 @@ async function saveJob(world: World, workload: Workload, name: string, targets: 
 function checkFires(state: State, uid: string): void {
   const { fireHead } = statusRow(state, uid);
   for (let key = fireHead; key !== null; ) {
-    const fire = state.get<FireRow>(keys.fire(uid, key)) as FireRow;
+    const fire = state.get(keys.fire(uid, key)) as FireRow;
     check(
       fire.outcome === 'ran' || fire.generation > 1,
       () =>
@@ -153,7 +153,7 @@ function checkRuns(state: State, uid: string, uptimes: readonly Uptime[]): void 
   const { finishedFirst, finishedNext } = statusRow(state, uid);
   for (let number = finishedFirst; number < finishedNext; number += 1) {
     const { run: key } = historyEntry(state, uid, number) as HistoryEntry;
-    const run = state.get<RunRow>(keys.run(uid, key)) as RunRow;
+    const run = state.get(keys.run(uid, key)) as RunRow;
     check(run.phase === 'succeeded', () => `${run.id} was ${run.phase} ${run.reason} during the upgrade`);
     const firstAttempts: ExecutionRow[] = [];
     for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {

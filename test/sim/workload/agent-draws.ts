@@ -1,7 +1,7 @@
 /** Generates changes to join tokens and agent identities, from small pools so that IDs, names and keys collide. */
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
-import type { AgentChange, AgentRow } from '../../../src/scheduler/state/model/agent-rows.ts';
+import type { AgentChange } from '../../../src/scheduler/state/model/agent-rows.ts';
 import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { userKey } from '../../helpers/user-key.ts';
@@ -19,7 +19,7 @@ export function drawAgentChange(random: Random, nowMs: number, nodes: readonly s
   const limits = { usesMax: randomInteger(random, 1, 3), expiresMs: nowMs + randomInteger(random, 1, 60_000) };
   const credentials = { tokenId: id, tokenHash: id, hasClusterKey: false };
   const join: AgentChange = { action: 'join', ...credentials, node, name, key, isServer: false };
-  const joinedMs = state.get<AgentRow>(keys.agent(node))?.joinedMs ?? 0;
+  const joinedMs = state.get(keys.agent(node))?.joinedMs ?? 0;
   const fleetChanges: readonly AgentChange[] = [
     { action: 'create-token', token: { id, hash: id, tags: null, maxOfflineMs: 5_000, allowsRejoin: true, pin: id } },
     { ...join, isRejoin: true },

@@ -5,7 +5,6 @@ import { CodedError } from '../../../src/base/errors.ts';
 import { randomInteger } from '../../../src/base/random.ts';
 import { triggersOf } from '../../../src/jobs/triggers.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow } from '../../../src/scheduler/state/model/rows.ts';
 import { EVENT_PREFIX } from '../checks/event-checks.ts';
 import { check } from '../checks/violation.ts';
 import { between, chance, pick, STREAMS } from '../draw.ts';
@@ -184,8 +183,8 @@ function subjectsOf(world: World, server: SimNode): ReadonlyMap<string, readonly
   if (state === null) throw new CodedError('stopped', 'the node stops');
   const jobs = new Map<string, readonly string[]>();
   for (const name of world.invariants.names.keys()) {
-    const uid = state.get<NameRow>(keys.name(name))?.uid;
-    const job = uid === undefined ? undefined : state.get<JobRow>(keys.job(uid))?.job;
+    const uid = state.get(keys.name(name))?.uid;
+    const job = uid === undefined ? undefined : state.get(keys.job(uid))?.job;
     for (const subject of triggersOf(job ?? {}).subjects) jobs.set(subject, [...(jobs.get(subject) ?? []), name]);
   }
   return jobs;

@@ -13,7 +13,6 @@ import { STEP_MARKS } from '../../../src/jobs/workflows/workflow.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { backfillsOf } from '../../../src/scheduler/state/model/backfill-lookup.ts';
-import type { FailureRow } from '../../../src/scheduler/state/model/failure-rows.ts';
 import { hasFeature, isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
 import type {
   CheckedVersion,
@@ -24,10 +23,8 @@ import type {
 } from '../../../src/scheduler/state/model/intent.ts';
 import type { RecordChange, RecordKind, Records } from '../../../src/scheduler/state/model/record-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow } from '../../../src/scheduler/state/model/rows.ts';
 import { historyEntry } from '../../../src/scheduler/state/model/run-history.ts';
 import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../../src/scheduler/state/model/settings.ts';
-import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
 import { findWorkflow, stepsOf } from '../../../src/scheduler/state/model/workflow-views.ts';
 import { openRunsOf } from '../checks/active-runs.ts';
 import { chance, pick } from '../draw.ts';
@@ -147,7 +144,7 @@ const INTENTS: IntentDraws = {
   'stop-run': {
     weight: 6,
     draw: ({ random, state }) => {
-      const uid = state.get<NameRow>(keys.name(drawName(random)))?.uid;
+      const uid = state.get(keys.name(drawName(random)))?.uid;
       const run = uid === undefined ? undefined : openRunsOf(state, uid)[0]?.id;
       return run === undefined ? undefined : { type: 'stop-run', run };
     },
@@ -157,13 +154,11 @@ const INTENTS: IntentDraws = {
     weight: 6,
     draw: ({ random, state }) => {
       const name = drawName(random);
-      const uid = state.get<NameRow>(keys.name(name))?.uid;
-      const status = uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid));
+      const uid = state.get(keys.name(name))?.uid;
+      const status = uid === undefined ? undefined : state.get(keys.status(uid));
       if (uid === undefined || status === undefined) return undefined;
       const { oldestFailure, newestFailure, finishedNext } = status;
-      const failureRows = [oldestFailure, newestFailure].map((number) =>
-        state.get<FailureRow>(keys.failure(uid, number ?? 0)),
-      );
+      const failureRows = [oldestFailure, newestFailure].map((number) => state.get(keys.failure(uid, number ?? 0)));
       const runs = [...failureRows, historyEntry(state, uid, Math.max(0, finishedNext - 1))]
         .flatMap((entry) => entry?.run ?? [])
         .filter(() => chance(random, 0.7))
@@ -461,8 +456,8 @@ function drawSome<Drawn>(context: DrawContext, table: Readonly<Record<string, Dr
 /** Some clients send the job version that they read, which is often still current. */
 function drawVersionCondition(random: Random, state: State, name: string): VersionCondition {
   if (!chance(random, 0.1)) return {};
-  const uid = state.get<NameRow>(keys.name(name))?.uid;
-  const row = uid === undefined ? undefined : state.get<JobRow>(keys.job(uid));
+  const uid = state.get(keys.name(name))?.uid;
+  const row = uid === undefined ? undefined : state.get(keys.job(uid));
   return { expectedIndex: row?.modifiedIndex ?? null };
 }
 

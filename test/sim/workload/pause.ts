@@ -3,7 +3,7 @@ import { NO_PARENTS } from '../../../src/jobs/triggers.ts';
 import { statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { PauseChange } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow, NodeRow } from '../../../src/scheduler/state/model/rows.ts';
+import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../../src/scheduler/state/model/settings.ts';
 import { stateOf } from '../runtime/node-status.ts';
 import type { World } from '../runtime/world.ts';
@@ -43,7 +43,7 @@ export async function unblockAll(world: World, workload: Workload, names: readon
       'a pause to be lifted',
     );
   for (const { id } of world.nodes) {
-    if (state.get<NodeRow>(keys.node(id))?.isDrained !== true) continue;
+    if (state.get(keys.node(id))?.isDrained !== true) continue;
     await submitAndWait(
       world,
       workload,
@@ -76,6 +76,6 @@ async function submitAndWait(
 
 function rowOf(world: World, name: string): JobRow | undefined {
   const state = stateOf(world.steadyLeader);
-  const uid = state.get<NameRow>(keys.name(name))?.uid;
-  return uid === undefined ? undefined : state.get<JobRow>(keys.job(uid));
+  const uid = state.get(keys.name(name))?.uid;
+  return uid === undefined ? undefined : state.get(keys.job(uid));
 }

@@ -6,7 +6,6 @@ import { sha256Hex } from '../../../src/base/hash.ts';
 import type { SubmitAnswer } from '../../../src/calls/calls-message.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow } from '../../../src/scheduler/state/model/rows.ts';
 import { checkLinearizability } from '../../linearizability/checker.ts';
 import { History, type PendingOperation } from '../../linearizability/history.ts';
 import { check } from '../checks/violation.ts';
@@ -126,8 +125,8 @@ export class Registers extends Participant {
     consensus.stateActor.ask({ type: 'await-stored', isLinearizable: true }, REQUEST_TIMEOUT_MS, (outcome) => {
       const isReadable = outcome.type === 'answer' && outcome.answer.type === 'stored';
       if (!isReadable || consensus.state === null) return this.#history.refuse(pending);
-      const uid = consensus.state.get<NameRow>(keys.name(pending.key))?.uid;
-      const row = uid === undefined ? undefined : consensus.state.get<JobRow>(keys.job(uid));
+      const uid = consensus.state.get(keys.name(pending.key))?.uid;
+      const row = uid === undefined ? undefined : consensus.state.get(keys.job(uid));
       this.#history.end(pending, { type: 'read', value: row?.job.metadata?.['value'] ?? null });
     });
   }

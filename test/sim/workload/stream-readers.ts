@@ -7,7 +7,6 @@ import { CodedError } from '../../../src/base/errors.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { jobView } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import { EVENT_PREFIX } from '../checks/event-checks.ts';
 import { check } from '../checks/violation.ts';
 import { readableState } from '../runtime/node-status.ts';
@@ -21,7 +20,7 @@ export function readStreams(world: World, random: Random, server: SimNode, event
   const state = readableState(server);
   const { running } = server;
   for (const uid of world.invariants.ledger.uids) {
-    const row = state?.get<JobRow>(keys.job(uid));
+    const row = state?.get(keys.job(uid));
     if (state === null || row === undefined || row.job.natsStream === '') continue;
     const view = jobView(state, row);
     const storedMs = Math.max(view.streamCursor?.storedMs ?? 0, row.job.startsAtMs ?? 0);

@@ -1,7 +1,6 @@
 /** Keeps workers running for the jobs that need them, as a supervisor would, and kills, stops and blocks them. */
 import type { Random } from '../../../src/base/random.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow, NameRow } from '../../../src/scheduler/state/model/rows.ts';
 import { between, pick, STREAMS } from '../draw.ts';
 import { readableState } from '../runtime/node-status.ts';
 import { Participant } from '../runtime/participant.ts';
@@ -53,8 +52,8 @@ export class WorkerSupervisor extends Participant {
 
   #needsWorkers(name: string): boolean {
     const state = readableState(pick(this.random, this.world.servers));
-    const uid = state?.get<NameRow>(keys.name(name))?.uid;
-    return uid !== undefined && state?.get<JobRow>(keys.job(uid))?.job.executor === 'worker';
+    const uid = state?.get(keys.name(name))?.uid;
+    return uid !== undefined && state?.get(keys.job(uid))?.job.executor === 'worker';
   }
 }
 

@@ -12,7 +12,6 @@ import { scopeOf } from '../../../src/scheduler/state/core/idempotency.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { ClientResult, Intent, JobResult, Submission } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { NameRow } from '../../../src/scheduler/state/model/rows.ts';
 import type { Effect } from '../checks/invariants.ts';
 import { withPayloads } from '../checks/payload-checks.ts';
 import { check } from '../checks/violation.ts';
@@ -118,7 +117,7 @@ export class Workload extends Participant {
   /** Each run that the request enqueues gets a unique payload. */
   makeWithPayloads(intent: Intent, state: State): Submission {
     const executorOf = (name: string): string => {
-      const uid = state.get<NameRow>(keys.name(name))?.uid;
+      const uid = state.get(keys.name(name))?.uid;
       return (uid === undefined ? undefined : jobRow(state, uid)?.job.executor) ?? 'shell';
     };
     return this.make(withPayloads(intent, `${this.#prefix}${this.#requests + 1}`, executorOf));

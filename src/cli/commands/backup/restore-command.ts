@@ -7,6 +7,7 @@ import { levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
+import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
 import { exitOnUsageError } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
 import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
@@ -76,9 +77,9 @@ async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: B
   async function* countedRows(): AsyncGenerator<readonly BackupRow[]> {
     for await (const batch of rows()) {
       for (const { key, value } of batch) {
-        if (key.startsWith('job/')) counts.jobs += 1;
-        else if (key.startsWith('run/')) counts.runs += 1;
-        hasAgents ||= key.startsWith('agent/');
+        if (kindOfKey(key) === 'job') counts.jobs += 1;
+        else if (kindOfKey(key) === 'run') counts.runs += 1;
+        hasAgents ||= kindOfKey(key) === 'agent';
         if (isOpenAttempt(head, { key, value })) counts.open += 1;
       }
       yield batch;

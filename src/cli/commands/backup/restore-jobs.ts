@@ -15,6 +15,7 @@ import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow } from '../../../scheduler/state/model/rows.ts';
 import type { StateRow } from '../../../scheduler/state/model/state-row.ts';
+import { type RowAt } from '../../../scheduler/state/model/state-row.ts';
 import { type Document, definedFields, type Session } from '../common/session.ts';
 import { putJobs } from '../job/put.ts';
 import { omittedSchedules } from './backup-text.ts';
@@ -25,7 +26,7 @@ const NEEDED = /^(?:job|status|name|calendar)\/|^meta$/;
 export async function restoreJobs(session: Session, backup: Backup, isReplacing: boolean): Promise<number> {
   const rows = await readRows(backup);
   const { limits = [], pauses = [], scheduledQueues = 0 } = (rows.get('meta') ?? {}) as Partial<MetaRow>;
-  const source: RowSource = { get: <Row extends StateRow>(key: string) => rows.get(key) as Row | undefined, pauses };
+  const source: RowSource = { get: <Key extends string>(key: Key) => rows.get(key) as RowAt<Key> | undefined, pauses };
   if (scheduledQueues > 0) session.warn(`--jobs-only omits ${omittedSchedules(scheduledQueues)}`);
   await restoreLimits(session, limits, isReplacing);
   const names = new Set(parseItems(await fetchList(session, { operation: 'list' }, {})).map(({ name }) => name));
@@ -51,7 +52,7 @@ export async function restoreJobs(session: Session, backup: Backup, isReplacing:
   }
   await restoreCalendars(
     session,
-    [...calendars].flatMap((name) => source.get<RecordRow<'calendar'>>(keys.record('calendar', name)) ?? []),
+    [...calendars].flatMap((name) => source.get(keys.record('calendar', name)) ?? []),
     isReplacing,
   );
   return putJobs(session, sortParentsFirst(documents), { runOnCreate: false, isPiped: false });

@@ -16,12 +16,11 @@ import { holdsOrphanedUnits } from '../../state/limits/shared-limits.ts';
 import type { AssignItem, SlotOffer } from '../../state/model/command.ts';
 import type { StateEvent } from '../../state/model/event.ts';
 import type { Result } from '../../state/model/intent.ts';
-import { keys } from '../../state/model/row-keys.ts';
-import type { JobRow, NodeRow, OpenRow } from '../../state/model/rows.ts';
+import { afterPrefix, keys, rangeOf } from '../../state/model/row-keys.ts';
+import type { NodeRow, OpenRow } from '../../state/model/rows.ts';
 import { firstIn, headsOf, lanePrefix } from '../../state/model/run-index.ts';
 import type { Wait } from '../../state/model/run-row.ts';
 import type { StateRow } from '../../state/model/state-row.ts';
-import type { StatusRow } from '../../state/model/status-row.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
 import { offerKey, Reservations } from './reservations.ts';
 import { Roster } from './roster.ts';
@@ -119,7 +118,7 @@ export class LeaderCache {
       case 'session-closed':
       case 'node-changed': {
         this.#touched?.add(keys.node(event.node));
-        const row = this.#state.get<NodeRow>(keys.node(event.node));
+        const row = this.#state.get(keys.node(event.node));
         if (row !== undefined) roster.register(row);
         return;
       }
@@ -175,7 +174,7 @@ export class LeaderCache {
   }
 
   reloadDue(uid: string): void {
-    const status = this.#state.get<StatusRow>(keys.status(uid));
+    const status = this.#state.get(keys.status(uid));
     if (status !== undefined) this.due.set(uid, status.nextMs);
   }
 
@@ -205,7 +204,7 @@ export class LeaderCache {
 
   #hasJob(execution: string): boolean {
     const uid = parseRunId(parseExecutionId(execution)?.run ?? '')?.uid;
-    return uid !== undefined && this.#state.get<JobRow>(keys.job(uid)) !== undefined;
+    return uid !== undefined && this.#state.get(keys.job(uid)) !== undefined;
   }
 }
 
@@ -224,10 +223,10 @@ const PAGE_ROWS = 1_000;
 
 /** Ranges read only by the first sweep. Their size is bounded by nodes, slots and `pendingRunsMax`. */
 const FIRST: readonly Range[] = [
-  ['node/', 'node0'],
-  ['runs/', 'runs0'],
+  rangeOf('node'),
+  rangeOf('runs'),
   // After the runs, because a deleted job's attempts move here.
-  ['open/', 'open0'],
+  rangeOf('open'),
 ];
 
 /** Reads due jobs only up to the horizon, since there may be a million. */
@@ -248,10 +247,10 @@ function sweepRows(
   };
   scanAll(
     state,
-    [...(isFirst ? FIRST : []), ['purge/', 'purge0'], ['due/', keys.endOf('due', horizonMs)]],
+    [...(isFirst ? FIRST : []), rangeOf('purge'), keys.until('due', horizonMs)],
     ({ key, row }) => {
       if (row.type === 'node') nodes.push(row);
-      else if (row.type === 'open') open.set(key.slice('open/'.length), row);
+      else if (row.type === 'open') open.set(afterPrefix(key), row);
       else if (row.type === 'index') readActive(keys.uidAtEnd(key));
       else if (row.type === 'purge') purges.push(keys.uidAtEnd(key));
       else if (row.type === 'due') due.push(keys.partsOfDue(key));

@@ -53,7 +53,7 @@ export class TimeIndex {
     this.#mustRewind = false;
     // Extend the horizon first, so that rows added during the read are not lost.
     this.upcoming.horizonMs = nowMs + this.#aheadMs;
-    const to = keys.endOf(this.#name, this.upcoming.horizonMs);
+    const [, to] = keys.until(this.#name, this.upcoming.horizonMs);
     const onRows = afterRead((rows: readonly { key: string }[], nextFrom: string | null) => {
       this.#isReading = false;
       // A row may have moved since it was read, and its event has the newer time.

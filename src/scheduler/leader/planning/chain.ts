@@ -270,11 +270,11 @@ export function backfillPositionOf(
 }
 
 function fireAt(state: State, uid: string, scheduledMs: number): FireRow | undefined {
-  const own = state.get<FireRow>(keys.fire(uid, scheduledMs));
+  const own = state.get(keys.fire(uid, scheduledMs));
   if (own !== undefined) return own;
   let key = statusRow(state, uid).fireHead;
   for (let examined = 0; key !== null && examined < ROWS_MAX; examined += 1) {
-    const fire: FireRow | undefined = state.get<FireRow>(keys.fire(uid, key));
+    const fire: FireRow | undefined = state.get(keys.fire(uid, key));
     if (fire === undefined || fire.firstMs <= scheduledMs) return fire;
     key = fire.older;
   }

@@ -18,7 +18,7 @@ import { NO_PARENTS, triggersOf } from '../../../jobs/triggers.ts';
 import { calendarsOf, closuresAt, currentVersions, unknownCalendar } from '../../state/cluster/records.ts';
 import type { RowSource } from '../../state/model/reader.ts';
 import { keys } from '../../state/model/row-keys.ts';
-import type { GenerationRow, JobRow } from '../../state/model/rows.ts';
+import type { JobRow } from '../../state/model/rows.ts';
 
 /** Cache size for compiled schedules and calendar versions; the oldest entry is evicted first. */
 const COMPILED_MAX = 50_000;
@@ -98,7 +98,7 @@ export class Schedules {
 
   /** Returns the schedule as it was in the given generation. */
   timesOf(source: Pick<RowSource, 'get'>, row: JobRow, generation: number): ScheduleInContext {
-    const old = source.get<GenerationRow>(keys.generation(row.uid, generation));
+    const old = source.get(keys.generation(row.uid, generation));
     if (old === undefined) return this.sourceOf(row, 0);
     return this.sourceOf({ ...old, job: { ...row.job, schedule: old.schedule, ...NO_PARENTS } }, 0);
   }

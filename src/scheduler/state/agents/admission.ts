@@ -5,19 +5,10 @@
 
 import { isId, NULL_ID } from '../../../cluster/transport/envelope.ts';
 import { isNodeName } from '../../../jobs/ids.ts';
-import {
-  type Absence,
-  type AgentIndexRow,
-  type AgentJoin,
-  type AgentRow,
-  IDENTITIES_MAX,
-  type JoinTokenRow,
-  type RevokedAgentsRow,
-} from '../model/agent-rows.ts';
+import { type Absence, type AgentJoin, type AgentRow, IDENTITIES_MAX, type JoinTokenRow } from '../model/agent-rows.ts';
 import type { Refusal } from '../model/intent.ts';
 import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { NodeRow } from '../model/rows.ts';
 import { isUserNkey } from './user-nkey.ts';
 
 type Source = Pick<StateSource, 'get' | 'meta'>;
@@ -34,15 +25,14 @@ export const STARTING_MS = 60_000;
  * refusal is `overloaded`. If it may join although an identity has its name, it replaces that identity.
  */
 export function checkJoin(source: Source, join: AgentJoin, nowMs: number): JoinTokenRow | AgentRow | Refusal {
-  const token = source.get<JoinTokenRow>(keys.joinToken(join.tokenId));
+  const token = source.get(keys.joinToken(join.tokenId));
   if (token === undefined || token.hash !== join.tokenHash)
     return refusal('unauthorized', `the join token is wrong, revoked, or for another cluster: ${NEW_TOKEN}`);
   const invalid = checkForm(join);
   if (invalid !== undefined) return invalid;
-  const own = source.get<AgentRow>(keys.agent(join.node));
+  const own = source.get(keys.agent(join.node));
   if (own?.name === join.name && own.keys.includes(join.key)) return own;
-  if (source.get<RevokedAgentsRow>(keys.revokedAgents(join.node))?.nodes.includes(join.node))
-    return refusal('conflict', REVOKED);
+  if (source.get(keys.revokedAgents(join.node))?.nodes.includes(join.node)) return refusal('conflict', REVOKED);
   if (join.isRejoin && !token.allowsRejoin)
     return refusal(
       'unauthorized',
@@ -69,7 +59,7 @@ export function checkJoin(source: Source, join: AgentJoin, nowMs: number): JoinT
 
 /** Returns the agent's identity if it may have these keys. */
 export function checkRenewal(source: Source, node: string, wanted: readonly string[]): AgentRow | Refusal {
-  const own = source.get<AgentRow>(keys.agent(node));
+  const own = source.get(keys.agent(node));
   if (own === undefined) return refusal('not-found', 'the agent has no identity: it has been revoked');
   if (wanted.length < 1 || wanted.length > 2 || wanted[0] === wanted[1])
     return refusal('invalid', 'an agent has one key, or two different keys');
@@ -82,13 +72,13 @@ export function joinTokenState(token: JoinTokenRow, nowMs: number): 'active' | '
 }
 
 export function identityNamed(source: Pick<Source, 'get'>, name: string): AgentRow | undefined {
-  const index = source.get<AgentIndexRow>(keys.agentName(name));
-  return index && source.get<AgentRow>(keys.agent(index.node));
+  const index = source.get(keys.agentName(name));
+  return index && source.get(keys.agent(index.node));
 }
 
 /** Returns undefined while the agent has a session. */
 export function absenceOf(source: Pick<Source, 'get'>, { node, joinedMs }: AgentRow): Absence | undefined {
-  const known = source.get<NodeRow>(keys.node(node));
+  const known = source.get(keys.node(node));
   return known?.isOpen ? undefined : { node, joinedMs, session: known?.session ?? 0 };
 }
 
@@ -100,7 +90,7 @@ function whyWait(
   nowMs: number,
 ): string | undefined {
   // Otherwise the joining agent would inherit the tags and attempts of that ID.
-  if (source.get<NodeRow>(keys.node(node))?.isRetired) return 'the attempts of its expired identity have not ended yet';
+  if (source.get(keys.node(node))?.isRetired) return 'the attempts of its expired identity have not ended yet';
   if (holder?.maxOfflineMs === undefined) return undefined;
   const absence = absenceOf(source, holder);
   if (absence === undefined || (absence.session === 0 && nowMs - holder.joinedMs < STARTING_MS))
@@ -122,7 +112,7 @@ function checkForm({ node, name }: AgentJoin): Refusal | undefined {
 
 function checkKeys(source: Source, node: string, wanted: readonly string[]): Refusal | undefined {
   if (!wanted.every(isUserNkey)) return refusal('invalid', `the key is not a public user NKey: ${EMPTY_DIRECTORY}`);
-  const isTaken = wanted.some((key) => (source.get<AgentIndexRow>(keys.agentKey(key))?.node ?? node) !== node);
+  const isTaken = wanted.some((key) => (source.get(keys.agentKey(key))?.node ?? node) !== node);
   return isTaken ? refusal('conflict', `another agent has this key: ${EMPTY_DIRECTORY}`) : undefined;
 }
 
@@ -133,8 +123,8 @@ function whyTaken(
   holder: AgentRow | undefined,
 ): string | undefined {
   const { node, name, namesakes = [] } = join;
-  const known = source.get<NodeRow>(keys.node(node));
-  const named = namesakes.flatMap((id) => source.get<NodeRow>(keys.node(id)) ?? []).filter((row) => row.name === name);
+  const known = source.get(keys.node(node));
+  const named = namesakes.flatMap((id) => source.get(keys.node(id)) ?? []).filter((row) => row.name === name);
   if (join.isServer || [known, ...named].some((row) => row?.isServer === true && row.isOpen))
     return `a server has the name '${name}' or this node ID: ${OTHER_NAME}, and use an empty data directory`;
   if (own !== undefined)

@@ -79,7 +79,7 @@ function revokeToken(applying: ApplyContext, id: string): Applied {
 
 function pinTokens(applying: ApplyContext, ids: readonly string[], pin: string): Applied {
   for (const id of ids) {
-    const row = applying.state.get<JoinTokenRow>(keys.joinToken(id));
+    const row = applying.state.get(keys.joinToken(id));
     if (row !== undefined && row.pin === undefined) applying.state.put(keys.joinToken(id), { ...row, pin });
   }
   markChanged(applying, 0);
@@ -113,7 +113,7 @@ function renew(applying: ApplyContext, node: string, wanted: readonly string[]):
 /** The node's session is left to time out, because its attempts may still be running. */
 function revoke(applying: ApplyContext, nameOrId: string, isRemembered: boolean): Applied {
   const { state, loggedMs } = applying;
-  const row = identityNamed(state, nameOrId) ?? state.get<AgentRow>(keys.agent(nameOrId));
+  const row = identityNamed(state, nameOrId) ?? state.get(keys.agent(nameOrId));
   if (row === undefined) return refused('not-found', noSuch('agent identity', nameOrId));
   const { node } = row;
   endIdentity(applying, row, { revokedMs: loggedMs });
@@ -125,7 +125,7 @@ function revoke(applying: ApplyContext, nameOrId: string, isRemembered: boolean)
 
 function rememberRevoked(state: State, node: string): void {
   const key = keys.revokedAgents(node);
-  const nodes = [...(state.get<RevokedAgentsRow>(key)?.nodes ?? []), node].slice(-REVOKED_PER_ROW);
+  const nodes = [...(state.get(key)?.nodes ?? []), node].slice(-REVOKED_PER_ROW);
   state.put(key, { type: 'revoked-agents', nodes });
 }
 
@@ -133,7 +133,7 @@ function rememberRevoked(state: State, node: string): void {
 function expire(applying: ApplyContext, absences: readonly Absence[]): Applied {
   const { state } = applying;
   for (const { node, joinedMs, session } of absences) {
-    const row = state.get<AgentRow>(keys.agent(node));
+    const row = state.get(keys.agent(node));
     if (row?.maxOfflineMs === undefined || row.joinedMs !== joinedMs) continue;
     if (absenceOf(state, row)?.session !== session) continue;
     endIdentity(applying, row);
@@ -146,7 +146,7 @@ function endIdentity(applying: ApplyContext, row: AgentRow, mark: Pick<NodeRow, 
   const { state, events } = applying;
   const { node, maxOfflineMs } = row;
   deleteIdentity(applying, row);
-  const known = state.get<NodeRow>(keys.node(node));
+  const known = state.get(keys.node(node));
   if (known === undefined) return;
   state.put(keys.node(node), { ...known, ...mark, ...(maxOfflineMs === undefined ? {} : { isRetired: true }) });
   events.push({ type: 'node-changed', node });
@@ -195,7 +195,7 @@ function makeRoom(applying: ApplyContext): boolean {
 }
 
 function listedTokens(state: State): JoinTokensRow['tokens'] {
-  return state.get<JoinTokensRow>(keys.joinTokens)?.tokens ?? [];
+  return state.get(keys.joinTokens)?.tokens ?? [];
 }
 
 function markChanged({ state, index }: ApplyContext, addedIdentities: number): void {

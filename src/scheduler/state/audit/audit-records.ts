@@ -12,9 +12,9 @@ import type { AuditedFields, AuditRow } from '../model/audit-rows.ts';
 import type { ClientCommand } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { PauseChange, Result } from '../model/intent.ts';
-import type { RecordKind, RecordRow } from '../model/record-rows.ts';
+import type { RecordKind } from '../model/record-rows.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, NodeRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
 
 /** An audit row without its index and time. */
 export type AuditRecord = Omit<AuditRow, 'type' | 'index' | 'atMs'>;
@@ -165,7 +165,7 @@ function auditedFieldsOf(state: State, command: ClientCommand): AuditedFields | 
     case 'set-settings':
       return { ...state.meta.settings };
     case 'drain-node':
-      return { isDrained: state.get<NodeRow>(keys.node(command.node))?.isDrained === true };
+      return { isDrained: state.get(keys.node(command.node))?.isDrained === true };
     case 'set-pause':
       return pauseOf(state, command.of);
     case 'take-job': {
@@ -183,7 +183,7 @@ function auditedFieldsOf(state: State, command: ClientCommand): AuditedFields | 
       return { successCount, errorCount };
     }
     case 'set-record': {
-      const row = state.get<RecordRow>(keys.record(command.kind, command.name));
+      const row = state.get(keys.record(command.kind, command.name));
       return row && withoutSecrets(row.value);
     }
     default:

@@ -15,10 +15,7 @@ import {
   type AuditCounts,
   type AuditList,
   type AuditNote,
-  type AuditRow,
   type ChangeStamp,
-  type VersionRow,
-  type VersionsRow,
 } from '../model/audit-rows.ts';
 import type { ClientCommand } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
@@ -64,7 +61,7 @@ function mergeEnqueue({ state, index, signature }: ApplyContext, { about, after 
   const { first = 0, next = 0 } = state.meta.audit?.run ?? {};
   if (first === next) return false;
   const key = keys.audit('run', next - 1);
-  const row = state.get<AuditRow>(key);
+  const row = state.get(key);
   if (row?.index !== index || row.operation !== ENQUEUE || row.about !== about) return false;
   if (!isSameJson(row.by ?? null, signature.by ?? null)) return false;
   state.put(key, { ...row, after: { runs: Number(row.after?.['runs']) + Number(after?.['runs']) } });
@@ -96,10 +93,10 @@ export function dropOldAudit({ state, loggedMs }: ApplyContext): void {
 
 function dropFirst(state: State, list: AuditList, { first, next }: NonNullable<AuditCounts[AuditList]>): void {
   const key = keys.audit(list, first);
-  const row = state.get<AuditRow>(key);
+  const row = state.get(key);
   state.delete(key);
   if (row?.operation === 'delete') dropVersions(state, row.about, row.index);
-  const following = first + 1 === next ? undefined : state.get<AuditRow>(keys.audit(list, first + 1));
+  const following = first + 1 === next ? undefined : state.get(keys.audit(list, first + 1));
   count(state, { [list]: { first: first + 1, next, sinceMs: following?.atMs ?? 0 } });
 }
 
@@ -125,7 +122,7 @@ function addRefusal(applying: ApplyContext, note: Omit<AuditNote, 'isRefused'>):
   }
   const { count: more = 1 } = note;
   const key = minute.sum === null ? undefined : keys.audit('refusal', minute.sum);
-  const row = key === undefined ? undefined : state.get<AuditRow>(key);
+  const row = key === undefined ? undefined : state.get(key);
   if (key !== undefined && row !== undefined) return state.put(key, { ...row, count: (row.count ?? 0) + more });
   const { signature: _signature, ...unsigned } = applying;
   const sum = add({ ...unsigned, signature: {} }, 'refusal', { operation: '', about: '', count: more });
@@ -162,7 +159,7 @@ export function keepDeleted({ state, index, loggedMs, signature }: ApplyContext,
 
 function addVersion(state: State, before: JobRow, deleted?: ChangeStamp): void {
   const { name } = before.job;
-  const { first, next } = state.get<VersionsRow>(keys.versions(name)) ?? { first: 1, next: 1 };
+  const { first, next } = state.get(keys.versions(name)) ?? { first: 1, next: 1 };
   const version = { type: 'version', ...lastChangeOf(before), job: shortJob(before.job) } as const;
   state.create(keys.version(name, next), deleted === undefined ? version : { ...version, deleted });
   const isFull = next - first >= VERSIONS_MAX;
@@ -172,12 +169,12 @@ function addVersion(state: State, before: JobRow, deleted?: ChangeStamp): void {
 
 /** Drops the versions created up to `upToIndex`: at most `VERSIONS_MAX` rows. */
 export function dropVersions(state: State, name: string, upToIndex: number): void {
-  const row = state.get<VersionsRow>(keys.versions(name));
+  const row = state.get(keys.versions(name));
   if (row === undefined) return;
   let { first } = row;
   for (; first < row.next; first += 1) {
     const key = keys.version(name, first);
-    if ((state.get<VersionRow>(key)?.index ?? 0) > upToIndex) break;
+    if ((state.get(key)?.index ?? 0) > upToIndex) break;
     state.delete(key);
   }
   if (first === row.next) state.delete(keys.versions(name));

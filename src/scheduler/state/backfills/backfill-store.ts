@@ -87,7 +87,7 @@ function isInProgress(workflow: WorkflowRow): boolean {
 
 function withResult(state: State, row: BackfillRow, result: BackfillTime): BackfillRow {
   const key = keyOfPart(row.id, resultCount(row));
-  const part = state.get<BackfillPartRow>(key) as BackfillPartRow;
+  const part = state.get(key) as BackfillPartRow;
   state.put(key, { ...part, results: [...part.results, result] });
   const counter = countedAs(result.state as string, result.workflowState);
   return {

@@ -7,13 +7,7 @@ import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-setting
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { RowSource } from '../model/reader.ts';
-import {
-  type CalendarRecord,
-  type RecordChange,
-  type RecordKind,
-  type RecordRow,
-  SIGN_OUTS_MAX,
-} from '../model/record-rows.ts';
+import { type CalendarRecord, type RecordChange, type RecordKind, SIGN_OUTS_MAX } from '../model/record-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow } from '../model/rows.ts';
 
@@ -29,7 +23,7 @@ const NAME = new RegExp(`^${RECORD_NAME_PATTERN}$`);
 export function setRecord({ state, index, loggedMs, signature }: ApplyContext, change: RecordChange): Applied {
   const { kind, name, value, isNew, instead } = change;
   const key = keys.record(kind, name);
-  const known = state.get<RecordRow>(key);
+  const known = state.get(key);
   const calendar = kind === 'calendar' ? (known?.value as CalendarRecord | undefined) : undefined;
   const changed = nextCalendarVersion(state.meta, loggedMs, calendar);
   const { [kind]: count = 0 } = state.meta.records ?? {};
@@ -85,7 +79,7 @@ function nextVersion(known: CalendarRecord | undefined, { closed }: CalendarReco
 }
 
 function calendarRow(source: Source, name: string): CalendarRecord | undefined {
-  return source.get<RecordRow<'calendar'>>(keys.record('calendar', name))?.value;
+  return source.get(keys.record('calendar', name))?.value;
 }
 
 export function closuresAt(source: Source, name: string, version: number): readonly string[] {

@@ -30,83 +30,18 @@ import {
 import type { RecordRow } from '../model/record-rows.ts';
 import { readRow } from '../model/row-bytes.ts';
 import { keys } from '../model/row-keys.ts';
-import type { MetaRow, NodeRow } from '../model/rows.ts';
-import type { StateRow } from '../model/state-row.ts';
+import { ROW_KINDS } from '../model/row-kinds.ts';
+import type { MetaRow } from '../model/rows.ts';
 import { INDEX_GAP, idIndex, offsetForNow } from './id-index.ts';
 import { nextCalendarVersion } from './records.ts';
 import { dropParts, isPartInOrder, joinRow, stagePart } from './row-parts.ts';
 
-/**
- * Row types that a restore copies. Nodes and responses belong to the old cluster, and its notifications have been sent
- * since. A record never replaces an existing one, since an admin may be using that token.
- */
-const RESTORED_TYPES: Readonly<Record<StateRow['type'], boolean>> = {
-  meta: true,
-  name: true,
-  index: true,
-  job: true,
-  status: true,
-  orphans: true,
-  generation: true,
-  run: true,
-  execution: true,
-  open: true,
-  later: true,
-  key: true,
-  line: true,
-  batch: true,
-  'batch-part': true,
-  backfill: true,
-  backfills: true,
-  'backfill-part': true,
-  schedule: true,
-  schedules: true,
-  member: true,
-  held: true,
-  wait: true,
-  deadline: true,
-  fire: true,
-  purge: true,
-  trigger: true,
-  triggers: true,
-  due: true,
-  finished: true,
-  failure: true,
-  errors: true,
-  activity: true,
-  'activity-page': true,
-  payloads: true,
-  payload: true,
-  check: true,
-  record: true,
-  audit: true,
-  version: true,
-  versions: true,
-  workflow: true,
-  step: true,
-  join: true,
-  workflows: true,
-  'workflow-start': true,
-  'ended-workflow': true,
-  'revoked-agents': true,
-  agent: true,
-  'join-token': true,
-  // Rebuilt from the two above.
-  'agent-index': false,
-  'join-tokens': false,
-  node: false,
-  request: false,
-  admitted: false,
-  message: false,
-};
-
-function isKnownKind({ type }: StateRow): boolean {
-  return Object.hasOwn(RESTORED_TYPES, type) || OLD_TYPES.some((old: string) => old === type);
-}
-
-function isRestoredKind({ type }: StateRow): boolean {
-  return RESTORED_TYPES[type] === true;
-}
+const KINDS = Object.values(ROW_KINDS);
+const KNOWN_TYPES = new Set<string>([...KINDS.map(({ type }) => type), ...OLD_TYPES]);
+/** By type, because format 1 has other keys. */
+const COPIED_TYPES = new Set(
+  KINDS.filter(({ backup }) => backup === 'copied' || backup === 'jobs-only').map(({ type }) => type),
+);
 
 /** For each cluster-wide field: whether a restore takes the backup's value or keeps this cluster's own. */
 const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
@@ -172,7 +107,7 @@ export function parseBackupRow(text: string): WrittenRow | string {
   const unsupported = 'is not a row that this version supports';
   try {
     const written: WrittenRow = JSON.parse(text);
-    return isKnownKind(readRow(written)) ? written : unsupported;
+    return KNOWN_TYPES.has(readRow(written).type) ? written : unsupported;
   } catch {
     return unsupported;
   }
@@ -284,8 +219,8 @@ function restoreRow(applying: ApplyContext, [key, written]: RestoredRow): void {
   else if (row.type === 'request') restoreResponse(applying, key, row);
   else if (row.type === 'agent' || row.type === 'join-token' || row.type === 'revoked-agents')
     restoreAgentRow(applying, row);
-  else if (isRestoredKind(row) && isFormat1) restoreOldRow(state, key, row as OldRow);
-  else if (isRestoredKind(row)) state.put(key, row);
+  else if (COPIED_TYPES.has(row.type) && isFormat1) restoreOldRow(state, key, row as OldRow);
+  else if (COPIED_TYPES.has(row.type)) state.put(key, row);
   state.meta = { ...state.meta, restoring: { ...restoring, after: key, rows: restoring.rows + 1 } };
 }
 
@@ -301,6 +236,7 @@ function restoreMeta({ state }: ApplyContext, backup: MetaRow): void {
   state.meta = { ...meta, ...taken, loggedMs, indexOffset };
 }
 
+/** A record never replaces an existing one, since an admin may be using that token. */
 function restoreRecord({ state, index }: ApplyContext, key: string, row: RecordRow): void {
   if (state.has(key)) return;
   state.put(key, row);
@@ -339,7 +275,7 @@ export interface Recovery {
 /** Turns one server's state into that of a new cluster, like a completed restore. Takes the place of a log entry. */
 export function beginRecovery(state: State, { backup, term, level, version, nowMs, oldNode, node }: Recovery): void {
   const { meta } = state;
-  const row = state.get<NodeRow>(keys.node(oldNode));
+  const row = state.get(keys.node(oldNode));
   if (row !== undefined) {
     state.delete(keys.node(oldNode));
     state.put(keys.node(node), { ...row, node });

@@ -10,25 +10,20 @@ export function isPartInOrder({ parts }: Restoring, { key, index }: RowPart): bo
 }
 
 export function stagePart(state: State, restoring: Restoring, { key, index, data }: RowPart): void {
-  state.put(keyOfPart(index), { type: 'payload', data });
+  state.put(keys.restorePart(index), { type: 'payload', data });
   const count = Math.max(index + 1, restoring.parts?.count ?? 0);
   state.meta = { ...state.meta, restoring: { ...restoring, parts: { key, count } } };
 }
 
 /** Returns the text of the row that ends with this part. */
 export function joinRow(state: State, { index: length, data }: RowPart): string {
-  const staged = Array.from({ length }, (_, index) => (state.get(keyOfPart(index)) as PayloadPartRow).data);
+  const staged = Array.from({ length }, (_, index) => (state.get(keys.restorePart(index)) as PayloadPartRow).data);
   return Buffer.concat([...staged, data].map((part) => Buffer.from(part, 'base64'))).toString();
 }
 
 export function dropParts(state: State): void {
   if (state.meta.restoring?.parts === undefined) return;
   const { parts, ...restoring } = state.meta.restoring;
-  for (let index = 0; index < parts.count; index += 1) state.delete(keyOfPart(index));
+  for (let index = 0; index < parts.count; index += 1) state.delete(keys.restorePart(index));
   state.meta = { ...state.meta, restoring };
-}
-
-/** The parts are stored like those of a payload, under an ID that no payload or run has. */
-function keyOfPart(index: number): ReturnType<typeof keys.payload> {
-  return keys.payload('0-0', 'restore', index);
 }

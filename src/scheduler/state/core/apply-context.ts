@@ -9,9 +9,10 @@ import type { Latency } from '../model/activity-rows.ts';
 import type { Command } from '../model/command.ts';
 import type { StateEvent } from '../model/event.ts';
 import type { JobResult, Refusal, RequestRow, Result, WaitingCap } from '../model/intent.ts';
+import { padded } from '../model/key-parts.ts';
 import { jobView } from '../model/reader.ts';
-import { keys, padded } from '../model/row-keys.ts';
-import type { JobRow, NameRow } from '../model/rows.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
@@ -65,16 +66,16 @@ export type Writing = Pick<ApplyContext, 'state' | 'events'>;
 export class StaleCommand extends Error {}
 
 export function jobRow(state: Pick<State, 'get'>, uid: string): JobRow | undefined {
-  return state.get<JobRow>(keys.job(uid));
+  return state.get(keys.job(uid));
 }
 
 export function jobNamed(state: State, name: string): JobRow | undefined {
-  const uid = state.get<NameRow>(keys.name(name))?.uid;
+  const uid = state.get(keys.name(name))?.uid;
   return uid === undefined ? undefined : jobRow(state, uid);
 }
 
 export function findStatus(state: Pick<State, 'get'>, uid: string): StatusRow | undefined {
-  return state.get<StatusRow>(keys.status(uid));
+  return state.get(keys.status(uid));
 }
 
 /** Throws if the row is missing: every job has one. */
@@ -150,7 +151,7 @@ export function withPlacement(job: Job, change: RunOverrides | undefined): JobOf
 /** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */
 function overridesOfRun(state: Pick<State, 'get'>, run: string): RunOverrides | undefined {
   if (!isRequestedCause(causeOfRun(run))) return undefined;
-  return state.get<RunRow>(keys.run(...partsOfRun(run)))?.change;
+  return state.get(keys.run(...partsOfRun(run)))?.change;
 }
 
 /** Flags for features that depend on the level at which a job or run was saved, so old rows keep their meaning. */

@@ -27,7 +27,7 @@ import type {
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { hasEnded, type RunRow } from '../model/run-row.ts';
+import { hasEnded } from '../model/run-row.ts';
 import { type ApplyContext, jobRow } from './apply-context.ts';
 import { putHeldResponse, putResponse, unexpiredRow } from './response-expiry.ts';
 import type { State } from './state.ts';
@@ -112,7 +112,7 @@ export function storedResponse(state: State, request: RequestKey, nowMs = state.
 /** Whether the request asks to repeat its unsuccessful run. The run id in it makes duplicates harmless. */
 function isRerunRequest(state: State, { again }: RequestKey, { answer }: RequestRow): boolean {
   if (answer.type !== 'run' || answer.run !== again) return false;
-  const run = state.get<RunRow>(keys.run(...partsOfRun(answer.run)));
+  const run = state.get(keys.run(...partsOfRun(answer.run)));
   return run === undefined || (hasEnded(run) && run.phase !== 'succeeded');
 }
 
@@ -149,7 +149,7 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
   if (answer.type === 'runs')
     return { ...answer, runs: answer.runs.map((kept) => (kept.type === 'run' ? rebuildRun(state, kept) : kept)) };
   const [uid, key] = partsOfRun(answer.run);
-  const run = state.get<RunRow>(keys.run(uid, key));
+  const run = state.get(keys.run(uid, key));
   const job = jobRow(state, uid) as JobRow | undefined;
   if (run === undefined || job === undefined) return noLongerKept(answer.run);
   const isCopy = answer.callId === callId;
@@ -157,7 +157,7 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
 }
 
 function rebuildRun(state: State, kept: { readonly run: string; readonly isRepeated?: true }): RunOutcome {
-  const run = state.get<RunRow>(keys.run(...partsOfRun(kept.run)));
+  const run = state.get(keys.run(...partsOfRun(kept.run)));
   if (run === undefined) return { ...noLongerKept(kept.run), removedRun: kept.run };
   return { ...kept, type: 'run', run: runView(run) };
 }

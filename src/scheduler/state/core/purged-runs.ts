@@ -5,7 +5,7 @@ import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import { listingsOfRun } from '../model/run-index.ts';
 import { hasEnded, type Phase, type Run, type RunRow } from '../model/run-row.ts';
-import type { QueuePurge, StatusRow } from '../model/status-row.ts';
+import type { QueuePurge } from '../model/status-row.ts';
 import { findStatus, patchStatus } from './apply-context.ts';
 import type { State } from './state.ts';
 
@@ -64,7 +64,7 @@ export function listAsPurging(state: State, uid: string): boolean {
 }
 
 export function unlistIfDone(state: State, uid: string): void {
-  if (state.get<StatusRow>(keys.status(uid))?.purge?.cursor) return;
+  if (state.get(keys.status(uid))?.purge?.cursor) return;
   const { purging = [], ...meta } = state.meta;
   const others = purging.filter((one) => one !== uid);
   state.meta = others.length === 0 ? meta : { ...meta, purging: others };

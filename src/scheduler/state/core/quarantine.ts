@@ -12,7 +12,7 @@ import { CodedError, type ErrorCode, noSuch, stackOf } from '../../../base/error
 import type { Command } from '../model/command.ts';
 import type { Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
-import type { Quarantine, StatusRow } from '../model/status-row.ts';
+import type { Quarantine } from '../model/status-row.ts';
 import {
   type Applied,
   type ApplyContext,
@@ -69,7 +69,7 @@ export function isFatal(error: unknown): boolean {
 
 export function quarantineOf(state: State, uid: string): Quarantine | null {
   if (state.meta.quarantined === undefined) return null;
-  return state.get<StatusRow>(keys.status(uid))?.quarantine ?? null;
+  return state.get(keys.status(uid))?.quarantine ?? null;
 }
 
 /** Returns the job's name, or null if the job does not exist. */

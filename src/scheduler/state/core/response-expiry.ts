@@ -11,7 +11,7 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { RequestRow } from '../model/intent.ts';
 import { isPartial } from '../model/meta-fields.ts';
-import { type BatchRow, MEMBER_PREFIX } from '../model/queue-rows.ts';
+import { MEMBER_PREFIX } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
@@ -31,7 +31,7 @@ function expiredUntilMs(nowMs: number): number {
 }
 
 export function unexpiredRow(state: State, scope: string, nowMs: number): RequestRow | undefined {
-  const row = state.get<RequestRow>(keys.request(scope));
+  const row = state.get(keys.request(scope));
   if (row === undefined || row.isPart === true || isOpen(row)) return row;
   const oldMs = expiredUntilMs(nowMs);
   return (row.calledMs ?? row.atMs) > oldMs || hasRunSince(state, row, oldMs) ? row : undefined;
@@ -39,7 +39,7 @@ export function unexpiredRow(state: State, scope: string, nowMs: number): Reques
 
 /** Overwrites any expired or confirmed response, keeping that row's position in the list. */
 export function putResponse(state: State, scope: string, row: RequestRow): void {
-  const known = state.get<RequestRow>(keys.request(scope));
+  const known = state.get(keys.request(scope));
   if (known === undefined) return append(state, scope, row);
   const { open = 0, parts = [], ...kept } = known;
   const { atMs: calledMs, newer: _newer, ...response } = row;
@@ -50,7 +50,7 @@ export function putResponse(state: State, scope: string, row: RequestRow): void 
 /** Like `putResponse`, for a caller's own key. A list's parts expire together, or a repeat would enqueue some again. */
 export function putHeldResponse(applying: ApplyContext, scope: string, holder: string, row: RequestRow): void {
   const { state } = applying;
-  const first = state.has(keys.request(scope)) ? undefined : state.get<RequestRow>(keys.request(holder));
+  const first = state.has(keys.request(scope)) ? undefined : state.get(keys.request(holder));
   if (first?.open === undefined) return putResponse(state, scope, { ...row, open: awaitEnds(applying, scope, row) });
   const open = first.open + awaitEnds(applying, holder, row, scope);
   state.put(keys.request(holder), { ...first, open, calledMs: row.atMs, parts: [...(first.parts ?? []), scope] });
@@ -60,7 +60,7 @@ export function putHeldResponse(applying: ApplyContext, scope: string, holder: s
 /** Makes the response's batch, or else its active runs, call `releaseResponse` when they end. Returns how many will. */
 function awaitEnds({ state, index }: ApplyContext, request: string, { answer }: RequestRow, part = request): number {
   if (answer.type === 'runs' && answer.batch !== '') {
-    const batch = state.get<BatchRow>(keys.batch(answer.batch));
+    const batch = state.get(keys.batch(answer.batch));
     if (batch?.endedMs !== null || batch.request !== undefined) return 0;
     state.put(keys.batch(answer.batch), { ...batch, request });
     return 1;
@@ -83,7 +83,7 @@ function awaitEnds({ state, index }: ApplyContext, request: string, { answer }: 
 
 /** Called when a run or batch that the response waits for has ended. */
 export function releaseResponse({ state, loggedMs }: ApplyContext, scope: string): void {
-  const row = state.get<RequestRow>(keys.request(scope));
+  const row = state.get(keys.request(scope));
   if (row === undefined) return;
   if ((row.open ?? 0) > 1) return state.put(keys.request(scope), { ...row, open: (row.open as number) - 1 });
   if (row.isAside !== true && !isOpen(row)) return;
@@ -97,7 +97,7 @@ export function releaseResponse({ state, loggedMs }: ApplyContext, scope: string
 
 /** Like `releaseResponse`, for an unfinished run that was removed. */
 export function abandonResponse(applying: ApplyContext, scope: string): void {
-  const row = applying.state.get<RequestRow>(keys.request(scope));
+  const row = applying.state.get(keys.request(scope));
   if (row?.open !== undefined) releaseResponse(applying, scope);
   else if (row?.isAside === true) applying.state.delete(keys.request(scope));
 }
@@ -116,7 +116,7 @@ export function expireResponses({ state, loggedMs }: ApplyContext): void {
   for (let dropped = 0; dropped < DROPPED_PER_ENTRY; dropped += 1) {
     const { requests, refusals, requestOldest, requestNewest } = state.meta;
     if (requestOldest === null) return;
-    const row = state.get<RequestRow>(keys.request(requestOldest)) as RequestRow;
+    const row = state.get(keys.request(requestOldest)) as RequestRow;
     const { atMs, calledMs = atMs } = row;
     if (atMs > oldMs || (row.open === 0 && calledMs > oldMs && calledMs <= atMs + SHORT_RUN_MS)) return;
     state.delete(keys.request(requestOldest));
@@ -146,7 +146,7 @@ function append(state: State, scope: string, row: RequestRow): void {
   const { requests, refusals, requestOldest, requestNewest } = state.meta;
   if (requestNewest !== null) {
     const key = keys.request(requestNewest);
-    state.put(key, { ...(state.get<RequestRow>(key) as RequestRow), newer: scope });
+    state.put(key, { ...(state.get(key) as RequestRow), newer: scope });
   }
   state.put(keys.request(scope), row);
   state.meta = {

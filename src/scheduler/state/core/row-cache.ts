@@ -2,6 +2,7 @@
 
 import { Ring } from '../../../actors/ring.ts';
 import { isRequestedCause } from '../../../jobs/run.ts';
+import { rangeOf } from '../model/row-keys.ts';
 import type { StateRow } from '../model/state-row.ts';
 import type { Cell } from './cell.ts';
 
@@ -79,12 +80,14 @@ export class RowCache {
   }
 }
 
+const [[SCHEDULE], [PAGE], [PAYLOAD]] = [rangeOf('schedule'), rangeOf('page'), rangeOf('payload')];
+
 function kindOf({ key, row }: Cell): Kind {
   if (isLive(row)) return 'live';
   if (row?.type === 'run' && isRequestedCause(row.cause)) return 'enqueued';
-  if (key.startsWith('schedule/')) return 'schedule';
-  if (key.startsWith('page/')) return 'page';
-  return key.startsWith('payload/') ? 'payload' : 'other';
+  if (key.startsWith(SCHEDULE)) return 'schedule';
+  if (key.startsWith(PAGE)) return 'page';
+  return key.startsWith(PAYLOAD) ? 'payload' : 'other';
 }
 
 function isLive(row: StateRow | null | undefined): boolean {

@@ -4,7 +4,7 @@
  */
 
 import { type ExecutionIdParts, isOrderedRunId, parseExecutionId, partsOfRun, uidKey } from '../../../jobs/ids.ts';
-import { keys } from '../model/row-keys.ts';
+import { type KeyOfKind, keys } from '../model/row-keys.ts';
 import type { ExecutionRow } from '../model/rows.ts';
 import { countRun } from '../model/run-counts.ts';
 import { historyEntry, historyText } from '../model/run-history.ts';
@@ -32,7 +32,7 @@ export function storeRun(applying: Writing, run: RunRow, isNew = false): void {
 
 /** The caller removes the run's further rows, and its entry in the job's history. */
 export function deleteRun(applying: Writing, id: string): void {
-  const before = applying.state.replace<RunRow>(keys.runById(id), null);
+  const before = applying.state.replace(keys.runById(id), null);
   if (before !== undefined) reindex(applying, before, undefined);
 }
 
@@ -50,7 +50,7 @@ type Patch = RunNotes &
 
 /** Changes fields that no index depends on. */
 export function patchRun(state: State, uid: string, key: string, change: Patch): RunRow {
-  const row = state.get<RunRow>(keys.run(uid, key));
+  const row = state.get(keys.run(uid, key));
   if (row === undefined) throw new Error(`job ${uidKey(uid)} has no run ${key}`);
   const listed = row.number === undefined ? undefined : historyEntry(state, uid, row.number);
   if (listed?.seal !== undefined) {
@@ -69,7 +69,7 @@ export function storeAttempt(
   row: ExecutionRow,
   { ordinal, attempt }: Omit<ExecutionIdParts, 'run'> = parseExecutionId(row.id) as ExecutionIdParts,
 ): Pick<Run, 'attempts' | 'attempt'> {
-  const keyOf = (number: number): string => keys.execution(...partsOfRun(run.id), ordinal, number);
+  const keyOf = (number: number): KeyOfKind<'execution'> => keys.execution(...partsOfRun(run.id), ordinal, number);
   const attempts = Math.max(run.attempts, attempt);
   const isNew = row.state === 'assigned';
   if (ordinal === 0) {

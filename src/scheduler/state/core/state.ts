@@ -12,9 +12,10 @@ import type { Storage } from '../../../store/storage.ts';
 import { checkLevel, FORMAT_2_LEVEL, KNOWN_LEVEL } from '../model/feature-level.ts';
 import { decodeRow, encodeRow } from '../model/row-bytes.ts';
 import { keys } from '../model/row-keys.ts';
-import type { MetaRow } from '../model/rows.ts';
+import type { IndexRow, MetaRow } from '../model/rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../model/settings.ts';
 import type { StateRow } from '../model/state-row.ts';
+import { type RowAt, type RowKey } from '../model/state-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { type Cell, decodeStored, encodeCell, rowOf, setRow } from './cell.ts';
 import { IndexWriter } from './index-writer.ts';
@@ -76,20 +77,20 @@ export class State extends Overlay {
     return this.meta.limits ?? [];
   }
 
-  get<RowType extends StateRow>(key: string): RowType | undefined {
-    return (rowOf(this.cell(key)) ?? undefined) as RowType | undefined;
+  get<Key extends string>(key: Key): RowAt<Key> | undefined {
+    return (rowOf(this.cell(key)) ?? undefined) as RowAt<Key> | undefined;
   }
 
   has(key: string): boolean {
     return this.cell(key).row !== null;
   }
 
-  put(key: string, row: StateRow): void {
+  put<Key extends string>(key: Key, row: RowAt<Key>): void {
     this.#change(this.cell(key), row);
   }
 
   /** Inserts a new row, and throws if the key is taken. `isUnique` skips the disk read, for a key that cannot be in use. */
-  create(key: string, row: StateRow, isUnique = false): void {
+  create<Key extends string>(key: Key, row: RowAt<Key>, isUnique = false): void {
     const cell = this.cachedCell(key) ?? this.addCell(key, isUnique ? undefined : this.read(key));
     if (cell.row !== null) throw new Error(`row ${key} already exists`);
     this.#change(cell, row);
@@ -100,9 +101,9 @@ export class State extends Overlay {
   }
 
   /** Like `put`, and returns the previous row. */
-  replace<RowType extends StateRow>(key: string, row: RowType | null): RowType | undefined {
+  replace<Key extends string>(key: Key, row: RowAt<Key> | null): RowAt<Key> | undefined {
     const cell = this.cell(key);
-    const before = (rowOf(cell) ?? undefined) as RowType | undefined;
+    const before = (rowOf(cell) ?? undefined) as RowAt<Key> | undefined;
     this.#change(cell, row);
     return before;
   }
@@ -136,7 +137,7 @@ export class State extends Overlay {
   }
 
   /** Like `delete`, but skips the disk read because the caller supplies the exact row. */
-  remove(key: string, row: StateRow): void {
+  remove<Key extends string>(key: Key, row: RowAt<Key>): void {
     this.#change(this.cachedCell(key) ?? this.addCell(key, encodeRow(row)), null);
   }
 
@@ -159,7 +160,7 @@ export class State extends Overlay {
   }
 
   /** Returns a sorted index, for use until the entry ends or is rolled back. */
-  index(key: string): IndexWriter {
+  index(key: RowKey<IndexRow>): IndexWriter {
     let index = this.#indexes.get(key);
     if (index === undefined) {
       index = new IndexWriter(this, key);

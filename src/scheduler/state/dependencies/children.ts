@@ -8,7 +8,7 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, NameRow, OrphansRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
 import { NEW_STATUS } from '../model/status-row.ts';
 
 /** Jobs with `@reboot` are listed as children of this name, which no job can have. */
@@ -55,7 +55,7 @@ export function findDependencyCycle(state: State, job: Job): string | undefined 
   for (const one of ancestors.keys()) {
     if (one === job.name) return `descends from '${job.name}' itself: ${formatCycle(ancestors, one)}`;
     if (ancestors.size > ANCESTORS_MAX) return `has more than ${ANCESTORS_MAX} jobs above it`;
-    const uid = state.get<NameRow>(keys.name(one))?.uid;
+    const uid = state.get(keys.name(one))?.uid;
     const parents = uid === undefined ? [] : triggersOf((jobRow(state, uid) as JobRow).job).parents;
     for (const parent of parents) if (!ancestors.has(parent)) ancestors.set(parent, one);
   }
@@ -71,12 +71,12 @@ function formatCycle(childOf: ReadonlyMap<string, string>, name: string): string
 }
 
 export function childrenOf({ state }: Pick<ApplyContext, 'state'>, parent: string): readonly string[] {
-  const name = state.get<NameRow>(keys.name(parent));
+  const name = state.get(keys.name(parent));
   return name === undefined ? orphansOf(state, parent) : statusRow(state, name.uid).children;
 }
 
 function storeChildren({ state }: ApplyContext, parent: string, children: readonly string[]): void {
-  const name = state.get<NameRow>(keys.name(parent));
+  const name = state.get(keys.name(parent));
   if (name === undefined) storeOrphans(state, parent, children);
   else patchStatus(state, name.uid, { children });
 }
@@ -84,7 +84,7 @@ function storeChildren({ state }: ApplyContext, parent: string, children: readon
 /** Orphans are rare, and checking their count first saves a disk read for each new job. */
 function orphansOf(state: State, name: string): readonly string[] {
   if (state.meta.orphans === 0) return [];
-  return state.get<OrphansRow>(keys.orphans(name))?.children ?? [];
+  return state.get(keys.orphans(name))?.children ?? [];
 }
 
 function storeOrphans(state: State, name: string, children: readonly string[]): void {

@@ -9,7 +9,7 @@ import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { RunRow } from '../model/run-row.ts';
-import { NEW_STATUS, type ParentRunEnd, type StatusRow } from '../model/status-row.ts';
+import { NEW_STATUS, type ParentRunEnd } from '../model/status-row.ts';
 
 /** Records a parent's ended run. Returns the parent runs that start the job now, or null if it does not start. */
 export function recordParentEnd(
@@ -53,7 +53,7 @@ export function parentRunsSince(
   sinceMs: number,
 ): readonly ParentRunEnd[] | null {
   const { parents, isOneEnough } = triggersOf(job);
-  const { arrived } = source.get<StatusRow>(keys.status(uid)) ?? NEW_STATUS;
+  const { arrived } = source.get(keys.status(uid)) ?? NEW_STATUS;
   const matching = arrived.filter((arrival) => (arrival.forMs ?? arrival.atMs) >= sinceMs && isNeeded(job, arrival));
   return matching.length >= (isOneEnough ? Math.min(1, parents.length) : parents.length) ? matching : null;
 }

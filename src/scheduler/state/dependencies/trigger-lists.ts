@@ -60,7 +60,7 @@ function takeTurn(applying: ApplyContext, uid: string, notify: Notify): void {
   const { state } = applying;
   const number = listOf(applying, uid)?.first;
   if (number === undefined) return;
-  const trigger = state.get<TriggerRow>(keys.trigger(uid, number)) as TriggerRow;
+  const trigger = state.get(keys.trigger(uid, number)) as TriggerRow;
   const children = notify(trigger);
   if (children.length > 0) state.put(keys.trigger(uid, number), { ...trigger, children });
   else state.delete(keys.trigger(uid, number));
@@ -73,7 +73,7 @@ function takeTurn(applying: ApplyContext, uid: string, notify: Notify): void {
 }
 
 function listOf({ state }: ApplyContext, uid: string): TriggerListRow | undefined {
-  return state.get<TriggerListRow>(keys.triggers(uid));
+  return state.get(keys.triggers(uid));
 }
 
 function addTurn({ work }: ApplyContext, uid: string): void {

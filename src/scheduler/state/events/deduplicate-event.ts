@@ -10,7 +10,7 @@ import { definedFields } from '../../../base/defined-fields.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { callOf, REUSED_ID, storedResponse, storeResponse } from '../core/idempotency.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import type { EventRun, RequestKey, RequestRow, RunOutcome } from '../model/intent.ts';
+import type { EventRun, RequestKey, RunOutcome } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 
 /** Calls `start` if the event is new, with the scope under which its response is then stored. */
@@ -46,7 +46,7 @@ export function deduplicateEvent(
 
 /** False if either subject is unknown, as with `Nats-Msg-Id`. */
 function hasOtherSubject({ state }: ApplyContext, { scope }: RequestKey, subjectHash: string | undefined): boolean {
-  const answer = state.get<RequestRow>(keys.request(scope))?.answer;
+  const answer = state.get(keys.request(scope))?.answer;
   const stored = answer?.type === 'run' ? answer.subjectHash : undefined;
   return stored !== undefined && subjectHash !== undefined && stored !== subjectHash;
 }

@@ -16,7 +16,7 @@ import { type Applied, type ApplyContext, jobNamed, patchStatus, refused, status
 import type { State } from '../core/state.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal, StagedPart } from '../model/intent.ts';
-import type { PayloadEntry, PayloadPartRow, PayloadsRow } from '../model/payload-rows.ts';
+import type { PayloadEntry, PayloadPartRow } from '../model/payload-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { hasEnded, type RunRow } from '../model/run-row.ts';
@@ -186,7 +186,7 @@ function evictFor(applying: ApplyContext, uid: string, id: string): void {
   const excess = excessOf(entriesOf(state, uid).filter((entry) => entry.runs.length > 0 || entry.id === id));
   for (const entry of evictionOrder(state, uid, excess, () => false)) {
     const key = entry.runs.at(-1) as string;
-    const last = state.get<RunRow>(keys.run(uid, key));
+    const last = state.get(keys.run(uid, key));
     const isFailed = last !== undefined && hasEnded(last) && isProblem(last.phase);
     const counter = isFailed ? 'evictedFailedPayloads' : 'evictedOtherPayloads';
     deletePayload(applying, uid, entry.id);
@@ -220,7 +220,7 @@ function evictionOrder(
   const chosen = new Set<PayloadEntry>();
   for (const sparesFailures of [true, false]) {
     const isEvictable = (key: string): boolean => {
-      const run = state.get<RunRow>(keys.run(uid, key));
+      const run = state.get(keys.run(uid, key));
       return run === undefined ? key !== FOLLOW_UP : hasEnded(run) && !(sparesFailures && isProblem(run.phase));
     };
     for (const entry of entriesOf(state, uid)) {
@@ -281,5 +281,5 @@ function entryOf(state: State, uid: string, id: string): PayloadEntry | undefine
 }
 
 function entriesOf(state: State, uid: string): readonly PayloadEntry[] {
-  return state.get<PayloadsRow>(keys.payloads(uid))?.payloads ?? [];
+  return state.get(keys.payloads(uid))?.payloads ?? [];
 }

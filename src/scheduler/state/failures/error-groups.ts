@@ -5,7 +5,7 @@ import { errorPattern, type FailureCause, failureCause } from '../../../jobs/run
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { lastExecutions } from '../history/large-run.ts';
-import type { ErrorGroup, ErrorsRow } from '../model/failure-rows.ts';
+import type { ErrorGroup } from '../model/failure-rows.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { type RowSource, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
@@ -59,7 +59,7 @@ export function leaveGroup(state: State, uid: string, id: string): void {
 }
 
 export function groupsOf(source: Pick<RowSource, 'get'>, uid: string): readonly ErrorGroup[] {
-  return source.get<ErrorsRow>(keys.errors(uid))?.groups ?? [];
+  return source.get(keys.errors(uid))?.groups ?? [];
 }
 
 function storeGroups(state: State, uid: string, groups: readonly ErrorGroup[]): void {

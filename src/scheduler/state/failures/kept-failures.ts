@@ -83,13 +83,13 @@ export function keptFailure(
 ): FailureRow | undefined {
   // Rows before the oldest failure are waiting to be purged.
   if (number === null || number === undefined || oldestFailure === null || number < oldestFailure) return undefined;
-  const row = state.get<FailureRow>(keys.failure(uid, number));
+  const row = state.get(keys.failure(uid, number));
   return row?.isPurged === true ? undefined : row;
 }
 
 /** Removes a kept failure, but not its run. */
 export function removeFailure(state: State, uid: string, number: number): FailureRow {
-  const row = state.get<FailureRow>(keys.failure(uid, number)) as FailureRow;
+  const row = state.get(keys.failure(uid, number)) as FailureRow;
   const { older, newer } = row;
   const { failedRuns, interruptedRuns, interruptedThrough, oldestFailure, newestFailure } = statusRow(state, uid);
   state.delete(keys.failure(uid, number));
@@ -109,7 +109,7 @@ export function removeFailure(state: State, uid: string, number: number): Failur
 /** Removes all of a job's failures in constant time. The caller must store the result in the job's `PurgeRow`. */
 export function detachFailures(state: State, uid: string): Pick<PurgeRow, 'failureHead'> {
   const { oldestFailure, newestFailure } = statusRow(state, uid);
-  const { failureHead } = state.get<PurgeRow>(keys.purge(uid)) ?? {};
+  const { failureHead } = state.get(keys.purge(uid)) ?? {};
   if (oldestFailure === null || newestFailure === null) return failureHead === undefined ? {} : { failureHead };
   // Continue with the rows of a purge that is still in progress. A broken list must not prevent a job's deletion.
   if (failureHead !== undefined && state.has(keys.failure(uid, newestFailure)))
@@ -127,7 +127,7 @@ export function detachFailures(state: State, uid: string): Pick<PurgeRow, 'failu
 
 export function patchFailure(state: State, uid: string, number: number, change: Partial<FailureRow>): void {
   const key = keys.failure(uid, number);
-  const row = state.get<FailureRow>(key);
+  const row = state.get(key);
   if (row === undefined) throw new Error(`${key} is missing`);
   state.put(key, { ...row, ...change });
 }

@@ -11,8 +11,6 @@ import { type ApplyContext, type AttemptTally, findStatus, jobRow } from '../cor
 import type { Mutable, State } from '../core/state.ts';
 import {
   type Activity,
-  type ActivityPageRow,
-  type ActivityRow,
   depthOf,
   type Flow,
   type Latency,
@@ -99,7 +97,7 @@ function activityOfEntry(
 }
 
 function addActivity(state: State, uid: string, activity: Activity): void {
-  const row = state.get<ActivityRow>(keys.activity(uid));
+  const row = state.get(keys.activity(uid));
   const open = [...(row?.open ?? [])];
   let added = activity;
   for (const [level, resolution] of RESOLUTIONS.entries()) {
@@ -117,6 +115,6 @@ function addActivity(state: State, uid: string, activity: Activity): void {
 function storeClosed(state: State, uid: string, { stepMs, pageMs, slots }: Resolution, closed: Activity): void {
   const fromMs = startOfInterval(closed[0], pageMs);
   const key = keys.activityPage(uid, stepMs, (fromMs / pageMs) % slots);
-  const kept = state.get<ActivityPageRow>(key)?.intervals.filter(([firstMs]) => firstMs >= fromMs) ?? [];
+  const kept = state.get(key)?.intervals.filter(([firstMs]) => firstMs >= fromMs) ?? [];
   state.put(key, { type: 'activity-page', intervals: [...kept, closed] });
 }

@@ -73,7 +73,7 @@ export function resolveFire(
   },
 ): void {
   const { state, index, events } = applying;
-  const open = state.get<FireRow>(keys.fire(uid, scheduledMs));
+  const open = state.get(keys.fire(uid, scheduledMs));
   if (open === undefined || open.outcome !== 'open') return;
   events.push({ type: 'fired', uid, firstMs: scheduledMs, count: 1, outcome: end.outcome, reason: end.reason });
   storeMerged(state, uid, { ...open, ...end, lastIndex: index });
@@ -143,7 +143,7 @@ export function canMerge(left: Kind, right: Kind): boolean {
 }
 
 function fireRow(state: State, uid: string, firstMs: number): FireRow {
-  const row = state.get<FireRow>(keys.fire(uid, firstMs));
+  const row = state.get(keys.fire(uid, firstMs));
   if (row === undefined) throw new Error(`job ${uid} has no fire row ${firstMs}`);
   return row;
 }
@@ -163,7 +163,7 @@ export function greatest(left: number | null, right: number | null): number | nu
 
 /** Whether the range is still as the leader saw it. */
 export function isRangeUnchanged(state: State, uid: string, { firstMs, count }: BackfillPosition): boolean {
-  const fire = state.get<FireRow>(keys.fire(uid, firstMs));
+  const fire = state.get(keys.fire(uid, firstMs));
   return fire !== undefined && fire.outcome !== 'open' && fire.count === count;
 }
 
@@ -174,7 +174,7 @@ export function splitForBackfill(
   scheduledMs: number,
   { firstMs, before, after }: BackfillPosition,
 ): void {
-  const fire = state.get<FireRow>(keys.fire(uid, firstMs)) as FireRow;
+  const fire = state.get(keys.fire(uid, firstMs)) as FireRow;
   if (before !== null) {
     state.put(keys.fire(uid, firstMs), { ...fire, lastMs: before.lastMs, count: before.count, newer: scheduledMs });
   }
@@ -194,13 +194,13 @@ export function splitForBackfill(
     patchStatus(state, uid, { fireHead: newestMs });
     return;
   }
-  const newer = state.get<FireRow>(keys.fire(uid, fire.newer)) as FireRow;
+  const newer = state.get(keys.fire(uid, fire.newer)) as FireRow;
   state.put(keys.fire(uid, fire.newer), { ...newer, older: newestMs });
 }
 
 /** Records an ended backfill, and merges its time with matching neighbours. */
 export function endBackfill({ state, index }: ApplyContext, uid: string, { scheduledAtMs, phase: end }: RunRow): void {
-  const fire = scheduledAtMs === null ? undefined : state.get<FireRow>(keys.fire(uid, scheduledAtMs));
+  const fire = scheduledAtMs === null ? undefined : state.get(keys.fire(uid, scheduledAtMs));
   if (fire?.fills === undefined) return;
   const { fills, ...rest } = fire;
   const isMadeUp = end === 'succeeded' || fire.isMadeUp === true;
@@ -240,7 +240,7 @@ export function lastTriggerMs(state: State, uid: string): number {
 
 export function newestFire(state: State, uid: string): FireRow | undefined {
   const { fireHead } = statusRow(state, uid);
-  return fireHead === null ? undefined : state.get<FireRow>(keys.fire(uid, fireHead));
+  return fireHead === null ? undefined : state.get(keys.fire(uid, fireHead));
 }
 
 /** Returns the run's time in the fire history, or null if it has none, as for a manual run. */

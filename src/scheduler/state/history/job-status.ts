@@ -12,7 +12,6 @@ import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
 import type { LastFailure, StatusRow } from '../model/status-row.ts';
-import type { WorkflowListsRow } from '../model/workflow-rows.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
 
 /** Null leaves the status unchanged. */
@@ -50,7 +49,7 @@ export function statusAfterRun(
 /** Whether the run is for an earlier time than the job's latest missed time or workflow run. */
 function isOutdated(state: State, uid: string, { fireHead }: StatusRow, run: RunRow): boolean {
   if (logicalTimeOf(run) === null || !hasFeature(state, 'logical-recovery')) return false;
-  const workflowMs = state.get<WorkflowListsRow>(keys.workflows(uid))?.latest?.logicalMs;
+  const workflowMs = state.get(keys.workflows(uid))?.latest?.logicalMs;
   // The missed times of a dependent job are those of its triggers, not logical times.
   const missedMs = run.cause === CAUSE.backfill ? newestMiss(state, uid, fireHead)?.lastMs : undefined;
   return isBefore(state, run, workflowMs) || isBefore(state, run, missedMs);

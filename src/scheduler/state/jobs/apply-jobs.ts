@@ -40,7 +40,7 @@ import type { Closing, Command, JobPut, Opening, Replan } from '../model/command
 import type { JobResult, Refusal } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { FireRow, JobRow, NameRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
 import { runCounts } from '../model/run-counts.ts';
 import { NEW_STATUS } from '../model/status-row.ts';
 import type { JobView } from '../model/views.ts';
@@ -120,7 +120,7 @@ function putOne(
 ): Exclude<JobResult, { type: 'later' }> {
   const { state, index } = applying;
   const job = fullJob(short);
-  const known = state.get<NameRow>(keys.name(job.name));
+  const known = state.get(keys.name(job.name));
   const before = known && jobRow(state, known.uid);
   const isNoOp = skipsUnchanged && before !== undefined && isUnchanged(before, job, opening);
   if (!isNoOp && (known?.uid ?? null) !== (closing?.uid ?? null)) throw new StaleCommand();
@@ -171,7 +171,7 @@ function versionConflict(
 
 export function toggleJob(applying: ApplyContext, command: Extract<Command, { type: 'toggle-job' }>): Applied {
   const { state } = applying;
-  const name = state.get<NameRow>(keys.name(command.name));
+  const name = state.get(keys.name(command.name));
   if (name === undefined) return refused('not-found', noSuch('job', command.name));
   if (name.uid !== command.closing.uid) throw new StaleCommand();
   const row = jobRow(state, name.uid) as JobRow;
@@ -186,7 +186,7 @@ export function toggleJob(applying: ApplyContext, command: Extract<Command, { ty
 
 export function deleteJob(applying: ApplyContext, command: Extract<Command, { type: 'delete-job' }>): Applied {
   const { state } = applying;
-  const name = state.get<NameRow>(keys.name(command.name));
+  const name = state.get(keys.name(command.name));
   if (name === undefined) return refused('not-found', noSuch('job', command.name));
   if (name.uid !== command.uid) throw new StaleCommand();
   const row = jobRow(state, name.uid) as JobRow;
@@ -238,7 +238,7 @@ function deletedView({
 
 /** Records a refusal decided by the leader, provided the job it saw is still current. */
 export function refuse({ state }: ApplyContext, command: Extract<Command, { type: 'refuse' }>): Applied {
-  const uid = state.get<NameRow>(keys.name(command.name))?.uid ?? null;
+  const uid = state.get(keys.name(command.name))?.uid ?? null;
   if (uid !== command.uid) throw new StaleCommand();
   return refused('not-found', command.message);
 }
@@ -293,7 +293,7 @@ function reopenJob(
   for (const item of closing.items) applyFireItem(applying, item);
 
   const { nextMs, fireHead } = statusRow(state, uid);
-  const newest = fireHead === null ? undefined : state.get<FireRow>(keys.fire(uid, fireHead));
+  const newest = fireHead === null ? undefined : state.get(keys.fire(uid, fireHead));
   if (newest?.generation === row.generation) {
     state.put(keys.generation(uid, row.generation), {
       type: 'generation',
@@ -333,7 +333,7 @@ function reopenJob(
 function parentRefusal(state: State, job: Job, uid: string | undefined): string | undefined {
   const { parents } = triggersOf(job);
   for (const name of parents) {
-    const parent = state.get<NameRow>(keys.name(name));
+    const parent = state.get(keys.name(name));
     if (parent === undefined) return 'there is no such job';
     const siblings = statusRow(state, parent.uid).children;
     const isOneOfThem = uid !== undefined && siblings.includes(uid);

@@ -18,7 +18,6 @@ import { greatest } from '../history/fires.ts';
 import type { ImportedResults, JobResult } from '../model/intent.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { PurgeRow } from '../model/rows.ts';
 import { scheduleRemoval } from '../runs/ephemeral-jobs.ts';
 import { purge } from '../runs/purge.ts';
 
@@ -49,7 +48,7 @@ export function forgetRuns(applying: ApplyContext, name: string): Applied {
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const { finishedFirst, finishedNext, failedFirst, failedNext } = statusRow(state, row.uid);
   // An earlier purge may still be in progress.
-  const left = state.get<PurgeRow>(keys.purge(row.uid));
+  const left = state.get(keys.purge(row.uid));
   state.put(keys.purge(row.uid), {
     type: 'purge',
     finishedFirst: left?.finishedFirst ?? finishedFirst,

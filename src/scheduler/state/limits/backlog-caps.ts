@@ -9,8 +9,7 @@ import type { RunOverrides } from '../../../jobs/run.ts';
 import type { State } from '../core/state.ts';
 import type { Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
-import { NEW_STATUS, type StatusRow } from '../model/status-row.ts';
-import type { TriggerListRow } from '../model/workflow-rows.ts';
+import { NEW_STATUS } from '../model/status-row.ts';
 
 /** The cap on a job's delayed runs if it has no `max_backlog`. */
 const DELAYED_MAX = 2_000_000;
@@ -80,9 +79,8 @@ function whyFull(state: State, owner: Owner, run: NewRun): string | undefined {
 
 /** `ends`: ended runs whose children have not all been notified (`trigger-lists.ts`). */
 function backlogOf(state: State, { uid }: Owner): Record<'waiting' | 'delayed' | 'ends', number> {
-  const status = (uid === undefined ? undefined : state.get<StatusRow>(keys.status(uid))) ?? NEW_STATUS;
-  const list =
-    uid === undefined || status.children.length === 0 ? undefined : state.get<TriggerListRow>(keys.triggers(uid));
+  const status = (uid === undefined ? undefined : state.get(keys.status(uid))) ?? NEW_STATUS;
+  const list = uid === undefined || status.children.length === 0 ? undefined : state.get(keys.triggers(uid));
   const ends = list === undefined ? 0 : list.next - list.first;
   return { waiting: status.waitingRuns + status.backoffRuns, delayed: status.delayedRuns, ends };
 }

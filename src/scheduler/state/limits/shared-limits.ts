@@ -12,7 +12,7 @@ import { patchRun, storeAttempt } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, HeldRow } from '../model/rows.ts';
+import type { ExecutionRow } from '../model/rows.ts';
 import { findAttempt } from '../model/run-lookup.ts';
 import type { RunRow } from '../model/run-row.ts';
 
@@ -106,7 +106,7 @@ export function orphanUnits(state: State, { id, holds }: RunRow, attempts: reado
 export function holdsOrphanedUnits(state: State, execution: string): boolean {
   const run = parseExecutionId(execution)?.run;
   if (run === undefined) return false;
-  return state.has(keys.held(run)) || state.get<RunRow>(keys.run(...partsOfRun(run)))?.holds !== undefined;
+  return state.has(keys.held(run)) || state.get(keys.run(...partsOfRun(run)))?.holds !== undefined;
 }
 
 /** Handles a finished attempt of a deleted job, whose run may have been removed already. */
@@ -116,7 +116,7 @@ export function endOrphan(state: State, run: string, { execution, outcome }: Fin
     patchRun(state, ...partsOfRun(run), storeAttempt(state, found.run, { ...found.row, state: outcome }));
   if (!state.has(keys.open(execution))) return;
   state.delete(keys.open(execution));
-  const held = state.get<HeldRow>(keys.held(run));
+  const held = state.get(keys.held(run));
   if (held === undefined) return;
   if (held.attempts > 1) return state.put(keys.held(run), { ...held, attempts: held.attempts - 1 });
   state.delete(keys.held(run));

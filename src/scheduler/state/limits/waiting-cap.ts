@@ -6,7 +6,6 @@
  */
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { Refusal } from '../model/intent.ts';
-import type { AdmittedRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 
 /** Returns the refusal of runs that would wait, or undefined if there is room for them. */
@@ -22,5 +21,5 @@ export function countAdmitted({ state, cap }: ApplyContext, runs: number): void 
 }
 
 export function admittedRuns(source: Pick<ApplyContext['state'], 'get'>, counter: string): number {
-  return source.get<AdmittedRow>(keys.admitted(counter))?.runs ?? 0;
+  return source.get(keys.admitted(counter))?.runs ?? 0;
 }

@@ -1,22 +1,16 @@
 /** Looks up backfills and their remaining times. */
 
 import { parseBackfillId } from '../../../jobs/ids.ts';
-import {
-  type BackfillListRow,
-  type BackfillPartRow,
-  type BackfillRow,
-  hasTimesLeft,
-  TIMES_PER_PART,
-} from './backfill-rows.ts';
+import { type BackfillListRow, type BackfillRow, hasTimesLeft, TIMES_PER_PART } from './backfill-rows.ts';
 import { type KeyOfKind, keys } from './row-keys.ts';
 import type { RowLookup } from './state-row.ts';
 
 export function findBackfill(source: RowLookup, id: string): BackfillRow | undefined {
-  return parseBackfillId(id) === undefined ? undefined : source.get<BackfillRow>(keys.backfill(id));
+  return parseBackfillId(id) === undefined ? undefined : source.get(keys.backfill(id));
 }
 
 export function backfillsOf(source: RowLookup, uid: string): BackfillListRow {
-  return source.get<BackfillListRow>(keys.backfills(uid)) ?? { type: 'backfills', active: [], ended: [] };
+  return source.get(keys.backfills(uid)) ?? { type: 'backfills', active: [], ended: [] };
 }
 
 export function activeBackfills(source: RowLookup, uid: string): readonly BackfillRow[] {
@@ -27,7 +21,7 @@ export function activeBackfills(source: RowLookup, uid: string): readonly Backfi
 export function* timesLeft(source: RowLookup, row: BackfillRow): Iterable<number> {
   if (!hasTimesLeft(row)) return;
   for (let at = row.started; at < row.total; at += TIMES_PER_PART - (at % TIMES_PER_PART))
-    yield* source.get<BackfillPartRow>(keyOfPart(row.id, at))?.times.slice(at % TIMES_PER_PART) ?? [];
+    yield* source.get(keyOfPart(row.id, at))?.times.slice(at % TIMES_PER_PART) ?? [];
 }
 
 /** The key of the part that holds the time or result at `position`. */

@@ -5,7 +5,7 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import type { StateEvent } from './event.ts';
 import type { FinishedRun } from './intent.ts';
 import { keys } from './row-keys.ts';
-import type { ExecutionRow, FireRow, JobRow, MetaRow, NameRow } from './rows.ts';
+import type { ExecutionRow, FireRow, JobRow, MetaRow } from './rows.ts';
 import { attemptOf } from './run-lookup.ts';
 import { numberOfAttempt, type RunRow, reasonOf, stateOf } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
@@ -26,7 +26,7 @@ export function jobView(
   row: JobRow,
   status = source.get(keys.status(row.uid)) as StatusRow,
 ): JobView {
-  const dependentJobs = status.children.flatMap((uid) => source.get<JobRow>(keys.job(uid))?.job.name ?? []);
+  const dependentJobs = status.children.flatMap((uid) => source.get(keys.job(uid))?.job.name ?? []);
   return {
     uid: row.uid,
     job: row.job,
@@ -78,7 +78,7 @@ function parentsView(
 }
 
 function newestTriggers(source: RowSource, uid: string, { fireHead }: StatusRow): Pick<JobView, 'triggered'> {
-  const fire = fireHead === null ? undefined : source.get<FireRow>(keys.fire(uid, fireHead));
+  const fire = fireHead === null ? undefined : source.get(keys.fire(uid, fireHead));
   if (fire?.isTrigger !== true) return {};
   const { firstMs, lastMs, count, outcome, reason } = fire;
   return { triggered: { firstMs, lastMs, count, outcome, reason } };
@@ -97,10 +97,10 @@ function endOf({ untilMs }: Pause): number {
 }
 
 function parentStatus(source: RowSource, name: string): NonNullable<JobView['parentStatus']> {
-  const uid = source.get<NameRow>(keys.name(name))?.uid;
-  const parent = uid === undefined ? undefined : source.get<JobRow>(keys.job(uid));
+  const uid = source.get(keys.name(name))?.uid;
+  const parent = uid === undefined ? undefined : source.get(keys.job(uid));
   if (parent === undefined) return 'missing';
-  return parent.job.disabled ? 'disabled' : (source.get<StatusRow>(keys.status(parent.uid)) as StatusRow).status;
+  return parent.job.disabled ? 'disabled' : (source.get(keys.status(parent.uid)) as StatusRow).status;
 }
 
 /** How far `newestMiss` looks past history rows whose runs have not started. Beyond that, no miss is reported. */
@@ -109,7 +109,7 @@ const FIRES_EXAMINED_MAX = 3;
 export function newestMiss(source: RowSource, uid: string, fireHead: number | null): MissView | null {
   let key = fireHead;
   for (let examined = 0; key !== null && examined < FIRES_EXAMINED_MAX; examined += 1) {
-    const fire: FireRow | undefined = source.get<FireRow>(keys.fire(uid, key));
+    const fire: FireRow | undefined = source.get(keys.fire(uid, key));
     if (fire === undefined) return null;
     const { outcome, firstMs, lastMs, count, reason, isMadeUp } = fire;
     if (outcome !== 'open') return outcome === 'missed' && !isMadeUp ? { firstMs, lastMs, count, reason } : null;
@@ -204,7 +204,7 @@ export function finishedRunOf(
 }
 
 function viewOfJob(source: RowSource, uid: string): JobView | null {
-  const row = source.get<JobRow>(keys.job(uid));
+  const row = source.get(keys.job(uid));
   return row === undefined ? null : jobView(source, row);
 }
 

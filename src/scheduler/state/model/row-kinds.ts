@@ -21,7 +21,7 @@ export interface RowKind<Type extends StateRow['type'] = StateRow['type'], Key =
   /** The key, or a function that builds it. */
   readonly key: Key;
   /**
-   * A full backup has all rows. A restore copies them, unless they are `rebuilt` from others or `skipped`. `jobs-only` rows
+   * A full backup has all rows. A restore copies them, unless they are `rebuilt` by special rules or `skipped`. `jobs-only` rows
    * are also in backups of that kind.
    */
   readonly backup: 'copied' | 'jobs-only' | 'rebuilt' | 'skipped';
@@ -187,7 +187,9 @@ export const ROW_KINDS = {
   // The cluster.
   meta: ofCluster('meta', 'kept', 'meta', { backup: 'jobs-only' }),
   calendar: ofCluster('record', 'kept', (name: string) => `calendar/${escaped(name)}`, { backup: 'jobs-only' }),
-  request: ofCluster('request', 'expires', (scope: string) => `request/${scope}`, { backup: 'skipped' }),
+  request: ofCluster('request', 'expires', (scope: string) => `request/${scope}`, { backup: 'rebuilt' }),
+  /** A part of a large row that is being restored. No backup is taken meanwhile. */
+  restorePart: ofCluster('payload', 'kept', (number: number) => `restore-part/${padded(number, 5)}`),
   /** A further page of a sorted index, whose owner and lifetime it shares. */
   page: ofCluster('index', 'expires', (index: string, entry: string) => `page/${index}/${entry}`),
 };

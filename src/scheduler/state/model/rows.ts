@@ -1,5 +1,5 @@
 /**
- * The basic row types of the replicated state, a key-value store. `state-row.ts` lists all row types, and `row-keys.ts`
+ * The basic row types of the replicated state, a key-value store. `state-row.ts` lists all row types, and `row-kinds.ts`
  * has their keys. `MetaRow` is the single row with the cluster-wide values.
  *
  * Keys use fixed-width job ids (uids), so one job's rows never mix with another's.

@@ -4,8 +4,8 @@
  */
 
 import { cacheLast } from '../../../base/cache-last.ts';
-import { keys, padded } from './row-keys.ts';
-import type { FinishedRow } from './rows.ts';
+import { padded } from './key-parts.ts';
+import { keys } from './row-keys.ts';
 import type { RunRow } from './run-row.ts';
 import { entriesOf, type IndexSource, readIndex } from './sorted-index.ts';
 import type { StatusRow } from './status-row.ts';
@@ -51,12 +51,12 @@ export function* retainedRuns(
   for (const text of entriesOf(source, keys.history(uid), { isReversed: true, after })) {
     const { number, run } = parse(text);
     if (number < finishedFirst) break;
-    yield { number, run: source.get<RunRow>(keys.run(uid, run)) };
+    yield { number, run: source.get(keys.run(uid, run)) };
   }
   for (let position = failedNext - 1; position >= failedFirst; position -= 1) {
-    const row = source.get<FinishedRow>(keys.failed(uid, position));
+    const row = source.get(keys.failed(uid, position));
     const number = row?.number ?? 0;
-    if (number < before) yield { number, run: row && source.get<RunRow>(keys.run(uid, row.run)) };
+    if (number < before) yield { number, run: row && source.get(keys.run(uid, row.run)) };
   }
 }
 
@@ -67,7 +67,7 @@ export function historyOf(
   { finishedFirst, failuresSinceMs }: StatusRow,
 ): { readonly allMs: number | null; readonly failuresMs: number | null } {
   const oldest = finishedFirst === 0 ? undefined : historyEntry(source, uid, finishedFirst);
-  const allMs = (oldest && (oldest.seal ?? source.get<RunRow>(keys.run(uid, oldest.run))))?.finishedMs ?? null;
+  const allMs = (oldest && (oldest.seal ?? source.get(keys.run(uid, oldest.run))))?.finishedMs ?? null;
   return { allMs, failuresMs: failuresSinceMs === null ? allMs : failuresSinceMs || null };
 }
 

@@ -6,7 +6,8 @@
 import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { isRequestedCause, type RunEnd } from '../../../jobs/run.ts';
-import { keys, padded } from './row-keys.ts';
+import { padded } from './key-parts.ts';
+import { keys } from './row-keys.ts';
 import { deadlineOf, hasEnded, isBackoff, type Run, type RunRow, stateOf, type Wait, type WaitId } from './run-row.ts';
 import { entriesOf, type IndexRange, type IndexSource, LAST, readIndex } from './sorted-index.ts';
 import { kindOfTimer } from './timer-kinds.ts';

@@ -4,12 +4,12 @@ import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow } from './rows.ts';
-import { numberOfAttempt, type Run, type RunRow, stateOf, type Wait, type WaitRow } from './run-row.ts';
+import { numberOfAttempt, type Run, type RunRow, stateOf, type Wait } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
 
 /** `id` must be a valid run ID. */
 export function findRun(source: RowLookup, id: string): RunRow | undefined {
-  return source.get<RunRow>(keys.runById(id));
+  return source.get(keys.runById(id));
 }
 
 export function stateOfRun(source: RowLookup, id: string): RunState | undefined {
@@ -18,7 +18,7 @@ export function stateOfRun(source: RowLookup, id: string): RunState | undefined 
 }
 
 export function waitOf(source: RowLookup, run: RunRow | undefined, ordinal: number | null): Wait | undefined {
-  if (run?.tally !== undefined && ordinal !== null) return source.get<WaitRow>(keys.wait(run.id, ordinal));
+  if (run?.tally !== undefined && ordinal !== null) return source.get(keys.wait(run.id, ordinal));
   return run?.wait?.ordinal === ordinal ? run.wait : undefined;
 }
 
@@ -26,7 +26,7 @@ export function waitOf(source: RowLookup, run: RunRow | undefined, ordinal: numb
 export function attemptOf(source: RowLookup, run: Run, ordinal: number, attempt: number): ExecutionRow | undefined {
   if (run.attempt === undefined || ordinal >= run.targets) return undefined;
   if (ordinal === 0 && numberOfAttempt(run.attempt) === attempt) return run.attempt;
-  return source.get<ExecutionRow>(keys.execution(...partsOfRun(run.id), ordinal, attempt));
+  return source.get(keys.execution(...partsOfRun(run.id), ordinal, attempt));
 }
 
 /** Returns undefined if `id` is not that of a retained attempt. */

@@ -5,9 +5,9 @@ import type { ScheduleRow, SchedulesRow } from './schedule-rows.ts';
 import type { RowLookup } from './state-row.ts';
 
 export function findSchedule(source: RowLookup, uid: string, key: string): ScheduleRow | undefined {
-  return source.get<ScheduleRow>(keys.schedule(uid, key));
+  return source.get(keys.schedule(uid, key));
 }
 
 export function scheduleSummary(source: RowLookup, uid: string): SchedulesRow | undefined {
-  return source.get<SchedulesRow>(keys.schedules(uid));
+  return source.get(keys.schedules(uid));
 }

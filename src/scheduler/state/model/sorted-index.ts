@@ -12,12 +12,13 @@
  */
 
 import { keys } from './row-keys.ts';
-import type { IndexRow, MetaRow } from './rows.ts';
+import type { IndexRow } from './rows.ts';
 import type { RowLookup } from './state-row.ts';
+import { type RowKey } from './state-row.ts';
 
 export interface IndexSource extends RowLookup {
   /** Absent for rows on disk, which another thread changes. */
-  index?(key: string): IndexReader;
+  index?(key: RowKey<IndexRow>): IndexReader;
 }
 
 /** Sorts after every character of an entry. */
@@ -38,13 +39,13 @@ const LEAVES_MAX = 4;
 /** Reads each page once, so it must not outlive a change that is made elsewhere. */
 export class IndexReader {
   readonly #source: IndexSource;
-  readonly #key: string;
+  readonly #key: RowKey<IndexRow>;
   /** By the entry that a page follows; '' for the root. */
   protected readonly pages = new Map<string, IndexRow>();
   /** The latest leaves found, since most operations are next to an earlier one. */
   protected leaves: Leaf[] = [];
 
-  constructor(source: IndexSource, key: string) {
+  constructor(source: IndexSource, key: RowKey<IndexRow>) {
     this.#source = source;
     this.#key = key;
   }
@@ -92,14 +93,14 @@ export class IndexReader {
   protected page(owner: string): IndexRow {
     let page = this.pages.get(owner);
     if (page === undefined) {
-      page = this.#source.get<IndexRow>(this.keyOf(owner)) ?? NO_PAGE;
+      page = this.#source.get(this.keyOf(owner)) ?? NO_PAGE;
       this.pages.set(owner, page);
     }
     return page;
   }
 
-  protected keyOf(owner: string): string {
-    return owner === '' ? this.#key : `page/${this.#key}/${owner}`;
+  protected keyOf(owner: string): RowKey<IndexRow> {
+    return owner === '' ? this.#key : keys.page(this.#key, owner);
   }
 }
 
@@ -120,11 +121,15 @@ export function positionOf(list: readonly string[], entry: string): number {
 }
 
 /** Calls `read` with one version of an index. On disk, it is called again if a flush came in between. */
-export function readIndex<Result>(source: IndexSource, key: string, read: (index: IndexReader) => Result): Result {
+export function readIndex<Result>(
+  source: IndexSource,
+  key: RowKey<IndexRow>,
+  read: (index: IndexReader) => Result,
+): Result {
   if (source.index !== undefined) return read(source.index(key));
   const root = new IndexReader(source, key);
   if (root.levels <= 1) return read(root);
-  const version = (): number | undefined => source.get<MetaRow>(keys.meta)?.appliedIndex;
+  const version = (): number | undefined => source.get(keys.meta)?.appliedIndex;
   for (;;) {
     const before = version();
     const result = read(new IndexReader(source, key));
@@ -142,7 +147,11 @@ export interface IndexRange {
 const ENTRIES_PER_DISK_READ = 128;
 
 /** Yields the entries of a range. The index may change meanwhile. */
-export function* entriesOf(source: IndexSource, key: string, range: IndexRange = {}): Generator<string, undefined> {
+export function* entriesOf(
+  source: IndexSource,
+  key: RowKey<IndexRow>,
+  range: IndexRange = {},
+): Generator<string, undefined> {
   const { prefix = '', isReversed = false } = range;
   const next = (index: IndexReader, after: string | undefined): string | undefined =>
     isReversed ? index.last(prefix, after) : index.first(prefix, after === undefined ? prefix : `${after}\0`);

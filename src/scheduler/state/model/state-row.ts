@@ -90,6 +90,9 @@ declare const ROW: unique symbol;
 /** A key that tells the compiler the type of its row. At run time it is a plain string. */
 export type RowKey<Row extends StateRow> = string & { readonly [ROW]: Row };
 
+/** A plain string, such as a key from a scan, may refer to any row. */
+export type RowAt<Key extends string> = Key extends RowKey<infer Row> ? Row : StateRow;
+
 export interface RowLookup {
-  get<Row extends StateRow>(key: string): Row | undefined;
+  get<Key extends string>(key: Key): RowAt<Key> | undefined;
 }

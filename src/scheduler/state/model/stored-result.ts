@@ -3,7 +3,6 @@
 import { compactJson } from '../../../base/json/json-parts.ts';
 import { depthOfJson, JSON_DEPTH_MAX } from '../../../base/text/json-depth.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import type { PayloadPartRow } from './payload-rows.ts';
 import { keys } from './row-keys.ts';
 import type { RunRow } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
@@ -24,6 +23,6 @@ export function withStoredResult(source: RowLookup, run: RunRow, view: Execution
 
 /** Ignores a part that an earlier attempt has left. */
 export function resultPartOf(source: RowLookup, run: RunRow, index: number): string | undefined {
-  const row = source.get<PayloadPartRow>(keys.payload(...partsOfRun(run.id), index));
+  const row = source.get(keys.payload(...partsOfRun(run.id), index));
   return row?.execution === run.attempt?.id ? row?.data : undefined;
 }

@@ -10,7 +10,7 @@
  */
 import { hashKey } from '../../../jobs/ids.ts';
 import { type StepKind, stepKindOf } from '../../../jobs/workflows/workflow.ts';
-import { keys } from './row-keys.ts';
+import { type KeyOfKind, keys } from './row-keys.ts';
 import type { StepLink, StepRow, StepRun } from './workflow-rows.ts';
 
 type InBranch = { readonly branch?: string | undefined };
@@ -39,7 +39,7 @@ export function linkTo({ job, branch }: StepPlace): StepLink {
   return branch === undefined ? job : [job, branch];
 }
 
-export function keyOfStep(workflow: string, link: StepLink): string {
+export function keyOfStep(workflow: string, link: StepLink): KeyOfKind<'step'> {
   return typeof link === 'string' ? keys.step(workflow, link) : keys.step(workflow, ...link);
 }
 

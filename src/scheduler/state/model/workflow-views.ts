@@ -42,7 +42,7 @@ const LINKED_MAX = 50;
 
 /** Returns undefined if `id` is not that of a retained workflow run. */
 export function findWorkflow(source: Rows, id: string): WorkflowRow | undefined {
-  const row = parseWorkflowId(id) === undefined ? undefined : source.get<WorkflowRow>(keys.workflow(id));
+  const row = parseWorkflowId(id) === undefined ? undefined : source.get(keys.workflow(id));
   return row?.isDropped === true ? undefined : row;
 }
 
@@ -103,7 +103,7 @@ export function ownStateOf({ endedMs, counts, notifying, matching, isCancelled }
 /** Yields the steps from the newest to the root's. */
 export function* stepsOf(source: Rows, { id, newestStep }: Pick<WorkflowRow, 'id' | 'newestStep'>): Iterable<StepRow> {
   for (let link = newestStep; link !== null; ) {
-    const step = source.get<StepRow>(keyOfStep(id, link));
+    const step = source.get(keyOfStep(id, link));
     if (step === undefined) return;
     yield step;
     link = step.older;

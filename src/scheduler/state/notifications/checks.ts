@@ -8,7 +8,7 @@
  */
 import { patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import type { Check, CheckRow } from '../model/notification-rows.ts';
+import type { Check } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 
 /** Deadlines closer than this fraction of their duration are merged, so a frequent job has few checks. */
@@ -33,7 +33,7 @@ export function takeChecks(state: State, uid: string, isOver: (check: Check) => 
 
 function checksOf(state: State, uid: string): readonly Check[] {
   const { checkMs } = statusRow(state, uid);
-  return checkMs === null ? [] : (state.get<CheckRow>(keys.check(checkMs, uid))?.checks ?? []);
+  return checkMs === null ? [] : (state.get(keys.check(checkMs, uid))?.checks ?? []);
 }
 
 function store(state: State, uid: string, checks: readonly Check[]): void {

@@ -38,8 +38,8 @@ export function settleNotifications(
 ): void {
   const { state, loggedMs } = applying;
   for (const { key, undelivered: unreached } of settled) {
-    const row = state.get<MessageRow>(key);
-    if (row === undefined) continue;
+    const row = state.get(key);
+    if (row?.type !== 'message') continue;
     state.delete(key);
     count(state, { due: -1 });
     const refused = (unreached ?? []).filter(({ isFinal }) => isFinal);
@@ -80,7 +80,7 @@ function abandon({ state, loggedMs }: ApplyContext, row: Omit<MessageRow, 'term'
   for (; dropped < DROPPED_MAX; dropped += 1) {
     const key = keys.undelivered(undeliveredFirst + dropped);
     const isExcess = undeliveredNext + 1 - undeliveredFirst - dropped > UNDELIVERED_MAX;
-    if (!isExcess && !isOld(state.get<MessageRow>(key), loggedMs)) break;
+    if (!isExcess && !isOld(state.get(key), loggedMs)) break;
     state.delete(key);
   }
   count(state, { undeliveredFirst: dropped, undeliveredNext: 1 });

@@ -11,7 +11,7 @@ import { hasFeature } from '../model/feature-level.ts';
 import type { Check, NotifiedEvent, Output } from '../model/notification-rows.ts';
 import { executionView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, FireRow, JobRow } from '../model/rows.ts';
+import type { ExecutionRow, JobRow } from '../model/rows.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
 import { addCheck, takeChecks } from './checks.ts';
 import { queueNotification } from './notification-queue.ts';
@@ -102,9 +102,7 @@ function precedesProblem(state: State, uid: string, run: RunRow): boolean {
   const { lastFailure, told, fireHead } = statusRow(state, uid);
   if (lastFailure !== null) return isBefore(state, run, lastFailure.logicalMs);
   if (run.cause !== CAUSE.backfill || !told?.isTroubled || told.failures > 0 || fireHead === null) return false;
-  return (
-    hasFeature(state, 'logical-recovery') && isBefore(state, run, state.get<FireRow>(keys.fire(uid, fireHead))?.lastMs)
-  );
+  return hasFeature(state, 'logical-recovery') && isBefore(state, run, state.get(keys.fire(uid, fireHead))?.lastMs);
 }
 
 /** A run meets the unexpired deadlines of all scheduled times up to its creation, and up to its logical time. */

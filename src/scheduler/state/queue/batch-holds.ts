@@ -18,7 +18,7 @@ export function holdResults({ state, loggedMs }: ApplyContext, uid: string, id: 
 
 export function releaseResults(applying: ApplyContext, id: string): void {
   const { state, loggedMs } = applying;
-  const { hold, ...row } = state.get<BatchRow>(keys.batch(id)) as BatchRow;
+  const { hold, ...row } = state.get(keys.batch(id)) as BatchRow;
   if (hold === undefined) return;
   const { uid, older, newer } = hold;
   state.put(keys.batch(id), row);
@@ -33,7 +33,7 @@ export function releaseResults(applying: ApplyContext, id: string): void {
 }
 
 function relink(state: State, id: string, change: Partial<BatchHold>): BatchRow {
-  const row = state.get<BatchRow>(keys.batch(id)) as BatchRow;
+  const row = state.get(keys.batch(id)) as BatchRow;
   state.put(keys.batch(id), { ...row, hold: { ...(row.hold as BatchHold), ...change } });
   return row;
 }

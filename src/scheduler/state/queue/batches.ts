@@ -13,13 +13,7 @@ import { addTimer, removeTimer } from '../core/timers.ts';
 import { admitPayload, holdForFollowUp, releaseForFollowUp } from '../events/stored-payloads.ts';
 import type { FollowUpRequest, Refusal, RunOutcome } from '../model/intent.ts';
 import { RESTORED } from '../model/meta-fields.ts';
-import {
-  type BatchMemberRow,
-  type BatchPartRow,
-  type BatchRow,
-  type FollowUp,
-  MEMBER_PREFIX,
-} from '../model/queue-rows.ts';
+import { type BatchMemberRow, type BatchRow, type FollowUp, MEMBER_PREFIX } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { type RunRow, stateOf } from '../model/run-row.ts';
@@ -76,7 +70,7 @@ export interface BatchPart {
 export function addToBatch(applying: ApplyContext, id: string, part: BatchPart): void {
   const { state, loggedMs } = applying;
   const { added, isLast } = part;
-  const row = state.get<BatchRow>(keys.batch(id));
+  const row = state.get(keys.batch(id));
   if (row === undefined) return;
   const untilMs = row.createdMs + PARTS_TIMEOUT_MS;
   if (isLast) removeTimer(applying, id, untilMs);
@@ -97,7 +91,7 @@ function listPart(applying: ApplyContext, id: string, followUp: FollowUp, part: 
 /** Makes the batch wait for an active run that the request at `place` matched. False if it does so already. */
 export function joinBatch({ state, index }: ApplyContext, batch: string, run: RunRow, place: number): boolean {
   const older = run.member;
-  const newest = older === undefined ? undefined : state.get<BatchMemberRow>(keys.member(older));
+  const newest = older === undefined ? undefined : state.get(keys.member(older));
   if (run.batch === batch || newest?.batch === batch) return false;
   const member = `${MEMBER_PREFIX}${index}x${place}`;
   state.create(keys.member(member), { type: 'member', batch, ...(older === undefined ? {} : { older }) });
@@ -117,7 +111,7 @@ export function countInBatch(applying: ApplyContext, run: RunRow): void {
 function countForMembers(applying: ApplyContext, newest: string, end: RunState): void {
   const { state, loggedMs, work } = applying;
   for (let id: string | undefined = newest; id !== undefined; work.linedUp += 1) {
-    const row = state.get<BatchMemberRow>(keys.member(id)) as BatchMemberRow;
+    const row = state.get(keys.member(id)) as BatchMemberRow;
     if (id !== newest && work.linedUp >= MEMBERS_MAX) {
       state.put(keys.member(id), { ...row, ended: { state: end, atMs: loggedMs } });
       return addTimer(applying, id, loggedMs);
@@ -130,14 +124,14 @@ function countForMembers(applying: ApplyContext, newest: string, end: RunState):
 }
 
 function onMemberTimer(applying: ApplyContext, id: string): void {
-  const ended = applying.state.get<BatchMemberRow>(keys.member(id))?.ended;
+  const ended = applying.state.get(keys.member(id))?.ended;
   if (ended === undefined) return void applying.events.push({ type: 'later', id, atMs: null });
   removeTimer(applying, id, ended.atMs);
   countForMembers(applying, id, ended.state);
 }
 
 function countEnd(applying: ApplyContext, batch: string, end: RunState, isRestored = false): void {
-  const row = applying.state.get<BatchRow>(keys.batch(batch));
+  const row = applying.state.get(keys.batch(batch));
   if (row === undefined) return;
   const counted = { ...row, [COUNTERS[end]]: row[COUNTERS[end]] + 1 };
   storeBatch(applying, batch, isRestored && isComplete(counted) ? withFollowUp(counted, { isRestored }) : counted);
@@ -150,9 +144,9 @@ export function isFollowUpDue({ endedMs, followUp }: BatchRow): boolean {
 /** Records the outcome of starting a due follow-up. After a refusal, the results stay for as long as the batch. */
 export function recordFollowUp(applying: ApplyContext, id: string, outcome: RunOutcome): void {
   const { state, loggedMs, events } = applying;
-  const row = state.get<BatchRow>(keys.batch(id)) as BatchRow;
+  const row = state.get(keys.batch(id)) as BatchRow;
   const { job, uid } = row.followUp as FollowUp;
-  releaseForFollowUp(applying, uid, state.get<BatchPartRow>(keys.batchPart(id, 0))?.change);
+  releaseForFollowUp(applying, uid, state.get(keys.batchPart(id, 0))?.change);
   removeTimer(applying, id, row.endedMs as number);
   if (outcome.type === 'run') {
     state.put(keys.batch(id), withFollowUp(row, { run: outcome.run.id }));
@@ -167,7 +161,7 @@ export function recordFollowUp(applying: ApplyContext, id: string, outcome: RunO
 /** Called for the follow-up run and its retries. After a failure, the results stay so that it can be retried. */
 function endFollowUp(applying: ApplyContext, id: string, end: RunState): void {
   const { state, loggedMs } = applying;
-  const row = state.get<BatchRow>(keys.batch(id));
+  const row = state.get(keys.batch(id));
   if (row?.followUp === undefined) return;
   if (row.followUp.endedMs === undefined) {
     state.put(keys.batch(id), withFollowUp(row, { endedMs: loggedMs }));
@@ -184,7 +178,7 @@ function withFollowUp(row: BatchRow, change: Partial<FollowUp>): BatchRow {
 export function onBatchTimer(applying: ApplyContext, id: string): void {
   if (id.startsWith(MEMBER_PREFIX)) return onMemberTimer(applying, id);
   const { state, loggedMs, events, work } = applying;
-  const row = state.get<BatchRow>(keys.batch(id));
+  const row = state.get(keys.batch(id));
   const untilMs = row === undefined ? null : timerOf(row);
   const parts = row?.followUp?.parts ?? 0;
   // If the entry's budget is spent, the timer fires again.

@@ -83,6 +83,6 @@ export function needsUnits(wait: Wait): boolean {
 /** A run without a key is in the queue of a job with `queue-all`. */
 function blockerOfKey(source: StateSource, { id, line = '' }: RunRow, nowMs: number): Blocker {
   if (line === '') return 'overlap';
-  const job = source.get<JobRow>(keys.job(partsOfRun(id)[0]));
+  const job = source.get(keys.job(partsOfRun(id)[0]));
   return job !== undefined && isHeldByKeyRate(source, job, line, nowMs) ? 'rate' : 'concurrency_key';
 }

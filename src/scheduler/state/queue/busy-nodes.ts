@@ -47,13 +47,13 @@ export function freeNodesFor(
   if (cause === CAUSE.schedule) return placeOnFreeNodes(state, row, targets);
   if (cause !== CAUSE.parent || !forbidsOverlapPerNode(state, row.job)) return null;
   const nodes = [...(nodesOfActiveRuns(state, row.uid) ?? [])];
-  const isAnyFree = nodes.some(([node, isBusy]) => !isBusy && isAvailable(state.get<NodeRow>(keys.node(node))));
+  const isAnyFree = nodes.some(([node, isBusy]) => !isBusy && isAvailable(state.get(keys.node(node))));
   return isAnyFree ? { targets: [], leftOut: { nodes: [], count: 0 } } : null;
 }
 
 /** Returns the targets' nodes, or null if there are none or any has since changed session or been drained. */
 export function openNodes(state: State, targets: readonly Target[]): readonly NodeRow[] | null {
-  const nodes = targets.map(({ node }) => state.get<NodeRow>(keys.node(node)));
+  const nodes = targets.map(({ node }) => state.get(keys.node(node)));
   const isOpen = nodes.every((row, at): row is NodeRow => isAvailable(row) && row.session === targets[at]?.session);
   return isOpen && nodes.length > 0 ? nodes : null;
 }
@@ -77,7 +77,7 @@ function skipBusyNodes(
   const nodes = targets.length === 0 ? null : nodesOfActiveRuns(state, uid, waiting);
   if (nodes === null) return null;
   const available = targets.flatMap((target) => {
-    const row = state.get<NodeRow>(keys.node(target.node));
+    const row = state.get(keys.node(target.node));
     return isAvailable(row) && row.session === target.session ? [{ target, name: row.name }] : [];
   });
   const free = available.filter(({ target }) => nodes.get(target.node) !== true);

@@ -6,7 +6,7 @@ import type { SerialQueueRow } from '../model/queue-rows.ts';
 import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { type RunRow, stateOf } from '../model/run-row.ts';
+import { stateOf } from '../model/run-row.ts';
 import type { KeyQueue } from './serial-queues.ts';
 
 export interface KeyLimits {
@@ -50,11 +50,11 @@ export function isKeyExhausted(source: RowSource, queue: KeyQueue, nowMs: number
 export function isHeldByKeyRate(source: RowSource, job: JobRow, line: string, nowMs: number): boolean {
   const hash = hashKey(line);
   const { concurrency, rate } = limitsOfKey(job.job, hash);
-  const row = rate === null ? undefined : source.get<SerialQueueRow>(keys.line(job.uid, hash));
+  const row = rate === null ? undefined : source.get(keys.line(job.uid, hash));
   return row !== undefined && row.turns.length < concurrency && nextTurnMs(source, { job, hash, row }, nowMs) > nowMs;
 }
 
 function runningTurns(source: RowSource, { job, row }: KeyQueue): number {
-  const runs = row.turns.flatMap((own) => source.get<RunRow>(keys.run(job.uid, own)) ?? []);
+  const runs = row.turns.flatMap((own) => source.get(keys.run(job.uid, own)) ?? []);
   return runs.filter((run) => stateOf(run) === 'running').length;
 }

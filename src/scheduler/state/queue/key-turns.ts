@@ -140,7 +140,7 @@ export function onSweepTimer(applying: ApplyContext, id: string): void {
 export function onTurnTimer(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
   const [uid, hash] = partsOfTimerId(id);
-  const { timerMs = null, ...row } = state.get<SerialQueueRow>(keys.line(uid, hash)) ?? {};
+  const { timerMs = null, ...row } = state.get(keys.line(uid, hash)) ?? {};
   if (timerMs === null || timerMs > loggedMs) return void events.push({ type: 'later', id, atMs: timerMs });
   const job = jobRow(state, uid);
   removeTimer(applying, id, timerMs);
@@ -152,7 +152,7 @@ export function onTurnTimer(applying: ApplyContext, id: string): void {
 export function dropKey(applying: ApplyContext, { id, line }: Run): void {
   if (line === undefined) return;
   const [[uid], hash] = [partsOfRun(id), hashKey(line)];
-  const timerMs = applying.state.replace<SerialQueueRow>(keys.line(uid, hash), null)?.timerMs;
+  const timerMs = applying.state.replace(keys.line(uid, hash), null)?.timerMs;
   if (timerMs !== undefined) removeTimer(applying, timerId('key-turn', uid, hash), timerMs);
 }
 

@@ -11,9 +11,9 @@ import type { RunView } from '../model/views.ts';
 
 /** Returns the run that holds the key, if any. Checks the expiry itself, since timers fire late under backpressure. */
 export function runWithKey({ state, loggedMs }: ApplyContext, uid: string, key: string): RunRow | RunView | undefined {
-  const row = state.get<RunKeyRow>(keys.key(uid, hashKey(key)));
+  const row = state.get(keys.key(uid, hashKey(key)));
   if (row === undefined || (row.ended !== undefined && (row.untilMs ?? 0) <= loggedMs)) return undefined;
-  const run = state.get<RunRow>(keys.run(uid, row.run));
+  const run = state.get(keys.run(uid, row.run));
   // A stopped run will not do the work, although its process may take a while to exit.
   const isFreed = run?.isStopped === true && (row.untilMs ?? 0) <= loggedMs;
   return isFreed ? undefined : (run ?? row.ended);
@@ -39,7 +39,7 @@ export function releaseKey(applying: ApplyContext, run: RunRow): void {
   const { state } = applying;
   const [uid, own] = partsOfRun(run.id);
   const hash = hashKey(run.key);
-  const row = state.get<RunKeyRow>(keys.key(uid, hash));
+  const row = state.get(keys.key(uid, hash));
   if (row?.run !== own) return;
   if (row.untilMs === undefined || !hasEnded(run)) return deleteKey(applying, uid, hash);
   const { change: _change, ...ended } = runView(run);
@@ -51,18 +51,18 @@ export function onKeyTimer(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
   const [uid, hash] = partsOfTimerId(id);
   const key = keys.key(uid, hash);
-  const row = state.get<RunKeyRow>(key);
+  const row = state.get(key);
   const { untilMs = null, ...rest } = row ?? {};
   if (row === undefined || untilMs === null || untilMs > loggedMs)
     return void events.push({ type: 'later', id, atMs: untilMs });
   removeTimer(applying, id, untilMs);
-  const run = state.get<RunRow>(keys.run(uid, row.run));
+  const run = state.get(keys.run(uid, row.run));
   if (run === undefined || hasEnded(run)) state.delete(key);
   else state.put(key, rest as RunKeyRow);
 }
 
 function deleteKey(applying: ApplyContext, uid: string, hash: string): void {
-  const row = applying.state.get<RunKeyRow>(keys.key(uid, hash));
+  const row = applying.state.get(keys.key(uid, hash));
   if (row === undefined) return;
   applying.state.delete(keys.key(uid, hash));
   if (row.untilMs !== undefined) removeTimer(applying, timerId('key-release', uid, hash), row.untilMs);

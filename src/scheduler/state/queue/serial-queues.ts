@@ -32,7 +32,7 @@ export function withQueuedOverlaps(row: JobRow): JobRow {
 }
 
 export function queueOf(source: IndexSource, job: JobRow, hash: string): KeyQueue {
-  return { job, hash, row: source.get<SerialQueueRow>(keys.line(job.uid, hash)) ?? { type: 'line', turns: [] } };
+  return { job, hash, row: source.get(keys.line(job.uid, hash)) ?? { type: 'line', turns: [] } };
 }
 
 /** Returns the ID of the run that is next to get a turn. */

@@ -10,7 +10,7 @@ import type { Command } from '../model/command.ts';
 import type { Check } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { type RunRow, reasonOf, stateOf } from '../model/run-row.ts';
+import { reasonOf, stateOf } from '../model/run-row.ts';
 import { takeChecks } from '../notifications/checks.ts';
 import { shortageFields } from '../notifications/run-notifications.ts';
 import { summarizeRun } from '../notifications/run-summary.ts';
@@ -42,7 +42,7 @@ function notifySlow(applying: ApplyContext, id: string, limitMs: number): void {
   const { state } = applying;
   const [uid, key] = partsOfRun(id);
   const row = jobRow(state, uid);
-  const run = state.get<RunRow>(keys.run(uid, key));
+  const run = state.get(keys.run(uid, key));
   if (row === undefined || run === undefined || stateOf(run) !== 'running' || run.isSlow === true) return;
   patchRun(state, uid, key, { isSlow: true });
   notifySubscribers(applying, row, {
@@ -61,7 +61,7 @@ function notifyCheck(applying: ApplyContext, row: JobRow, { what, nominalMs, atM
   // The job may have been changed since.
   if ((what === 'not-started' ? mustStartWithinMs : mustSucceedBy) === null) return;
   const { state } = applying;
-  const run = state.get<RunRow>(keys.run(...partsOfRun(runIdOf(row.uid, CAUSE.schedule, nominalMs))));
+  const run = state.get(keys.run(...partsOfRun(runIdOf(row.uid, CAUSE.schedule, nominalMs))));
   const lack = run !== undefined && stateOf(run) === 'pending' ? shortageFields(row, run) : {};
   patchNotificationState(state, row.uid, { isTroubled: true });
   notifySubscribers(applying, row, { happening: what, nominalMs, limitMs: atMs - nominalMs, ...lack });

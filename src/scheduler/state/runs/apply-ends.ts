@@ -165,7 +165,7 @@ export function stopRun(applying: ApplyContext, { run: id }: Extract<Command, { 
   const { state } = applying;
   const uid = parseRunId(id)?.uid;
   const job = uid === undefined ? undefined : jobRow(state, uid);
-  const run = job && state.get<RunRow>(keys.run(...partsOfRun(id)));
+  const run = job && state.get(keys.run(...partsOfRun(id)));
   if (job === undefined || run === undefined) return refused('not-found', noSuch('run', id));
   const { by } = applying.signature;
   cancelActiveRun(applying, by === undefined ? run : { ...run, stoppedBy: by });

@@ -33,10 +33,9 @@ import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { EventRun, RunOutcome, StreamRun } from '../model/intent.ts';
-import type { BatchRow } from '../model/queue-rows.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { JobRow, NameRow } from '../model/rows.ts';
+import type { JobRow } from '../model/rows.ts';
 import type { RunNotes, RunRequest, RunRow } from '../model/run-row.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
@@ -117,7 +116,7 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   const { followUp, batch = newBatch(applying, found, followUp), isLast } = command;
   if (typeof batch !== 'string') return { result: batch, answer: batch };
   // A retried part would have got its stored response, so this part is from a longer list with the same request id.
-  if (applying.state.get<BatchRow>(keys.batch(batch))?.isWhole === true)
+  if (applying.state.get(keys.batch(batch))?.isWhole === true)
     return refused('request-id-reused', 'this request id was used for a shorter list: use a new id for a new request');
   const added: string[] = [];
   const runs = command.runs.map((run, place) => {
@@ -184,7 +183,7 @@ export function jobToRun(
   { state }: ApplyContext,
   command: Pick<RunJob, 'name' | 'uid' | 'isEvent' | 'checkedIndex'>,
 ): JobRow | Applied {
-  const name = state.get<NameRow>(keys.name(command.name));
+  const name = state.get(keys.name(command.name));
   if (name === undefined) return refused('not-found', noSuch('job', command.name));
   if (name.uid !== command.uid) throw new StaleCommand();
   const row = jobRow(state, name.uid) as JobRow;

@@ -119,7 +119,7 @@ function isDeferredByPause({ state, loggedMs }: ApplyContext, { row, run }: Foun
 /** Whether the node may still take its target. A retry waits for an absent node unless other runs are queued. */
 function mayNodeTakeTarget(state: State, { run, wait }: FoundWait): boolean {
   const last = lastOfTarget(state, run, wait.ordinal as number);
-  const node = last && state.get<NodeRow>(keys.node(last.node));
+  const node = last && state.get(keys.node(last.node));
   const mayReturn = wait.tries > 0 && !hasRunsBehind(state, run);
   return node !== undefined && (mayReturn || !isIneligible(state, wait, last as ExecutionRow, node));
 }
@@ -132,7 +132,7 @@ function mayNodeTakeTarget(state: State, { run, wait }: FoundWait): boolean {
 function isSkippedTarget({ state, loggedMs }: ApplyContext, { row, run, wait }: FoundWait): boolean {
   const last = lastOfTarget(state, run, wait.ordinal as number);
   if (wait.tries > 0 || last === undefined || !isOnAllNodes(state, row, run)) return false;
-  const node = state.get<NodeRow>(keys.node(last.node));
+  const node = state.get(keys.node(last.node));
   if (node === undefined || isIneligible(state, wait, last, node)) return true;
   return node.session !== last.session && loggedMs - (node.openedMs ?? 0) < RECONNECT_GRACE_MS;
 }

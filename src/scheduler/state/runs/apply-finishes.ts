@@ -16,7 +16,7 @@ import { endOrphan, releaseUnits } from '../limits/shared-limits.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
-import { type ExecutionRow, type JobRow, NEVER_MS, type OpenRow } from '../model/rows.ts';
+import { type ExecutionRow, type JobRow, NEVER_MS } from '../model/rows.ts';
 import { findAttempt } from '../model/run-lookup.ts';
 import type { RunRow, Wait } from '../model/run-row.ts';
 import { processOutput } from '../notifications/run-notifications.ts';
@@ -34,7 +34,7 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   const [uid] = partsOfRun(parts.run);
   const found = findAttempt(state, reported.execution);
   const { execution, reporter } = reported;
-  if (reporter !== undefined && reporter !== (found?.row ?? state.get<OpenRow>(keys.open(execution)))?.node)
+  if (reporter !== undefined && reporter !== (found?.row ?? state.get(keys.open(execution)))?.node)
     return lateFinish(applying, execution);
   const job = jobRow(state, uid);
   if (job === undefined) endOrphan(state, parts.run, reported);

@@ -15,7 +15,7 @@ import { submitRun } from './apply-enqueue.ts';
 
 /** Returns false if the timer `id` is not that of a batch whose follow-up is due. */
 export function startFollowUp(applying: ApplyContext, id: string): boolean {
-  const row = applying.state.get<BatchRow>(keys.batch(id));
+  const row = applying.state.get(keys.batch(id));
   if (row === undefined || !isFollowUpDue(row)) return false;
   const followUp = row.followUp as FollowUp;
   let outcome: RunOutcome = failedRequest(followUp.job);
@@ -34,7 +34,7 @@ function submitFollowUp(applying: ApplyContext, id: string, row: BatchRow, follo
     return conflict('the batch was restored from a backup, and the job may have run in the earlier cluster');
   const target = jobRow(state, followUp.uid);
   if (target === undefined) return { type: 'refused', code: 'not-found', message: `job '${followUp.job}' was deleted` };
-  const { change, by } = state.get<BatchPartRow>(keys.batchPart(id, 0)) as BatchPartRow;
+  const { change, by } = state.get(keys.batchPart(id, 0)) as BatchPartRow;
   const afterBatch = { id, job, runs, succeeded, failed, cancelled, missed, refused: followUp.refusedRuns };
   return (
     followUpRefusal(state, target) ??

@@ -19,9 +19,8 @@ import { detachFailures } from '../failures/kept-failures.ts';
 import { deleteActivity } from '../history/activity.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, assignedAttempts, attemptsOfTarget, isLarge } from '../history/large-run.ts';
 import { orphanUnits } from '../limits/shared-limits.ts';
-import type { FailureRow } from '../model/failure-rows.ts';
-import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, FinishedRow, FireRow, JobRow, PurgeRow } from '../model/rows.ts';
+import { type KeyOfKind, keys } from '../model/row-keys.ts';
+import type { ExecutionRow, JobRow, PurgeRow } from '../model/rows.ts';
 import { type HistoryEntry, historyEntry } from '../model/run-history.ts';
 import { firstIn, waitIdOfEntry } from '../model/run-index.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -61,7 +60,7 @@ export function removeJob(applying: ApplyContext, row: JobRow): void {
   deleteActivity(state, uid);
   state.meta = { ...state.meta, jobs: state.meta.jobs - 1, namesIndex: applying.index };
   // An earlier purge of ended runs may still be in progress.
-  const { finishedFirst, failedFirst = status.failedFirst } = state.get<PurgeRow>(keys.purge(uid)) ?? status;
+  const { finishedFirst, failedFirst = status.failedFirst } = state.get(keys.purge(uid)) ?? status;
   state.put(keys.purge(uid), {
     type: 'purge',
     finishedFirst,
@@ -82,7 +81,7 @@ export function removeJob(applying: ApplyContext, row: JobRow): void {
 /** Removes a bounded number of rows of a deleted job. */
 export function purge(applying: ApplyContext, uid: string): void {
   const { state, events } = applying;
-  let row = state.get<PurgeRow>(keys.purge(uid));
+  let row = state.get(keys.purge(uid));
   if (row === undefined) return;
   const isDeleted = !state.has(keys.job(uid));
   for (let removed = isDeleted ? purgeJobData(applying, uid) : 0; removed < REMOVED_PER_ENTRY; ) {
@@ -121,7 +120,7 @@ function purgeOne(
 ): { rest: PurgeRow; removed: number } | null {
   const { state } = applying;
   const dropPart = (key: string | undefined, rest: PurgeRow, unlist?: () => void): ReturnType<typeof purgeOne> => {
-    const run = key === undefined ? undefined : state.get<RunRow>(keys.run(uid, key));
+    const run = key === undefined ? undefined : state.get(keys.run(uid, key));
     const part = run === undefined ? 0 : shrinkLargeRun(applying, run);
     if (part > 0) return { rest: row, removed: part };
     unlist?.();
@@ -144,18 +143,16 @@ function purgeOne(
   }
   if (failedFirst < failedNext) {
     const key = keys.failed(uid, failedFirst);
-    return dropPart(state.get<FinishedRow>(key)?.run, { ...row, failedFirst: failedFirst + 1 }, () =>
-      state.delete(key),
-    );
+    return dropPart(state.get(key)?.run, { ...row, failedFirst: failedFirst + 1 }, () => state.delete(key));
   }
   const { failureHead, ...rest } = row;
   if (failureHead !== undefined) {
     const key = keys.failure(uid, failureHead);
-    const { run, newer = null } = state.get<FailureRow>(key) ?? {};
+    const { run, newer = null } = state.get(key) ?? {};
     return dropPart(run, newer === null ? rest : { ...rest, failureHead: newer }, () => state.delete(key));
   }
   if (row.fireHead !== null) {
-    const fire = state.get<FireRow>(keys.fire(uid, row.fireHead));
+    const fire = state.get(keys.fire(uid, row.fireHead));
     state.delete(keys.fire(uid, row.fireHead));
     return { rest: { ...row, fireHead: fire?.older ?? null }, removed: 1 };
   }
@@ -189,7 +186,7 @@ function shrinkLargeRun(applying: ApplyContext, run: RunRow): number {
   if (!isLarge(run) || (!hasEnded(run) && run.holds !== undefined)) return 0;
   const [uid, key] = partsOfRun(run.id);
   const ordinal = run.targets - 1;
-  const keyOf = (attempt: number): string => keys.execution(uid, key, ordinal, attempt);
+  const keyOf = (attempt: number): KeyOfKind<'execution'> => keys.execution(uid, key, ordinal, attempt);
   const attempts = attemptsOfTarget(state, run, ordinal);
   const left = Math.max(0, attempts - ATTEMPTS_PER_ENTRY_MAX);
   endTargetWait(applying, run, ordinal);
@@ -207,7 +204,7 @@ export function deferToPurge(
   extend: (row: PurgeRow) => Partial<PurgeRow>,
 ): void {
   const { finishedFirst, failedFirst } = statusRow(state, uid);
-  const known = state.get<PurgeRow>(keys.purge(uid));
+  const known = state.get(keys.purge(uid));
   const left = known ?? {
     type: 'purge',
     finishedFirst,

@@ -11,7 +11,7 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
-import type { ExecutionRow, JobRow, NodeRow } from '../model/rows.ts';
+import type { ExecutionRow, JobRow } from '../model/rows.ts';
 import { findRun, waitOf } from '../model/run-lookup.ts';
 import type { RunRow } from '../model/run-row.ts';
 import { requeue } from '../queue/job-queue.ts';
@@ -71,5 +71,5 @@ export function acceptsLateResult(source: Pick<RowSource, 'get'>, row: Execution
 }
 
 function isOnWorker(source: Pick<RowSource, 'get'>, { node }: ExecutionRow): boolean {
-  return source.get<NodeRow>(keys.node(node))?.via !== undefined;
+  return source.get(keys.node(node))?.via !== undefined;
 }

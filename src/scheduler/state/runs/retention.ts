@@ -24,8 +24,8 @@ import {
 } from '../failures/kept-failures.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge } from '../history/large-run.ts';
 import type { FailureRow } from '../model/failure-rows.ts';
-import { keys } from '../model/row-keys.ts';
-import { type FinishedRow, type JobRow, NEVER_MS, type PurgeRow } from '../model/rows.ts';
+import { type KeyOfKind, keys } from '../model/row-keys.ts';
+import { type JobRow, NEVER_MS, type PurgeRow } from '../model/rows.ts';
 import { type HistoryEntry, historyEntry, historyText, type Seal } from '../model/run-history.ts';
 import { endedEntry } from '../model/run-index.ts';
 import { type EndedRun, isPlainSuccess, type RunRow, stateOf } from '../model/run-row.ts';
@@ -159,7 +159,7 @@ function dropFailure(applying: ApplyContext, uid: string, number: number, limit:
 export function releaseFailure(applying: ApplyContext, uid: string, number: number): number {
   const { state } = applying;
   const failure = removeFailure(state, uid, number);
-  const run = failure.isUnlisted === true ? state.get<RunRow>(keys.run(uid, failure.run)) : undefined;
+  const run = failure.isUnlisted === true ? state.get(keys.run(uid, failure.run)) : undefined;
   spend(applying, run);
   if (run === undefined) return failure.atMs;
   patchStatus(state, uid, withoutRun(statusRow(state, uid), run));
@@ -211,8 +211,7 @@ interface Oldest {
 
 function oldestOf(state: State, uid: string, { finishedFirst }: StatusRow): Oldest {
   const listed = historyEntry(state, uid, finishedFirst);
-  const run =
-    listed === undefined || listed.seal !== undefined ? undefined : state.get<RunRow>(keys.run(uid, listed.run));
+  const run = listed === undefined || listed.seal !== undefined ? undefined : state.get(keys.run(uid, listed.run));
   return { listed, run, end: run ? { finishedMs: run.finishedMs ?? 0, isSubmitted: isSubmitted(run) } : listed?.seal };
 }
 
@@ -221,9 +220,9 @@ function withoutRun({ failuresSinceMs }: StatusRow, run: RunRow | undefined): Pi
   return { failuresSinceMs: Math.max(failuresSinceMs ?? 0, run?.finishedMs ?? 0) };
 }
 
-function listedRun(state: State, uid: string, key: string): RunRow | undefined {
-  const run = state.get<FinishedRow>(key)?.run;
-  return run === undefined ? undefined : state.get<RunRow>(keys.run(uid, run));
+function listedRun(state: State, uid: string, key: KeyOfKind<'failed'>): RunRow | undefined {
+  const run = state.get(key)?.run;
+  return run === undefined ? undefined : state.get(keys.run(uid, run));
 }
 
 function isOlderThan(ageMs: number | null, run: RunRow | End | undefined, nowMs: number): boolean {

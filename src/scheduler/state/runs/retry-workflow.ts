@@ -7,7 +7,6 @@ import { refusedByQuarantine } from '../core/quarantine.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Intent, Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
-import type { RunRow } from '../model/run-row.ts';
 import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
@@ -85,7 +84,7 @@ function retryRoot(
   const { job: name, run: earlier, hasOverrides, parents } = step;
   const row = refusedByQuarantine(state, name) ?? runnableJob(applying, name);
   if (row.type === 'refused') return row;
-  const run = earlier === undefined ? undefined : state.get<RunRow>(keys.run(...partsOfRun(earlier)));
+  const run = earlier === undefined ? undefined : state.get(keys.run(...partsOfRun(earlier)));
   if (run === undefined && hasOverrides === true)
     return { type: 'refused', code: 'conflict', message: `run ${earlier} and its payload are no longer retained` };
   const cause = earlier === undefined ? CAUSE.schedule : causeOfRun(earlier);

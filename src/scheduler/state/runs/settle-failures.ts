@@ -12,7 +12,6 @@ import type { State } from '../core/state.ts';
 import { keptFailure, keysOfRun } from '../failures/kept-failures.ts';
 import { COMMAND_ITEMS_MAX } from '../model/command.ts';
 import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
-import type { RunKeyRow } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -47,7 +46,7 @@ export function settleFailures(applying: ApplyContext, request: SettleFailures):
   let payloadBytes = 0;
   for (const id of runs.slice(0, runsPerEntry(action))) {
     if (payloadBytes > PAYLOAD_BYTES_MAX || !hasDropBudget(applying) || applying.work.steps > STEPS_MAX) break;
-    const run = parseRunId(id)?.uid === row.uid ? state.get<RunRow>(keys.run(...partsOfRun(id))) : undefined;
+    const run = parseRunId(id)?.uid === row.uid ? state.get(keys.run(...partsOfRun(id))) : undefined;
     payloadBytes += JSON.stringify(run?.change ?? '').length;
     const outcome = run === undefined ? GONE : settle(applying, row, run, request);
     if (outcome.type === 'refused' && outcome.code === 'overloaded') {
@@ -119,7 +118,7 @@ function retry(applying: ApplyContext, row: JobRow, run: RunRow): SettleOutcome 
   // Below feature level 10, a generated key was the only record of a retry.
   const earlier = run.retriedAs ?? unpurgedRunWithKey(applying, row.uid, repeatKey(run.id))?.id;
   if (earlier !== undefined) {
-    const known = state.get<RunRow>(keys.run(...partsOfRun(earlier)));
+    const known = state.get(keys.run(...partsOfRun(earlier)));
     return {
       type: 'retried',
       run: earlier,
@@ -170,7 +169,7 @@ export function submitRetry(
 function retryOptions(state: State, nowMs: number, run: RunRow): EnqueueOptions {
   const own = keysOfRun(run);
   const [uid, runKey] = partsOfRun(run.id);
-  const holder = own.key === undefined ? undefined : state.get<RunKeyRow>(keys.key(uid, hashKey(own.key)));
+  const holder = own.key === undefined ? undefined : state.get(keys.key(uid, hashKey(own.key)));
   // A reservation by the failed run itself (`key_for`) passes to its retry.
   const keyForMs = holder?.run === runKey ? (holder.untilMs ?? 0) - nowMs : 0;
   return {

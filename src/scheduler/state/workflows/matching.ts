@@ -15,7 +15,7 @@ import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { NEW_STATUS, type ParentRunEnd } from '../model/status-row.ts';
 import { partsOfTimerId, timerId } from '../model/timer-kinds.ts';
-import type { JoinRow, Slot, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
+import type { Slot, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { parentRunOf } from './join.ts';
 import { reviewWorkflowsOf } from './steps.ts';
 
@@ -40,15 +40,15 @@ function isOutdated(state: State, workflow: WorkflowRow): boolean {
 
 export function runsInSlot(state: State, uid: string, slot: Slot): readonly ParentRunEnd[] {
   if (slot === 'newest') return statusRow(state, uid).arrived;
-  return state.get<JoinRow>(keys.join(uid, slot))?.arrived ?? [];
+  return state.get(keys.join(uid, slot))?.arrived ?? [];
 }
 
 /** Whether a recent parent run belongs to a chain that started below feature level 10, without a workflow run. */
 export function spansUpgrade(state: State, { atMs, workflow }: ParentRunEnd): boolean {
   if (atMs + MATCH_TIMEOUT_MS <= state.meta.loggedMs) return false;
   if (workflow === undefined) return true;
-  const root = state.get<WorkflowRow>(keys.workflow(workflow))?.job;
-  const step = root === undefined ? undefined : state.get<StepRow>(keys.step(workflow, root));
+  const root = state.get(keys.workflow(workflow))?.job;
+  const step = root === undefined ? undefined : state.get(keys.step(workflow, root));
   return step?.parents?.some((parent) => parent.workflow === undefined) === true;
 }
 
@@ -65,7 +65,7 @@ export function matchableRuns(
   if (parents.length === 0) return runs;
   return runs.filter(({ job, atMs, workflow = id }) => {
     if (workflow !== id && partsOfRun(workflow)[0] === partsOfRun(id)[0]) return false;
-    const step = state.get<StepRow>(keys.step(id, job));
+    const step = state.get(keys.step(id, job));
     return step?.state !== 'continued' || atMs >= (step.endedMs ?? 0);
   });
 }
@@ -109,7 +109,7 @@ export function storeSlot(
 /** Removes the parent runs that a step has put into a slot. Does nothing if the job was deleted. */
 export function leaveSlot(applying: ApplyContext, workflow: string, { uid, match }: StepRow): void {
   const { state } = applying;
-  const row = match === undefined ? undefined : state.get<JobRow>(keys.job(uid));
+  const row = match === undefined ? undefined : state.get(keys.job(uid));
   if (match === undefined || row === undefined) return;
   const others = runsInSlot(state, uid, match).filter((run) => run.workflow !== workflow);
   storeSlot(applying, row, match, others);
@@ -144,14 +144,14 @@ export function purgeJoin(applying: ApplyContext, uid: string): number {
 export function onJoinTimer(applying: ApplyContext, id: string): void {
   const { state, loggedMs, events } = applying;
   const [uid, slot] = partsOfTimerId(id) as [string, Slot];
-  const atMs = state.get<JoinRow>(keys.join(uid, slot))?.untilMs ?? null;
+  const atMs = state.get(keys.join(uid, slot))?.untilMs ?? null;
   if (atMs === null || atMs > loggedMs) events.push({ type: 'later', id, atMs });
   else deleteJoin(applying, uid, slot);
 }
 
 /** Returns the time of the row's timer, or 0 if there was no row. */
 function deleteJoin(applying: ApplyContext, uid: string, slot: Slot): number {
-  const row = applying.state.get<JoinRow>(keys.join(uid, slot));
+  const row = applying.state.get(keys.join(uid, slot));
   if (row === undefined) return 0;
   removeTimer(applying, timerId('join', uid, slot), row.untilMs);
   applying.state.delete(keys.join(uid, slot));

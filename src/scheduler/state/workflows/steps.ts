@@ -26,19 +26,19 @@ export type Step = Omit<StepRow, 'type' | 'older' | 'earlier'>;
 
 /** Returns a workflow run that has an unfinished step, and which retention therefore keeps. */
 export function workflowRow(state: State, id: string): WorkflowRow {
-  const row = state.get<WorkflowRow>(keys.workflow(id));
+  const row = state.get(keys.workflow(id));
   if (row === undefined) throw new Error(`there is no workflow run ${id}`);
   return row;
 }
 
 /** Returns undefined if the branch, by default the main one, has not reached the job. */
 export function stepRow(state: State, workflow: string, job: string, branch?: string): StepRow | undefined {
-  const step = state.get<StepRow>(keys.step(workflow, job, branch));
+  const step = state.get(keys.step(workflow, job, branch));
   return step?.isVacant === true ? undefined : step;
 }
 
 export function linkedStep(state: State, workflow: string, link: StepLink): StepRow {
-  return state.get<StepRow>(keyOfStep(workflow, link)) as StepRow;
+  return state.get(keyOfStep(workflow, link)) as StepRow;
 }
 
 export function isUnfinished({ state }: Pick<StepRow, 'state'>): boolean {
@@ -78,7 +78,7 @@ export function createWorkflow(
 
 /** Adds or replaces a job's step. */
 export function putStep(applying: ApplyContext, id: string, step: Step): void {
-  putSteps(applying, id, [[applying.state.get<StepRow>(keys.step(id, step.job, step.branch)), step]]);
+  putSteps(applying, id, [[applying.state.get(keys.step(id, step.job, step.branch)), step]]);
 }
 
 /** Like `putStep`, for several jobs whose stored steps the caller has read. */

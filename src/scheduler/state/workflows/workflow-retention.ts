@@ -79,14 +79,14 @@ function expiryMs(state: State, uid: string, lists: WorkflowListsRow, list: Work
   if (count > Math.max(job.keepRuns, job.keepResults)) return 0;
   const forMs = count > job.keepRuns ? retentionPolicy(job).resultsForMs : count > 1 ? job.keepRunsForMs : null;
   if (forMs === null) return Number.POSITIVE_INFINITY;
-  return (state.get<EndedWorkflowRow>(keys.endedWorkflow(uid, list, first)) as EndedWorkflowRow).atMs + forMs;
+  return (state.get(keys.endedWorkflow(uid, list, first)) as EndedWorkflowRow).atMs + forMs;
 }
 
 /** Returns false if the entry's budget was spent before all rows were removed. */
 function dropListed({ state, work }: ApplyContext, key: string): boolean {
   if (work.steps >= ROWS_PER_ENTRY) return false;
-  const { id } = state.get<EndedWorkflowRow>(key) as EndedWorkflowRow;
-  const workflow = state.get<WorkflowRow>(keys.workflow(id));
+  const { id } = state.get(key) as EndedWorkflowRow;
+  const workflow = state.get(keys.workflow(id));
   work.steps += ROWS_PER_WORKFLOW;
   // A retried workflow run is listed again when it ends.
   if (workflow?.listed === key) {
@@ -95,7 +95,7 @@ function dropListed({ state, work }: ApplyContext, key: string): boolean {
         state.put(keys.workflow(id), { ...workflow, newestStep: link, isDropped: true });
         return false;
       }
-      const { older }: StepRow = state.get<StepRow>(keyOfStep(id, link)) as StepRow;
+      const { older }: StepRow = state.get(keyOfStep(id, link)) as StepRow;
       state.delete(keyOfStep(id, link));
       link = older;
     }
@@ -134,5 +134,5 @@ export function onWorkflowRetentionTimer(applying: ApplyContext, id: string): vo
 }
 
 function listsRow(state: State, uid: string): WorkflowListsRow | undefined {
-  return state.get<WorkflowListsRow>(keys.workflows(uid));
+  return state.get(keys.workflows(uid));
 }

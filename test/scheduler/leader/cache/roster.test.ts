@@ -14,7 +14,7 @@ function rowsOf(...names: readonly string[]): NodeRow[] {
   const machine = new Machine();
   return names.map((name) => {
     machine.node(name);
-    return machine.state.get<NodeRow>(keys.node(name)) as NodeRow;
+    return machine.state.get(keys.node(name)) as NodeRow;
   });
 }
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   type AgentChange,
-  type AgentRow,
   IDENTITIES_MAX,
   JOIN_TOKENS_MAX,
   type JoinTokenGrant,
@@ -71,7 +70,7 @@ test('a late `hello` message from a revoked agent does not clear the revocation,
   const revocations = [2, 3].map((boot) => {
     machine.node(idOf(1), { name: 'web1', boot });
     machine.nowMs += 2 * MINUTE_MS;
-    return machine.state.get<NodeRow>(keys.node(idOf(1)))?.revokedMs !== undefined;
+    return machine.state.get(keys.node(idOf(1)))?.revokedMs !== undefined;
   });
 
   assert.deepEqual(revocations, [true, false]);
@@ -92,7 +91,7 @@ test('a restore adds identities and join tokens, except identities whose name is
   machine.submit({ type: 'restore', backup: 'b', step: 'end' });
   machine.apply({ type: 'end-restore', nowMs: machine.nowMs });
 
-  const names = [1, 2, 9].map((number) => machine.state.get<AgentRow>(keys.agent(idOf(number)))?.name);
+  const names = [1, 2, 9].map((number) => machine.state.get(keys.agent(idOf(number)))?.name);
   assert.deepEqual(names, ['web1', undefined, 'web2']);
   assert.equal(machine.state.meta.agents?.identities, 2);
   assert.deepEqual([join('old', 3, 'web1'), join('old', 3), join('old', 4)], ['conflict', 'ok', 'unauthorized']);
@@ -106,8 +105,8 @@ function startFleet() {
   create('permanent');
   join('fleet', 1);
   machine.node(idOf(1), { name: 'web1' });
-  const identity = (number: number) => machine.state.get<AgentRow>(keys.agent(idOf(number)));
-  const nodeRow = (number: number) => machine.state.get<NodeRow>(keys.node(idOf(number)));
+  const identity = (number: number) => machine.state.get(keys.agent(idOf(number)));
+  const nodeRow = (number: number) => machine.state.get(keys.node(idOf(number)));
   const target = (number: number) => ({ node: idOf(number), session: nodeRow(number)?.session ?? 0 });
   const closeSession = (number: number) =>
     machine.apply({ type: 'close-session', nowMs: machine.nowMs, ...target(number), hasLeft: false });

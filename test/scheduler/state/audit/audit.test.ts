@@ -23,9 +23,9 @@ function setup(): Machine {
 
 function auditRows({ state }: Machine, list: AuditList = 'change'): readonly AuditRow[] {
   const { first = 0, next = 0 } = state.meta.audit?.[list] ?? {};
-  return Array.from({ length: next - first }, (_, offset) =>
-    state.get<AuditRow>(keys.audit(list, first + offset)),
-  ).flatMap((row) => row ?? []);
+  return Array.from({ length: next - first }, (_, offset) => state.get(keys.audit(list, first + offset))).flatMap(
+    (row) => row ?? [],
+  );
 }
 
 /** The rows without their type, index, time and caller. */

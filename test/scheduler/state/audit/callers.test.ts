@@ -6,7 +6,6 @@ import { CAUSE } from '../../../../src/jobs/run.ts';
 import { scopeOf } from '../../../../src/scheduler/state/core/idempotency.ts';
 import { jobView, runView } from '../../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
-import type { NodeRow } from '../../../../src/scheduler/state/model/rows.ts';
 import { Machine, makeJob, SECOND_MS } from '../../machine.ts';
 
 const ANN: Caller = { door: 'http', name: 'ann@laptop', address: '10.0.0.7' };
@@ -94,7 +93,7 @@ test('a pause records who set it, even after it is lifted', () => {
 test('a node records who drained it, across sessions, until it is undrained', () => {
   const { machine } = setup();
   const drain = (isDrained: boolean) => machine.submit({ type: isDrained ? 'drain-node' : 'undrain-node', name: 'n1' });
-  const drainedBy = () => machine.state.get<NodeRow>(keys.node('n1'))?.drainedBy;
+  const drainedBy = () => machine.state.get(keys.node('n1'))?.drainedBy;
   drain(true);
   machine.caller = { by: BOB };
   drain(true);

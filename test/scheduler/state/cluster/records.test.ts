@@ -1,7 +1,7 @@
 /** Records are named cluster-wide values, such as tokens and secrets. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RecordRow, Records } from '../../../../src/scheduler/state/model/record-rows.ts';
+import type { Records } from '../../../../src/scheduler/state/model/record-rows.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { Machine } from '../../machine.ts';
 
@@ -44,5 +44,5 @@ test('a create-only request does not overwrite an existing record', () => {
     results.map((result) => (result.type === 'refused' ? result.code : result.type)),
     ['record', 'conflict'],
   );
-  assert.deepEqual(machine.state.get<RecordRow>(keys.record('token', 'ann'))?.value, VIEWER);
+  assert.deepEqual(machine.state.get(keys.record('token', 'ann'))?.value, VIEWER);
 });

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { statusRow } from '../../../../src/scheduler/state/core/apply-context.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
-import type { WorkflowListsRow } from '../../../../src/scheduler/state/model/workflow-rows.ts';
 import { DAY_MS, graph } from '../../workflow-graph.ts';
 
 test('a delayed workflow run that is started early does not hide the outcome of the next workflow run', () => {
@@ -16,7 +15,7 @@ test('a delayed workflow run that is started early does not hide the outcome of 
   end('a');
   end('b');
 
-  const { latest } = machine.state.get<WorkflowListsRow>(keys.workflows(uid('a'))) ?? {};
+  const { latest } = machine.state.get(keys.workflows(uid('a'))) ?? {};
   assert.deepEqual([latest?.id, statusRow(machine.state, uid('b')).status], [next, 'success']);
 });
 

@@ -303,7 +303,7 @@ test('a child shows whether its parent has failed, is disabled or is missing', (
   machine.put({ name: 'child', parentJob: 'parent', schedule: '' });
   const statusAfter = (change: () => unknown) => {
     change();
-    const { uid } = machine.state.get<NameRow>(keys.name('child')) as NameRow;
+    const { uid } = machine.state.get(keys.name('child')) as NameRow;
     return jobView(machine.state, jobRow(machine.state, uid) as JobRow).parentStatus;
   };
   const run = (outcome: 'failed' | 'succeeded') => () => {

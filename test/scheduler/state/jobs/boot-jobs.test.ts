@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import type { MachineStart } from '../../../../src/jobs/machine-boot.ts';
 import { BOOT_JOBS_MAX } from '../../../../src/scheduler/state/jobs/boot-jobs.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
-import type { RunRow } from '../../../../src/scheduler/state/model/run-row.ts';
 import { Machine, makeJob } from '../../machine.ts';
 
 function setup() {
@@ -22,7 +21,7 @@ function setup() {
 
 function nodeOf({ state }: Machine, run: string): string {
   const separator = run.lastIndexOf('-');
-  const row = state.get<RunRow>(keys.run(run.slice(0, separator), run.slice(separator + 1)));
+  const row = state.get(keys.run(run.slice(0, separator), run.slice(separator + 1)));
   return `${row?.job} on ${row?.change?.node}`;
 }
 

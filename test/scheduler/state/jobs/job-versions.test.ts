@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lastChangeOf } from '../../../../src/scheduler/state/audit/audit.ts';
-import type { VersionRow, VersionsRow } from '../../../../src/scheduler/state/model/audit-rows.ts';
+import type { VersionRow } from '../../../../src/scheduler/state/model/audit-rows.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { Machine, MINUTE_MS } from '../../machine.ts';
 
@@ -14,10 +14,10 @@ function setup(): Machine {
 }
 
 function versions({ state }: Machine, name = 'job'): readonly VersionRow[] {
-  const row = state.get<VersionsRow>(keys.versions(name));
+  const row = state.get(keys.versions(name));
   if (row === undefined) return [];
   const numbers = Array.from({ length: row.next - row.first }, (_, offset) => row.first + offset);
-  return numbers.flatMap((number) => state.get<VersionRow>(keys.version(name, number)) ?? []);
+  return numbers.flatMap((number) => state.get(keys.version(name, number)) ?? []);
 }
 
 test('editing a job keeps the previous version, with its author and time', () => {

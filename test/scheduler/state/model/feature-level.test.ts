@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { State } from '../../../../src/scheduler/state/core/state.ts';
 import { isAtLevel, KNOWN_LEVEL, neededBuild } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
-import type { NodeRow } from '../../../../src/scheduler/state/model/rows.ts';
 import { Machine, NEXT_LEVEL } from '../../machine.ts';
 
 function machineAtLevel(level = NEXT_LEVEL): Machine {
@@ -59,5 +58,5 @@ test('a node that reports no feature level is assumed to support level 1', () =>
 
   const { node } = machine.node('s1');
 
-  assert.equal(machine.state.get<NodeRow>(keys.node(node))?.knownLevel, 1);
+  assert.equal(machine.state.get(keys.node(node))?.knownLevel, 1);
 });

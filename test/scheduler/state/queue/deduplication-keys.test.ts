@@ -117,9 +117,7 @@ function withBatches() {
     return result.type === 'runs' ? result.batch : '';
   };
   const progress = (id: string) => {
-    const { runs, succeeded, failed, cancelled, endedMs } = queue.machine.state.get<BatchRow>(
-      keys.batch(id),
-    ) as BatchRow;
+    const { runs, succeeded, failed, cancelled, endedMs } = queue.machine.state.get(keys.batch(id)) as BatchRow;
     return `${runs} runs: ${succeeded} ${failed} ${cancelled}${endedMs === null ? '' : ' ended'}`;
   };
   return { ...queue, batch, progress };

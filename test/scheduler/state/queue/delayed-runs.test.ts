@@ -7,7 +7,6 @@ import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../../../src/base/random.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../../../src/jobs/runs/enqueue-options.ts';
 import type { ManyRuns, Result } from '../../../../src/scheduler/state/model/intent.ts';
-import type { BatchRow } from '../../../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { pick, SEED } from '../../../helpers/seed.ts';
 import { casesBySize } from '../../../helpers/size.ts';
@@ -300,7 +299,7 @@ test('a batch ends when its last run ends, and resending a part of the batch add
   const { batch, runs } = submit('one', {});
   const repeated = submit('one', {});
   submit('two', { batch, isLast: true, runs: [{ terms: { concurrencyKey: 'b' } }] });
-  const rowOf = () => machine.state.get<BatchRow>(keys.batch(batch));
+  const rowOf = () => machine.state.get(keys.batch(batch));
   const before = rowOf();
   checkState(machine);
 
@@ -327,7 +326,7 @@ test('a batch counts runs replaced by later runs of the same request', () => {
   checkState(machine);
   machine.submit({ type: 'delete-job', name: 'job' });
 
-  const row = machine.state.get<BatchRow>(keys.batch(result.batch));
+  const row = machine.state.get(keys.batch(result.batch));
   assert.deepEqual([row?.runs, row?.cancelled, row?.endedMs], [2, 2, machine.nowMs]);
 });
 
@@ -335,7 +334,7 @@ test('a batch whose last part never arrives ends after an hour, and expires a we
   const { machine } = setup();
   const result = machine.submit({ type: 'run-jobs', name: 'job', runs: [{}], isLast: false });
   assert.ok(result.type === 'runs');
-  const rowOf = () => machine.state.get<BatchRow>(keys.batch(result.batch));
+  const rowOf = () => machine.state.get(keys.batch(result.batch));
   machine.submit({ type: 'delete-job', name: 'job' });
   const before = rowOf()?.endedMs;
 
@@ -357,7 +356,7 @@ test('a batch is kept while it has active runs and for a week after, even if its
     machine.nowMs += elapsedMs;
     machine.apply({ type: 'end-delays', nowMs: machine.nowMs, ids: [result.batch] });
     checkState(machine);
-    return machine.state.get<BatchRow>(keys.batch(result.batch))?.isWhole ?? 'gone';
+    return machine.state.get(keys.batch(result.batch))?.isWhole ?? 'gone';
   };
 
   const whileActive = [60 * MINUTE_MS - 1, 1, 8 * DAY_MS].map(hasAllPartsAfter);

@@ -6,7 +6,6 @@ import { executionIdOf } from '../../../../src/jobs/ids.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { patchStatus } from '../../../../src/scheduler/state/core/apply-context.ts';
 import type { ManyRuns } from '../../../../src/scheduler/state/model/intent.ts';
-import type { BatchRow } from '../../../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import type { RunRow, Wait } from '../../../../src/scheduler/state/model/run-row.ts';
 import { blockerOf } from '../../../../src/scheduler/state/queue/blocker.ts';
@@ -50,7 +49,7 @@ function setup(job: Partial<Job> = {}, report: Partial<Job> = {}) {
   };
   const followUpRuns = () =>
     [...machine.rows().values()].filter((row): row is RunRow => row.type === 'run' && row.afterBatch !== undefined);
-  const followUp = (batch: string) => machine.state.get<BatchRow>(keys.batch(batch))?.followUp;
+  const followUp = (batch: string) => machine.state.get(keys.batch(batch))?.followUp;
   const countRetained = (ids: readonly string[]) => ids.filter((id) => machine.run(id) !== undefined).length;
   return { machine, uid, putReport, submit, enqueue, end, advance, followUpRuns, followUp, countRetained };
 }

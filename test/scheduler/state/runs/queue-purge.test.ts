@@ -5,7 +5,6 @@ import { executionIdOf } from '../../../../src/jobs/ids.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.ts';
 import type { PurgedKind } from '../../../../src/jobs/runs/queue-purge.ts';
-import type { BatchRow } from '../../../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../../../src/scheduler/state/model/run-counts.ts';
 import { blockerOf } from '../../../../src/scheduler/state/queue/blocker.ts';
@@ -84,7 +83,7 @@ test('a large purge is split into log entries of bounded size, and updates the b
 
   assert.deepEqual(runCounts(machine.status(uid)), { waiting: 0, delayed: 0, retrying: 0, running: 0 });
   assert.equal(machine.status(uid).purge?.cancelled, 3 * MANY + 1);
-  for (const batch of batches) assert.equal(machine.state.get<BatchRow>(keys.batch(batch))?.cancelled, MANY);
+  for (const batch of batches) assert.equal(machine.state.get(keys.batch(batch))?.cancelled, MANY);
   assert.notEqual(enqueueOne({ key: 'k' }), keyed);
 });
 

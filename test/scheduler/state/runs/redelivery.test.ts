@@ -157,7 +157,7 @@ test("after a worker's server dies, the worker's attempt is kept until the lease
   const activeAttempt = {
     ...target,
     execution: `${run}-0-1`,
-    node: state.get<NodeRow>(keys.node('w')),
+    node: state.get(keys.node('w')),
     present: new Set<string>(),
   };
 
@@ -170,7 +170,7 @@ test("a worker's attempt is kept until its lease expires, even if another server
   const { machine, run, target } = assignedRun({ ...AT_LEAST_ONCE, leaseMs: 30_000 });
   const { state, nowMs } = machine;
   machine.apply({ type: 'close-session', nowMs, ...target, hasLeft: true });
-  const node = { ...(state.get<NodeRow>(keys.node('w')) as NodeRow), session: target.session + 1 };
+  const node = { ...(state.get(keys.node('w')) as NodeRow), session: target.session + 1 };
   const activeAttempt = { ...target, execution: `${run}-0-1`, node, present: new Set<string>() };
 
   const outcomes = [29_999, 30_000].map((laterMs) => abandonedFinish(state, activeAttempt, nowMs + laterMs)?.outcome);
