@@ -17,7 +17,7 @@ import { testRandom } from '../helpers/seed.ts';
 import { casesBySize } from '../helpers/size.ts';
 import { checkState } from '../scheduler/invariants.ts';
 import { type Machine, MINUTE_MS } from '../scheduler/machine.ts';
-import { checkQueues, timersIn, waitsIn } from '../scheduler/queue-invariants.ts';
+import { timersIn, waitsIn } from '../scheduler/row-lists.ts';
 import { newDisk, oldStateOf, restoredFrom, storedIn } from './old-state.ts';
 import { OldWorkload } from './old-workload.ts';
 
@@ -63,7 +63,7 @@ for (let round = 0; round < casesBySize(16); round += 1) {
 
 function assertSameRuns(before: ReadonlyMap<string, OldRow>, machine: Machine): void {
   const rows = machine.rows();
-  checkQueues(machine.state.meta, rows);
+  checkState(machine);
   const count = (type: string) => [...before.values()].filter((row) => row.type === type).length;
   assert.equal(machine.state.meta.waits, count('wait'));
   for (const [key, row] of before) {

@@ -39,7 +39,7 @@ import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import type { RunView } from '../../src/scheduler/state/model/views.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { type CrashMode, MemoryDatabase } from '../store/memory-storage.ts';
-import { timersIn } from './queue-invariants.ts';
+import { timersIn } from './row-lists.ts';
 
 /** The feature level of a hypothetical next release. */
 export const NEXT_LEVEL = KNOWN_LEVEL + 1;

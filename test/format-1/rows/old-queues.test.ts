@@ -11,7 +11,6 @@ import type { RunKeyRow } from '../../../src/scheduler/state/model/queue-rows.ts
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { FrozenMachine } from '../../scheduler/frozen-machine.ts';
 import { checkState } from '../../scheduler/invariants.ts';
-import { checkQueues } from '../../scheduler/queue-invariants.ts';
 import { newDisk, oldStateOf, storedIn } from '../old-state.ts';
 
 const KEYED = { concurrencyKey: 'a' };
@@ -74,7 +73,8 @@ test("conversion unblocks a concurrency key held by a missing run, and recreates
   await switchFormat(machine);
 
   assert.deepEqual(waitsOn(), [undefined, 'slot', 'slot']);
-  checkQueues(machine.state.meta, machine.rows());
+  // Only its batch still counts the missing run.
+  assert.throws(() => checkState(machine), { message: /^batch\/\w+ counts 3 for "unfinished runs", .* give 2$/ });
 });
 
 for (const only of ['waiting', 'delayed', null] as const)

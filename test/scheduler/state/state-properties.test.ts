@@ -11,7 +11,7 @@ import { fc, pick, testRandom } from '../../helpers/seed.ts';
 import { casesBySize } from '../../helpers/size.ts';
 import { checkState } from '../invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NOON_MS, SECOND_MS, schedules } from '../machine.ts';
-import { waitsIn } from '../queue-invariants.ts';
+import { waitsIn } from '../row-lists.ts';
 
 const NAMES = ['ann', 'bob', 'cid'];
 const SCHEDULES = ['* * * * * *', '*/7 * * * * *', '@every 3s', '@minutely', '@manually', '@at 2026-01-01T12:00:30Z'];

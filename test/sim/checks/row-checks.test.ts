@@ -4,7 +4,7 @@ import { healthyWorld } from '../runtime/quiet-world.ts';
 import { PLAIN_JOB } from '../workload/job-draws.ts';
 import { Workload } from '../workload/workload.ts';
 import { rowsOnDisk } from './disk-rows.ts';
-import { checkQueueRows } from './row-checks.ts';
+import { checkStoredRows } from './row-checks.ts';
 
 test('the queue check accepts a schedule index with several pages', async () => {
   const world = await healthyWorld(1, { voters: 1, agents: 0 });
@@ -23,5 +23,5 @@ test('the queue check accepts a schedule index with several pages', async () => 
   await world.runFor(3_000);
 
   assert.ok((await rowsOnDisk(world)).some(({ key }) => key.startsWith('page/schedules-due/')));
-  await assert.doesNotReject(checkQueueRows(world));
+  await assert.doesNotReject(checkStoredRows(world));
 });

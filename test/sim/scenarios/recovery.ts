@@ -8,7 +8,7 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import { scheduleSummary } from '../../../src/scheduler/state/model/schedule-lookup.ts';
 import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
-import { checkAllRows, checkQueueRows } from '../checks/row-checks.ts';
+import { checkAllRows, checkStoredRows } from '../checks/row-checks.ts';
 import { fireOnTime, writeOn } from '../checks/service.ts';
 import { cancelUnplaceable, stopDelayed } from '../checks/unplaceable-runs.ts';
 import { check } from '../checks/violation.ts';
@@ -76,7 +76,7 @@ export async function recover({ world, workload, operator, membership, reads, se
     CONVERGENCE_MS,
     () => 'all logs to recover',
   );
-  if (world.plan.hasAllFields) await checkQueueRows(world);
+  if (world.plan.hasAllFields) await checkStoredRows(world);
   await testHungDisk(world, workload);
   await testServerReplacement(world, membership);
   await testRollback(world, workload);

@@ -3,6 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { BackupContents, readBackupFile } from '../../../backup/backup-file.ts';
+import type { BackupItem } from '../../../backup/backup-format.ts';
 import { readBackupName } from '../../../backup/backup-store.ts';
 import { readBackup } from '../../../backup/read-backup.ts';
 import { canCheckRows, RestoreCheck } from '../../../backup/restorable.ts';
@@ -12,7 +13,7 @@ import { isS3 } from '../../../backup/system-s3-store.ts';
 import { CodedError } from '../../../base/errors.ts';
 import type { ClientFile } from '../../../client/client.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
-import { exitOnUsageError, INTERRUPTED, TERMINATED } from '../../exit-codes.ts';
+import { exitOnUsageError, INTERRUPTED, STATE_INCONSISTENT, TERMINATED } from '../../exit-codes.ts';
 import {
   type ClientFlags,
   createReporter,
@@ -27,6 +28,12 @@ interface BackupFlags extends ClientFlags {
   readonly jobsOnly?: boolean;
   readonly outputs?: boolean;
   readonly force?: boolean;
+}
+
+interface ShowFlags {
+  readonly jobs?: boolean;
+  readonly verify?: boolean;
+  readonly json?: boolean;
 }
 
 export function backupCommand(): Command {
@@ -143,19 +150,31 @@ function showCommand(): Command {
   const show = new Command('show')
     .description('verify a backup and summarize its contents')
     .argument('<file>', 'backup file, s3://BUCKET/KEY, or - for standard input')
-    .option('--jobs', 'also list its jobs');
-  return offlineAction(show, async (file, flags: { readonly jobs?: boolean; readonly json?: boolean }) => {
+    .option('--jobs', 'also list its jobs')
+    .option(
+      '--verify',
+      'also check indexes, counters and references between rows, and show sizes by kind and job; exits with 1 on a violation',
+    );
+  return offlineAction(show, async (file, flags: ShowFlags) => {
     const contents = new BackupContents({ listsJobs: flags.jobs === true });
     const check = new RestoreCheck();
-    for await (const items of readBackupFile(file)) {
-      contents.add(items);
-      check.add(items);
+    async function* read(): AsyncGenerator<readonly BackupItem[]> {
+      for await (const items of readBackupFile(file)) {
+        contents.add(items);
+        check.add(items);
+        yield items;
+      }
     }
+    // Only a verification loads LevelDB.
+    const verifier = flags.verify === true ? await import('./verify-state.ts') : undefined;
+    const report = await verifier?.verifyState(read(), flags.jobs === true);
+    if (report === undefined) for await (const _items of read());
+    else if (report.hasViolations) process.exitCode = STATE_INCONSISTENT;
     const { head } = contents;
     if (head !== undefined && !canCheckRows(head))
       createReporter(flags.json === true).warn(`only the checksum was verified: use carillon ${head.version} or newer`);
-    const text = `${contentsText(contents)}${jobsText(contents)}`;
-    return { json: contentsJson(contents), text, check };
+    const text = `${contentsText(contents)}${jobsText(contents)}${report?.text ?? ''}`;
+    return { json: { ...contentsJson(contents), ...report?.json }, text, check };
   });
 }
 

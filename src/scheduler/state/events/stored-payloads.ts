@@ -32,7 +32,7 @@ const JOINED_LENGTH_MAX = 64 * 1024;
 export const ROWS_PER_PART = 20;
 
 /** Takes the place of a run in `PayloadEntry.runs` until a batch's follow-up is started or refused. */
-const FOLLOW_UP = 'follow-up';
+export const FOLLOW_UP = 'follow-up';
 
 type Owner = Pick<RunRow, 'id' | 'change'>;
 

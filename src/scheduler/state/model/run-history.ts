@@ -35,8 +35,9 @@ export function historyEntry(source: IndexSource, uid: string, number: number): 
   return readIndex(source, keys.history(uid), (index) => {
     // Retention asks for the oldest several times per ended run.
     const oldest = index.first();
-    const text = oldest === undefined || parse(oldest).number === number ? oldest : index.first(prefixOf(number));
-    return text === undefined ? undefined : parse(text);
+    const text =
+      oldest === undefined || parseHistoryEntry(oldest).number === number ? oldest : index.first(prefixOf(number));
+    return text === undefined ? undefined : parseHistoryEntry(text);
   });
 }
 
@@ -49,7 +50,7 @@ export function* retainedRuns(
 ): Iterable<{ readonly number: number; readonly run: RunRow | undefined }> {
   const after = prefixOf(Math.min(before, finishedNext));
   for (const text of entriesOf(source, keys.history(uid), { isReversed: true, after })) {
-    const { number, run } = parse(text);
+    const { number, run } = parseHistoryEntry(text);
     if (number < finishedFirst) break;
     yield { number, run: source.get(keys.run(uid, run)) };
   }
@@ -77,7 +78,7 @@ function prefixOf(number: number): string {
 
 const ENTRY = /^(\d+)\/([^/]*)(?:\/([^/]*)\/(\d)\/(\d+))?/;
 
-const parse = cacheLast((text): HistoryEntry => {
+export const parseHistoryEntry = cacheLast((text): HistoryEntry => {
   const [, number, run = '', finishedMs, isSubmitted, hash] = ENTRY.exec(text) ?? [];
   if (hash === undefined) return { number: Number(number), run, text };
   const seal = { finishedMs: Number(finishedMs), isSubmitted: isSubmitted === '1', hash: Number(hash) };

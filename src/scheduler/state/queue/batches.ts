@@ -193,7 +193,7 @@ export function onBatchTimer(applying: ApplyContext, id: string): void {
 }
 
 /** Returns the time of the batch's timer, or null if it has none. */
-function timerOf(row: BatchRow): number | null {
+export function timerOf(row: BatchRow): number | null {
   const { isWhole, createdMs, endedMs, followUp } = row;
   if (!isWhole) return createdMs + PARTS_TIMEOUT_MS;
   if (isFollowUpDue(row)) return endedMs;

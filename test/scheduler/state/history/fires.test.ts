@@ -9,7 +9,7 @@ import type { ApplyContext } from '../../../../src/scheduler/state/core/apply-co
 import { appendFire, resolveFire } from '../../../../src/scheduler/state/history/fires.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { fc, pick } from '../../../helpers/seed.ts';
-import { checkFireHistory } from '../../invariants.ts';
+import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from '../../machine.ts';
 
 const DAY_MS = 24 * 60 * MINUTE_MS;
@@ -57,7 +57,7 @@ test('schedule outcomes appended and resolved in any order form a complete list 
           resolveFire(applyContext(machine), uid, scheduledMs, { ...resolution, latenessMs: ran ? second : null });
           expected.set(scheduledMs, resolution.outcome + resolution.reason);
         }
-        checkFireHistory(machine, uid);
+        checkState(machine);
       }
 
       const recorded = new Map<number, string>();
@@ -119,7 +119,7 @@ test('schedule outcomes older than `keep-fires` are removed, along with old sche
 
   assert.equal(machine.state.get(keys.generation(uid, 1)), undefined);
   assert.deepEqual(machine.fireHistory(uid), ['missed:window-passed 47 18:30:00-16:30:00', 'open 1 17:30:00']);
-  checkFireHistory(machine, uid);
+  checkState(machine);
 });
 
 test('a job keeps at most 20,000 rows of schedule outcomes, including rows from an earlier feature level', () => {

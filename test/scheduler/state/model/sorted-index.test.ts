@@ -6,7 +6,7 @@ import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { entriesOf, readIndex } from '../../../../src/scheduler/state/model/sorted-index.ts';
 import { fc } from '../../../helpers/seed.ts';
 import { Machine } from '../../machine.ts';
-import { sourceOfRows } from '../../queue-invariants.ts';
+import { sourceOfRows } from '../../row-lists.ts';
 
 const entryOf = (number: number) => String(number).padStart(5, '0');
 const range = (from: number, count: number) => Array.from({ length: count }, (_, offset) => entryOf(from + offset));

@@ -26,7 +26,7 @@ function setup(changes: Partial<Job> = {}) {
   for (const ordinal of [1, 2]) machine.finish(`${first}-${ordinal}-1`, 'succeeded');
   const nodesOf = (run: string) =>
     Array.from({ length: machine.run(run)?.targets ?? 0 }, (_, ordinal) => machine.execution(run, ordinal, 1)?.node);
-  return { machine, uid, fire, first, nodesOf };
+  return { machine, uid, targets, fire, first, nodesOf };
 }
 
 /** A parent on one node, whose first success has triggered a child on all three. */
@@ -74,11 +74,12 @@ test('a scheduled time is skipped if the job is still running on every node', ()
 });
 
 test('a scheduled time is skipped if the active runs have more target nodes than one log entry may read', () => {
-  const { machine, uid, fire, first } = setup();
+  const { machine, uid, targets, first } = setup();
   const run = machine.storedRun(first);
   machine.state.put(keys.run(...partsOfRun(first)), { ...run, targets: RUN_TARGETS_MAX + 1 });
 
-  fire();
+  machine.nowMs += MINUTE_MS;
+  machine.fire(uid, targets);
 
   assert.equal(machine.fireHistory(uid).at(-1), 'skipped:overlap 1 12:02:00');
 });

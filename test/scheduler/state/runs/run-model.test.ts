@@ -9,8 +9,8 @@ import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.t
 import { storeRun } from '../../../../src/scheduler/state/core/run-store.ts';
 import type { RunRow, Wait } from '../../../../src/scheduler/state/model/run-row.ts';
 import { RESTART_MS } from '../../../../src/scheduler/state/queue/start-deadlines.ts';
+import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS } from '../../machine.ts';
-import { checkQueues } from '../../queue-invariants.ts';
 
 /** Enqueues a run without assigning it, as if all slots were taken. */
 function enqueue(machine: Machine, terms: EnqueueOptions, change?: RunOverrides): string {
@@ -37,7 +37,7 @@ test('a run with no available node yields its concurrency key to the next run, e
   machine.apply({ type: 'expire', nowMs: machine.nowMs, waits: [{ run: stuck, ordinal: null, lack: shortage }] });
 
   assert.deepEqual([machine.run(stuck)?.on, machine.run(blocked)?.on], ['key', 'slot']);
-  checkQueues(machine.state.meta, machine.rows());
+  checkState(machine);
 });
 
 test('a run converted from an older format can be postponed before it is assigned to a sub-queue (lane)', () => {
@@ -52,7 +52,7 @@ test('a run converted from an older format can be postponed before it is assigne
   enqueue(machine, { key: 'k', onSameKey: 'postpone', delayMs: MINUTE_MS });
 
   assert.deepEqual([machine.run(id)?.phase, machine.timers()], ['delayed', [[id, machine.nowMs + MINUTE_MS]]]);
-  checkQueues(machine.state.meta, machine.rows());
+  checkState(machine);
 });
 
 test('`concurrency: forbid` also refuses an event that is pinned to a node', () => {
