@@ -130,7 +130,7 @@ test('no command prints a control character from a response', async () => {
 test('commands other than backup, which streams a binary file, print only through terminal.ts', () => {
   const folder = packageFile('src/cli');
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(
-    (file) => file.endsWith('.ts') && !file.startsWith('commands/backup/'),
+    (file) => file.endsWith('.ts') && file !== 'commands/backup/backup-command.ts',
   );
 
   const writers = files.filter((file) =>

@@ -10,10 +10,9 @@ import type { ScheduledJob } from '../../src/jobs/schedule/schedule-settings.ts'
 import { checkRow } from '../../src/scheduler/invariants/check-row.ts';
 import { Inspection, type Violation } from '../../src/scheduler/invariants/inspection.ts';
 import { hashRow } from '../../src/scheduler/state/core/row-hash.ts';
-import type { RecordRow } from '../../src/scheduler/state/model/record-rows.ts';
 import { encodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { FireRow, GenerationRow } from '../../src/scheduler/state/model/rows.ts';
+import type { FireRow } from '../../src/scheduler/state/model/rows.ts';
 import type { StateRow } from '../../src/scheduler/state/model/state-row.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import { type Machine, makeJob } from './machine.ts';
@@ -96,7 +95,7 @@ function checkGeneration(machine: Machine, uid: string, generation: number, fire
 function hasLostCalendar({ state }: Machine, { exceptions }: ScheduledJob): boolean {
   if (exceptions?.movesTo === undefined) return false;
   return Object.entries(exceptions.calendars ?? {}).some(([name, version]) => {
-    const newest = state.get<RecordRow<'calendar'>>(keys.record('calendar', name))?.value;
+    const newest = state.get(keys.record('calendar', name))?.value;
     return ![newest, ...(newest?.earlier ?? [])].some((retained) => retained?.version === version);
   });
 }
@@ -104,7 +103,7 @@ function hasLostCalendar({ state }: Machine, { exceptions }: ScheduledJob): bool
 function sourceOf(machine: Machine, uid: string, generation: number): ScheduledJob {
   const job = machine.job(uid);
   if (generation === job.generation) return job;
-  const pastGeneration = machine.state.get<GenerationRow>(keys.generation(uid, generation));
+  const pastGeneration = machine.state.get(keys.generation(uid, generation));
   assert.ok(pastGeneration !== undefined, `generation ${generation} of ${uid} is kept while its fires are`);
   return { ...pastGeneration, job: makeJob({ schedule: pastGeneration.schedule }) };
 }

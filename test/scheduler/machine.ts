@@ -30,7 +30,7 @@ import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import type { Intent, Result, Submission, WriteCall } from '../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
-import type { ExecutionRow, FireRow, JobRow, NameRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
+import type { ExecutionRow, FireRow, JobRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { openRunIds } from '../../src/scheduler/state/model/run-index.ts';
 import { findAttempt, findRun, waitOf } from '../../src/scheduler/state/model/run-lookup.ts';
 import { type RunRow, reasonOf, stateOf, type Wait, type WaitId } from '../../src/scheduler/state/model/run-row.ts';
@@ -206,7 +206,7 @@ export class Machine {
       ...(knownLevel === undefined ? {} : { knownLevel }),
       ...(machine === undefined ? {} : { machine }),
     });
-    const row = this.state.get<NodeRow>(keys.node(node)) as NodeRow;
+    const row = this.state.get(keys.node(node)) as NodeRow;
     this.roster.register(row);
     this.roster.setLive(node, true);
     return { node, session: row.session };
@@ -228,7 +228,7 @@ export class Machine {
   }
 
   uid(name: string): string | undefined {
-    return this.state.get<NameRow>(keys.name(name))?.uid;
+    return this.state.get(keys.name(name))?.uid;
   }
 
   job(uid: string): JobRow {
@@ -284,7 +284,7 @@ export class Machine {
   fires(uid: string): FireRow[] {
     const rows: FireRow[] = [];
     for (let timeMs = this.status(uid).fireHead; timeMs !== null; ) {
-      const row = this.state.get<FireRow>(keys.fire(uid, timeMs)) as FireRow;
+      const row = this.state.get(keys.fire(uid, timeMs)) as FireRow;
       if (row.older !== null && row.older >= timeMs) throw new Error(`the fires of ${uid} form a loop at ${timeMs}`);
       rows.unshift(row);
       timeMs = row.older;

@@ -1,3 +1,4 @@
+import { type KeyOfKind } from '../../src/scheduler/state/model/row-keys.ts';
 import { partsOfTimer } from '../../src/scheduler/state/model/run-index.ts';
 import type { Wait } from '../../src/scheduler/state/model/run-row.ts';
 import { entriesOf, type IndexSource } from '../../src/scheduler/state/model/sorted-index.ts';
@@ -15,7 +16,7 @@ function entriesUnder(rows: Rows, prefix: string): [key: string, entry: string][
     ([key, row]) => row.type === 'index' && key.startsWith(prefix) && !key.startsWith('page/'),
   );
   return roots.flatMap(([key]) =>
-    [...entriesOf(sourceOfRows(rows), key)].map((entry): [string, string] => [key, entry]),
+    [...entriesOf(sourceOfRows(rows), key as KeyOfKind<'page'>)].map((entry): [string, string] => [key, entry]),
   );
 }
 

@@ -2,7 +2,6 @@
 import { type Pair, Totals } from '../../scheduler/invariants/totals.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { jobOfKey, kindOfKey, labelOfKind } from '../../scheduler/state/model/row-kinds.ts';
-import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import type { RowLookup } from '../../scheduler/state/model/state-row.ts';
 
 export interface Size {
@@ -78,7 +77,7 @@ function sumOf(byKind: Totals): Pick<Usage, 'rows' | 'bytes' | 'kinds'> {
 
 function nameOf(source: RowLookup, uid: string): string | null {
   try {
-    return source.get<JobRow>(keys.job(uid))?.job.name ?? null;
+    return source.get(keys.job(uid))?.job.name ?? null;
   } catch {
     // The malformed row is reported elsewhere.
     return uid;

@@ -8,7 +8,7 @@
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { jobOfKey, type KindName, kindOfKey, ROW_KINDS } from '../state/model/row-kinds.ts';
-import type { RowKey, StateRow } from '../state/model/state-row.ts';
+import type { StateRow } from '../state/model/state-row.ts';
 import { BACKFILL_CHECKS } from './backfill-checks.ts';
 import { BATCH_CHECKS } from './batch-checks.ts';
 import { CLUSTER_CHECKS } from './cluster-checks.ts';
@@ -27,7 +27,7 @@ export function checkRow(inspection: Inspection, key: string): void {
   inspection.key = key;
   if (kind === undefined) return inspection.report('is of an unknown kind');
   try {
-    const row = inspection.get(key as RowKey<StateRow>);
+    const row = inspection.get(key);
     if (row?.type !== ROW_KINDS[kind].type) return inspection.report('has the wrong type for its key');
     const uid = jobOfKey(key);
     if (uid !== undefined) inspection.expect(!isOrphan(inspection, kind, uid), 'belongs to a job that does not exist');

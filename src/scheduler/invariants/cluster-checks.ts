@@ -27,6 +27,7 @@ export const CLUSTER_CHECKS = {
   revokedAgents: null,
   node: null,
   admitted: null,
+  restorePart: null,
 } satisfies Checks;
 
 export function countCalendarUse(inspection: Inspection, name: string): void {

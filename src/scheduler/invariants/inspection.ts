@@ -5,6 +5,7 @@ import type { IndexRow } from '../state/model/rows.ts';
 import { ownerOfTimer, timerEntry } from '../state/model/run-index.ts';
 import { IndexReader } from '../state/model/sorted-index.ts';
 import type { RowKey, RowLookup, StateRow } from '../state/model/state-row.ts';
+import { type RowAt } from '../state/model/state-row.ts';
 import { type Pair, Totals } from './totals.ts';
 
 export interface Violation {
@@ -35,8 +36,8 @@ export class Inspection implements RowLookup {
     this.#onViolation = onViolation;
   }
 
-  get<Row extends StateRow>(key: RowKey<Row>): Row | undefined {
-    return this.#read(key) as Row | undefined;
+  get<Key extends string>(key: Key): RowAt<Key> | undefined {
+    return this.#read(key) as RowAt<Key> | undefined;
   }
 
   hasJob(uid: string): boolean {

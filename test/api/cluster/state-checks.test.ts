@@ -15,7 +15,7 @@ import { warningsOf } from '../../../src/api/health-checks.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { EMPTY_META } from '../../../src/scheduler/state/core/state.ts';
 import { encodeRow } from '../../../src/scheduler/state/model/row-bytes.ts';
-import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { type KeyOfKind, keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { MetaRow, NodeRow } from '../../../src/scheduler/state/model/rows.ts';
 import type { Storage } from '../../../src/store/storage.ts';
 
@@ -96,7 +96,7 @@ test('on low disk space a server stays ready with a warning, while an agent that
 
 function noLeaderDetail(heard: ReadonlySet<string> | string, standing: Reachability['standing'] = null): string {
   const rows = new Map(VOTERS.map((node) => [keys.node(node), { type: 'node', node, name: `name-of-${node}` }]));
-  const get = (key: string) => encodeRow(rows.get(key) as NodeRow);
+  const get = (key: string) => encodeRow(rows.get(key as KeyOfKind<'node'>) as NodeRow);
   const reader = new DiskReader(() => ({ get }) as unknown as Storage);
   return leaderCheck(reader, null, { voters: VOTERS, heard, standing }).detail;
 }

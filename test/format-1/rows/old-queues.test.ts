@@ -7,7 +7,6 @@ import { test } from 'node:test';
 import { convertState } from '../../../src/format-1/conversion.ts';
 import { hashKey, partsOfRun } from '../../../src/jobs/ids.ts';
 import type { EnqueueOptions } from '../../../src/jobs/runs/enqueue-options.ts';
-import type { RunKeyRow } from '../../../src/scheduler/state/model/queue-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { FrozenMachine } from '../../scheduler/frozen-machine.ts';
 import { checkState } from '../../scheduler/invariants.ts';
@@ -108,6 +107,6 @@ test("a deduplication key still reserved by a finished run keeps its expiry time
 
   await switchFormat(machine);
 
-  assert.equal(machine.state.get<RunKeyRow>(keys.key(uid, hashKey('x')))?.ended?.phase, 'succeeded');
+  assert.equal(machine.state.get(keys.key(uid, hashKey('x')))?.ended?.phase, 'succeeded');
   assert.equal(new Map(machine.timers()).get(`${uid}-k${hashKey('x')}`), machine.nowMs + 60_000);
 });

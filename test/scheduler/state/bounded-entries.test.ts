@@ -143,7 +143,7 @@ test('deleting a job does not look up the job, its payloads and its backfills ag
 
   machine.submit({ type: 'delete-job', name: 'job' });
 
-  const jobKeys = [keys.job(uid), keys.payloads(uid), keys.backfills(uid)];
+  const jobKeys: string[] = [keys.job(uid), keys.payloads(uid), keys.backfills(uid)];
   const reads = spies
     .flatMap(({ mock }) => mock.calls.map((call) => call.arguments[0]))
     .filter((key) => jobKeys.includes(key));

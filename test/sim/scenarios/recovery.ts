@@ -5,9 +5,7 @@
 import { parseExecutionId, parseRunId } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import { scheduleSummary } from '../../../src/scheduler/state/model/schedule-lookup.ts';
-import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
 import { checkAllRows, checkStoredRows } from '../checks/row-checks.ts';
 import { fireOnTime, writeOn } from '../checks/service.ts';
 import { cancelUnplaceable, stopDelayed } from '../checks/unplaceable-runs.ts';
@@ -201,18 +199,18 @@ function names(world: World): readonly string[] {
 
 function jobs(world: World): readonly Job[] {
   const state = stateOf(world.steadyLeader);
-  return [...world.invariants.ledger.uids].flatMap((uid) => state.get<JobRow>(keys.job(uid))?.job ?? []);
+  return [...world.invariants.ledger.uids].flatMap((uid) => state.get(keys.job(uid))?.job ?? []);
 }
 
 function describePendingWork(world: World): string {
   const state = stateOf(world.steadyLeader);
   for (const uid of world.invariants.ledger.uids) {
-    const { openRuns = 0, delayedRuns = 0 } = state.get<StatusRow>(keys.status(uid)) ?? {};
+    const { openRuns = 0, delayedRuns = 0 } = state.get(keys.status(uid)) ?? {};
     const pending = openRuns + delayedRuns;
-    if (pending > 0) return `${state.get<JobRow>(keys.job(uid))?.job.name} has ${pending} open runs`;
+    if (pending > 0) return `${state.get(keys.job(uid))?.job.name} has ${pending} open runs`;
     if ((scheduleSummary(state, uid)?.timerMs ?? null) !== null) return `a schedule of ${uid} has not expired`;
     const fires = world.invariants.ledger.openCount(uid);
-    if (fires > 0) return `${state.get<JobRow>(keys.job(uid))?.job.name} has ${fires} open fires`;
+    if (fires > 0) return `${state.get(keys.job(uid))?.job.name} has ${fires} open fires`;
   }
   const { waits, messages } = state.meta;
   if (waits > 0) return `${waits} runs are waiting`;

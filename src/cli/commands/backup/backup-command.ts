@@ -22,6 +22,7 @@ import {
   type Session,
   sessionAction,
 } from '../common/session.ts';
+import { printOut } from '../common/terminal.ts';
 import { contentsJson, contentsText, jobsText, listText, Progress } from './backup-text.ts';
 
 interface BackupFlags extends ClientFlags {
@@ -208,7 +209,7 @@ function offlineAction<Flags extends object>(
     const flags = command.optsWithGlobals<Flags & { readonly json?: boolean }>();
     try {
       const { json, text, check } = await read(from, flags);
-      process.stdout.write(flags.json === true ? `${JSON.stringify(json)}\n` : text);
+      printOut(flags.json === true ? `${JSON.stringify(json)}\n` : text);
       // After the contents, which show what can still be restored with `--jobs-only`.
       check?.assertRestorable(from);
     } catch (error) {

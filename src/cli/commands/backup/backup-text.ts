@@ -2,6 +2,7 @@
 import type { BackupContents } from '../../../backup/backup-file.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { relativeTime, table } from '../common/output.ts';
+import { printProgress } from '../common/terminal.ts';
 
 export function contentsText({ head, counts, missing, scheduledQueues }: BackupContents): string {
   if (head === undefined) return '';
@@ -92,11 +93,11 @@ export class Progress {
   show(rows: number): void {
     if (!this.#isShown || performance.now() - this.#shownMs < SHOWN_EVERY_MS) return;
     this.#shownMs = performance.now();
-    process.stderr.write(`\r${plural(rows, 'row')}, ${megabytes(this.bytes)} `);
+    printProgress(`${plural(rows, 'row')}, ${megabytes(this.bytes)} `);
   }
 
   end(): void {
-    if (this.#shownMs > 0) process.stderr.write('\r\x1b[K');
+    if (this.#shownMs > 0) printProgress('');
   }
 }
 

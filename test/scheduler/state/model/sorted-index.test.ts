@@ -2,18 +2,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jobRow, patchStatus } from '../../../../src/scheduler/state/core/apply-context.ts';
 import { State } from '../../../../src/scheduler/state/core/state.ts';
-import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
+import { type KeyOfKind, keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { entriesOf, readIndex } from '../../../../src/scheduler/state/model/sorted-index.ts';
 import { fc } from '../../../helpers/seed.ts';
 import { Machine } from '../../machine.ts';
 import { sourceOfRows } from '../../row-lists.ts';
 
+const SET = 'set' as KeyOfKind<'page'>;
 const entryOf = (number: number) => String(number).padStart(5, '0');
 const range = (from: number, count: number) => Array.from({ length: count }, (_, offset) => entryOf(from + offset));
 
 function machineWith(entries: Iterable<string>): Machine {
   const machine = new Machine();
-  for (const entry of entries) machine.state.index('set').add(entry);
+  for (const entry of entries) machine.state.index(SET).add(entry);
   return machine;
 }
 
@@ -38,7 +39,7 @@ test('an index is a sorted set whose rows do not depend on the order of changes,
     const model = new Set<string>();
 
     for (const { action, from, count, ending } of steps) {
-      const change = () => range(from, count).map((entry) => state.index('set')[action](entry));
+      const change = () => range(from, count).map((entry) => state.index(SET)[action](entry));
       if (ending === 'rollback') {
         applyAndRollBack(state, change);
         continue;
@@ -54,8 +55,8 @@ test('an index is a sorted set whose rows do not depend on the order of changes,
     const sorted = [...model].sort();
     assert.deepEqual(machine.rows(), machineWith(sorted.toReversed()).rows());
     for (const source of [state, sourceOfRows(machine.rows())]) {
-      const read = (isReversed: boolean) => [...entriesOf(source, 'set', { prefix: '01', after: '01500', isReversed })];
-      assert.deepEqual([...entriesOf(source, 'set')], sorted);
+      const read = (isReversed: boolean) => [...entriesOf(source, SET, { prefix: '01', after: '01500', isReversed })];
+      assert.deepEqual([...entriesOf(source, SET)], sorted);
       assert.deepEqual(
         read(false),
         sorted.filter((entry) => entry > '01500' && entry < '02'),
@@ -76,7 +77,7 @@ test('a read from disk is repeated if a flush replaces pages in the middle of it
       return (key === keys.meta ? { appliedIndex } : versions[appliedIndex]?.get(key)) as Row;
     };
 
-    assert.match(readIndex({ get }, 'set', (index) => index.first('', '01234')) ?? '', /^(01234|02000)$/);
+    assert.match(readIndex({ get }, SET, (index) => index.first('', '01234')) ?? '', /^(01234|02000)$/);
   }
 });
 
