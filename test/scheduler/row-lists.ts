@@ -1,4 +1,4 @@
-import { type KeyOfKind } from '../../src/scheduler/state/model/row-keys.ts';
+import type { KeyOfKind } from '../../src/scheduler/state/model/row-keys.ts';
 import { partsOfTimer } from '../../src/scheduler/state/model/run-index.ts';
 import type { Wait } from '../../src/scheduler/state/model/run-row.ts';
 import { entriesOf, type IndexSource } from '../../src/scheduler/state/model/sorted-index.ts';

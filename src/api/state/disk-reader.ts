@@ -4,7 +4,7 @@ import type { SharedPause } from '../../jobs/pause.ts';
 import type { RowSource } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, type RowOfKind, rangeOf, type ScannedKind } from '../../scheduler/state/model/row-keys.ts';
-import { type RowAt } from '../../scheduler/state/model/state-row.ts';
+import type { RowAt } from '../../scheduler/state/model/state-row.ts';
 import type { Row, Storage, StorageSnapshot } from '../../store/storage.ts';
 
 const PAGE_ROWS = 1_000;

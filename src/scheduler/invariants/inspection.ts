@@ -4,8 +4,7 @@ import type { KindName } from '../state/model/row-kinds.ts';
 import type { IndexRow } from '../state/model/rows.ts';
 import { ownerOfTimer, timerEntry } from '../state/model/run-index.ts';
 import { IndexReader } from '../state/model/sorted-index.ts';
-import type { RowKey, RowLookup, StateRow } from '../state/model/state-row.ts';
-import { type RowAt } from '../state/model/state-row.ts';
+import type { RowAt, RowKey, RowLookup, StateRow } from '../state/model/state-row.ts';
 import { type Pair, Totals } from './totals.ts';
 
 export interface Violation {

@@ -3,7 +3,7 @@
 import { crc32Of, mix32 } from '../../../base/hash.ts';
 import type { IndexRow } from '../model/rows.ts';
 import { IndexReader, type IndexSource, type Leaf, NO_PAGE, positionOf } from '../model/sorted-index.ts';
-import { type RowKey } from '../model/state-row.ts';
+import type { RowKey } from '../model/state-row.ts';
 
 export interface PageStore extends IndexSource {
   put(key: string, row: IndexRow): void;

@@ -13,8 +13,7 @@
 
 import { keys } from './row-keys.ts';
 import type { IndexRow } from './rows.ts';
-import type { RowLookup } from './state-row.ts';
-import { type RowKey } from './state-row.ts';
+import type { RowKey, RowLookup } from './state-row.ts';
 
 export interface IndexSource extends RowLookup {
   /** Absent for rows on disk, which another thread changes. */

@@ -4,7 +4,7 @@ import { fullJob } from '../../../../src/jobs/job.ts';
 import { jobView } from '../../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../../../src/scheduler/state/model/rows.ts';
-import { type RowAt } from '../../../../src/scheduler/state/model/state-row.ts';
+import type { RowAt } from '../../../../src/scheduler/state/model/state-row.ts';
 import { NEW_STATUS } from '../../../../src/scheduler/state/model/status-row.ts';
 
 const JOB = { uid: '0-1', job: fullJob({ name: 'a', schedule: '@hourly', executor: 'shell' }) } as JobRow;
