@@ -10,7 +10,7 @@ import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
 import { optionsOfRun } from '../../jobs/runs/payload-options.ts';
 import { EVENT_BYTES_MAX, packPayload } from '../../jobs/runs/stored-payload.ts';
 import { inputText, WRITTEN_INPUT } from '../../jobs/values/raw-input.ts';
-import { oversizedInputs, withPayloadInputs } from '../../jobs/workflows/run-inputs.ts';
+import { withPayloadInputs } from '../../jobs/workflows/run-inputs.ts';
 import { type ApiContext, hasFeatureLevel } from '../request.ts';
 import { submit } from '../submit.ts';
 
@@ -80,4 +80,16 @@ export function fitsInRow(job: Job, change: RunOverrides): boolean {
 /** A string is measured without its quotes and escapes. */
 export function bytesOfValue(value: Json): number {
   return Buffer.byteLength(typeof value === 'string' ? value : JSON.stringify(value));
+}
+
+/** Every run of a workflow run has a copy of the inputs. Returns the largest ones, without which the rest fit in a row. */
+function oversizedInputs({ payloadInputs = {} }: RunOverrides): readonly string[] {
+  let left = RUN_OVERRIDES_BYTES_MAX;
+  return Object.entries(payloadInputs)
+    .map(([name, value]) => ({ name, bytes: name.length + Buffer.byteLength(JSON.stringify(value)) }))
+    .sort((one, other) => one.bytes - other.bytes)
+    .flatMap(({ name, bytes }) => {
+      left -= bytes;
+      return left < 0 ? [name] : [];
+    });
 }

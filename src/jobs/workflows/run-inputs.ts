@@ -1,6 +1,6 @@
 /** Finds the values of a job's inputs for one run, which a workflow run passes on to the job's descendants. */
 import type { Job } from '../job-fields.ts';
-import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../run.ts';
+import type { RunOverrides } from '../run.ts';
 import { variablesOfRun } from '../runs/run-executor.ts';
 import { withEscapedPayload } from '../secrets/payload-references.ts';
 import { fillText, secretNamesIn } from '../secrets/references.ts';
@@ -34,18 +34,6 @@ export function withPayloadInputs(change: RunOverrides, isInput: (name: string) 
     ([name, value]) => isInput(name) && typeof value !== 'object',
   );
   return fields.length === 0 ? change : { ...change, payloadInputs: Object.fromEntries(fields) as InputValues };
-}
-
-/** Every run of a workflow run has a copy of the inputs. Returns the largest ones, without which the rest fit in a row. */
-export function oversizedInputs({ payloadInputs = {} }: RunOverrides): readonly string[] {
-  let left = RUN_OVERRIDES_BYTES_MAX;
-  return Object.entries(payloadInputs)
-    .map(([name, value]) => ({ name, bytes: name.length + Buffer.byteLength(JSON.stringify(value)) }))
-    .sort((one, other) => one.bytes - other.bytes)
-    .flatMap(({ name, bytes }) => {
-      left -= bytes;
-      return left < 0 ? [name] : [];
-    });
 }
 
 /** Descendants get their inputs literally, so escapes are removed here. A real reference stays text. */

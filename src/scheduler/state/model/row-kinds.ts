@@ -198,9 +198,9 @@ export type KindName = keyof typeof ROW_KINDS;
 
 export const KIND_NAMES = Object.keys(ROW_KINDS) as readonly KindName[];
 
-/** The kind's name as it appears in keys and reports. */
+/** The kind's name as it appears in keys and reports. `apply` must not use Unicode case conversion. */
 export function labelOfKind(kind: KindName): string {
-  return kind.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  return kind.replace(/[A-Z]/g, (letter) => `-${String.fromCharCode(letter.charCodeAt(0) + 32)}`);
 }
 
 const KIND_BY_LABEL = new Map(KIND_NAMES.map((kind) => [labelOfKind(kind), kind]));
