@@ -8,6 +8,7 @@ import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';
 import { refreshQueueMetrics } from '../../../src/api/telemetry/queue-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
+import { patchStatus } from '../../../src/scheduler/state/core/apply-context.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../../scheduler/machine.ts';
 import { storageOf } from '../machine-disk.ts';
@@ -128,4 +129,19 @@ test('the health report warns while a run has waited for ten minutes, unless the
   queues.close();
   assert.deepEqual([afterNineMinutes, paused], [[], []]);
   assert.deepEqual(afterThirteenMinutes, ['backlog: a run has been waiting for 13 minutes: see carillon queue list']);
+});
+
+test('evicted payloads are exported by outcome, starting at 0', async () => {
+  const { machine, uids, enqueue, scrape } = setup();
+  patchStatus(machine.state, uids[1] as string, { evictedFailedPayloads: 2, evictedOtherPayloads: 5 });
+  enqueue('mail', 1);
+
+  const lines = await scrape(2);
+
+  assert.deepEqual(lines.filter((line) => line.includes('evicted')).sort(), [
+    'carillon_queue_evicted_payloads_total{job_name="idle",outcome="failed"} 0',
+    'carillon_queue_evicted_payloads_total{job_name="idle",outcome="other"} 0',
+    'carillon_queue_evicted_payloads_total{job_name="mail",outcome="failed"} 2',
+    'carillon_queue_evicted_payloads_total{job_name="mail",outcome="other"} 5',
+  ]);
 });

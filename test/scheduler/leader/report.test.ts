@@ -121,3 +121,12 @@ test('a missed run is logged once: by scheduled time, or by ID if it has none', 
     ['warn', 'missed: no-target', { job: 'backup', run: manual }],
   ]);
 });
+
+test("the eviction of a failed run's payload is logged with its job and run", () => {
+  const { report, lines } = setup();
+
+  report.onEvent({ type: 'payload-evicted', job: 'backup', run: 'r1' });
+
+  const message = "payload evicted: the job's quota is full, and this failed run has lost its payload";
+  assert.deepEqual(lines, [['warn', message, { job: 'backup', run: 'r1' }]]);
+});

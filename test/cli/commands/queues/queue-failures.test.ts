@@ -62,7 +62,7 @@ test('`queue discard` requires a non-empty filter or --all', async () => {
 test('`queue failures` shows failures grouped by error, the newest failed runs, and how many were dropped by retention', async () => {
   const { cli } = await scriptedServer(
     {
-      ...{ job: 'mail', count: 40, next: '0.39', dropped: 5, expired: 0, dropped_results: 0 },
+      ...{ job: 'mail', count: 40, next: '0.39', dropped: 5, expired: 0, dropped_results: 0, evicted_payloads: 2 },
       groups: [{ id: 'abc', error: 'no user <n>', count: 40, first_at: TIMESTAMP, last_at: TIMESTAMP }],
       items: [{ run: 'r1', group: 'abc', error: 'no user 7', failed_at: TIMESTAMP, expires_at: TIMESTAMP, key: 'k' }],
     },
@@ -74,6 +74,7 @@ test('`queue failures` shows failures grouped by error, the newest failed runs, 
 
   assert.match(out, /^abc +40 .* no user <n>$.*^r1 +abc .* k +no user 7\nand 39 more$/ms);
   assert.match(error, /dropped by keep_failures or keep_runs so far: 5 failed runs/);
+  assert.match(error, /payload evicted by the quota for large payloads so far: 2 failed runs/);
 });
 
 test('`run again` exits with status 1 if retention has dropped failed runs, but with 0 if it merely reaches --limit', async () => {
