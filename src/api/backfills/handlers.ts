@@ -45,7 +45,8 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
   const body = JSON.stringify(
     Object.keys(BACKFILL_OPERATIONS['backfill-start'].fields).map((field) => (sent as Query)[field]),
   );
-  const { backfill } = expectResult(await submit(context, request, intent, { body }), 'backfill');
+  const result = await submit(context, request, intent, { body, callerKey: request.requestId });
+  const { backfill } = expectResult(result, 'backfill');
   const warnings = backfillWarnings(fullJob(view.job), Math.min(intent.parallel, intent.times.length));
   return withWarnings(await changed(context, backfill, 202), warnings);
 }

@@ -1,12 +1,13 @@
 /** Starts runs from webhooks and NATS messages. Each event starts one run, with its body as the payload. */
 
+import { definedFields } from '../../base/defined-fields.ts';
 import { messageOf } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { isSameJson } from '../../base/json/same-json.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Job } from '../../jobs/job.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
-import { noRoom } from '../../scheduler/state/events/stored-payloads.ts';
+import { isNoRoom } from '../../scheduler/state/events/stored-payloads.ts';
 import type { EventHeaders, EventRun, Intent, ListedOutcome } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend.ts';
 import { RefusalError } from '../problem.ts';
@@ -79,7 +80,7 @@ async function startByEvent(
   return expectResult(await submit(context, own, intent, { body, callerKey }), 'run');
 }
 
-export interface JobEvent extends EventHeaders, Pick<EventRun, 'subjectHash'> {
+export interface JobEvent extends EventHeaders, Pick<EventRun, 'subjectHash' | 'isCallerKey'> {
   readonly body: Uint8Array;
   /** Shared by duplicates and retries of the event. */
   readonly requestId: string;
@@ -119,7 +120,7 @@ export async function startByEvents(
       if (outcome?.type === 'failed' && outcome.isRepeated !== true) throw outcome.error;
       return outcome as EventOutcome;
     } catch (error) {
-      if (messageOf(error) === noRoom({ job }).message) uploads.delete(event);
+      if (isNoRoom(job.name, messageOf(error))) uploads.delete(event);
       return { type: 'failed', error };
     }
   };
@@ -173,8 +174,13 @@ async function prepareBatch(
   return prepared;
 }
 
-function eventRunOf({ requestId, body, by, subjectHash }: JobEvent): EventRun {
-  return { requestId: ownRequestId(requestId), bodyHash: sha256Hex(body), by, ...(subjectHash && { subjectHash }) };
+function eventRunOf({ requestId, body, by, subjectHash, isCallerKey }: JobEvent): EventRun {
+  return {
+    requestId: ownRequestId(requestId),
+    bodyHash: sha256Hex(body),
+    by,
+    ...definedFields({ subjectHash, isCallerKey }),
+  };
 }
 
 /** Each event has its own request id, so a retry can be batched differently. */

@@ -7,7 +7,7 @@ import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
 import { advanceCursor, isConsumed, type StreamCursor, type StreamPosition } from '../../jobs/runs/stream-cursor.ts';
-import { noRoom } from '../../scheduler/state/events/stored-payloads.ts';
+import { isNoRoom } from '../../scheduler/state/events/stored-payloads.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
 import type { StreamRun } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
@@ -128,8 +128,7 @@ export class StreamFeed {
     const intent = { type: 'run-jobs', name: job.name, runs: [], isLast: true, checkedIndex, events } as const;
     const result = await submit(this.#context, { by: { door: 'nats' } }, { ...intent, afterCursor: this.#cursor });
     const { runs } = expectResult(result, 'runs');
-    if (runs.some((run) => run.type === 'refused' && run.message === noRoom({ job }).message))
-      this.#overrides = new WeakMap();
+    if (runs.some((run) => run.type === 'refused' && isNoRoom(job.name, run.message))) this.#overrides = new WeakMap();
     return runs.filter((run) => run.type === 'run' || run.removedRun !== undefined).length;
   }
 }

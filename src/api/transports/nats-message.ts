@@ -34,11 +34,11 @@ export function jobMessageOf(
 function idempotencyKeyOf(
   subject: string,
   headers: MsgHdrs | undefined,
-): Pick<JobMessage, 'requestId' | 'subjectHash'> | undefined {
+): Pick<JobMessage, 'requestId' | 'subjectHash' | 'isCallerKey'> | undefined {
   const messageId = headers?.get('Nats-Msg-Id');
-  if (messageId) return { requestId: messageId };
+  if (messageId) return { requestId: messageId, isCallerKey: true };
   const key = headers?.get('Idempotency-Key', Match.IgnoreCase);
-  return key ? { requestId: key, subjectHash: sha256Hex(subject).slice(0, 16) } : undefined;
+  return key ? { requestId: key, isCallerKey: true, subjectHash: sha256Hex(subject).slice(0, 16) } : undefined;
 }
 
 type WithHeaders = { readonly headers?: MsgHdrs | undefined };

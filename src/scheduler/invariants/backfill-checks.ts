@@ -9,6 +9,7 @@ import {
 import { keys } from '../state/model/row-keys.ts';
 import { findWorkflow } from '../state/model/workflow-views.ts';
 import { type Checks, type Inspection, owned } from './inspection.ts';
+import { countInResponse } from './response-checks.ts';
 
 export const BACKFILL_CHECKS = { backfills: checkList, backfill: checkBackfill, backfillPart: owned } satisfies Checks;
 
@@ -24,6 +25,7 @@ function checkBackfill(inspection: Inspection, row: BackfillRow): void {
   const { id, total, started, active, parallel, endedMs, timerMs, cancelled } = row;
   const isOver = active.length === 0 && (started === total || cancelled !== undefined);
   inspection.expectOwner();
+  if (endedMs === null) countInResponse(inspection, row.request);
   inspection.expectTimer(id, timerMs);
   inspection.expect(active.length <= parallel, 'has more active runs than its limit');
   inspection.expect((endedMs !== null) === isOver, 'must end with its last run');

@@ -54,6 +54,22 @@ test('a backfill runs each scheduled time exactly once despite a crash, and keep
   assert.deepEqual(at(await get(`/v1/backfills/${id}?skip=95`), 'results'), results.slice(95));
 });
 
+test("a backfill's idempotency key holds until ten minutes after it ends", async () => {
+  const { cluster, call, get, backfill } = await start({ executor: 'worker', command: undefined });
+  const sendAfter = async (minutes: number) => {
+    cluster.jump(minutes * 60_000);
+    await cluster.runFor(5_000);
+    return backfill({ times: ['2025-03-01'] }, { 'idempotency-key': 'once' });
+  };
+  const id = await sendAfter(0);
+
+  assert.equal(await sendAfter(30), id);
+  await call('POST', `/v1/runs/${at(await get(`/v1/backfills/${id}`), 'active.0.run')}/stop`);
+
+  assert.equal(await sendAfter(9), id);
+  assert.deepEqual([(await sendAfter(1)) === id, at(await get('/v1/backfills'), 'items.length')], [false, 2]);
+});
+
 test('a backfill accepts up to 10,000 scheduled times, and an invalid request is rejected with the reason', async () => {
   const { call } = await start();
 

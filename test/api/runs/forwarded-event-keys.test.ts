@@ -64,6 +64,23 @@ test("a later event stays a duplicate while its run waits, after the first event
   assert.deepEqual(await publish(['paid b', 'paid c', 'created a']), ['repeats 1', REUSED, 'run 2']);
 });
 
+for (const [name, batchSize] of [
+  ['Nats-Msg-Id', 1],
+  ['Nats-Msg-Id', 2],
+  ['Idempotency-Key', 1],
+] as const)
+  test(`the ${name} of a message that joined a gathering run holds while that run waits, in batches of ${batchSize}`, async () => {
+    const { cluster, publish } = await startQueue({ gather: '1h' });
+    const options = { names: [name], batchSize };
+    await publish(['created a'], { names: [] });
+    await publish(['paid b', 'paid b'], options);
+
+    cluster.jump(1_200_000);
+    await publish(['shipped c'], { names: [] });
+
+    assert.deepEqual(await publish(['paid b'], options), ['repeats 0']);
+  });
+
 test('a single message is audited with its subject and run, and its duplicate is not', async () => {
   const { cluster, publish, runs } = await startQueue();
 
@@ -79,13 +96,13 @@ test('a single message is audited with its subject and run, and its duplicate is
   assert.match(String(hooks[0]?.['by']), /created/);
 });
 
-test('below feature level 13 the subject changes no row, because older servers ignore it', () => {
+test('below feature level 13 the subject and the origin of a key change no row, because older servers ignore them', () => {
   const hashOf = (featureLevel: number, hasSubjects: boolean): number => {
     const machine = new Machine();
     machine.state.meta = { ...machine.state.meta, featureLevel };
     const uid = machine.put({ name: 'orders' });
     for (const bodyHash of ['a', 'b']) {
-      const events = [{ requestId: 'key', bodyHash, ...(hasSubjects && { subjectHash: bodyHash }) }];
+      const events = [{ requestId: 'key', bodyHash, ...(hasSubjects && { subjectHash: bodyHash, isCallerKey: true }) }];
       const request = { scope: bodyHash, bodyHash, callId: bodyHash };
       machine.apply({
         type: 'run-jobs',
@@ -105,10 +122,10 @@ test('below feature level 13 the subject changes no row, because older servers i
   assert.notEqual(hashOf(13, true), hashOf(13, false));
 });
 
-async function startQueue() {
+async function startQueue(fields: object = {}) {
   const cluster = new VirtualCluster(1);
   await cluster.start();
-  await cluster.send([{ method: 'PUT', url: '/v1/queues/orders', body: { nats_subjects: ['orders.*'] } }]);
+  await cluster.send([{ method: 'PUT', url: '/v1/queues/orders', body: { nats_subjects: ['orders.*'], ...fields } }]);
   const { context } = cluster;
   const { job } = (await cluster.settled(context.backend.jobs.get('orders')))?.job ?? assert.fail();
   const runs: string[] = [];

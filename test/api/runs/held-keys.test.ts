@@ -108,9 +108,12 @@ test('a webhook delivery that joined a gathering run stays a duplicate while tha
   assert.equal((await send('b')).repeated, true);
 });
 
-test('deleting a job frees the keys that its runs held', async () => {
+test('deleting a job frees the keys that its runs and backfills held', async () => {
   const { machine, send, wait, responses } = setup();
   for (const url of [SINGLE, ENQUEUE, BATCH]) await send(url, 2);
+  machine.caller = { callerKey: 'once' };
+  machine.submit({ type: 'start-backfill', name: 'deploy', times: [0], parallel: 1, waitsForWorkflows: false }, 'once');
+  machine.caller = {};
   wait(60 * MINUTE_MS);
 
   machine.submit({ type: 'delete-job', name: 'deploy' });

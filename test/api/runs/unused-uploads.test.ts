@@ -80,6 +80,36 @@ for (const limit of ['bytes', 'count'] as const) {
   });
 }
 
+test('the payload of a run that a restore has interrupted is not evicted until the run is discarded', async () => {
+  const { machine, call, put, start, payloads } = await fullQuota('count');
+  put({});
+  const run = String(at((await call('POST', RUN_URL, LARGE)).json, 'run.id'));
+  start(run);
+  const { state, nowMs } = machine;
+  state.meta = { ...state.meta, restoring: { backup: 'b', after: '', rows: 0, isComplete: true } };
+  machine.finish(`${run}-0-1`, 'lost', { reason: 'restored', reasonCode: 'restored' });
+  machine.apply({ type: 'end-restore', nowMs });
+  const before = payloads();
+
+  const refused = await call('POST', RUN_URL, LARGE);
+
+  assert.equal(refused.status, 429);
+  assert.match(refused.text, /retry or discard the runs that a restore has interrupted/);
+  assert.deepEqual(payloads(), before);
+  machine.submit({ type: 'settle-failures', name: 'deploy', action: 'discard', runs: [run] });
+  assert.equal((await call('POST', RUN_URL, LARGE)).status, 202);
+});
+
+test('the list of failures counts the evicted payloads', async () => {
+  const { machine, uid, backend, call, put } = await fullQuota('count');
+  put({});
+  backend.failures.kept = async () => ({ groups: [], items: [], next: null, index: 1, status: machine.status(uid) });
+
+  await call('POST', RUN_URL, LARGE);
+
+  assert.equal(at((await call('GET', '/v1/queues/deploy/failures')).json, 'evicted_payloads'), 1);
+});
+
 test('the upload of a NATS message is freed when the message is dropped or is a duplicate', async () => {
   const { fixture } = new HeldAttempts();
   const { cluster } = fixture;

@@ -120,9 +120,10 @@ const INTENTS: IntentDraws = {
       const { random } = context;
       if (chance(random, 0.5)) {
         // Few request ids, so that events repeat within and across batches.
-        const events = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, () => ({
+        const events = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, (_, index) => ({
           requestId: `event ${randomInteger(random, 0, 30)}`,
           bodyHash: chance(random, 0.9) ? 'same' : 'other',
+          isCallerKey: index % 3 !== 0,
           ...(chance(random, 0.5) ? { subjectHash: pick(random, ['created', 'paid']) } : {}),
           ...(chance(random, 0.5) ? { change: drawRunOverrides(context) } : {}),
         }));

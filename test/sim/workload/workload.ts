@@ -104,7 +104,7 @@ export class Workload extends Participant {
     this.#requests += 1;
     const by = { door: 'http', name: 'sim' } as const;
     const requestId = this.#requestIdOf(intent);
-    const hasKey = (intent.type === 'run-job' || intent.type === 'run-jobs') && this.#requests % 3 !== 0;
+    const hasKey = ['run-job', 'run-jobs', 'start-backfill'].includes(intent.type) && this.#requests % 3 !== 0;
     return {
       requestId,
       bodyHash: sha256Hex(JSON.stringify(intent)),

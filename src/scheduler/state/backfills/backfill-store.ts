@@ -4,6 +4,7 @@ import { definedFields } from '../../../base/defined-fields.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { countedAs } from '../../../jobs/runs/backfill.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
+import { releaseResponse } from '../core/response-expiry.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { activeBackfills, backfillsOf, findBackfill, keyOfPart } from '../model/backfill-lookup.ts';
@@ -35,6 +36,7 @@ export function storeBackfill(applying: ApplyContext, row: BackfillRow): void {
   const isOver = !hasTimesLeft(row) && row.active.length === 0;
   state.put(keys.backfill(id), { ...row, timerMs, endedMs: isOver ? loggedMs : null });
   if (!isOver) return;
+  if (row.request !== undefined) releaseResponse(applying, row.request);
   const [uid] = partsOfRun(id);
   const list = backfillsOf(state, uid);
   state.put(keys.backfills(uid), { ...list, active: without(list.active, id), ended: [...list.ended, id] });
@@ -103,8 +105,9 @@ export function dropBackfill(applying: ApplyContext, uid: string): number {
   const list = backfillsOf(state, uid);
   const [id, ...others] = [...list.ended, ...list.active];
   if (id === undefined) return 0;
-  const { total, timerMs } = findBackfill(state, id) as BackfillRow;
+  const { total, timerMs, endedMs, request } = findBackfill(state, id) as BackfillRow;
   if (timerMs !== null) removeTimer(applying, id, timerMs);
+  if (endedMs === null && request !== undefined) releaseResponse(applying, request);
   for (let at = 0; at < total; at += TIMES_PER_PART) state.delete(keyOfPart(id, at));
   state.delete(keys.backfill(id));
   if (others.length === 0) state.delete(keys.backfills(uid));

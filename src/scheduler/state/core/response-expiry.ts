@@ -57,8 +57,14 @@ export function putHeldResponse(applying: ApplyContext, scope: string, holder: s
   state.put(keys.request(scope), { ...row, isAside: true, isPart: true });
 }
 
-/** Makes the response's batch, or else its active runs, call `releaseResponse` when they end. Returns how many will. */
+/** Makes the response's backfill, batch or active runs call `releaseResponse` when they end. Returns how many will. */
 function awaitEnds({ state, index }: ApplyContext, request: string, { answer }: RequestRow, part = request): number {
+  if (answer.type === 'backfill') {
+    const backfill = state.get(keys.backfill(answer.backfill));
+    if (backfill?.endedMs !== null) return 0;
+    state.put(keys.backfill(answer.backfill), { ...backfill, request });
+    return 1;
+  }
   if (answer.type === 'runs' && answer.batch !== '') {
     const batch = state.get(keys.batch(answer.batch));
     if (batch?.endedMs !== null || batch.request !== undefined) return 0;
@@ -81,7 +87,7 @@ function awaitEnds({ state, index }: ApplyContext, request: string, { answer }: 
   return open;
 }
 
-/** Called when a run or batch that the response waits for has ended. */
+/** Called when a run, batch or backfill that the response waits for has ended. */
 export function releaseResponse({ state, loggedMs }: ApplyContext, scope: string): void {
   const row = state.get(keys.request(scope));
   if (row === undefined) return;
@@ -102,7 +108,7 @@ export function abandonResponse(applying: ApplyContext, scope: string): void {
   else if (row?.isAside === true) applying.state.delete(keys.request(scope));
 }
 
-/** Takes over a backup's response if it refers to runs, since those are restored too. */
+/** Takes over a backup's response if it refers to runs or a backfill, since those are restored too. */
 export function restoreResponse({ state, loggedMs }: ApplyContext, key: string, row: RequestRow): void {
   if (!isRestorable(state, row) || state.has(key)) return;
   if (row.isAside === true) return state.put(key, row);
@@ -181,12 +187,12 @@ function isOpen({ open = 0 }: RequestRow): boolean {
 }
 
 function isRestorable(state: State, { answer }: RequestRow): boolean {
-  return (answer.type === 'run' || answer.type === 'runs') && hasFeature(state, 'held-responses');
+  return ['run', 'runs', 'backfill'].includes(answer.type) && hasFeature(state, 'held-responses');
 }
 
 function isOfDeletedJob(state: State, { answer }: RequestRow): boolean {
-  const [run] = runsOf(answer);
-  return run !== undefined && !state.has(keys.job(partsOfRun(run)[0]));
+  const id = answer.type === 'backfill' ? answer.backfill : runsOf(answer)[0];
+  return id !== undefined && !state.has(keys.job(partsOfRun(id)[0]));
 }
 
 function runsOf(answer: RequestRow['answer']): readonly string[] {

@@ -22,8 +22,11 @@ export function deduplicateEvent(
 ): RunOutcome {
   const { state } = applying;
   const subjectHash = hasFeature(state, 'forwarded-event-keys') ? event.subjectHash : undefined;
-  const requestOf = (suffix: string): RequestKey =>
-    callOf({ ...event, requestId: event.requestId + suffix, intent: { type: 'run-job', name } }, callId).request;
+  const requestOf = (suffix: string): RequestKey => {
+    const requestId = event.requestId + suffix;
+    const held = event.isCallerKey === true && { callerKey: requestId };
+    return callOf({ ...event, requestId, ...held, intent: { type: 'run-job', name } }, callId).request;
+  };
   const first = requestOf('');
   const later = subjectHash === undefined ? [] : [` body ${event.bodyHash}`, ` subject ${subjectHash}`].map(requestOf);
 

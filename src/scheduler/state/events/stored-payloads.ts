@@ -4,7 +4,8 @@
  *   stage-payload … ──► run-job, with the last part ──► used by the run and its retries ──► deleted with the last one
  *
  * A job's payloads have a quota. To stay within it, those of the oldest ended runs are deleted early, failures last,
- * and such a run cannot be retried. If active runs use the whole quota, new payloads are refused.
+ * and such a run cannot be retried. If active runs, and those that a restore has interrupted, use the whole quota, new
+ * payloads are refused.
  * Only an accepted payload evicts others, so uploads in progress can take up to the same space again.
  */
 
@@ -14,6 +15,7 @@ import { isProblem, type RunOverrides, type StoredPayload } from '../../../jobs/
 import { EVENT_BYTES_MAX, joinParts } from '../../../jobs/runs/stored-payload.ts';
 import { type Applied, type ApplyContext, jobNamed, patchStatus, refused, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { keptFailure } from '../failures/kept-failures.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal, StagedPart } from '../model/intent.ts';
 import type { PayloadEntry, PayloadPartRow } from '../model/payload-rows.ts';
@@ -66,7 +68,9 @@ export function admitPayload(applying: ApplyContext, row: JobRow, change?: RunOv
   if (upload !== undefined) {
     const isStaged = (entryOf(applying.state, row.uid, id)?.parts ?? 0) === upload.staged;
     // Parts are missing if there was no room for them.
-    const refusal = isStaged ? admitPart(applying, row, { id, index: upload.staged, data: upload.last }) : noRoom(row);
+    const refusal = isStaged
+      ? admitPart(applying, row, { id, index: upload.staged, data: upload.last })
+      : noRoom(applying.state, row);
     if (refusal !== undefined && entryOf(applying.state, row.uid, id)?.runs.length === 0)
       deletePayload(applying, row.uid, id);
     return refusal;
@@ -176,7 +180,7 @@ function admitPart(
   if (index > 0) excess.count = 0;
   for (const entry of evictionOrder(state, uid, excess, isAbandoned))
     if (!isLate || entry.runs.length === 0) deletePayload(applying, uid, entry.id);
-  return isOver(excess) ? noRoom(row) : undefined;
+  return isOver(excess) ? noRoom(state, row) : undefined;
 }
 
 /** Brings the payloads of runs back within the quota, now that the payload `id` is among them. */
@@ -221,7 +225,8 @@ function evictionOrder(
   for (const sparesFailures of [true, false]) {
     const isEvictable = (key: string): boolean => {
       const run = state.get(keys.run(uid, key));
-      return run === undefined ? key !== FOLLOW_UP : hasEnded(run) && !(sparesFailures && isProblem(run.phase));
+      if (run === undefined) return key !== FOLLOW_UP;
+      return hasEnded(run) && !(sparesFailures ? isProblem(run.phase) : isInterrupted(state, uid, run));
     };
     for (const entry of entriesOf(state, uid)) {
       if (!isOver(excess)) return chosen;
@@ -235,11 +240,24 @@ function evictionOrder(
   return chosen;
 }
 
+function isInterrupted(state: State, uid: string, { failure }: RunRow): boolean {
+  return keptFailure(state, uid, statusRow(state, uid), failure)?.isInterrupted === true;
+}
+
+function noRoom(state: State, { uid, job }: JobRow): Refusal {
+  const hasInterrupted = statusRow(state, uid).interruptedRuns > 0;
+  const hint = hasInterrupted ? ', or retry or discard the runs that a restore has interrupted' : '';
+  return { type: 'refused', code: 'overloaded', message: noRoomMessage(job.name) + hint };
+}
+
 /** After this refusal, the payload must be uploaded again. */
-export function noRoom({ job }: Pick<JobRow, 'job'>): Refusal {
+export function isNoRoom(name: string, message: string): boolean {
+  return message.startsWith(noRoomMessage(name));
+}
+
+function noRoomMessage(name: string): string {
   const quota = `${STORED_PAYLOADS_MAX} payloads or ${STORED_BYTES_MAX / 1024 / 1024} MiB compressed`;
-  const message = `the active runs of job '${job.name}' use all its room for large payloads (${quota}): try again when some have ended`;
-  return { type: 'refused', code: 'overloaded', message };
+  return `the active runs of job '${name}' use all its room for large payloads (${quota}): try again when some have ended`;
 }
 
 function addPart({ state, loggedMs }: ApplyContext, uid: string, id: string, data: string): void {

@@ -26,6 +26,8 @@ export interface BackfillRow extends Attributed {
   /** Why the next run could not be created at the last try. */
   readonly blocker: 'paused' | { readonly code: ErrorCode; readonly message: string } | null;
   readonly cancelled?: { readonly by?: Caller; readonly isRestored?: true };
+  /** The scope of the stored response that is kept until the backfill has ended. */
+  readonly request?: string;
   readonly timerMs: number | null;
 }
 

@@ -178,11 +178,13 @@ export interface FollowUpRequest {
 export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'by'>, EventHeaders {
   /** Set if other events may share the request ID (`deduplicate-event.ts`). Ignored below feature level 13. */
   readonly subjectHash?: string;
+  /** The sender chose the request ID, so it is held like a `callerKey`. */
+  readonly isCallerKey?: boolean;
   readonly change?: RunOverrides;
 }
 
 /** A message of the job's stream, which the job's cursor deduplicates. From feature level 12. */
-export type StreamRun = Omit<EventRun, 'requestId' | 'bodyHash' | 'subjectHash'> & StreamPosition;
+export type StreamRun = Omit<EventRun, 'requestId' | 'bodyHash' | 'subjectHash' | 'isCallerKey'> & StreamPosition;
 
 export interface EventHeaders {
   /** The headers of an event's run. Ignored below feature level 12. */
@@ -397,7 +399,7 @@ export interface RequestRow {
   readonly calledMs?: number;
   /** In a producer's row: the number of the request that this is the response to. */
   readonly sequence?: number;
-  /** For a caller's own key: the active runs of all parts of the request. A batch counts as one. */
+  /** For a caller's own key: the active runs of all parts of the request. A batch or backfill counts as one. */
   readonly open?: number;
   /** The scopes of the request's later parts, whose rows have `isPart` and are deleted with this one. */
   readonly parts?: readonly string[];

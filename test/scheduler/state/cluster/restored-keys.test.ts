@@ -11,7 +11,9 @@ import { Machine, MINUTE_MS } from '../../machine.ts';
 const terms = { delayMs: 1_000 * MINUTE_MS };
 const SINGLE = { type: 'run-job', name: 'job', terms } as const;
 const LIST = { type: 'run-jobs', name: 'job', runs: [{ terms }], isLast: true } as const;
+const BACKFILL = { type: 'start-backfill', name: 'job', times: [0], parallel: 1, waitsForWorkflows: false } as const;
 const REQUESTS: readonly (readonly [Intent, requestId: string, Partial<Submission>])[] = [
+  [BACKFILL, 'a', { callerKey: 'a' }],
   [SINGLE, 'as released', {}],
   [SINGLE, 'a', { callerKey: 'a' }],
   [LIST, 'a', { callerKey: 'a' }],
@@ -24,6 +26,7 @@ function sendAll(machine: Machine): string[] {
     machine.caller = fields;
     const result = machine.submit(intent, requestId);
     machine.caller = {};
+    if (result.type === 'backfill') return result.backfill;
     const outcome = result.type === 'runs' ? result.runs[0] : result;
     return outcome?.type === 'run' ? outcome.run.id : assert.fail();
   });
@@ -35,8 +38,9 @@ function wait(machine: Machine, minutes: number): void {
 }
 
 for (const minutes of [0, 20])
-  test(`a slow restore keeps the idempotency keys of delayed runs that are ${minutes} minutes old`, () => {
+  test(`a slow restore keeps the idempotency keys of backfills and delayed runs that are ${minutes} minutes old`, () => {
     const [old, machine] = [new Machine(), new Machine()];
+    old.node('n1');
     old.put();
     const runs = sendAll(old);
     wait(old, minutes);
@@ -56,7 +60,9 @@ for (const minutes of [0, 20])
 
     assert.deepEqual(sendAll(machine), runs);
     checkState(machine);
-    for (const run of runs) machine.submit({ type: 'stop-run', run });
+    const [backfill = '', ...delayed] = runs;
+    machine.submit({ type: 'cancel-backfill', backfill });
+    for (const run of delayed) machine.submit({ type: 'stop-run', run });
     wait(machine, 10);
     assert.equal([...machine.rows().values()].filter(({ type }) => type === 'request').length, 0);
   });
