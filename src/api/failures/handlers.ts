@@ -51,7 +51,7 @@ async function listFailures(context: ApiContext, request: ApiRequest): Promise<A
     dropped: status.droppedFailures,
     expired: status.expiredFailures,
     dropped_results: status.droppedResults,
-    evicted_payloads: status.evictedFailedPayloads,
+    evicted_payloads: status.evictedFailedPayloads || undefined,
   };
   return { status: 200, headers: indexHeader(page.index), body };
 }

@@ -40,8 +40,8 @@ const SERIES: Readonly<Record<string, (queue: QueueView, nowMs: number) => reado
   ],
   carillon_queue_dropped_results_total: ({ status }) => only(status.droppedResults),
   carillon_queue_evicted_payloads_total: ({ status }) => [
-    { labels: { outcome: 'failed' }, value: status.evictedFailedPayloads ?? 0 },
-    { labels: { outcome: 'other' }, value: status.evictedOtherPayloads ?? 0 },
+    { labels: { outcome: 'failed' }, value: status.evictedFailedPayloads },
+    { labels: { outcome: 'other' }, value: status.evictedOtherPayloads },
   ],
 };
 

@@ -67,7 +67,7 @@ for (const limit of ['bytes', 'count'] as const) {
     const applied = mock.method(machine, 'apply');
 
     const updated = await call('POST', RUN_URL, { ...KEYED, on_same_key: 'update' });
-    assert.deepEqual([updated.status, machine.status(uid).evictedFailedPayloads], [202, undefined]);
+    assert.deepEqual([updated.status, machine.status(uid).evictedFailedPayloads], [202, 0]);
     const added = await call('POST', RUN_URL, LARGE);
 
     const events = applied.mock.calls.flatMap(({ result }) => result ?? []);

@@ -194,7 +194,7 @@ function evictFor(applying: ApplyContext, uid: string, id: string): void {
     const isFailed = last !== undefined && hasEnded(last) && isProblem(last.phase);
     const counter = isFailed ? 'evictedFailedPayloads' : 'evictedOtherPayloads';
     deletePayload(applying, uid, entry.id);
-    patchStatus(state, uid, { [counter]: (statusRow(state, uid)[counter] ?? 0) + 1 });
+    patchStatus(state, uid, { [counter]: statusRow(state, uid)[counter] + 1 });
     if (isFailed) events.push({ type: 'payload-evicted', job: last.job, run: last.id });
   }
 }

@@ -56,9 +56,9 @@ export interface StatusRow extends ResultSummary {
   readonly expiredFailures: number;
   /** Results that `keep_results` has dropped before their time. */
   readonly droppedResults: number;
-  /** Stored payloads that the quota has evicted, by whether their last run had failed. Absent while 0. */
-  readonly evictedFailedPayloads?: number;
-  readonly evictedOtherPayloads?: number;
+  /** Stored payloads that the quota has evicted, by whether their last run had failed. */
+  readonly evictedFailedPayloads: number;
+  readonly evictedOtherPayloads: number;
   /** The time of the job's retention timer. */
   readonly retentionMs: number | null;
   /** The batches that keep their results (`batch-holds.ts`), and when the oldest was created. */
@@ -201,6 +201,8 @@ export const NEW_STATUS: StatusRow = {
   droppedUntilMs: null,
   expiredFailures: 0,
   droppedResults: 0,
+  evictedFailedPayloads: 0,
+  evictedOtherPayloads: 0,
   refusedDeliveries: [],
   retentionMs: null,
   batchHolds: null,
