@@ -72,7 +72,8 @@ export async function* readBackupFile(path: string): AsyncGenerator<readonly Bac
   try {
     yield* readBackup(readBytes(path));
   } catch (error) {
-    if (error instanceof CodedError) throw new CodedError(error.code, `${path}: ${messageOf(error)}`, { cause: error });
+    const name = path === '-' ? 'standard input' : path;
+    if (error instanceof CodedError) throw new CodedError(error.code, `${name}: ${messageOf(error)}`, { cause: error });
     throw error;
   }
 }

@@ -22,6 +22,12 @@ export const TERMINATED = 143;
 const SIGNAL_BASE = 128;
 const CODE_MAX = 255;
 
+/** For commands that remove temporary files in exit hooks, which the default signal handlers skip. */
+export function exitOnSignals(): void {
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+    process.once(signal, () => process.exit(SIGNAL_BASE + constants.signals[signal]));
+}
+
 export interface EndedExecution {
   readonly id: string;
   readonly outcome: string | null;

@@ -56,7 +56,7 @@ async function run(
     }),
     ...replaceInput(input),
     ...replaceTimers(skipsPauses),
-    ...(['SIGINT', 'SIGTERM'] as const).map(saveListeners),
+    ...(['SIGINT', 'SIGTERM', 'SIGHUP'] as const).map(saveListeners),
   ];
   syncBuiltinESMExports();
   process.exitCode = 0;

@@ -13,7 +13,7 @@ import { isS3 } from '../../../backup/system-s3-store.ts';
 import { CodedError } from '../../../base/errors.ts';
 import type { ClientFile } from '../../../client/client.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
-import { exitOnUsageError, INTERRUPTED, STATE_INCONSISTENT, TERMINATED } from '../../exit-codes.ts';
+import { exitOnSignals, exitOnUsageError, STATE_INCONSISTENT } from '../../exit-codes.ts';
 import {
   type ClientFlags,
   createReporter,
@@ -93,9 +93,7 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
     check.assertRestorable('the backup');
     return 0;
   }
-  // The default signal handlers skip exit hooks, and would leave a partial file behind.
-  process.once('SIGINT', () => process.exit(INTERRUPTED));
-  process.once('SIGTERM', () => process.exit(TERMINATED));
+  exitOnSignals();
   const path = isDirectory(target) ? join(target, suggestedName(file)) : target;
   checkTarget(path, flags);
   await writeFileAtomically(path, copy).catch((cause: NodeJS.ErrnoException) => {
@@ -149,7 +147,7 @@ function suggestedName({ header }: ClientFile): string {
 
 function showCommand(): Command {
   const show = new Command('show')
-    .description('verify a backup and summarize its contents')
+    .description('check that a backup is intact and can be restored, and summarize its contents')
     .argument('<file>', 'backup file, s3://BUCKET/KEY, or - for standard input')
     .option('--jobs', 'also list its jobs')
     .option(

@@ -9,7 +9,7 @@ import { CodedError, messageOf } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { openLevelStorage } from '../../../store/level-storage.ts';
 import type { Storage } from '../../../store/storage.ts';
-import { INTERRUPTED, TERMINATED } from '../../exit-codes.ts';
+import { exitOnSignals } from '../../exit-codes.ts';
 import { table } from '../common/output.ts';
 
 export interface StateReport {
@@ -33,9 +33,7 @@ export async function verifyState(
     return storage;
   };
   const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
-  // The default signal handlers skip exit hooks, and would leave a copy of the state behind.
-  process.once('SIGINT', () => process.exit(INTERRUPTED));
-  process.once('SIGTERM', () => process.exit(TERMINATED));
+  exitOnSignals();
   process.once('exit', remove);
   try {
     const found = await verifyBackup(items, { openStorage, jobsMax: listsAllJobs ? Infinity : JOBS_SHOWN });

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -8,7 +11,7 @@ import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { backupItems } from '../../../backup/verify/backup-items.ts';
 import { allRows, busyState } from '../../../scheduler/invariants/busy-state.ts';
 import { NEXT_LEVEL } from '../../../scheduler/machine.ts';
-import { carillon } from '../../cli.ts';
+import { carillon, spawnCarillon } from '../../cli.ts';
 
 async function setup(context: TestContext, ...content: Parameters<typeof backupItems>) {
   const folder = await mkdtemp(join(tmpdir(), 'carillon-show-'));
@@ -20,7 +23,7 @@ async function setup(context: TestContext, ...content: Parameters<typeof backupI
     assert.deepEqual(await readdir(folder), ['backup'], 'the temporary storage is removed');
     return result;
   };
-  return { file, show };
+  return { folder, file, show };
 }
 
 test('`backup show --verify` prints sizes by kind and job, and succeeds for a consistent state', async (context) => {
@@ -72,3 +75,35 @@ test('a backup that is cut off, or from a newer build, gets no verdict', async (
   assert.match(ofNewer.error, /use carillon 9\.0\.0 or newer/);
   assert.match(ofCut.error, /it is cut off/);
 });
+
+test('the error for an empty pipe refers to standard input', async () => {
+  const { code, error } = await spawnCarillon(['backup', 'show', '-', '--verify']);
+
+  assert.deepEqual([code, error], [125, 'carillon: standard input: it is empty\n']);
+});
+
+for (const [name, status] of [
+  ['SIGINT', 130],
+  ['SIGHUP', 129],
+] as const)
+  test(`${name} during a verification leaves no copy of the state behind`, async (context) => {
+    const { folder } = await setup(context, []);
+    const stalledStore = createServer().listen(0, '127.0.0.1');
+    context.after(() => void stalledStore.close());
+    await once(stalledStore, 'listening');
+    const env = {
+      TMPDIR: folder,
+      AWS_ENDPOINT_URL: `http://127.0.0.1:${(stalledStore.address() as AddressInfo).port}`,
+      AWS_REGION: 'eu-central-1',
+      AWS_ACCESS_KEY_ID: 'id',
+      AWS_SECRET_ACCESS_KEY: 'secret',
+    };
+    const copies = async () => (await readdir(folder)).filter((entry) => entry.startsWith('carillon-verify-')).length;
+    const during = once(stalledStore, 'request').then(copies);
+
+    const signal = during.then(() => name);
+    const { code, error } = await spawnCarillon(['backup', 'show', 's3://bucket/backup', '--verify'], { env, signal });
+
+    assert.equal(code, status, error);
+    assert.deepEqual([await during, await copies()], [1, 0]);
+  });
