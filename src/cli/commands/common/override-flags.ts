@@ -64,5 +64,7 @@ export function withPayloadFile<Flags extends PayloadFlags>(flags: Flags): Flags
   if (flags.payloadFile === undefined) return flags;
   if (flags.payload !== undefined)
     throw new CodedError('invalid', '--payload and --payload-file cannot be used together');
+  if (flags.payloadFile === '')
+    throw new CodedError('invalid', '--payload-file is empty: specify a file, or - for standard input');
   return { ...flags, payload: readText(flags.payloadFile, 'the payload in') };
 }

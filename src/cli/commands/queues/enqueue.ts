@@ -16,6 +16,7 @@ export function addQueueEnqueue(queue: Command): void {
     .option('--wait', 'wait for the run, and print its output like carillon job run')
     .option('--timeout <duration>', 'how long --wait waits; the run continues after the timeout', RUN_TIMEOUT)
     .option('--request-id <id>', 'idempotency key: repeating the command with this ID enqueues no new run')
+    .option('--retry-failed', 'with --request-id: retry if the earlier run failed or was cancelled')
     .addHelpText(
       'after',
       `\nExamples:\n  carillon queue enqueue thumbnails --payload cat.jpg --wait\n  carillon queue enqueue mail --payload '{"customer": 7}' --delay 1h`,

@@ -341,3 +341,27 @@ test('--at and --delay cannot be used together', async () => {
   assert.equal(code, 125);
   assert.match(error, /--at and --delay cannot be used together\n$/);
 });
+
+test('`queue enqueue` accepts the flag that it suggests for a request ID whose run was missed', async () => {
+  const { cli, backend } = await serve();
+  backend.stored.set('a', jobView('a'));
+  const run = runView(hashedRunId('0-2a', 'h', 'one'), { state: 'missed' });
+  backend.answer = { type: 'run', job: jobView('a'), run, isRepeated: true };
+  const command = ['queue', 'enqueue', 'a', '--request-id', 'order-7'];
+
+  assert.match((await cli(command)).error, /to retry it, add --retry-failed\n$/);
+  const { code } = await cli([...command, '--retry-failed']);
+
+  assert.deepEqual([code, backend.submissions.at(-1)?.again], [0, run.id]);
+});
+
+test('the error for an empty --payload-file names the flag', async () => {
+  const { cli } = await serve();
+
+  const { code, error } = await cli(['job', 'run', 'a', '--payload-file', '']);
+
+  assert.deepEqual(
+    [code, error],
+    [125, 'carillon: --payload-file is empty: specify a file, or - for standard input\n'],
+  );
+});
