@@ -11,6 +11,7 @@
  */
 import type { FireReason } from '../fire.ts';
 import { forbidsOverlap, type Job, queuesAllRuns } from '../job.ts';
+import { hasScheduledTimes } from '../triggers.ts';
 import { countInstants, nextInstant, previousInstant, type ScheduleContext } from './next.ts';
 import type { Schedule } from './schedule.ts';
 import { type Timeline, type TimelinePeriod, timelinePeriods, verdictAt } from './timeline.ts';
@@ -28,7 +29,7 @@ const CAUGHT_UP_MAX = 1_000;
 /** Overdue times become due together, so all but the first overlap with an active run. */
 export function catchUpWarnings(job: Job): readonly string[] {
   const { name, catchUp, concurrency } = job;
-  if (catchUp !== 'all' || !(forbidsOverlap(job) || queuesAllRuns(job))) return [];
+  if (catchUp !== 'all' || !hasScheduledTimes(job) || !(forbidsOverlap(job) || queuesAllRuns(job))) return [];
   const end = concurrency === 'replace' ? 'only the most recent overdue run finishes' : 'most overdue runs are skipped';
   const remedy = `carillon job backfill ${name} --from 24h --missing --skipped`;
   return [`catch_up: all with concurrency: ${concurrency}: ${end}; ${remedy} runs them one after another`];

@@ -43,6 +43,16 @@ test('saving a job warns about each field that all of its triggers ignore', asyn
   });
 });
 
+test('only a job with a schedule is warned that its overdue runs overlap', async () => {
+  const { put } = await setup();
+  const fields = { catch_up: 'all', concurrency: 'forbid' };
+
+  const warnings = await put({ daily: { ...DAILY, ...fields }, hook: { ...WEBHOOK, ...fields } });
+
+  assert.match(String(warnings['daily']), /most overdue runs are skipped/);
+  assert.equal(warnings['hook'], "catch_up has no effect on webhooks: it applies only to the job's own schedule");
+});
+
 test('defaults, and fields that one of the triggers uses, cause no warning', async () => {
   const { put, warningsOf, schedule } = await setup();
 
