@@ -154,8 +154,11 @@ export interface Acknowledgement extends Attributed {
   readonly untilMs: number;
 }
 
-/** A new job's status. Fields with these values are not stored, so changing a default requires a new row version. */
-export const NEW_STATUS: StatusRow = {
+/**
+ * A new job's status. Fields with these values are not stored, so changing a default requires a new row version.
+ * A field that is missing here is never stored. Add new fields at the end.
+ */
+export const NEW_STATUS: Required<StatusRow> = {
   type: 'status',
   generation: 1,
   cursorMs: 0,
@@ -195,14 +198,10 @@ export const NEW_STATUS: StatusRow = {
   failedRuns: 0,
   oldestFailure: null,
   newestFailure: null,
-  interruptedRuns: 0,
-  interruptedThrough: null,
   droppedFailures: 0,
   droppedUntilMs: null,
   expiredFailures: 0,
   droppedResults: 0,
-  evictedFailedPayloads: 0,
-  evictedOtherPayloads: 0,
   refusedDeliveries: [],
   retentionMs: null,
   batchHolds: null,
@@ -212,6 +211,10 @@ export const NEW_STATUS: StatusRow = {
   approvals: null,
   trend: null,
   lastFailure: null,
+  interruptedRuns: 0,
+  interruptedThrough: null,
+  evictedFailedPayloads: 0,
+  evictedOtherPayloads: 0,
 };
 
 /** A parent's latest run that ended with the required outcome. */
