@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { exitWithUsageError, handleHelpFlag } from '../helpers/arguments.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
-import { detectMachine, INSIDE, namespacePrefix } from './machine.ts';
+import { detectMachine, INSIDE, namespacePrefix } from './cluster/machine.ts';
 import { type ChaosOptions, readOptions, USAGE } from './options.ts';
 import { replayCommand, writeReport } from './report.ts';
 import { runChaos } from './run-chaos.ts';

@@ -1,6 +1,6 @@
 /** The command-line options of a chaos run. */
 import { parseArgs } from 'node:util';
-import { FAULT_KINDS, type FaultKind } from './plan.ts';
+import { FAULT_KINDS, type FaultKind } from './faults/plan.ts';
 
 export interface ChaosOptions {
   readonly seed: number;

@@ -1,8 +1,8 @@
 /** The report of a chaos run, as text or JSON. The text ends with the replay command. */
-import type { FaultRecord } from './faults.ts';
+import type { FaultRecord } from './faults/faults.ts';
+import type { FaultKind } from './faults/plan.ts';
 import type { ChaosOptions } from './options.ts';
-import type { FaultKind } from './plan.ts';
-import type { RegisterCounts } from './register-load.ts';
+import type { RegisterCounts } from './workload/register-load.ts';
 
 export interface ChaosReport {
   readonly options: ChaosOptions;

@@ -5,17 +5,17 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { History, writeHistory } from '../linearizability/history.ts';
 import { streamFor } from '../sim/draw.ts';
-import { ChaosCluster } from './chaos-cluster.ts';
-import { checkCluster } from './check-cluster.ts';
-import { Faults } from './faults.ts';
-import { call } from './http.ts';
-import { detectMachine, missingFaults } from './machine.ts';
-import { ManualRuns } from './manual-runs.ts';
+import { checkCluster } from './checks/check-cluster.ts';
+import { ChaosCluster } from './cluster/chaos-cluster.ts';
+import { call } from './cluster/http.ts';
+import { detectMachine, missingFaults } from './cluster/machine.ts';
+import { Faults } from './faults/faults.ts';
+import { FAULT_KINDS, planFaults } from './faults/plan.ts';
 import type { ChaosOptions } from './options.ts';
-import { FAULT_KINDS, planFaults } from './plan.ts';
-import { CLIENTS, RegisterLoad } from './register-load.ts';
 import type { ChaosReport } from './report.ts';
-import { MANUAL_JOB, Schedules } from './schedules.ts';
+import { ManualRuns } from './workload/manual-runs.ts';
+import { CLIENTS, RegisterLoad } from './workload/register-load.ts';
+import { MANUAL_JOB, Schedules } from './workload/schedules.ts';
 
 export interface RunContext {
   readonly directory: string;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect } from '../../src/client/connect.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
-import { TinyDisk } from '../chaos/tiny-disk.ts';
+import { TinyDisk } from '../chaos/cluster/tiny-disk.ts';
 import { bytesIn, STAGES, statesIn, suspendAt } from '../helpers/conversion-stages.ts';
 import { dataFormatOf } from '../helpers/data-format.ts';
 import { carillon, type DevNode, spawnNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';

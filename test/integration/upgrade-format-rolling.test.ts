@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { rm, statfs, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { TinyDisk } from '../chaos/tiny-disk.ts';
+import { TinyDisk } from '../chaos/cluster/tiny-disk.ts';
 import { carillon } from '../helpers/dev-node.ts';
 import { SERVERS } from '../helpers/format-upgrade/mixed-cluster.ts';
 import { checkStaysInFormat1, runScenario, type Scenario, untilFormat } from '../helpers/format-upgrade/scenario.ts';

@@ -1,5 +1,5 @@
 /** Defines which responses must be linearizable. The rest need only satisfy session guarantees. */
-import type { Operation } from '../linearizability/history.ts';
+import type { Operation } from '../../linearizability/history.ts';
 
 /** The documented exit codes for a storage failure while running (7) and at startup (6). */
 const STORAGE_EXIT_CODES = [7, 6] as const;

@@ -2,8 +2,8 @@
  * Checks that each scheduled time has exactly one outcome, and that every start has a recorded fire. A fire is the
  * history record of one scheduled time, or of a range of them.
  */
-import type { Fire } from '../helpers/fires.ts';
-import type { ScheduledJob, Start } from './schedules.ts';
+import type { Fire } from '../../helpers/fires.ts';
+import type { ScheduledJob, Start } from '../workload/schedules.ts';
 
 export interface FiresOfJob {
   readonly job: ScheduledJob;

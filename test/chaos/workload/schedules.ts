@@ -2,8 +2,8 @@
 import { appendFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { call, type HttpReply, outcomeOf } from './http.ts';
-import type { NodeProcess } from './node-process.ts';
+import { call, type HttpReply, outcomeOf } from '../cluster/http.ts';
+import type { NodeProcess } from '../cluster/node-process.ts';
 
 export interface ScheduledJob {
   readonly name: string;

@@ -1,10 +1,10 @@
 /** Starts manual runs with request IDs, and repeats some requests: the same ID must return the same run. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Random } from '../../src/base/random.ts';
-import { chance, pick } from '../sim/draw.ts';
-import { call, outcomeOf } from './http.ts';
-import type { NodeProcess } from './node-process.ts';
+import type { Random } from '../../../src/base/random.ts';
+import { chance, pick } from '../../sim/draw.ts';
+import { call, outcomeOf } from '../cluster/http.ts';
+import type { NodeProcess } from '../cluster/node-process.ts';
 
 export interface ManualRunsOptions {
   readonly servers: readonly NodeProcess[];

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Fire } from '../helpers/fires.ts';
+import type { Fire } from '../../helpers/fires.ts';
+import type { Start } from '../workload/schedules.ts';
 import { checkFires, checkStarts } from './check-fires.ts';
-import type { Start } from './schedules.ts';
 
 const JOB = { name: 'ticker', everyMs: 2_000, firstMs: 10_000 };
 

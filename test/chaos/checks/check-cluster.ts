@@ -3,18 +3,18 @@
  * outcome of a scheduled time.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { describeFires, type Fire } from '../helpers/fires.ts';
-import { checkLinearizability } from '../linearizability/checker.ts';
-import type { Operation } from '../linearizability/history.ts';
-import { checkSessions } from '../linearizability/sessions.ts';
-import type { ChaosCluster } from './chaos-cluster.ts';
+import { describeFires, type Fire } from '../../helpers/fires.ts';
+import { checkLinearizability } from '../../linearizability/checker.ts';
+import type { Operation } from '../../linearizability/history.ts';
+import { checkSessions } from '../../linearizability/sessions.ts';
+import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
+import { call, type HttpReply } from '../cluster/http.ts';
+import type { NodeProcess } from '../cluster/node-process.ts';
+import type { ManualRuns } from '../workload/manual-runs.ts';
+import type { RegisterLoad } from '../workload/register-load.ts';
+import { MANUAL_JOB, type Schedules, type Start } from '../workload/schedules.ts';
 import { checkFires, checkStarts } from './check-fires.ts';
 import { mustBeLinearizable } from './guarantees.ts';
-import { call, type HttpReply } from './http.ts';
-import type { ManualRuns } from './manual-runs.ts';
-import type { NodeProcess } from './node-process.ts';
-import type { RegisterLoad } from './register-load.ts';
-import { MANUAL_JOB, type Schedules, type Start } from './schedules.ts';
 
 export interface CheckResults {
   readonly violations: readonly string[];

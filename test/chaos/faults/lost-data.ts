@@ -5,8 +5,8 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { call } from './http.ts';
-import type { NodeProcess } from './node-process.ts';
+import { call } from '../cluster/http.ts';
+import type { NodeProcess } from '../cluster/node-process.ts';
 
 /** Corrupts one byte of the log or deletes the log, keeping the ballot file. Returns a description. */
 export async function damageLog({ spec }: NodeProcess, draw: number): Promise<string> {

@@ -1,6 +1,6 @@
 /** Plans the faults from the seed alone, so that a run can be repeated. */
-import type { Random } from '../../src/base/random.ts';
-import { between, chance, streamFor } from '../sim/draw.ts';
+import type { Random } from '../../../src/base/random.ts';
+import { between, chance, streamFor } from '../../sim/draw.ts';
 
 export type FaultKind =
   | 'kill-leader'

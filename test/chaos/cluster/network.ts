@@ -5,7 +5,7 @@
  *   s1 (10.77.1.2) ── wire1 ── hub (10.77.0.1: nats, agents, clients) ── wire2 ── s2 (10.77.2.2)
  */
 import { mkdir } from 'node:fs/promises';
-import { freePort } from '../helpers/free-port.ts';
+import { freePort } from '../../helpers/free-port.ts';
 import { command, type Machine } from './machine.ts';
 
 export interface NodeNetwork {

@@ -1,8 +1,8 @@
 /** A server or agent process, which keeps its name and directory across restarts. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { STORAGE_EXITS } from './guarantees.ts';
-import { MAIN } from './paths.ts';
+import { STORAGE_EXITS } from '../checks/guarantees.ts';
+import { MAIN } from '../paths.ts';
 
 export interface NodeSpec {
   readonly name: string;

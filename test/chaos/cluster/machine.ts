@@ -1,8 +1,8 @@
 /** Detects the available fault injection tools, and provides private namespaces to use them in. */
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
-import { fileOfDebianPackage, findOnPath } from '../helpers/debian-package.ts';
-import type { FaultKind } from './plan.ts';
+import { fileOfDebianPackage, findOnPath } from '../../helpers/debian-package.ts';
+import type { FaultKind } from '../faults/plan.ts';
 
 export interface Machine {
   /** Whether the process has private namespaces, whose mounts, addresses and firewall rules vanish when it exits. */

@@ -1,10 +1,10 @@
 /** Injects planned faults: picks a target, applies the fault, waits, reverts it, and records the outcome. */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { ChaosCluster } from './chaos-cluster.ts';
-import { STORAGE_EXITS } from './guarantees.ts';
-import { call } from './http.ts';
+import { STORAGE_EXITS } from '../checks/guarantees.ts';
+import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
+import { call } from '../cluster/http.ts';
+import type { NodeProcess } from '../cluster/node-process.ts';
 import { damageLog, loseDisk, untilRecovered } from './lost-data.ts';
-import type { NodeProcess } from './node-process.ts';
 import type { FaultKind, PlannedFault } from './plan.ts';
 import { SyscallFault } from './syscall-fault.ts';
 

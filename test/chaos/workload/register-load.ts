@@ -5,12 +5,12 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Random, randomInteger } from '../../src/base/random.ts';
-import type { Action, History, Operation } from '../linearizability/history.ts';
-import { pick } from '../sim/draw.ts';
-import { FINAL_READER, LINEARIZABLE_QUERY } from './guarantees.ts';
-import { call, type HttpReply, outcomeOf } from './http.ts';
-import type { NodeProcess } from './node-process.ts';
+import { type Random, randomInteger } from '../../../src/base/random.ts';
+import type { Action, History, Operation } from '../../linearizability/history.ts';
+import { pick } from '../../sim/draw.ts';
+import { FINAL_READER, LINEARIZABLE_QUERY } from '../checks/guarantees.ts';
+import { call, type HttpReply, outcomeOf } from '../cluster/http.ts';
+import type { NodeProcess } from '../cluster/node-process.ts';
 
 export interface RegisterCounts {
   acknowledged: number;

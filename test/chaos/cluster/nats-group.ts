@@ -1,7 +1,7 @@
 /** One nats-server or a cluster of three. Each can be killed and restarted on the same port. */
 import { randomBytes } from 'node:crypto';
-import { freePort } from '../helpers/free-port.ts';
-import { type NatsServer, startNatsServer } from '../helpers/nats-server.ts';
+import { freePort } from '../../helpers/free-port.ts';
+import { type NatsServer, startNatsServer } from '../../helpers/nats-server.ts';
 
 export class NatsGroup {
   readonly #host: string;
