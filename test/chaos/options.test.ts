@@ -3,14 +3,17 @@ import { test } from 'node:test';
 import { readOptions } from './options.ts';
 import { replayCommand } from './report.ts';
 
-test('a chaos run defaults to 15 minutes, three servers and a random seed', () => {
+test('a chaos run defaults to one minute, three servers and a random seed', () => {
   const options = readOptions([], () => 77);
 
-  assert.equal(replayCommand(options), 'npm run chaos -- --seed 77 --minutes 15 --servers 3 --nats 1');
+  assert.equal(replayCommand(options), 'npm run chaos -- --seed 77 --minutes 1 --servers 3 --nats 1');
 });
 
 test('the command line for replaying a chaos run parses back to the options of that run', () => {
-  const args = '--seed 4 --minutes 2.5 --servers 5 --nats 3 --faults nats-kill,disk-full'.split(' ');
+  const args =
+    '--seed 4 --minutes 2.5 --servers 5 --nats 3 --faults nats-kill,disk-full --build ../old --upgrade-from none'.split(
+      ' ',
+    );
   const options = readOptions(args, () => 0);
 
   const [, , , , ...replayArgs] = replayCommand(options).split(' ');
@@ -25,6 +28,7 @@ const INVALID_ARGUMENTS = [
   '--seed -1',
   '--seed x',
   '--minutes 0',
+  '--series 0',
   '--servers 4',
   '--nats 2',
   '--faults flood',

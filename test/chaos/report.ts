@@ -1,8 +1,9 @@
 /** The report of a chaos run, as text or JSON. The text ends with the replay command. */
+
+import { groupBy } from './checks/ledger.ts';
 import type { FaultRecord } from './faults/faults.ts';
 import type { FaultKind } from './faults/plan.ts';
 import type { ChaosOptions } from './options.ts';
-import type { RegisterCounts } from './workload/register-load.ts';
 
 export interface ChaosReport {
   readonly options: ChaosOptions;
@@ -11,24 +12,19 @@ export interface ChaosReport {
   readonly faults: readonly FaultRecord[];
   /** The faults that this machine does not support, with reasons. */
   readonly leftOut: Readonly<Partial<Record<FaultKind, string>>>;
-  readonly registers: RegisterCounts;
-  readonly handRuns: {
-    readonly acknowledged: number;
-    readonly unknown: number;
-    readonly states: Readonly<Record<string, number>>;
-  };
-  readonly fires: { readonly count: number; readonly outcomes: string; readonly starts: number };
-  /** The increase in the Raft term during the run. */
-  readonly terms: number;
-  readonly checkerWork: number;
+  /** What the seed has exercised, by group and name. */
+  readonly coverage: Readonly<Record<string, Readonly<Record<string, number>>>>;
+  /** The number of findings that each known fault explains. */
+  readonly expectedFailures: Readonly<Record<string, number>>;
+  /** Each starts with its rule and a colon. */
   readonly violations: readonly string[];
 }
 
-/** The JSON report includes all violations. */
-const VIOLATIONS_SHOWN_MAX = 30;
+/** For each rule. The JSON report includes all violations. */
+const VIOLATIONS_SHOWN_MAX = 5;
 
 export function writeReport(report: ChaosReport): string {
-  const { options, registers, handRuns, fires, violations } = report;
+  const { options, coverage, expectedFailures, violations } = report;
   const lines = [
     `chaos: seed ${options.seed}, commit ${report.commit}`,
     `${options.servers} servers, 2 agents, ${options.natsServers} nats-server, ${seconds(report.loadMs)} s of load`,
@@ -37,25 +33,46 @@ export function writeReport(report: ChaosReport): string {
     ...report.faults.map(describeFault),
     ...Object.entries(report.leftOut).map(([kind, reason]) => `  skipped    ${kind}: ${reason}`),
     '',
-    `writes     ${registers.acknowledged} acknowledged, ${registers.refused} refused, ${registers.unknown} unknown`,
-    `reads      ${registers.reads}`,
-    `manual     ${handRuns.acknowledged} acknowledged (${describeCounts(handRuns.states)}), ${handRuns.unknown} unknown`,
-    `fires      ${fires.count}: ${fires.outcomes}`,
-    `starts     ${fires.starts}`,
-    `terms      ${report.terms}`,
-    `checker    ${report.checkerWork} steps`,
+    ...Object.entries(coverage).map(([group, counts]) => `${group.padEnd(10)} ${describeCounts(counts)}`),
     '',
-    ...violations.slice(0, VIOLATIONS_SHOWN_MAX).map((text) => `VIOLATION  ${text}`),
+    ...Object.entries(expectedFailures).map(([behaviour, count]) => `expected   ${count}× ${behaviour}`),
+    ...[...byRule(violations).values()]
+      .flatMap((texts) => texts.slice(0, VIOLATIONS_SHOWN_MAX))
+      .map((text) => `VIOLATION  ${text}`),
     violations.length === 0 ? 'no violation' : `${violations.length} violations`,
     `again: ${replayCommand(options)}`,
   ];
   return lines.join('\n');
 }
 
+/** One line for a series of seeds. */
+export function summarize({ coverage, expectedFailures, violations }: ChaosReport): string {
+  const { faults = 0, attempts = 0, restores = 0, upgrades = 0 } = coverage['checked'] ?? {};
+  const expected = Object.values(expectedFailures).reduce((sum, count) => sum + count, 0);
+  const counts = describeCounts({ faults, ...coverage['items'], attempts, restores, upgrades, expected });
+  const rules = [...byRule(violations)].map(([rule, texts]) => `${rule}×${texts.length}`);
+  return `${violations.length === 0 ? 'passed' : `FAILED ${rules.join(' ')}`}; ${counts}`;
+}
+
 export function replayCommand(options: ChaosOptions): string {
-  const { seed, minutes, servers, natsServers, faults } = options;
-  const only = faults === null ? '' : ` --faults ${faults.join(',')}`;
-  return `npm run chaos -- --seed ${seed} --minutes ${minutes} --servers ${servers} --nats ${natsServers}${only}`;
+  return `npm run chaos -- ${replayArguments(options).join(' ')}`;
+}
+
+export function replayArguments({
+  seed,
+  minutes,
+  servers,
+  natsServers,
+  faults,
+  build,
+  upgradeFrom,
+}: ChaosOptions): string[] {
+  const flags = { seed, minutes, servers, nats: natsServers, faults, build, 'upgrade-from': upgradeFrom };
+  return Object.entries(flags).flatMap(([name, value]) => (value === null ? [] : [`--${name}`, String(value)]));
+}
+
+function byRule(violations: readonly string[]): ReadonlyMap<string, readonly string[]> {
+  return groupBy(violations, (text) => text.slice(0, text.indexOf(':')));
 }
 
 function describeFault({ kind, target, fromMs, toMs, outcome }: FaultRecord): string {

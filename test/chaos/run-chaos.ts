@@ -1,116 +1,183 @@
-/** One chaos run: starts a cluster, applies load and faults, waits for recovery, and checks the results. */
-
+/** One seed: starts a cluster, applies load and faults, waits for recovery, checks the results, and restores the backups. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { History, writeHistory } from '../linearizability/history.ts';
 import { streamFor } from '../sim/draw.ts';
+import { LANGUAGES } from './applications/application.ts';
 import { checkCluster } from './checks/check-cluster.ts';
+import { checkLedger } from './checks/check-ledger.ts';
+import { expectedFailureOf } from './checks/expected-failures.ts';
+import type { FinalState, Finding } from './checks/ledger.ts';
 import { ChaosCluster } from './cluster/chaos-cluster.ts';
 import { call } from './cluster/http.ts';
 import { detectMachine, missingFaults } from './cluster/machine.ts';
+import { upgrade } from './cluster/upgrade.ts';
+import { STALL_MS_MAX } from './cluster/wait.ts';
 import { Faults } from './faults/faults.ts';
-import { FAULT_KINDS, planFaults } from './faults/plan.ts';
+import { FAULT_KINDS, planCluster, planFaults } from './faults/plan.ts';
 import type { ChaosOptions } from './options.ts';
 import type { ChaosReport } from './report.ts';
+import { type Backup, checkBackup, takeBackup } from './workload/backups.ts';
+import { readFinalState, runRemainingWork } from './workload/drain.ts';
 import { ManualRuns } from './workload/manual-runs.ts';
 import { CLIENTS, RegisterLoad } from './workload/register-load.ts';
 import { MANUAL_JOB, Schedules } from './workload/schedules.ts';
+import { createTeam, createWorld } from './workload/set-up.ts';
+import { TeamLoad } from './workload/team-load.ts';
 
 export interface RunContext {
   readonly directory: string;
+  /** Built checkouts: the one under test, and the one from which seeds may upgrade. */
+  readonly build: string;
+  readonly release: string | null;
   readonly commit: string;
   readonly log: (message: string) => void;
 }
 
-/** Selects the workload's random streams. Faults use a separate one. */
+/** Select the workload's random streams. Faults use a separate one. */
 const FIRST_CLIENT_STREAM = 110;
+const FIRST_TEAM_STREAM = 120;
 
-export async function runChaos(options: ChaosOptions, { directory, commit, log }: RunContext): Promise<ChaosReport> {
+export async function runChaos(options: ChaosOptions, context: RunContext): Promise<ChaosReport> {
+  const { directory, build, commit, log } = context;
+  const { seed } = options;
   const machine = await detectMachine();
   const missing = missingFaults(machine, options.natsServers);
-  const requestedFaults = options.faults ?? FAULT_KINDS;
+  const kinds = options.faults ?? FAULT_KINDS;
   const loadMs = options.minutes * 60_000;
   // Filter after planning, so that a seed gives the same plan on machines that lack some faults.
-  const plan = planFaults({ seed: options.seed, loadMs, kinds: requestedFaults }).filter(
-    ({ kind }) => !missing.has(kind),
-  );
+  const plan = planFaults({ seed, loadMs, kinds }).filter(({ kind }) => !missing.has(kind));
+  const { upgradeAtMs, backupAtMs, ...limits } = planCluster(seed, loadMs);
+  const release = upgradeAtMs === null ? null : context.release;
   const violations: string[] = [];
   let loadStartMs = performance.now();
   const elapsedMs = (): number => performance.now() - loadStartMs;
-  const reportViolation = (text: string): void => {
-    violations.push(`at ${(elapsedMs() / 1_000).toFixed(1)} s: ${text}`);
+  const onViolation = (text: string): void => {
+    violations.push(`cluster: at ${(elapsedMs() / 1_000).toFixed(1)} s: ${text}`);
     log(`VIOLATION ${text}`);
   };
 
   log(`forming ${options.servers} servers`);
   const cluster = await ChaosCluster.start({
+    ...limits,
     machine,
+    build: release ?? build,
     servers: options.servers,
     natsServers: options.natsServers,
     directory,
     onUnexpectedExit: (node, { code, signal }) =>
-      reportViolation(`${node} exited unexpectedly with ${signal ?? `exit code ${code}`}`),
+      onViolation(`${node} exited unexpectedly with ${signal ?? `exit code ${code}`}`),
   });
   const { servers } = cluster;
+  const world = await createWorld(cluster, { build, directory, hasOldNodes: release !== null });
+  const { admin, ledger, coverage } = world;
+  const urls = [...cluster.clientRelays.keys()];
+  const teams = await Promise.all(
+    LANGUAGES.map((name, number) => createTeam(world, name, urls, streamFor(seed, FIRST_TEAM_STREAM + number))),
+  );
+  const applications = teams.map((team) => team.options.application);
   const schedules = new Schedules(directory, servers);
   await schedules.put();
-  const termBefore = await highestTerm(cluster);
 
   log(`load for ${options.minutes} minutes, ${plan.length} faults`);
   loadStartMs = performance.now();
   const history = new History(elapsedMs);
-  const shouldStop = (): boolean => elapsedMs() >= loadMs;
-  const randomOf = (client: number) => streamFor(options.seed, FIRST_CLIENT_STREAM + client);
+  const operations = () => history.operations();
+  const shouldStop = (): boolean => elapsedMs() >= loadMs && !world.hasOldNodes;
+  const randomOf = (client: number) => streamFor(seed, FIRST_CLIENT_STREAM + client);
   const load = new RegisterLoad({ servers, history, randomOf, shouldStop });
   const manualRuns = new ManualRuns({
     servers,
     job: MANUAL_JOB,
     random: randomOf(CLIENTS + 1),
     shouldStop,
-    onViolation: reportViolation,
+    onViolation,
   });
-  const faults = new Faults({ cluster, strace: machine.strace, directory, elapsedMs, onViolation: reportViolation });
-  await Promise.all([
-    load.run(),
-    manualRuns.run(),
-    ...plan.map(async (fault) => {
-      await pause(fault.atMs);
-      log(`${(elapsedMs() / 1_000).toFixed(1)} s: ${fault.kind}`);
-      await faults.inject(fault);
-    }),
-  ]);
+  const teamLoad = new TeamLoad(world, teams, seed);
+  const faults = new Faults({ cluster, applications, strace: machine.strace, directory, elapsedMs, onViolation });
+  const backups: Backup[] = [];
+  const findings: Finding[] = [];
+  let state: FinalState | undefined;
+  const backUp = async (name: string): Promise<void> => void backups.push(await takeBackup(world, name));
+  const at = async (atMs: number | null, description: string, action: () => Promise<void>): Promise<void> => {
+    if (atMs === null) return;
+    await pause(atMs);
+    log(description);
+    await action();
+  };
 
-  const operations = () => history.operations();
-  const results = await checkCluster({ cluster, load, manualRuns, schedules, operations, log });
-  const terms = (await highestTerm(cluster)) - termBefore;
+  try {
+    await Promise.all([
+      load.run(),
+      manualRuns.run(),
+      teamLoad.run(shouldStop),
+      ...plan.map((fault) => at(fault.atMs, fault.kind, () => faults.inject(fault))),
+      at(backupAtMs, 'backup', () => backUp('backup-under-faults')),
+      at(release === null ? null : upgradeAtMs, 'rolling upgrade', async () => {
+        await upgrade(cluster, admin, build);
+        world.hasOldNodes = false;
+        coverage.add('checked', 'upgrades');
+      }),
+    ]);
+    log('waiting until work resumes');
+    await cluster.untilComplete(STALL_MS_MAX);
+    findings.push(...(await teamLoad.checkResumption(faults.halfOpenUrls)));
+    log(`taking the remaining steps: ${teamLoad.uncoveredSteps().join(' ') || 'none'}`);
+    await teamLoad.complete();
+    log('backing up full queues');
+    await teamLoad.withFullBacklogs(() => backUp('backup-of-full-queues'));
+    log('running the delayed and failed work');
+    world.witness.endFailures();
+    await runRemainingWork(admin, teams, ledger);
+    state = await readFinalState(admin, teams, ledger);
+    findings.push(...checkLedger(ledger, state));
+    const results = await checkCluster({ cluster, load, manualRuns, schedules, operations, log });
+    violations.push(...results.violations.map((text) => `cluster: ${text}`));
+    for (const application of applications) application.kill();
+    await cluster.close();
+    for (const backup of backups) {
+      log(`restoring ${backup.name}`);
+      findings.push(...(await checkBackup(world, teams, state, backup)));
+    }
+    coverage.addLedger(ledger, state);
+    coverage.addAll('registers', { ...load.counts });
+    coverage.addAll('manual', results.manualRuns);
+    coverage.addAll('fires', results.fires);
+    coverage.add('checked', 'faults', faults.records.filter(({ target }) => target !== null).length);
+    violations.push(
+      ...[...teamLoad.uncoveredSteps(), ...coverage.gaps()].map((name) => `coverage: ${name} is not covered`),
+    );
+  } catch (error) {
+    const health = await Promise.all(servers.map(async (server) => (await call(server, 'GET', '/health'))?.text));
+    violations.push(`aborted: ${error instanceof Error ? error.stack : error}\nhealth: ${health.join(' ')}`);
+  }
+
   await writeFile(join(directory, 'history.jsonl'), writeHistory(operations()));
-  await cluster.close();
+  const settings = {
+    ...limits,
+    teams: teams.map(({ options: { jobs, application } }) => ({ ...application.options, jobs })),
+  };
+  const times = { originMs: performance.timeOrigin, loadStartMs };
+  await writeFile(
+    join(directory, 'ledger.json'),
+    JSON.stringify({ ...times, settings, backups, ...ledger, state }, null, 1),
+  );
+  const expectedFailures: Record<string, number> = {};
+  for (const finding of findings) {
+    const behaviour = expectedFailureOf(finding);
+    if (behaviour === undefined) violations.push(`${finding.rule}: ${finding.text}`);
+    else expectedFailures[behaviour] = (expectedFailures[behaviour] ?? 0) + 1;
+  }
+  const leftOut = Object.fromEntries([...missing].filter(([kind]) => kinds.includes(kind)));
   return {
     options,
     commit,
     loadMs,
     faults: faults.records,
-    leftOut: Object.fromEntries([...missing].filter(([kind]) => requestedFaults.includes(kind))),
-    registers: load.counts,
-    handRuns: {
-      acknowledged: manualRuns.acknowledged.size,
-      unknown: manualRuns.unknown,
-      states: results.manualRuns,
-    },
-    fires: { count: results.fires, outcomes: results.outcomes, starts: results.starts },
-    terms,
-    checkerWork: results.checkerWork,
-    violations: [...violations, ...results.violations],
+    leftOut,
+    coverage: coverage.counts,
+    expectedFailures,
+    violations,
   };
-}
-
-async function highestTerm(cluster: ChaosCluster): Promise<number> {
-  const terms = await Promise.all(
-    cluster.servers.map(async (server) => {
-      const reply = await call(server, 'GET', '/health', { timeoutMs: 2_000 });
-      return Number((reply?.json as { readonly term?: number } | undefined)?.term ?? 0);
-    }),
-  );
-  return Math.max(...terms);
 }

@@ -2,14 +2,16 @@
  * After all faults have ended, waits for the cluster to become idle and checks its guarantees. A fire is the recorded
  * outcome of a scheduled time.
  */
+
 import { setTimeout as pause } from 'node:timers/promises';
-import { describeFires, type Fire } from '../../helpers/fires.ts';
+import type { Fire } from '../../helpers/fires.ts';
 import { checkLinearizability } from '../../linearizability/checker.ts';
 import type { Operation } from '../../linearizability/history.ts';
 import { checkSessions } from '../../linearizability/sessions.ts';
 import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
 import { call, type HttpReply } from '../cluster/http.ts';
 import type { NodeProcess } from '../cluster/node-process.ts';
+import { STALL_MS_MAX, until } from '../cluster/wait.ts';
 import type { ManualRuns } from '../workload/manual-runs.ts';
 import type { RegisterLoad } from '../workload/register-load.ts';
 import { MANUAL_JOB, type Schedules, type Start } from '../workload/schedules.ts';
@@ -18,13 +20,10 @@ import { mustBeLinearizable } from './guarantees.ts';
 
 export interface CheckResults {
   readonly violations: readonly string[];
-  /** Outcomes with their reasons, over all scheduled jobs. */
-  readonly outcomes: string;
-  readonly fires: number;
-  readonly starts: number;
+  /** Counts of scheduled times by outcome and reason. */
+  readonly fires: Readonly<Record<string, number>>;
   /** Counts of manual runs by state. */
   readonly manualRuns: Readonly<Record<string, number>>;
-  readonly checkerWork: number;
 }
 
 export interface CheckOptions {
@@ -36,9 +35,8 @@ export interface CheckOptions {
   readonly log: (description: string) => void;
 }
 
-/** Generous, to allow for slow machines. All faults have ended, so exceeding it is a violation. */
-const SETTLE_MS_MAX = 120_000;
-const ON_TIME_MS = 3_000;
+/** The last scheduled times before an edit may belong to the new schedule. */
+const EDIT_MARGIN_MS = 3_000;
 const QUIET_MS = 1_500;
 
 /** A check that throws counts as a violation, and the remaining checks still run. */
@@ -56,9 +54,10 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
   const [server] = cluster.servers;
   if (server === undefined) throw new Error('no server');
   let endedAtMs: ReadonlyMap<string, number> = new Map();
-  await runCheck('waiting until all nodes are connected and jobs fire on time', async () => {
-    await cluster.untilComplete(SETTLE_MS_MAX);
-    await until('jobs fire on time', () => isOnTime(server, schedules));
+  await runCheck('waiting until all nodes are connected and jobs fire', async () => {
+    await cluster.untilComplete(STALL_MS_MAX);
+    const sinceMs = Date.now();
+    await until('jobs fire', () => haveFiredSince(sinceMs, server, schedules));
     endedAtMs = await schedules.end();
     await until('no run is active', () => hasNoActiveRuns(server, schedules));
   });
@@ -67,13 +66,12 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
     violations.push(...(await checkConvergence(cluster, schedules)));
   });
 
-  let checkerWork = 0;
   await runCheck('reading every key from every server', async () => {
     await load.readAll(load.keys);
-    checkerWork = checkOperations(operations(), violations);
+    checkOperations(operations(), violations);
   });
 
-  const allFires: Fire[] = [];
+  const outcomes: Record<string, number> = {};
   let starts: readonly Start[] = [];
   let states: Record<string, number> = {};
   await runCheck('counting scheduled times, starts and runs', async () => {
@@ -81,38 +79,31 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
     violations.push(...checkStarts(starts));
     for (const job of schedules.jobs) {
       const fires = await readFires(server, job.name);
-      allFires.push(...fires);
-      const untilMs = (endedAtMs.get(job.name) ?? 0) - ON_TIME_MS - job.everyMs;
+      for (const { outcome, reason, count = 1 } of fires) {
+        const name = reason ? `${outcome}:${reason}` : outcome;
+        outcomes[name] = (outcomes[name] ?? 0) + count;
+      }
+      const untilMs = (endedAtMs.get(job.name) ?? 0) - EDIT_MARGIN_MS - job.everyMs;
       const jobStarts = starts.filter((start) => start.job === job.name);
       violations.push(...checkFires({ job, fires, starts: jobStarts, untilMs }));
     }
     states = await checkManualRuns(server, manualRuns, starts, violations);
   });
-  return {
-    violations,
-    outcomes: describeFires(allFires),
-    fires: allFires.reduce((sum, { count = 1 }) => sum + count, 0),
-    starts: starts.length,
-    manualRuns: states,
-    checkerWork,
-  };
+  return { violations, fires: outcomes, manualRuns: states };
 }
 
-/** Returns the number of steps that the linearizability checker took. */
-function checkOperations(operations: readonly Operation[], violations: string[]): number {
+function checkOperations(operations: readonly Operation[], violations: string[]): void {
   const verdict = checkLinearizability(operations.filter(mustBeLinearizable));
   if (verdict.type === 'violation') violations.push(`not linearizable: ${verdict.key}: ${verdict.explanation}`);
   if (verdict.type === 'unknown') violations.push(`linearizability of ${verdict.key} is unknown: search limit reached`);
   violations.push(...checkSessions(operations));
-  return verdict.work;
 }
 
-async function isOnTime(server: NodeProcess, schedules: Schedules): Promise<boolean> {
-  for (const { name, everyMs } of schedules.jobs) {
+async function haveFiredSince(sinceMs: number, server: NodeProcess, schedules: Schedules): Promise<boolean> {
+  for (const { name } of schedules.jobs) {
     const fires = await readFires(server, name);
     const newest = fires.findLast(({ outcome }) => outcome === 'ran');
-    if (newest === undefined || Date.parse(String(newest.scheduled_at)) < Date.now() - everyMs - ON_TIME_MS)
-      return false;
+    if (newest === undefined || Date.parse(String(newest.scheduled_at)) < sinceMs) return false;
   }
   return true;
 }
@@ -174,7 +165,7 @@ async function checkManualRuns(
 ): Promise<Record<string, number>> {
   const states: Record<string, number> = {};
   for (const run of manualRuns.acknowledged.values()) {
-    const reply = await call(server, 'GET', `/v1/jobs/${MANUAL_JOB}/runs/${run}`);
+    const reply = await call(server, 'GET', `/v1/jobs/${MANUAL_JOB}/runs/${run}`, { timeoutMs: STALL_MS_MAX });
     if (reply?.status !== 200) {
       violations.push(`acknowledged run ${run} is missing: ${reply?.status} ${reply?.text}`);
       continue;
@@ -211,7 +202,7 @@ function firesPath(job: string): string {
 }
 
 async function read(server: NodeProcess, path: string): Promise<HttpReply> {
-  const endMs = performance.now() + 20_000;
+  const endMs = performance.now() + STALL_MS_MAX;
   for (;;) {
     const reply = await call(server, 'GET', path);
     if (reply?.status === 200) return reply;
@@ -223,15 +214,6 @@ async function read(server: NodeProcess, path: string): Promise<HttpReply> {
 export async function appliedIndex(server: NodeProcess): Promise<number> {
   const reply = await call(server, 'GET', '/health');
   return Number((reply?.json as { readonly applied_index?: number } | undefined)?.applied_index ?? Number.NaN);
-}
-
-async function until(description: string, probe: () => Promise<boolean>): Promise<void> {
-  const endMs = performance.now() + SETTLE_MS_MAX;
-  while (!(await probe())) {
-    if (performance.now() > endMs)
-      throw new Error(`timed out after ${SETTLE_MS_MAX / 1_000} s waiting until ${description}`);
-    await pause(200);
-  }
 }
 
 /** Shows the first difference between two strings, with context. */

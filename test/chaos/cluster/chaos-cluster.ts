@@ -3,15 +3,21 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { call } from './http.ts';
+import { type NatsServer, startNatsServer } from '../../helpers/nats-server.ts';
+import { ADMIN_TOKEN, call } from './http.ts';
 import type { Machine } from './machine.ts';
 import { NatsGroup } from './nats-group.ts';
 import { Network } from './network.ts';
 import { type NodeExit, NodeProcess } from './node-process.ts';
+import { Relay } from './relay.ts';
 import { TinyDisk } from './tiny-disk.ts';
+import { STALL_MS_MAX } from './wait.ts';
 
 export interface ChaosClusterOptions {
   readonly machine: Machine;
+  readonly build: string;
+  readonly minFreeMib: number;
+  readonly agentSlots: number;
   readonly servers: number;
   readonly natsServers: number;
   /** Holds data, logs and other files. */
@@ -21,28 +27,34 @@ export interface ChaosClusterOptions {
 }
 
 const AGENTS = 2;
-const TINY_DISK_SIZE = '192m';
+export const TINY_DISK_MIB = 512;
+/** The server that reaches NATS through relays. */
+const RELAYED_SERVER = 2;
 const RESTART_MS = 1_000;
-const FORMING_MS_MAX = 90_000;
 
 export class ChaosCluster {
   readonly network: Network;
   readonly nats: NatsGroup;
   readonly servers: NodeProcess[] = [];
   readonly agents: NodeProcess[] = [];
-  /** Holds the first server's data, if mounting is possible. */
-  readonly tinyDisk: TinyDisk | undefined;
+  /** The applications' own NATS, which holds their streams and has no faults. */
+  readonly jetStream: NatsServer;
+  /** Hold the data of the first servers, a quorum, if mounting is possible. */
+  readonly tinyDisks: TinyDisk[] = [];
+  /** Between the applications and each server, by URL. */
+  readonly clientRelays = new Map<string, Relay>();
+  readonly natsRelays: Relay[] = [];
   /** Contains the wall clock offset of the last server. */
   readonly clockFile: string;
   readonly #options: ChaosClusterOptions;
   #isFormed = false;
   #isClosed = false;
 
-  private constructor(options: ChaosClusterOptions, network: Network, nats: NatsGroup, tinyDisk: TinyDisk | undefined) {
+  private constructor(options: ChaosClusterOptions, network: Network, nats: NatsGroup, jetStream: NatsServer) {
     this.#options = options;
     this.network = network;
     this.nats = nats;
-    this.tinyDisk = tinyDisk;
+    this.jetStream = jetStream;
     this.clockFile = join(options.directory, 'clock');
   }
 
@@ -52,20 +64,30 @@ export class ChaosCluster {
     const nats = await NatsGroup.start(network.hubHost, options.natsServers);
     const data = join(directory, 'data');
     await mkdir(join(directory, 'logs'), { recursive: true });
-    const tinyDisk = machine.isPrivate ? await TinyDisk.mount(join(data, 's1'), TINY_DISK_SIZE) : undefined;
-    const cluster = new ChaosCluster(options, network, nats, tinyDisk);
+    await mkdir(join(directory, 'functions'));
+    const host = network.hubHost;
+    const jetStream = await startNatsServer({ host, config: `jetstream { store_dir: "${data}" }` });
+    const cluster = new ChaosCluster(options, network, nats, jetStream);
+    for (let number = 1; machine.isPrivate && number <= Math.ceil(options.servers / 2); number += 1)
+      cluster.tinyDisks.push(await TinyDisk.mount(join(data, `s${number}`), `${TINY_DISK_MIB}m`));
+    for (const port of nats.ports) cluster.natsRelays.push(await Relay.start(host, { host, port }));
+    await writeFile(join(directory, 'api-token'), ADMIN_TOKEN, { mode: 0o600 });
     await writeFile(join(directory, 'cluster.key'), randomBytes(32).toString('hex'), { mode: 0o600 });
     await cluster.setClock(0);
     for (let number = 1; number <= options.servers; number += 1) cluster.servers.push(await cluster.#server(number));
     for (let number = 1; number <= AGENTS; number += 1) cluster.agents.push(cluster.#agent(number));
     for (const node of cluster.nodes) node.start();
-    await cluster.untilComplete(FORMING_MS_MAX);
+    await cluster.untilComplete(STALL_MS_MAX);
     cluster.#isFormed = true;
     return cluster;
   }
 
   get nodes(): readonly NodeProcess[] {
     return [...this.servers, ...this.agents];
+  }
+
+  get minFreeMib(): number {
+    return this.#options.minFreeMib;
   }
 
   /** The server whose wall clock can be moved. */
@@ -110,19 +132,28 @@ export class ChaosCluster {
     this.#isClosed = true;
     await Promise.all(this.nodes.map((node) => node.kill()));
     await this.nats.close();
-    await this.tinyDisk?.unmount();
+    await this.jetStream.stop();
+    for (const relay of [...this.clientRelays.values(), ...this.natsRelays]) relay.close();
+    for (const disk of this.tinyDisks) await disk.unmount();
   }
 
   async #isComplete(node: NodeProcess): Promise<boolean> {
-    const reply = await call(node, 'GET', '/v1/members', { timeoutMs: 2_000 });
+    const reply = await call(node, 'GET', '/v1/members');
     if (reply?.status !== 200) return false;
-    const members = reply.json as readonly { readonly is_alive: boolean; readonly is_leader: boolean }[];
+    const members = reply.json as readonly {
+      readonly Name: string;
+      readonly is_alive: boolean;
+      readonly is_leader: boolean;
+    }[];
     const alive = members.filter(({ is_alive }) => is_alive);
-    return alive.length === this.nodes.length && members.some(({ is_leader }) => is_leader);
+    return (
+      this.nodes.every(({ name }) => alive.some(({ Name }) => Name === name)) &&
+      members.some(({ is_leader }) => is_leader)
+    );
   }
 
   async #server(number: number): Promise<NodeProcess> {
-    const { machine, servers } = this.#options;
+    const { directory, minFreeMib, servers } = this.#options;
     const serverNetwork = await this.network.addServer(number);
     const args = [
       '--http-addr',
@@ -132,10 +163,10 @@ export class ChaosCluster {
       '--slots',
       '0',
     ];
-    // Disable the low-disk guard, so that a full disk causes a real write error and terminates the server.
-    args.push('--min-free-mib', '0');
-    // The private network namespace is unreachable from outside.
-    if (machine.isPrivate) args.push('--insecure-no-auth');
+    args.push('--min-free-mib', String(minFreeMib), '--api-token-file', join(directory, 'api-token'));
+    args.push('--jetstream-url', this.jetStream.url);
+    const relay = await Relay.start('127.0.0.1', serverNetwork);
+    this.clientRelays.set(`http://127.0.0.1:${relay.port}`, relay);
     return this.#node('server', number, {
       args,
       prefix: serverNetwork.prefix,
@@ -145,7 +176,8 @@ export class ChaosCluster {
   }
 
   #agent(number: number): NodeProcess {
-    return this.#node('agent', number, { args: ['--tag', 'my_role=web'], prefix: [], url: '', environment: {} });
+    const args = ['--tag', 'my_role=web', '--tag', 'shell=yes', '--slots', String(this.#options.agentSlots)];
+    return this.#node('agent', number, { args, prefix: [], url: '', environment: {} });
   }
 
   #node(
@@ -153,14 +185,17 @@ export class ChaosCluster {
     number: number,
     nodeSpec: Pick<NodeProcess['spec'], 'args' | 'prefix' | 'url' | 'environment'>,
   ): NodeProcess {
-    const { directory } = this.#options;
+    const { directory, build } = this.#options;
     const name = `${kind === 'server' ? 's' : 'a'}${number}`;
-    const commonArgs = ['--cluster', 'chaos', '--nats-url', this.nats.url];
+    const natsPorts = name === `s${RELAYED_SERVER}` ? this.natsRelays.map(({ port }) => port) : this.nats.ports;
+    const commonArgs = ['--cluster', 'chaos', '--nats-url', this.nats.urlVia(natsPorts)];
     commonArgs.push('--cluster-key-file', join(directory, 'cluster.key'), '--log-level', 'info');
+    commonArgs.push('--functions-dir', join(directory, 'functions'));
     return new NodeProcess({
       ...nodeSpec,
       name,
       kind,
+      build,
       number,
       directory: join(directory, 'data', name),
       logFile: join(directory, 'logs', `${name}.log`),
@@ -171,8 +206,10 @@ export class ChaosCluster {
 
   #restart(node: NodeProcess, exit: NodeExit): void {
     if (this.#isClosed || !this.#isFormed) return;
-    this.#options.onUnexpectedExit(node.name, exit);
-    setTimeout(() => {
+    if (!node.hasFailedStorage(exit)) this.#options.onUnexpectedExit(node.name, exit);
+    const timer = setInterval(() => {
+      if (node.fault !== null) return;
+      clearInterval(timer);
       if (!this.#isClosed && !node.isUp) node.start();
     }, RESTART_MS);
   }

@@ -1,5 +1,9 @@
 /** HTTP requests to one server. Without a response, the outcome is unknown. */
+import { randomBytes } from 'node:crypto';
 import type { NodeProcess } from './node-process.ts';
+
+/** The API token of all clusters that this process starts. */
+export const ADMIN_TOKEN = randomBytes(16).toString('hex');
 
 export interface HttpReply {
   readonly status: number;
@@ -12,6 +16,7 @@ export interface HttpCall {
   readonly body?: unknown;
   /** The idempotency key. */
   readonly requestId?: string;
+  readonly token?: string;
   readonly timeoutMs?: number;
 }
 
@@ -23,13 +28,14 @@ export async function call(
   node: Pick<NodeProcess, 'spec'>,
   method: string,
   path: string,
-  { body, requestId, timeoutMs = TIMEOUT_MS }: HttpCall = {},
+  { body, requestId, token = ADMIN_TOKEN, timeoutMs = TIMEOUT_MS }: HttpCall = {},
 ): Promise<HttpReply | undefined> {
   try {
     const response = await fetch(new URL(path, node.spec.url), {
       method,
       signal: AbortSignal.timeout(timeoutMs),
       headers: {
+        Authorization: `Bearer ${token}`,
         ...(body === undefined ? {} : { 'Content-Type': 'application/json' }),
         ...(requestId === undefined ? {} : { 'Idempotency-Key': requestId }),
       },
@@ -48,7 +54,7 @@ export async function call(
 export type WriteOutcome = 'done' | 'refused' | 'unknown';
 
 /** Classifies the response to a write. `refused` guarantees that nothing was written. */
-export function outcomeOf(reply: HttpReply | undefined): WriteOutcome {
+export function outcomeOf(reply: Pick<HttpReply, 'status' | 'json'> | undefined): WriteOutcome {
   if (reply === undefined) return 'unknown';
   if (reply.status < 300) return 'done';
   const { code = '' } = (reply.json ?? {}) as { readonly code?: string };

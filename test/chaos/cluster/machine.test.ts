@@ -20,6 +20,7 @@ test('faults that a machine does not support are listed with a reason', () => {
     'cut-inward',
     'cut-outward',
     'disk-full',
+    'disk-low',
     'fsync-error',
     'fsync-slow',
   ];

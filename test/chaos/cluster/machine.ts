@@ -29,7 +29,10 @@ export async function detectMachine(): Promise<Machine> {
 export function missingFaults(machine: Machine, natsServers: number): ReadonlyMap<FaultKind, string> {
   const missing = new Map<FaultKind, string>();
   if (natsServers < 3) missing.set('nats-kill-one', 'there is only one nats-server');
-  if (!machine.isPrivate) missing.set('disk-full', `no small disk can be mounted: ${NO_NAMESPACES}`);
+  if (!machine.isPrivate) {
+    for (const kind of ['disk-full', 'disk-low'] as const)
+      missing.set(kind, `no small disk can be mounted: ${NO_NAMESPACES}`);
+  }
   if (machine.strace === undefined) {
     for (const kind of ['fsync-error', 'fsync-slow'] as const)
       missing.set(kind, 'there is no strace, or it cannot attach to processes');

@@ -1,5 +1,7 @@
 /** One nats-server or a cluster of three. Each can be killed and restarted on the same port. */
+
 import { randomBytes } from 'node:crypto';
+import { connect, type NatsConnection } from 'nats';
 import { freePort } from '../../helpers/free-port.ts';
 import { type NatsServer, startNatsServer } from '../../helpers/nats-server.ts';
 
@@ -31,7 +33,12 @@ export class NatsGroup {
 
   /** The client URLs of all servers, separated by commas. */
   get url(): string {
-    return this.#ports.map((port) => `nats://${this.#token}@${this.#host}:${port}`).join(',');
+    return this.urlVia(this.#ports);
+  }
+
+  /** The same through proxies on these ports. */
+  urlVia(ports: readonly number[]): string {
+    return ports.map((port) => `nats://${this.#token}@${this.#host}:${port}`).join(',');
   }
 
   get ports(): readonly number[] {
@@ -65,6 +72,13 @@ export class NatsGroup {
   #clusterConfig(number: number): string {
     const routes = this.#routes.map((port) => `nats-route://${this.#host}:${port}`).join(', ');
     const listen = `${this.#host}:${this.#routes[number]}`;
-    return `server_name: n${number + 1}\ncluster { name: chaos, listen: "${listen}", routes: [${routes}] }`;
+    return `server_name: n${number + 1}\ncluster { name: chaos, no_advertise: true, listen: "${listen}", routes: [${routes}] }`;
   }
+}
+
+/** Connects to comma-separated URLs with a token, and reconnects for as long as the process lives. */
+export function connectTo(urls: string): Promise<NatsConnection> {
+  const parsed = urls.split(',').map((url) => new URL(url));
+  const token = parsed[0]?.username ?? '';
+  return connect({ servers: parsed.map(({ host }) => host), token, maxReconnectAttempts: -1, reconnectTimeWait: 250 });
 }

@@ -1,14 +1,16 @@
 /** A server or agent process, which keeps its name and directory across restarts. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, openSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { STORAGE_EXITS } from '../checks/guarantees.ts';
-import { MAIN } from '../paths.ts';
+import { mainOf } from './build.ts';
+import { until } from './wait.ts';
 
 export interface NodeSpec {
   readonly name: string;
   readonly kind: 'server' | 'agent';
   /** 1, 2, … among its kind. */
   readonly number: number;
+  readonly build: string;
   readonly directory: string;
   readonly logFile: string;
   /** The command prefix. */
@@ -17,7 +19,7 @@ export interface NodeSpec {
   readonly environment: Readonly<Record<string, string>>;
   /** The HTTP base URL, or '' if there is none. */
   readonly url: string;
-  /** Called on an unexpected exit. */
+  /** Called on an exit that `kill` did not cause. */
   readonly onExit: (node: NodeProcess, handleExit: NodeExit) => void;
 }
 
@@ -26,12 +28,16 @@ export interface NodeExit {
   readonly signal: NodeJS.Signals | null;
 }
 
+const STORAGE_ERROR = /\bEIO\b|ENOSPC|IO error|No space left|bytes were written/;
+
 export class NodeProcess {
   readonly spec: NodeSpec;
   /** The active fault. A node has at most one at a time. */
   fault: string | null = null;
-  /** Set during a storage fault, when the exit statuses in `STORAGE_EXITS` are expected. */
+  /** Set by a storage fault. From then on, this incarnation may exit because of a storage error. */
   mayFailStorage = false;
+  /** The checkout that the next start uses. */
+  build: string;
   #incarnations = 0;
   #child: ChildProcess | null = null;
   #ended: Promise<NodeExit> = Promise.resolve({ code: null, signal: null });
@@ -39,6 +45,7 @@ export class NodeProcess {
 
   constructor(spec: NodeSpec) {
     this.spec = spec;
+    this.build = spec.build;
   }
 
   get name(): string {
@@ -67,9 +74,20 @@ export class NodeProcess {
     const { kind, directory, logFile, prefix, args, environment } = this.spec;
     this.#incarnations += 1;
     this.#isKilled = false;
+    this.mayFailStorage = false;
     const log = openSync(logFile, 'a');
     writeSync(log, `--- ${this.incarnation} starts at ${new Date().toISOString()}\n`);
-    const argv = [...prefix, process.execPath, MAIN, kind, '--node-name', this.name, '--data-dir', directory, ...args];
+    const argv = [
+      ...prefix,
+      process.execPath,
+      mainOf(this.build),
+      kind,
+      '--node-name',
+      this.name,
+      '--data-dir',
+      directory,
+      ...args,
+    ];
     const child = spawn(argv[0] ?? '', argv.slice(1), {
       env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: process.env['HOME'] ?? '', ...environment },
       stdio: ['ignore', log, log],
@@ -85,22 +103,30 @@ export class NodeProcess {
         process.off('exit', killOnExit);
         this.#child = null;
         resolve(exit);
-        const isExpected = this.#isKilled || (this.mayFailStorage && STORAGE_EXITS.has(exit.code ?? exit.signal));
-        if (!isExpected) this.spec.onExit(this, exit);
+        if (!this.#isKilled) this.spec.onExit(this, exit);
       };
       child.once('error', () => handleExit({ code: null, signal: null }));
       child.once('exit', (code, signal) => handleExit({ code, signal }));
     });
   }
 
+  /** Whether a storage fault explains the exit. A diverged state has the same status, so the log must show the error. */
+  hasFailedStorage({ code }: NodeExit): boolean {
+    const log = readFileSync(this.spec.logFile, 'utf8').split(`--- ${this.incarnation} `).at(-1) ?? '';
+    return this.mayFailStorage && STORAGE_EXITS.has(code) && STORAGE_ERROR.test(log);
+  }
+
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.#child?.kill(signal);
   }
 
-  /** Sends SIGKILL and waits for the exit. */
-  async kill(): Promise<void> {
+  /** Sends the signal and waits for the exit. */
+  async kill(signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<void> {
+    const child = this.#child;
     this.#isKilled = true;
-    this.#child?.kill('SIGKILL');
-    await this.#ended;
+    child?.kill(signal);
+    if (signal === 'SIGTERM' && child !== null)
+      await until(`${this.name} has shut down`, async () => this.#child !== child);
+    else await this.#ended;
   }
 }

@@ -1,5 +1,5 @@
 /** A small disk that can be filled to its last block. */
-import { mkdir, open, rm } from 'node:fs/promises';
+import { mkdir, open, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { command } from './machine.ts';
 
@@ -26,6 +26,17 @@ export class TinyDisk {
     } finally {
       await file.close();
     }
+  }
+
+  /** Resizes the disk so that this much is free. */
+  async leaveFree(mib: number): Promise<void> {
+    const { blocks, bfree, bsize } = await statfs(this.directory);
+    await command(
+      'mount',
+      '-o',
+      `remount,size=${(blocks - bfree) * bsize + Math.round(mib * 2 ** 20)}`,
+      this.directory,
+    );
   }
 
   async free(): Promise<void> {

@@ -1,9 +1,11 @@
 /** Injects planned faults: picks a target, applies the fault, waits, reverts it, and records the outcome. */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { Application } from '../applications/application.ts';
 import { STORAGE_EXITS } from '../checks/guarantees.ts';
-import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
+import { type ChaosCluster, TINY_DISK_MIB } from '../cluster/chaos-cluster.ts';
 import { call } from '../cluster/http.ts';
 import type { NodeProcess } from '../cluster/node-process.ts';
+import { STALL_MS_MAX } from '../cluster/wait.ts';
 import { damageLog, loseDisk, untilRecovered } from './lost-data.ts';
 import type { FaultKind, PlannedFault } from './plan.ts';
 import { SyscallFault } from './syscall-fault.ts';
@@ -20,6 +22,7 @@ export interface FaultRecord {
 
 export interface FaultsOptions {
   readonly cluster: ChaosCluster;
+  readonly applications: readonly Application[];
   readonly strace: string | undefined;
   readonly directory: string;
   /** Since the load began. */
@@ -29,10 +32,11 @@ export interface FaultsOptions {
 }
 
 export class Faults {
+  /** The addresses to which applications have had half-open connections. */
+  readonly halfOpenUrls = new Set<string>();
   readonly #options: FaultsOptions;
   readonly #records: FaultRecord[] = [];
-  #natsFault: string | null = null;
-  #isDataLost = false;
+  readonly #busyResources = new Set<string>();
 
   constructor(options: FaultsOptions) {
     this.#options = options;
@@ -62,9 +66,18 @@ export class Faults {
         return this.#onNode(fault, (node) => pauseNode(node, fault));
       case 'nats-kill':
       case 'nats-kill-one':
-        return this.#killNats(fault);
+        return this.#exclusively('nats', () => this.#killNats(fault));
       case 'disk-full':
-        return this.#onNode(fault, (node) => this.#fillDisk(node, fault));
+        return this.#exclusively('space', () => this.#onNode(fault, (node) => this.#fillDisk(node, fault)));
+      case 'disk-low':
+        return this.#exclusively('space', () => this.#shrinkDisks(fault));
+      case 'latency':
+      case 'narrow-link':
+        return this.#exclusively(fault.kind, () => this.#degradeLinks(fault));
+      case 'half-open':
+        return this.#silenceClients(fault);
+      case 'kill-worker':
+        return this.#killWorker(fault);
       case 'fsync-error':
         return this.#onNode(fault, (node) => this.#failSync(node, fault));
       case 'fsync-slow':
@@ -77,8 +90,18 @@ export class Faults {
         return this.#onNode(fault, () => this.#moveClock(fault));
       case 'log-damage':
       case 'disk-lost':
-        return this.#loseData(fault);
+        // One server at a time, because data loss on a majority requires manual recovery.
+        return this.#exclusively('data', () => this.#onNode(fault, (node) => this.#corruptData(node, fault)));
     }
+  }
+
+  async #exclusively(
+    resource: string,
+    inject: () => Promise<FaultResult | undefined>,
+  ): Promise<FaultResult | undefined> {
+    if (this.#busyResources.has(resource)) return undefined;
+    this.#busyResources.add(resource);
+    return inject().finally(() => this.#busyResources.delete(resource));
   }
 
   async #onNode(
@@ -99,7 +122,7 @@ export class Faults {
   }
 
   #candidates(kind: FaultKind, leader: NodeProcess | undefined): readonly NodeProcess[] {
-    const { servers, agents, clockServer, tinyDisk } = this.#options.cluster;
+    const { servers, agents, clockServer } = this.#options.cluster;
     switch (kind) {
       case 'kill-leader':
       case 'pause-leader':
@@ -111,7 +134,7 @@ export class Faults {
       case 'pause-agent':
         return agents;
       case 'disk-full':
-        return tinyDisk === undefined ? [] : servers.slice(0, 1);
+        return servers.slice(0, 1);
       case 'clock-ahead':
       case 'clock-behind':
         return clockServer === undefined ? [] : [clockServer];
@@ -122,28 +145,65 @@ export class Faults {
 
   async #killNats({ kind, durationMs, draw }: PlannedFault): Promise<FaultResult | undefined> {
     const { nats } = this.#options.cluster;
-    if (this.#natsFault !== null) return undefined;
-    this.#natsFault = kind;
     const all = Array.from({ length: nats.count }, (_unused, number) => number);
     const targets = kind === 'nats-kill' ? all : [Math.floor(draw * nats.count)];
-    try {
-      await Promise.all(targets.map((number) => nats.kill(number)));
-      await pause(durationMs);
-      await Promise.all(targets.map((number) => nats.start(number)));
-    } finally {
-      this.#natsFault = null;
-    }
+    await Promise.all(targets.map((number) => nats.kill(number)));
+    await pause(durationMs);
+    await Promise.all(targets.map((number) => nats.start(number)));
     return { target: targets.map((number) => `n${number + 1}`).join(' '), outcome: `down for ${seconds(durationMs)}` };
   }
 
+  /** Leaves a quorum with less than `min-free-mib`, or less than half of it. */
+  async #shrinkDisks({ durationMs, draw }: PlannedFault): Promise<FaultResult> {
+    const { tinyDisks, minFreeMib, servers } = this.#options.cluster;
+    const freeMib = minFreeMib * (draw < 0.5 ? 0.45 : 0.9);
+    const targets = servers.slice(0, tinyDisks.length);
+    for (const node of targets) node.mayFailStorage = true;
+    for (const disk of tinyDisks) await disk.leaveFree(freeMib);
+    await pause(durationMs);
+    for (const disk of tinyDisks) await disk.leaveFree(TINY_DISK_MIB);
+    return { target: targets.map(({ name }) => name).join(' '), outcome: `${freeMib} of ${minFreeMib} MiB free` };
+  }
+
+  async #degradeLinks({ kind, durationMs, draw }: PlannedFault): Promise<FaultResult> {
+    const { clientRelays, natsRelays } = this.#options.cluster;
+    const relays = [...clientRelays.values(), ...natsRelays];
+    const [field, value, normal, unit] =
+      kind === 'latency'
+        ? (['latencyMs', Math.round(10 + draw * 190), 0, 'ms each way'] as const)
+        : (['bytesPerSecond', Math.round(50_000 + draw * 450_000), Number.POSITIVE_INFINITY, 'bytes/s'] as const);
+    for (const relay of relays) relay[field] = value;
+    await pause(durationMs);
+    for (const relay of relays) relay[field] = normal;
+    return { target: 's2, clients', outcome: `${value} ${unit} for ${seconds(durationMs)}` };
+  }
+
+  /** Prefers the leader, as the libraries do. */
+  async #silenceClients({ draw }: PlannedFault): Promise<FaultResult | undefined> {
+    const { cluster } = this.#options;
+    const number = (await cluster.leader())?.spec.number ?? 1 + Math.floor(draw * cluster.servers.length);
+    const [url = '', relay] = [...cluster.clientRelays][number - 1] ?? [];
+    this.halfOpenUrls.add(url);
+    return relay && { target: `s${number}`, outcome: `${relay.silence()} client connections went silent for good` };
+  }
+
+  async #killWorker({ draw }: PlannedFault): Promise<FaultResult | undefined> {
+    const { applications } = this.#options;
+    const application = applications[Math.floor(draw * applications.length)];
+    application?.restart();
+    return application && { target: application.options.language, outcome: 'killed and restarted' };
+  }
+
   async #fillDisk(node: NodeProcess, { durationMs }: PlannedFault): Promise<string> {
-    const { tinyDisk } = this.#options.cluster;
+    const [tinyDisk] = this.#options.cluster.tinyDisks;
     node.mayFailStorage = true;
     try {
+      await tinyDisk?.leaveFree(8);
       await tinyDisk?.fill();
       await Promise.race([node.ended, pause(durationMs)]);
     } finally {
       await tinyDisk?.free();
+      await tinyDisk?.leaveFree(TINY_DISK_MIB);
     }
     return this.#restartIfExited(node, 'had no need to write');
   }
@@ -155,7 +215,7 @@ export class Faults {
     const { injected, stderr } = await syscall.detach();
     if (node.isUp && injected > 0) {
       await call(node, 'GET', '/v1/jobs?consistent=true', { timeoutMs: RESPONSE_MS_MAX });
-      await Promise.race([node.ended, pause(2_000)]);
+      await Promise.race([node.ended, pause(STALL_MS_MAX)]);
       if (node.isUp) this.#options.onViolation(`${node.incarnation} kept running after ${injected} failed syncs`);
     }
     return `${injected} syncs failed${stderr}; ${await this.#restartIfExited(node, 'kept running')}`;
@@ -176,28 +236,11 @@ export class Faults {
 
   /** Restarts the node if the storage fault terminated it. Call this after reverting the fault. */
   async #restartIfExited(node: NodeProcess, otherwise: string): Promise<string> {
-    if (node.isUp) {
-      // On a busy machine, the node may not have reacted to the storage error yet.
-      await call(node, 'GET', '/v1/jobs?consistent=true', { timeoutMs: RESPONSE_MS_MAX });
-      await Promise.race([node.ended, pause(1_500)]);
-    }
     const hasEnded = !node.isUp;
     const { code, signal } = await (hasEnded ? node.ended : { code: null, signal: null });
-    node.mayFailStorage = false;
-    // Any other exit is a violation; the cluster reports it and restarts the node.
+    // The cluster restarts the node after any other exit, which it reports, and after a later one.
     if (hasEnded && STORAGE_EXITS.has(code ?? signal)) node.start();
     return hasEnded ? `it exited with ${signal ?? `exit code ${code}`}` : `it ${otherwise}`;
-  }
-
-  /** Affects one server at a time, because data loss on a majority requires manual recovery. */
-  async #loseData(fault: PlannedFault): Promise<FaultResult | undefined> {
-    if (this.#isDataLost) return undefined;
-    this.#isDataLost = true;
-    try {
-      return await this.#onNode(fault, (node) => this.#corruptData(node, fault));
-    } finally {
-      this.#isDataLost = false;
-    }
   }
 
   async #corruptData(node: NodeProcess, { kind, durationMs, draw }: PlannedFault): Promise<string> {
@@ -218,13 +261,14 @@ export class Faults {
   }
 
   async #cut(node: NodeProcess, { kind, durationMs }: PlannedFault): Promise<string> {
-    const { network, nats } = this.#options.cluster;
+    const { network, nats, natsRelays } = this.#options.cluster;
+    const ports = [...nats.ports, ...natsRelays.map(({ port }) => port)];
     const direction = kind === 'cut-outward' ? 'outward' : 'inward';
-    await network.cut(node.spec.number, direction, nats.ports);
+    await network.cut(node.spec.number, direction, ports);
     try {
       await pause(durationMs);
     } finally {
-      await network.heal(node.spec.number, direction, nats.ports);
+      await network.heal(node.spec.number, direction, ports);
     }
     return `no traffic ${kind === 'cut-outward' ? 'to' : 'from'} NATS for ${seconds(durationMs)}`;
   }

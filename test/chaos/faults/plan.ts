@@ -1,27 +1,10 @@
 /** Plans the faults from the seed alone, so that a run can be repeated. */
 import type { Random } from '../../../src/base/random.ts';
-import { between, chance, streamFor } from '../../sim/draw.ts';
+import { between, chance, pick, streamFor } from '../../sim/draw.ts';
 
-export type FaultKind =
-  | 'kill-leader'
-  | 'kill-follower'
-  | 'kill-agent'
-  | 'pause-leader'
-  | 'pause-follower'
-  | 'pause-agent'
-  | 'nats-kill'
-  | 'nats-kill-one'
-  | 'disk-full'
-  | 'fsync-error'
-  | 'fsync-slow'
-  | 'cut-outward'
-  | 'cut-inward'
-  | 'clock-ahead'
-  | 'clock-behind'
-  | 'log-damage'
-  | 'disk-lost';
+export type FaultKind = (typeof FAULT_KINDS)[number];
 
-export const FAULT_KINDS: readonly FaultKind[] = [
+export const FAULT_KINDS = [
   'kill-leader',
   'kill-follower',
   'kill-agent',
@@ -39,7 +22,12 @@ export const FAULT_KINDS: readonly FaultKind[] = [
   'clock-behind',
   'log-damage',
   'disk-lost',
-];
+  'disk-low',
+  'kill-worker',
+  'latency',
+  'narrow-link',
+  'half-open',
+] as const;
 
 export interface PlannedFault {
   readonly kind: FaultKind;
@@ -76,6 +64,24 @@ export function planFaults({ seed, loadMs, kinds }: PlanOptions): readonly Plann
   return faults;
 }
 
+export interface ClusterPlan {
+  readonly minFreeMib: number;
+  readonly agentSlots: number;
+  /** Since the load began; null if the seed has none. */
+  readonly upgradeAtMs: number | null;
+  readonly backupAtMs: number | null;
+}
+
+export function planCluster(seed: number, loadMs: number): ClusterPlan {
+  const random = streamFor(seed, FAULT_STREAM + 1);
+  return {
+    minFreeMib: pick(random, [32, 100]),
+    agentSlots: pick(random, [2, 4, 16]),
+    upgradeAtMs: chance(random, 0.3) ? between(random, 0.1, 0.3) * loadMs : null,
+    backupAtMs: chance(random, 0.6) ? between(random, 0.2, 1) * loadMs : null,
+  };
+}
+
 /** Selects a random stream that is independent of the workload's. */
 const FAULT_STREAM = 101;
 /** Fault durations are scaled down in runs shorter than this. */
@@ -103,12 +109,18 @@ const DURATIONS_MS: Readonly<Record<FaultKind, readonly [number, number]>> = {
   'cut-inward': [2_000, 15_000],
   'clock-ahead': [3_000, 20_000],
   'clock-behind': [3_000, 20_000],
+  'disk-low': [5_000, 15_000],
+  latency: [4_000, 20_000],
+  'narrow-link': [4_000, 20_000],
+  // These two are instantaneous.
+  'kill-worker': [200, 200],
+  'half-open': [200, 200],
   // The downtime before the restart.
   'log-damage': [200, 5_000],
   'disk-lost': [200, 5_000],
 };
 
-function shuffle<Item>(random: Random, items: readonly Item[]): Item[] {
+export function shuffle<Item>(random: Random, items: readonly Item[]): Item[] {
   return items
     .map((item) => ({ item, order: random() }))
     .sort((left, right) => left.order - right.order)

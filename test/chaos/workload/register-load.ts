@@ -31,7 +31,7 @@ export const CLIENTS = 5;
 const ACTIVE_KEYS = 6;
 const OPERATIONS_PER_KEY = 100;
 const ATTEMPTS_MAX = 4;
-const THINK_MS_MAX = 160;
+const THINK_MS_MAX = 500;
 
 export class RegisterLoad {
   readonly counts: RegisterCounts = { acknowledged: 0, refused: 0, unknown: 0, reads: 0 };

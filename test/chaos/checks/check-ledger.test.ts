@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { checkLedger } from './check-ledger.ts';
+import { expectedFailureOf } from './expected-failures.ts';
+import {
+  type Change,
+  type Delivery,
+  emptyLedger,
+  type FinalState,
+  type Item,
+  type Ledger,
+  type Rule,
+  type Write,
+} from './ledger.ts';
+
+const WORK = { tag: 'a', job: 'mail', run: 'r1', payload: 'p' };
+const ITEM: Item = {
+  ...WORK,
+  route: 'run',
+  result: 'ok',
+  resultBytes: 4,
+  concurrencyKey: 'k',
+  sentMs: 1,
+  answeredMs: 2,
+  outcome: 'accepted',
+  circumstances: [],
+};
+const DELIVERY: Delivery = { ...WORK, attempt: 1, fence: 50, hasSucceeded: true, startMs: 10, endMs: 11 };
+const CANCEL: Write = {
+  request: 'cancel',
+  response: '',
+  outcome: 'accepted',
+  targets: [{ effect: 'cancel', job: 'mail', run: 'r1' }],
+  sentMs: 3,
+  settledMs: 4,
+};
+const OTHER_CANCEL: Write = { ...CANCEL, targets: [{ effect: 'cancel', job: 'mail', run: 'r2' }] };
+const CHANGE: Change = {
+  resource: { kind: 'delayed', job: 'mail', run: 'r1', value: '' },
+  description: '',
+  fromMs: 2,
+  toMs: 5,
+};
+const JOB = { retries: 1, hasShortRetention: true, droppedFailures: 0 };
+const SUCCEEDED = { r1: { state: 'succeeded', attempts: [{ attempt: 1, outcome: 'succeeded', result: 'ok' }] } };
+const SECOND = { ...ITEM, tag: 'b', run: 'r2' };
+const OVERTAKING = [{ ...DELIVERY, tag: 'b', run: 'r2', fence: 40, startMs: 8, endMs: 9 }, DELIVERY];
+const ROOT = { items: [{ ...ITEM, region: 'us' }], deliveries: [{ ...DELIVERY, region: 'us' }] };
+const CHILD = { ...DELIVERY, tag: '', run: 'c1', region: 'eu', parent: { run: 'r1', result: 'ok' } };
+
+const CASES: Readonly<Record<string, readonly [Partial<Ledger & FinalState>, ...Rule[]]>> = {
+  'work that ran once': [{ runs: SUCCEEDED }],
+  'lost work': [{ deliveries: [], writes: [OTHER_CANCEL] }, 'accounted'],
+  'cancelled work': [{ deliveries: [], writes: [CANCEL], changes: [CHANGE] }],
+  'two losses, of which retention counted one': [
+    { items: [ITEM, SECOND], deliveries: [], jobs: { mail: { ...JOB, droppedFailures: 1 } } },
+    'accounted',
+  ],
+  'refused work that ran': [{ items: [{ ...ITEM, outcome: 'refused' }] }, 'refusal'],
+  'a refused write with an effect': [{ writes: [{ ...CANCEL, outcome: 'refused' }], changes: [CHANGE] }, 'refusal'],
+  'a write that hit another run': [{ writes: [OTHER_CANCEL], changes: [CHANGE] }, 'scope'],
+  'a denied caller': [{ items: [{ ...ITEM, detail: 'urn:carillon:problem:unauthorized' }] }, 'access'],
+  'a changed payload': [{ deliveries: [{ ...DELIVERY, payload: 'q' }] }, 'payload'],
+  'work that nobody submitted': [{ items: [] }, 'payload'],
+  'a changed result': [{ items: [{ ...ITEM, result: 'other' }], runs: SUCCEEDED }, 'result'],
+  'a missing child': [ROOT, 'accounted'],
+  'a child with another input': [{ ...ROOT, deliveries: [...ROOT.deliveries, CHILD] }, 'inputs'],
+  'an attempt that started twice': [{ deliveries: [DELIVERY, DELIVERY] }, 'repeat'],
+  'a retry of a lost attempt': [{ deliveries: [DELIVERY, { ...DELIVERY, attempt: 2 }] }],
+  'an attempt after a success': [{ deliveries: [DELIVERY, { ...DELIVERY, attempt: 2 }], runs: SUCCEEDED }, 'repeat'],
+  'a second run': [{ deliveries: [DELIVERY, { ...DELIVERY, run: 'r2' }] }, 'repeat'],
+  'a forgotten idempotency key': [{ replays: [{ tag: 'a', run: 'r2' }] }, 'idempotency'],
+  'overtaking among independent calls': [{ items: [ITEM, SECOND], deliveries: OVERTAKING }],
+  'overtaking by a later call': [{ items: [ITEM, { ...SECOND, sentMs: 3 }], deliveries: OVERTAKING }, 'order'],
+  'overtaking within a list': [
+    { items: [ITEM, SECOND].map((item) => ({ ...item, sequence: 's' })), deliveries: OVERTAKING },
+    'order',
+  ],
+};
+
+for (const [name, [fields, ...rules]] of Object.entries(CASES)) {
+  test(`the chaos checker ${rules.length === 0 ? 'accepts' : 'reports'} ${name}`, () => {
+    const history = {
+      ...emptyLedger(),
+      items: [ITEM],
+      deliveries: [DELIVERY],
+      runs: {},
+      jobs: { mail: JOB },
+      ...fields,
+    };
+
+    assert.deepEqual(
+      checkLedger(history, history).map(({ rule }) => rule),
+      rules,
+    );
+  });
+}
+
+test('an expected failure excuses only its own rule, in its own circumstance', () => {
+  const finding = { rule: 'accounted', text: '', circumstances: ['mistyped-filter'] } as const;
+
+  assert.match(expectedFailureOf(finding) ?? '', /mistyped filter/);
+  assert.equal(expectedFailureOf({ ...finding, rule: 'repeat' }), undefined);
+  assert.equal(expectedFailureOf({ ...finding, circumstances: [] }), undefined);
+});
+
+test('the chaos checks import no product code, directly or indirectly', () => {
+  const names = readdirSync(new URL('.', import.meta.url)).filter((name) => /(?<!\.test)\.js$/.test(name));
+  const modules = new Set(names.map((name) => new URL(name, import.meta.url).href));
+
+  for (const module of modules)
+    for (const [path] of readFileSync(new URL(module), 'utf8').matchAll(/(?<=from ['"])\.[^'"]+/g))
+      modules.add(new URL(path, module).href);
+
+  assert.ok(modules.size > names.length);
+  assert.deepEqual(
+    [...modules].filter((module) => module.includes('/dist/src/')),
+    [],
+  );
+});

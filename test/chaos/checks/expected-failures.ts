@@ -1,0 +1,32 @@
+/** Known faults of the product. Each excuses certain rules for the work in one circumstance. Delete an entry with its fix. */
+import type { Circumstance, Finding, Rule } from './ledger.ts';
+
+const EXPECTED_FAILURES: Readonly<Partial<Record<Circumstance, ExpectedFailure>>> = {
+  'mistyped-filter': {
+    rules: ['accounted'],
+    behaviour: 'JetStream messages that a mistyped filter has passed never run after its correction',
+  },
+  'discarded-by-stream': {
+    rules: ['accounted'],
+    behaviour: 'nothing reports the unread messages that a stream discards at max_msgs',
+  },
+  'only-address-half-open': {
+    rules: ['resumes'],
+    behaviour: 'a TypeScript or Go producer with one address stays on a half-open connection',
+  },
+  'previous-release': {
+    rules: ['order', 'inputs', 'access'],
+    behaviour:
+      'the previous release reorders runs at a full backlog, drops inputs in large payloads, and denies webhooks while starting',
+  },
+};
+
+interface ExpectedFailure {
+  readonly rules: readonly Rule[];
+  readonly behaviour: string;
+}
+
+/** Returns the known behaviour that explains the finding, if any. */
+export function expectedFailureOf({ rule, circumstances }: Finding): string | undefined {
+  return circumstances.map((name) => EXPECTED_FAILURES[name]).find((entry) => entry?.rules.includes(rule))?.behaviour;
+}

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Coverage, EXEMPT_OPERATIONS, WRITE_OPERATIONS } from './coverage.ts';
+import { STEPS } from './steps/all-steps.ts';
+
+test('every write operation is either drawn by a chaos step or exempted with a reason', () => {
+  const drawn = new Set(Object.values(STEPS).flatMap(({ operations = [] }) => operations));
+
+  assert.deepEqual([...drawn, ...Object.keys(EXEMPT_OPERATIONS)].sort(), WRITE_OPERATIONS.toSorted());
+});
+
+test('an operation is covered only by an accepted request to its route or subject', () => {
+  const coverage = new Coverage();
+
+  coverage.addRequest('POST /v1/jobs/mail/run?wait=false', 202);
+  coverage.addRequest('NATS carillon.chaos.api.queue.enqueue', 200);
+  coverage.addRequest('POST /v1/jobs/mail/runs', 429);
+
+  assert.deepEqual(coverage.missing('operations', ['run', 'enqueue', 'run-many', 'put']), ['run-many', 'put']);
+  assert.ok(coverage.gaps().includes('checked/attempts'));
+});

@@ -1,0 +1,108 @@
+/** Creates the teams: their tokens, limits, streams, jobs and applications. */
+
+import { randomUUID } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { jetstreamManager } from '@nats-io/jetstream';
+import type { Random } from '../../../src/base/random.ts';
+import { chance, pick } from '../../sim/draw.ts';
+import { Application, type Language } from '../applications/application.ts';
+import { emptyLedger } from '../checks/ledger.ts';
+import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
+import { ADMIN_TOKEN } from '../cluster/http.ts';
+import { connectTo } from '../cluster/nats-group.ts';
+import { untilNewestLevel } from '../cluster/upgrade.ts';
+import { STALL_MS_MAX } from '../cluster/wait.ts';
+import { Api, untilAccepted } from './api.ts';
+import { Coverage } from './coverage.ts';
+import { drawJobs, QUEUES, WORKER_JOBS } from './jobs.ts';
+import { LONG_DELAY } from './resources.ts';
+import { drawSizes } from './steps/producers.ts';
+import { untilFinished } from './steps/repairs.ts';
+import { submit } from './submit.ts';
+import { Team, type World } from './team.ts';
+import { PAYLOAD_BYTES_MAX } from './texts.ts';
+import { Witness } from './witness.ts';
+
+export async function createWorld(
+  cluster: ChaosCluster,
+  fields: Pick<World, 'build' | 'directory' | 'hasOldNodes'>,
+): Promise<World> {
+  const coverage = new Coverage();
+  const ledger = emptyLedger();
+  const admin = new Api({
+    servers: cluster.servers,
+    nats: await connectTo(cluster.nats.url),
+    token: ADMIN_TOKEN,
+    coverage,
+  });
+  await untilNewestLevel(admin, cluster.servers[0]?.build ?? fields.build);
+  const outsiders = [
+    await createToken(admin, { role: 'viewer' }),
+    await createToken(admin, { role: 'operator', jobs: ['other-*'] }),
+  ];
+  const jetStream = await connectTo(cluster.jetStream.url);
+  const witness = await Witness.start(ledger.deliveries);
+  await writeFile(join(fields.directory, 'functions/witness.mjs'), witness.module);
+  return { ...fields, admin, outsiders, jetStream, ledger, coverage, submissions: [], witness };
+}
+
+export async function createTeam(world: World, name: Language, urls: readonly string[], random: Random): Promise<Team> {
+  const { admin, witness, build, directory } = world;
+  const scope = { labels: { team: name }, subjects: [`${name}.>`] };
+  const operator = await createToken(admin, { role: 'operator', ...scope });
+  const runner = await createToken(admin, {
+    role: 'runner',
+    ...scope,
+    ...(chance(random, 0.25) && { max_waiting: 60 }),
+  });
+  await admin.require(
+    `PUT /v1/limits/${name}?units=${pick(random, [1, 3])}&rate=${pick(random, ['none', '20/second'])}`,
+  );
+  const { streams } = await jetstreamManager(world.jetStream, { timeout: STALL_MS_MAX });
+  const retention = pick(random, ['limits', 'workqueue'] as const);
+  await streams.add({ name, subjects: [`${name}.stream.>`], retention, max_msgs: chance(random, 0.15) ? 8 : -1 });
+  const jobs = drawJobs(random, name, witness.command);
+  for (const [role, fields] of Object.entries(jobs)) await operator.require(`PUT /v1/queues/${name}-${role}`, fields);
+  const application = await Application.start({
+    language: name,
+    build,
+    directory,
+    urls: chance(random, 0.15) ? [pick(random, urls)] : urls,
+    token: runner.options.token,
+    witness: witness.url,
+    slots: pick(random, [1, 2, 8]),
+    queues: WORKER_JOBS.map((role) => `${name}-${role}`),
+  });
+  const team = new Team(world, { name, jobs, operator, runner, application }, random);
+  if (name === 'typescript') await addLargestRun(team);
+  await addBystanders(team);
+  await team.observe();
+  return team;
+}
+
+/** Gives each queue a delayed run and a failure, which a write that is too wide would hit. */
+export async function addBystanders(team: Team): Promise<void> {
+  for (const role of QUEUES) {
+    const route = pick(team.random, ['run', 'enqueue', 'batch'] as const);
+    await submit(team, role, route, [{ ...drawSizes(team, 0.3), options: { delay: LONG_DELAY } }]);
+    await submit(team, role, 'run', [{ ...drawSizes(team, 0.5), failures: 3 }]);
+  }
+}
+
+/** Its result has to outlast every fault. */
+async function addLargestRun(team: Team): Promise<void> {
+  const shape = { fill: 'noise', bytes: PAYLOAD_BYTES_MAX, isEscaped: true };
+  const [item] = await submit(team, 'shell', 'run', [{ payload: shape, result: shape, failures: 0 }]);
+  if (item?.run === undefined) throw new Error(`the largest payload was refused: ${item?.detail}`);
+  await untilFinished(team, item.run);
+}
+
+/** A token is shown only once, so a lost response needs a new name. */
+async function createToken(admin: Api, fields: object): Promise<Api> {
+  const { body } = await untilAccepted('a new token', async () => {
+    const response = await admin.send<{ token: string }>(`POST /v1/tokens/t-${randomUUID().slice(0, 8)}`, fields);
+    return response.isCertain ? response : { ...response, outcome: 'unknown' };
+  });
+  return admin.as(body.token);
+}

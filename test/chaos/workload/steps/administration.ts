@@ -1,0 +1,123 @@
+/** Steps that edit jobs and the cluster while work is under way. */
+import { pick } from '../../../sim/draw.ts';
+import type { Target } from '../../checks/ledger.ts';
+import { QUEUES, SHELL_TAGS } from '../jobs.ts';
+import { submit } from '../submit.ts';
+import type { Team } from '../team.ts';
+import { type Steps, times } from './step.ts';
+
+export const ADMINISTRATION_STEPS: Steps = {
+  pause: { operations: ['pause', 'resume'], run: (team) => interrupt(team, 'pause', 'resume') },
+  disable: { operations: ['disable', 'enable'], run: (team) => interrupt(team, 'disable', 'enable') },
+  'mistyped-edit': {
+    operations: ['queue-put'],
+    async run(team) {
+      const role = pick(team.random, ['main', 'scratch'] as const);
+      const job = team.job(role);
+      const typo = pick(team.random, [
+        { tags: { regoin: 'eu' } },
+        { max_backlog: 1 },
+        { max_backlog: 1, retries: 'tree' },
+      ]);
+      await team.write(`PUT /v1/queues/${job}`, edit(job), typo);
+      await submit(team, role, 'enqueue', [{}, {}, {}]);
+      await team.require(`PUT /v1/queues/${job}`, edit(job), {
+        tags: null,
+        max_backlog: team.options.jobs[role].max_backlog,
+      });
+    },
+  },
+  schedules: {
+    operations: ['queue-schedule', 'queue-unschedule'],
+    async run(team) {
+      const job = team.job('main');
+      const keys = ['customer-1', 'customer-10'];
+      const targets = keys.map((key): Target => ({ effect: 'schedule', job, key }));
+      // Half a year away, so that none falls due.
+      const yearly = `0 ${team.nextSerial() % 24} 1 ${((new Date().getMonth() + 6) % 12) + 1} *`;
+      for (const last of ['0 25 * * *', yearly]) {
+        const schedules = keys.map((key, index) => ({ key, schedule: index === 0 ? yearly : last }));
+        await team.write(`PUT /v1/queues/${job}/schedules`, targets, { schedules });
+      }
+      await team.write(`DELETE /v1/queues/${job}/schedules?key=customer-1`, targets.slice(0, 1));
+    },
+  },
+  definitions: {
+    operations: ['put', 'put-list', 'apply', 'toggle', 'take', 'version-restore', 'delete-executions', 'delete'],
+    async run(team) {
+      const job = temporaryJob(team);
+      const path = `/v1/jobs/${job.name}`;
+      const targets = edit(job.name);
+      const { body } = await team.write<{ modified_index?: number }>('POST /v1/jobs', targets, job);
+      const version = body.modified_index ?? 0;
+      await team.write('POST /v1/apply', targets, [{ ...job, displayname: 'applied', modified_index: version }]);
+      await team.write('PUT /v1/jobs', targets, [{ ...job, displayname: 'listed' }]);
+      for (const action of ['take', 'toggle', `versions/${version}/restore`])
+        await team.write(`POST ${path}/${action}`, targets);
+      await team.write(`DELETE ${path}/executions`, targets);
+      await team.write(`DELETE ${path}`, targets);
+    },
+  },
+  import: {
+    operations: ['restore-jobs', 'note-results'],
+    async run(team) {
+      const job = temporaryJob(team);
+      await team.send(team.world.admin, 'POST /v1/restore', edit(job.name), [job]);
+      await team.send(team.world.admin, 'POST /v1/results', [], [{ name: job.name, success_count: 7 }]);
+    },
+  },
+  'shared-resources': {
+    operations: [
+      'limit-set',
+      'limit-delete',
+      'secret-set',
+      'secret-rekey',
+      'secret-delete',
+      'calendar-put',
+      'calendar-delete',
+      'token-create',
+      'token-revoke',
+    ],
+    async run(team) {
+      const name = team.job(String(team.nextSerial()));
+      const send = (route: string, body?: unknown) => team.send(team.world.admin, route, [], body);
+      await send(`PUT /v1/limits/${team.options.name}?units=${pick(team.random, [1, 2, 5])}`);
+      await send(`PUT /v1/limits/${name}?units=1`);
+      await send(`PUT /v1/secrets/${name}`, { value: '"'.repeat(16_384) });
+      await send('POST /v1/secrets/rekey');
+      await send(`PUT /v1/calendars/${name}`, { closed: ['sat-sun'] });
+      await send(`POST /v1/tokens/${name}`, { role: 'viewer' });
+      for (const kind of ['limits', 'secrets', 'calendars', 'tokens']) await send(`DELETE /v1/${kind}/${name}`);
+    },
+  },
+  maintenance: {
+    operations: ['node-drain', 'node-undrain', 'transfer', 'settings-set', 'exec'],
+    async run(team) {
+      const send = (route: string, body?: unknown) => team.send(team.world.admin, route, [], body);
+      await send('POST /v1/nodes/a1/drain');
+      await send('POST /v1/cluster/transfer');
+      await send(`PATCH /v1/settings?keep_audit=${pick(team.random, ['1h', '90d'])}`);
+      await send('POST /v1/nodes/a1/undrain');
+      await send('POST /v1/exec?wait=false', { command: 'true', tags: SHELL_TAGS });
+    },
+  },
+};
+
+export function edit(job: string): readonly Target[] {
+  return [{ effect: 'edit', job }];
+}
+
+async function interrupt(team: Team, begin: string, end: string): Promise<void> {
+  const role = pick(team.random, QUEUES);
+  const job = team.job(role);
+  const orders = times(4, () => ({ options: { concurrency_key: 'account-2' } }));
+  await submit(team, role, 'enqueue', orders);
+  await team.require(`POST /v1/jobs/${job}/${begin}`, edit(job));
+  await submit(team, role, 'enqueue', orders);
+  await team.require(`POST /v1/jobs/${job}/${end}`, edit(job));
+}
+
+/** Its name is a prefix of a queue's name, which deleting it must not affect. */
+function temporaryJob(team: Team): { readonly name: string; readonly [field: string]: unknown } {
+  return { name: team.job('mai'), schedule: '@manually', command: 'true', metadata: { team: team.options.name } };
+}

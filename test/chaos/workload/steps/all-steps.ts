@@ -1,0 +1,7 @@
+import { ADMINISTRATION_STEPS } from './administration.ts';
+import { PRODUCER_STEPS } from './producers.ts';
+import { REPAIR_STEPS } from './repairs.ts';
+import type { Steps } from './step.ts';
+import { WORKFLOW_STEPS } from './workflows.ts';
+
+export const STEPS: Steps = { ...PRODUCER_STEPS, ...REPAIR_STEPS, ...WORKFLOW_STEPS, ...ADMINISTRATION_STEPS };

@@ -1,0 +1,113 @@
+/** Steps that cancel, start, retry and discard runs. Each creates the run that it refers to. */
+import { pick } from '../../../sim/draw.ts';
+import type { Target } from '../../checks/ledger.ts';
+import { until } from '../../cluster/wait.ts';
+import { type JobRole, QUEUES } from '../jobs.ts';
+import { LONG_DELAY } from '../resources.ts';
+import { type Order, submit } from '../submit.ts';
+import type { Team } from '../team.ts';
+import { drawSizes } from './producers.ts';
+import type { Step, Steps } from './step.ts';
+
+type Subject = Required<Omit<Target, 'effect'>>;
+type Action = (team: Team, subject: Subject) => Promise<unknown>;
+
+export const REPAIR_STEPS: Steps = {
+  cancel: {
+    operations: ['run-stop'],
+    run: onDelayed((team, { job, run }) => team.write(`POST /v1/runs/${run}/stop`, [{ effect: 'cancel', job, run }])),
+  },
+  'cancel-by-cli': {
+    commands: ['run-cancel'],
+    run: onDelayed((team, { job, key }) =>
+      team.command(['run', 'cancel', '--key', key], [{ effect: 'cancel', job, key }]),
+    ),
+  },
+  'run-now': {
+    operations: ['run-now'],
+    run: onDelayed((team, { job, run }) => team.write(`POST /v1/runs/${run}/now`, [{ effect: 'promote', job, run }])),
+  },
+  'run-now-by-key': {
+    operations: ['queue-run-now'],
+    run: onDelayed((team, { job, key }) =>
+      team.write(`POST /v1/queues/${job}/run-now?key=${key}`, [{ effect: 'promote', job, key }]),
+    ),
+  },
+  retry: {
+    operations: ['run-retry'],
+    run: onFailed((team, { job, run }) => team.write(`POST /v1/runs/${run}/retry`, [{ effect: 'retry', job, run }])),
+  },
+  'retry-by-key': {
+    operations: ['queue-retry'],
+    run: onFailed((team, { job, key }) =>
+      team.write(`POST /v1/queues/${job}/failures/retry?key=${key}`, [{ effect: 'retry', job, key }]),
+    ),
+  },
+  'retry-by-job': {
+    operations: ['run-again'],
+    run: onFailed((team, { job }) => team.write(`POST /v1/runs/again?job=${job}`, [{ effect: 'retry', job }])),
+  },
+  'retry-by-cli': {
+    commands: ['run-retry'],
+    run: onFailed((team, { job }) =>
+      team.command(['run', 'retry', '--job', job, '--since', '1h'], [{ effect: 'retry', job }]),
+    ),
+  },
+  discard: {
+    operations: ['queue-discard'],
+    run: onFailed((team, { job, run }) =>
+      team.write(`POST /v1/queues/${job}/failures/discard?run=${run}`, [{ effect: 'discard', job, run }]),
+    ),
+  },
+  purge: {
+    operations: ['queue-purge'],
+    async run(team) {
+      const job = team.job('scratch');
+      const targets = [{ effect: 'cancel', job }] as const;
+      await submit(team, 'scratch', 'enqueue', [{}, {}, { options: { delay: LONG_DELAY } }]);
+      await team.require(`POST /v1/queues/${job}/purge${pick(team.random, ['', '?only=delayed'])}`, targets);
+      await until(
+        `${job} is purged`,
+        async () => (await team.options.operator.read<{ done: boolean }>(`/v1/queues/${job}/purge`)).done,
+      );
+    },
+  },
+};
+
+/** A run that retention has removed has finished too. */
+export async function untilFinished(team: Team, run: string): Promise<void> {
+  await until(`run ${run} has finished`, async () => {
+    const { status, body } = await team.options.operator.send<{ finished_at?: unknown }>(
+      `GET /v1/runs/${run}?wait=3s&consistent=true`,
+    );
+    return status === 404 || typeof body.finished_at === 'string';
+  });
+}
+
+function onDelayed(action: Action): Step['run'] {
+  return async (team) => {
+    const subject = await create(team, pick(team.random, QUEUES), { options: { delay: LONG_DELAY } });
+    if (subject !== undefined) await action(team, subject);
+  };
+}
+
+function onFailed(action: Action): Step['run'] {
+  return async (team) => {
+    const role = pick(team.random, QUEUES);
+    const subject = await create(team, role, {
+      failures: team.options.jobs[role].retries + 1,
+      options: { priority: 9 },
+    });
+    if (subject === undefined) return;
+    await untilFinished(team, subject.run);
+    await action(team, subject);
+  };
+}
+
+async function create(team: Team, role: JobRole, order: Order): Promise<Subject | undefined> {
+  const key = `order-${team.nextSerial()}`;
+  const [item] = await submit(team, role, 'run', [
+    { ...drawSizes(team, 0.4), ...order, options: { ...order.options, key } },
+  ]);
+  return item?.run === undefined ? undefined : { job: item.job, run: item.run, key };
+}
