@@ -50,8 +50,8 @@ export const SUITES = {
   },
   chaos: {
     about: 'real clusters under faults',
-    command: `${filesOf('chaos')} && node dist/test/chaos/main.js --minutes 5`,
-    debian: ['iproute2', 'iptables'],
+    command: 'node dist/test/chaos/main.js --minutes 5 && node dist/test/chaos/main.js --series 15',
+    debian: ['curl', 'iproute2', 'iptables'],
   },
   fuzzer: { about: 'the API fuzzer', command: 'node scripts/schema-fuzz.mjs', debian: ['python3-venv'] },
   brokers: {
