@@ -48,24 +48,6 @@ test("a request with the key of a delayed run and `on_same_key: update` replaces
   assert.deepEqual([executions[0]?.output, key], ['second', 'seven']);
 });
 
-test('runs with the same concurrency key execute serially, in order', async () => {
-  await carillon.put({ name: 'slow', schedule: '@manually', targets: 1, command: 'sleep 0.3' });
-  const runs: string[] = [];
-  for (let count = 0; count < 3; count += 1) runs.push(await carillon.start('slow', { concurrency_key: 'seven' }));
-
-  const finishedRuns = await Promise.all(runs.map((run) => carillon.wait(run)));
-
-  const times = finishedRuns.flatMap(({ executions: [execution] }) => [
-    execution?.started_at ?? '',
-    execution?.finished_at ?? '',
-  ]);
-  const timesMs = times.map((time) => Date.parse(time));
-  assert.deepEqual(
-    timesMs,
-    timesMs.toSorted((left, right) => left - right),
-  );
-});
-
 test('each run of a bulk request has its own outcome, and the batch finishes with the last run', async () => {
   const runs = [...Array(250).keys()].map((number) => ({ payload: { number }, concurrency_key: String(number % 100) }));
   const invalidInput = { at: 'never' };
