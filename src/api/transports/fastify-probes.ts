@@ -1,5 +1,6 @@
 /** HTTP servers with only health probes and metrics, for agents and unready nodes. They load no API handlers. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { EVENT_BYTES_MAX } from '../../jobs/runs/stored-payload.ts';
 import { notReadyYet, problem } from '../problem.ts';
 import type { ApiResponse } from '../request.ts';
 import {
@@ -15,6 +16,8 @@ interface ProbeOptions extends HttpServerOptions {
   readonly context: ProbeContext;
 }
 
+const WEBHOOK_ROUTE = '/v1/hooks/:job';
+
 /** For agents: serves probes and metrics, and tells API clients to use a server. */
 export function createProbeServer(options: ProbeOptions): HttpTransport {
   const detail = `${options.nodeName} is an agent and does not serve the API: ask a server`;
@@ -23,12 +26,17 @@ export function createProbeServer(options: ProbeOptions): HttpTransport {
 
 /** For a node that is not ready: serves probes and metrics, and tells API clients why they must wait. */
 export function createNotReadyServer(options: ProbeOptions & { readonly reason: () => string }): HttpTransport {
-  const server = createRejectingServer(options, () => notReadyYet(options.reason()));
+  const openRoutes = new Set([...(options.openRoutes ?? []), WEBHOOK_ROUTE]);
+  const server = createRejectingServer({ ...options, openRoutes }, () => notReadyYet(options.reason()));
   // Close each connection, so that the client's next request reaches the full API server once that takes over.
   server.instance.addHook('onSend', (_request, reply, _payload, done) => {
     reply.header('Connection', 'close');
     done();
   });
+  // Unlike a 401, a 503 asks the sender to deliver again. It has no token, so it is not told the reason.
+  server.instance.post(WEBHOOK_ROUTE, { bodyLimit: EVENT_BYTES_MAX }, (_request, reply) =>
+    sendResponse(reply, notReadyYet('it is starting'), undefined),
+  );
   return server;
 }
 

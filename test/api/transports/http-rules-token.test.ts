@@ -182,3 +182,17 @@ test('a node without state cannot verify client tokens: the API gives 503 and me
 
   assert.deepEqual([job.statusCode, metrics.statusCode], [503, 401]);
 });
+
+test('a starting server asks the sender of a webhook to retry, instead of demanding a token', async () => {
+  const context = fakeContext(new FakeBackend());
+  const { instance } = createNotReadyServer({ context, nodeName: 'a', apiToken: TOKEN, reason: () => 'it waits' });
+  const delivery = { method: 'POST', url: '/v1/hooks/deploy' } as const;
+
+  const signed = await instance.inject({ ...delivery, body: 'x'.repeat(2_000_000) });
+  const bearer = await instance.inject({ ...delivery, headers: { authorization: 'Bearer its-own-secret' } });
+  const jobs = await instance.inject({ url: '/v1/jobs' });
+
+  assert.deepEqual([signed.statusCode, bearer.statusCode, jobs.statusCode], [503, 503, 401]);
+  assert.equal(signed.headers.connection, 'close');
+  assert.doesNotMatch(signed.body, /it waits/);
+});
