@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { LATEST_RELEASE } from '../../helpers/released-build.ts';
 import { checkLedger } from './check-ledger.ts';
 import { expectedFailureOf } from './expected-failures.ts';
 import {
@@ -71,6 +72,7 @@ const CASES: Readonly<Record<string, readonly [Partial<Ledger & FinalState>, ...
   'an attempt after a success': [{ deliveries: [DELIVERY, { ...DELIVERY, attempt: 2 }], runs: SUCCEEDED }, 'repeat'],
   'a second run': [{ deliveries: [DELIVERY, { ...DELIVERY, run: 'r2' }] }, 'repeat'],
   'a forgotten idempotency key': [{ replays: [{ tag: 'a', run: 'r2' }] }, 'idempotency'],
+  'a refused repetition': [{ replays: [{ tag: 'a', run: null }] }, 'idempotency'],
   'overtaking among independent calls': [{ items: [ITEM, SECOND], deliveries: OVERTAKING }],
   'overtaking by a later call': [{ items: [ITEM, { ...SECOND, sentMs: 3 }], deliveries: OVERTAKING }, 'order'],
   'overtaking within a list': [
@@ -103,6 +105,10 @@ test('an expected failure excuses only its own rule, in its own circumstance', (
   assert.match(expectedFailureOf(finding) ?? '', /mistyped filter/);
   assert.equal(expectedFailureOf({ ...finding, rule: 'repeat' }), undefined);
   assert.equal(expectedFailureOf({ ...finding, circumstances: [] }), undefined);
+});
+
+test('the faults of the previous release are not excused in a later one', () => {
+  assert.equal(LATEST_RELEASE, 'b9ba543a', 'revise `previous-release`, and the uses of `hasOldNodes` in the workload');
 });
 
 test('the chaos checks import no product code, directly or indirectly', () => {

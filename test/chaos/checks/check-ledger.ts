@@ -206,6 +206,6 @@ function* checkReplays({ items, replays }: Ledger): Iterable<Finding> {
   for (const { tag, run } of replays) {
     const item = items.find((candidate) => candidate.tag === tag);
     if (item?.run !== undefined && item.run !== run)
-      yield findingFor('idempotency', item, `became ${run} when it was repeated with its idempotency key`);
+      yield findingFor('idempotency', item, `got ${run ?? 'a refusal'} when repeated with its idempotency key`);
   }
 }

@@ -85,7 +85,8 @@ export interface Change {
 /** A request that was repeated with its idempotency key. */
 export interface Replay {
   readonly tag: string;
-  readonly run: string;
+  /** Null if it was refused, as a full queue does once it has forgotten the key. */
+  readonly run: string | null;
 }
 
 export interface Ledger {

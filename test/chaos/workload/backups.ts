@@ -90,7 +90,8 @@ async function checkRestored(
   }
   witness.deliveries = ledger.deliveries;
   for (const submission of world.submissions)
-    if (submission.items.every((item) => unfinished.includes(item))) await replay(admin, submission, ledger);
+    if (submission.items.every((item) => unfinished.includes(item)))
+      ledger.replays.push(...(await replay(admin, submission)));
   // The backup may have been taken during a pause or a typo.
   for (const job of teams.flatMap((team) => QUEUES.map((role) => team.job(role)))) {
     await admin.require(`PUT /v1/queues/${job}`, { disabled: false, tags: jobsOf(teams).get(job)?.['tags'] ?? null });
@@ -111,7 +112,7 @@ async function checkRestored(
   await writeFile(join(directory, 'ledger.json'), JSON.stringify({ ...ledger, state }, null, 1));
   coverage.add('checked', 'restores');
   coverage.add('checked', 'restored-items', unfinished.length);
-  coverage.add('checked', 'replays', ledger.replays.length);
+  coverage.add('checked', 'restored-replays', ledger.replays.length);
   // Retention applies to history, and so excuses no loss of unfinished work.
   const jobs = Object.entries(state.jobs).map(([name, job]) => [name, { ...job, droppedFailures: 0 }]);
   return checkLedger(ledger, { ...state, jobs: Object.fromEntries(jobs) });

@@ -53,6 +53,7 @@ const REQUIRED: Readonly<Record<string, readonly string[]>> = {
     'replays',
     'restores',
     'restored-items',
+    'restored-replays',
   ],
   items: ['accepted', 'refused'],
   routes: LANGUAGES,

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { jetstream } from '@nats-io/jetstream';
 import { chance, pick } from '../../sim/draw.ts';
-import type { Item, Ledger, Outcome } from '../checks/ledger.ts';
+import type { Item, Outcome, Replay } from '../checks/ledger.ts';
 import { STALL_MS_MAX } from '../cluster/wait.ts';
 import type { Api, Response } from './api.ts';
 import { type JobRole, WEBHOOK_SECRET } from './jobs.ts';
@@ -108,7 +108,8 @@ export async function submit(team: Team, role: JobRole, via: Route, orders: read
   const submission = { token: api.options.token, route, body, requestId, items };
   const isRepeated = chance(random, 0.25);
   if (items.every(({ outcome }) => outcome === 'accepted')) {
-    if (isRepeated) await replay(api, submission, world.ledger);
+    // A fault may cause a refusal, and retention may have removed the run.
+    if (isRepeated) world.ledger.replays.push(...(await replay(api, submission)).filter(({ run }) => run !== null));
     // A restore does not keep the idempotency keys that the previous release has stored.
     const isRestorable = items.every(({ circumstances }) => !circumstances.includes('previous-release'));
     if (isRestorable && runs.every(({ delay, key }) => delay === LONG_DELAY && key === undefined))
@@ -117,16 +118,9 @@ export async function submit(team: Team, role: JobRole, via: Route, orders: read
   return items;
 }
 
-export async function replay(
-  api: Api,
-  { token, route, body, requestId, items }: Submission,
-  ledger: Ledger,
-): Promise<void> {
+export async function replay(api: Api, { token, route, body, requestId, items }: Submission): Promise<Replay[]> {
   const outcomes = outcomesOf(await api.as(token).send(route, body, requestId));
-  for (const [index, { tag }] of items.entries()) {
-    const run = outcomes[index]?.id;
-    if (run !== undefined) ledger.replays.push({ tag, run });
-  }
+  return items.map(({ tag }, index) => ({ tag, run: outcomes[index]?.id ?? null }));
 }
 
 /** Makes concurrent `enqueue` calls. Goroutines have no order. */

@@ -1,5 +1,5 @@
 /** Steps that submit work. */
-import { jetstreamManager } from '@nats-io/jetstream';
+import { type ConsumerInfo, jetstreamManager } from '@nats-io/jetstream';
 import { chance, pick } from '../../../sim/draw.ts';
 import { STALL_MS_MAX, until } from '../../cluster/wait.ts';
 import { QUEUES } from '../jobs.ts';
@@ -124,12 +124,14 @@ export const PRODUCER_STEPS: Steps = {
   },
   'mistyped-filter': {
     async run(team) {
+      // The typo does not explain the loss of a message that the cluster had already acknowledged.
+      const acknowledged = (await consumerOf(team))?.ack_floor.stream_seq ?? 0;
       const delivered = new Set(team.world.ledger.deliveries.map(({ tag }) => tag));
       await setFilter(team, 'order');
       await publish(team, {});
       await setFilter(team, 'orders');
-      for (const item of team.published.values())
-        if (!delivered.has(item.tag)) item.circumstances.push('mistyped-filter');
+      for (const [sequence, item] of team.published)
+        if (sequence > acknowledged && !delivered.has(item.tag)) item.circumstances.push('mistyped-filter');
     },
   },
 };
@@ -151,10 +153,13 @@ async function setFilter(team: Team, word: string): Promise<void> {
   const job = team.job('stream');
   const subject = `${team.options.name}.stream.${word}`;
   await team.require(`PUT /v1/queues/${job}`, [{ effect: 'edit', job }], { nats_subjects: [subject] });
-  const { consumers } = await jetstreamManager(team.world.jetStream, { timeout: STALL_MS_MAX });
-  await until(`the consumer of ${job} has the filter ${subject}`, async () =>
-    (await consumers.list(team.options.name).next()).some(
-      ({ config }) => (config.filter_subject ?? config.filter_subjects?.[0]) === subject,
-    ),
-  );
+  await until(`the consumer of ${job} has the filter ${subject}`, async () => {
+    const config = (await consumerOf(team))?.config;
+    return (config?.filter_subject ?? config?.filter_subjects?.[0]) === subject;
+  });
+}
+
+async function consumerOf({ world, options }: Team): Promise<ConsumerInfo | undefined> {
+  const { consumers } = await jetstreamManager(world.jetStream, { timeout: STALL_MS_MAX });
+  return (await consumers.list(options.name).next())[0];
 }
