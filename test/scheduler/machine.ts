@@ -105,7 +105,7 @@ export class Machine {
   /** The events of the last applied entry. */
   events: readonly StateEvent[] = [];
   /** The caller of subsequent requests. */
-  caller: Attributed = {};
+  caller: Attributed & { readonly callerKey?: string } = {};
   expectsFailures = false;
   #requests = 0;
   readonly #random: Random;
