@@ -49,8 +49,8 @@ const BUG_PATCHES: readonly Omit<PlantedBug, 'seedsMax'>[] = [
   {
     name: 'delayed runs of a concurrency key that are due together are released in reverse',
     file: 'scheduler/state/runs/apply-timers.js',
-    find: 'for (const id of ids)',
-    replace: 'for (const id of [...ids].reverse())',
+    find: 'for (const id of command.ids)',
+    replace: 'for (const id of [...command.ids].reverse())',
     // Otherwise each run is deferred until the earlier ones have been released, which restores the order.
     also: [
       {
