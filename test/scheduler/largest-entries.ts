@@ -16,7 +16,13 @@ import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { planStep } from '../../src/scheduler/leader/planning/schedule-steps.ts';
 import { CHILDREN_MAX } from '../../src/scheduler/state/jobs/apply-jobs.ts';
 import { JOIN_TOKENS_MAX } from '../../src/scheduler/state/model/agent-rows.ts';
-import { COMMAND_ITEMS_MAX, type Command, FINISHES_MAX, type Target } from '../../src/scheduler/state/model/command.ts';
+import {
+  COMMAND_ITEMS_MAX,
+  type Command,
+  EXPIRIES_MAX,
+  FINISHES_MAX,
+  type Target,
+} from '../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { SCHEDULES_PER_ENTRY } from '../../src/scheduler/state/model/schedule-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
@@ -251,7 +257,7 @@ export const LARGEST: Entries = {
   },
   expire: (machine) => {
     const waits = createPendingRuns(machine).map((run) => ({ run, ordinal: null }));
-    return { type: 'expire', nowMs: machine.nowMs, waits, isRestored: true };
+    return { type: 'expire', nowMs: machine.nowMs, waits: waits.slice(0, EXPIRIES_MAX), isRestored: true };
   },
   'end-restore': ({ nowMs }) => ({ type: 'end-restore', nowMs }),
   finish: (machine) => {

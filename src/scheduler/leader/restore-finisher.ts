@@ -8,7 +8,7 @@ import { jobRow } from '../state/core/apply-context.ts';
 import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import { attemptsOfJob } from '../state/history/large-run.ts';
-import { COMMAND_ITEMS_MAX, type Command } from '../state/model/command.ts';
+import { type Command, EXPIRIES_MAX, FINISHES_MAX } from '../state/model/command.ts';
 import { RESTORED } from '../state/model/meta-fields.ts';
 import { afterPrefix, keys, rangeOf } from '../state/model/row-keys.ts';
 import { idsIn, OPEN_SECTIONS, SECTION } from '../state/model/run-index.ts';
@@ -68,15 +68,15 @@ export class RestoreFinisher {
     const attempts = able('finish').flatMap((uid) => [...attemptsOfJob(state, uid)].map(({ id }) => id));
     const finishes = [...orphans, ...attempts].map((execution) => ({ ...LOST, execution, finishedAtMs: nowMs }));
     let isOver = finishes.length === 0;
-    while (finishes.length > 0) yield { type: 'finish', nowMs, finishes: finishes.splice(0, COMMAND_ITEMS_MAX) };
+    while (finishes.length > 0) yield { type: 'finish', nowMs, finishes: finishes.splice(0, FINISHES_MAX) };
     if (!isOver) return;
     const waits: WaitId[] = [];
     // A deleted job's waiting runs are removed together with its other rows.
     for (const uid of able('expire').filter((one) => jobRow(state, one) !== undefined))
       for (const wait of waitsOfJob(state, uid)) {
         isOver = false;
-        if (waits.push(wait) > COMMAND_ITEMS_MAX)
-          yield { type: 'expire', nowMs, waits: waits.splice(0, COMMAND_ITEMS_MAX), isRestored: true };
+        if (waits.push(wait) > EXPIRIES_MAX)
+          yield { type: 'expire', nowMs, waits: waits.splice(0, EXPIRIES_MAX), isRestored: true };
       }
     yield isOver ? { type: 'end-restore', nowMs } : { type: 'expire', nowMs, waits, isRestored: true };
   }
