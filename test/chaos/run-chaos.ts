@@ -21,6 +21,7 @@ import type { ChaosReport } from './report.ts';
 import { type Backup, checkBackup, takeBackup } from './workload/backups.ts';
 import { readFinalState, runRemainingWork } from './workload/drain.ts';
 import { ManualRuns } from './workload/manual-runs.ts';
+import { checkScheduledDeliveries, endQueueSchedules, startQueueSchedules } from './workload/queue-schedules.ts';
 import { CLIENTS, RegisterLoad } from './workload/register-load.ts';
 import { MANUAL_JOB, Schedules } from './workload/schedules.ts';
 import { createTeam, createWorld } from './workload/set-up.ts';
@@ -79,6 +80,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
   const applications = teams.map((team) => team.options.application);
   const schedules = new Schedules(directory, servers);
   await schedules.put();
+  await startQueueSchedules(world);
 
   log(`load for ${options.minutes} minutes, ${plan.length} faults`);
   loadStartMs = performance.now();
@@ -120,11 +122,13 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
         coverage.add('checked', 'upgrades');
       }),
     ]);
+    const faultsEndMs = Date.now();
     log('waiting until work resumes');
     await cluster.untilComplete(STALL_MS_MAX);
     findings.push(...(await teamLoad.checkResumption(faults.halfOpenUrls)));
     log(`taking the remaining steps: ${teamLoad.uncoveredSteps().join(' ') || 'none'}`);
     await teamLoad.complete();
+    await endQueueSchedules(world, faultsEndMs);
     log('backing up full queues');
     await teamLoad.withFullBacklogs(() => backUp('backup-of-full-queues'));
     log('running the delayed and failed work');
@@ -134,6 +138,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     findings.push(...checkLedger(ledger, state));
     const results = await checkCluster({ cluster, load, manualRuns, schedules, operations, log });
     violations.push(...results.violations.map((text) => `cluster: ${text}`));
+    findings.push(...(await checkScheduledDeliveries(world, faultsEndMs)));
     for (const application of applications) application.kill();
     await cluster.close();
     for (const backup of backups) {

@@ -15,7 +15,7 @@ import { STALL_MS_MAX, until } from '../cluster/wait.ts';
 import type { ManualRuns } from '../workload/manual-runs.ts';
 import type { RegisterLoad } from '../workload/register-load.ts';
 import { MANUAL_JOB, type Schedules, type Start } from '../workload/schedules.ts';
-import { checkFires, checkStarts } from './check-fires.ts';
+import { checkFires, checkStarts, isOnTime } from './check-fires.ts';
 import { mustBeLinearizable } from './guarantees.ts';
 
 export interface CheckResults {
@@ -54,10 +54,10 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
   const [server] = cluster.servers;
   if (server === undefined) throw new Error('no server');
   let endedAtMs: ReadonlyMap<string, number> = new Map();
-  await runCheck('waiting until all nodes are connected and jobs fire', async () => {
+  await runCheck('waiting until all nodes are connected and jobs fire on time', async () => {
     await cluster.untilComplete(STALL_MS_MAX);
     const sinceMs = Date.now();
-    await until('jobs fire', () => haveFiredSince(sinceMs, server, schedules));
+    await until('jobs fire on time', () => haveFiredOnTime(sinceMs, server, schedules));
     endedAtMs = await schedules.end();
     await until('no run is active', () => hasNoActiveRuns(server, schedules));
   });
@@ -99,11 +99,9 @@ function checkOperations(operations: readonly Operation[], violations: string[])
   violations.push(...checkSessions(operations));
 }
 
-async function haveFiredSince(sinceMs: number, server: NodeProcess, schedules: Schedules): Promise<boolean> {
-  for (const { name } of schedules.jobs) {
-    const fires = await readFires(server, name);
-    const newest = fires.findLast(({ outcome }) => outcome === 'ran');
-    if (newest === undefined || Date.parse(String(newest.scheduled_at)) < sinceMs) return false;
+async function haveFiredOnTime(sinceMs: number, server: NodeProcess, schedules: Schedules): Promise<boolean> {
+  for (const job of schedules.jobs) {
+    if (!isOnTime(job, await readFires(server, job.name), sinceMs, Date.now())) return false;
   }
   return true;
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Fire } from '../../helpers/fires.ts';
 import type { Start } from '../workload/schedules.ts';
-import { checkFires, checkStarts } from './check-fires.ts';
+import { checkFires, checkStarts, isOnTime } from './check-fires.ts';
 
 const JOB = { name: 'ticker', everyMs: 2_000, firstMs: 10_000 };
 
@@ -71,4 +71,13 @@ for (const [name, expected, fires, starts] of INVALID_HISTORIES) {
 test('an execution that started twice is detected', () => {
   assert.deepEqual(checkStarts([start(10_000), start(12_000)]), []);
   assert.deepEqual(checkStarts([start(10_000), start(10_000)]), ['execution r10000-0-1 was started twice']);
+});
+
+test('a job is on time only if it ran after the faults, and lags by at most three seconds', () => {
+  const fires = [ran(10_000), ran(12_000, 'skipped')];
+
+  assert.equal(isOnTime(JOB, fires, 9_000, 15_000), true);
+  assert.equal(isOnTime(JOB, fires, 9_000, 15_001), false);
+  assert.equal(isOnTime(JOB, fires, 11_000, 13_000), false);
+  assert.equal(isOnTime(JOB, [], 0, 0), false);
 });

@@ -44,6 +44,14 @@ export function checkFires({ job, fires, starts, untilMs }: FiresOfJob): readonl
   return violations;
 }
 
+const ON_TIME_MS = 3_000;
+
+/** Whether the job has run a scheduled time since `sinceMs`, and is not lagging behind its schedule. */
+export function isOnTime({ everyMs }: ScheduledJob, fires: readonly Fire[], sinceMs: number, nowMs: number): boolean {
+  const newest = fires.findLast(({ outcome }) => outcome === 'ran');
+  return Date.parse(String(newest?.scheduled_at)) >= Math.max(sinceMs, nowMs - everyMs - ON_TIME_MS);
+}
+
 /** An attempt is started at most once. */
 export function checkStarts(starts: readonly Start[]): readonly string[] {
   const seen = new Set<string>();

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { LATEST_RELEASE } from '../../helpers/released-build.ts';
 import { checkLedger } from './check-ledger.ts';
-import { expectedFailureOf } from './expected-failures.ts';
+import { expectedFailureOf, isDiscardedUnread } from './expected-failures.ts';
 import {
   type Change,
   type Delivery,
@@ -21,6 +21,7 @@ const ITEM: Item = {
   route: 'run',
   result: 'ok',
   resultBytes: 4,
+  isOversized: false,
   concurrencyKey: 'k',
   sentMs: 1,
   answeredMs: 2,
@@ -50,6 +51,10 @@ const OVERTAKING = [{ ...DELIVERY, tag: 'b', run: 'r2', fence: 40, startMs: 8, e
 const ROOT = { items: [{ ...ITEM, region: 'us' }], deliveries: [{ ...DELIVERY, region: 'us' }] };
 const CHILD = { ...DELIVERY, tag: '', run: 'c1', region: 'eu', parent: { run: 'r1', result: 'ok' } };
 
+function refused(detail: string, isOversized = false): Partial<Ledger> {
+  return { items: [{ ...ITEM, outcome: 'refused', detail, isOversized }], deliveries: [] };
+}
+
 const CASES: Readonly<Record<string, readonly [Partial<Ledger & FinalState>, ...Rule[]]>> = {
   'work that ran once': [{ runs: SUCCEEDED }],
   'lost work': [{ deliveries: [], writes: [OTHER_CANCEL] }, 'accounted'],
@@ -62,6 +67,12 @@ const CASES: Readonly<Record<string, readonly [Partial<Ledger & FinalState>, ...
   'a refused write with an effect': [{ writes: [{ ...CANCEL, outcome: 'refused' }], changes: [CHANGE] }, 'refusal'],
   'a write that hit another run': [{ writes: [OTHER_CANCEL], changes: [CHANGE] }, 'scope'],
   'a denied caller': [{ items: [{ ...ITEM, detail: 'urn:carillon:problem:unauthorized' }] }, 'access'],
+  'valid work refused as invalid': [refused('problem:invalid'), 'valid'],
+  'valid work refused as too large': [refused('problem:too-large'), 'valid'],
+  'valid work refused by the CLI': [refused('payload: has 9 bytes; allowed: 8 bytes'), 'valid'],
+  'the refusal of oversized work': [refused('problem:too-large', true)],
+  'the refusal of a slow request': [refused('problem:invalid","status":408')],
+  backpressure: [refused('problem:overloaded')],
   'a changed payload': [{ deliveries: [{ ...DELIVERY, payload: 'q' }] }, 'payload'],
   'work that nobody submitted': [{ items: [] }, 'payload'],
   'a changed result': [{ items: [{ ...ITEM, result: 'other' }], runs: SUCCEEDED }, 'result'],
@@ -105,6 +116,16 @@ test('an expected failure excuses only its own rule, in its own circumstance', (
   assert.match(expectedFailureOf(finding) ?? '', /mistyped filter/);
   assert.equal(expectedFailureOf({ ...finding, rule: 'repeat' }), undefined);
   assert.equal(expectedFailureOf({ ...finding, circumstances: [] }), undefined);
+});
+
+test('a stream limit excuses only the unacknowledged messages beyond it', () => {
+  const stream = { maxMessages: 8, lastSequence: 11, acknowledged: new Set([2]) };
+
+  assert.deepEqual(
+    [1, 2, 3, 4].filter((sequence) => isDiscardedUnread(sequence, stream)),
+    [1, 3],
+  );
+  assert.equal(isDiscardedUnread(1, { ...stream, maxMessages: -1 }), false);
 });
 
 test('the faults of the previous release are not excused in a later one', () => {

@@ -115,6 +115,8 @@ function* checkAccounted(evidence: readonly Evidence[], state: FinalState): Iter
 function* checkContent({ item, deliveries, children }: Evidence, state: FinalState): Iterable<Finding> {
   if (/problem:(unauthorized|forbidden)/.test(item.detail ?? ''))
     yield findingFor('access', item, `had valid credentials, but got ${item.detail}`);
+  if (!item.isOversized && item.outcome !== 'accepted' && blamesInput(item.detail ?? ''))
+    yield findingFor('valid', item, `was within the limits, but got ${item.detail}`);
   if (item.outcome === 'refused' && deliveries.length > 0)
     yield findingFor('refusal', item, `ran despite ${item.detail}`);
   for (const { job, run, payload } of deliveries) {
@@ -136,6 +138,11 @@ function* checkContent({ item, deliveries, children }: Evidence, state: FinalSta
     if (parent.result !== item.result && (parent.result !== null || item.resultBytes < PARENT_RESULT_BYTES))
       yield findingFor('result', item, `returned ${item.result}, but its child saw ${parent.result}`);
   }
+}
+
+/** The CLI prints no code, only what is allowed. Status 408 has the code `invalid`, but means a slow connection. */
+function blamesInput(detail: string): boolean {
+  return /problem:(invalid|too-large)|\ballowed: /.test(detail) && !/status\W+408/.test(detail);
 }
 
 /** An item gets a further run only from an operator's retry, after the previous run has failed. */

@@ -30,3 +30,15 @@ interface ExpectedFailure {
 export function expectedFailureOf({ rule, circumstances }: Finding): string | undefined {
   return circumstances.map((name) => EXPECTED_FAILURES[name]).find((entry) => entry?.rules.includes(rule))?.behaviour;
 }
+
+export interface StreamState {
+  /** Negative for no limit. */
+  readonly maxMessages: number;
+  readonly lastSequence: number;
+  readonly acknowledged: ReadonlySet<number>;
+}
+
+/** The stream's limit does not explain the loss of a message that the cluster has acknowledged. */
+export function isDiscardedUnread(sequence: number, { maxMessages, lastSequence, acknowledged }: StreamState): boolean {
+  return maxMessages > 0 && sequence <= lastSequence - maxMessages && !acknowledged.has(sequence);
+}

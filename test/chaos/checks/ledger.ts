@@ -16,6 +16,8 @@ export interface Item {
   readonly result: string;
   /** As JSON. */
   readonly resultBytes: number;
+  /** Whether its payload or its request exceeds a documented limit. In every other respect, all items are valid. */
+  isOversized: boolean;
   readonly key?: string;
   readonly concurrencyKey?: string;
   /** The value of the workflow's input. */
@@ -119,6 +121,8 @@ export type Rule =
   | 'accounted'
   | 'refusal'
   | 'access'
+  | 'valid'
+  | 'schedules'
   | 'scope'
   | 'payload'
   | 'inputs'

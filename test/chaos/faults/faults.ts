@@ -5,7 +5,6 @@ import { STORAGE_EXITS } from '../checks/guarantees.ts';
 import { type ChaosCluster, TINY_DISK_MIB } from '../cluster/chaos-cluster.ts';
 import { call } from '../cluster/http.ts';
 import type { NodeProcess } from '../cluster/node-process.ts';
-import { STALL_MS_MAX } from '../cluster/wait.ts';
 import { damageLog, loseDisk, untilRecovered } from './lost-data.ts';
 import type { FaultKind, PlannedFault } from './plan.ts';
 import { SyscallFault } from './syscall-fault.ts';
@@ -215,7 +214,7 @@ export class Faults {
     const { injected, stderr } = await syscall.detach();
     if (node.isUp && injected > 0) {
       await call(node, 'GET', '/v1/jobs?consistent=true', { timeoutMs: RESPONSE_MS_MAX });
-      await Promise.race([node.ended, pause(STALL_MS_MAX)]);
+      await Promise.race([node.ended, pause(EXIT_MS_MAX)]);
       if (node.isUp) this.#options.onViolation(`${node.incarnation} kept running after ${injected} failed syncs`);
     }
     return `${injected} syncs failed${stderr}; ${await this.#restartIfExited(node, 'kept running')}`;
@@ -295,6 +294,8 @@ interface FaultResult {
 /** Allows for concurrent faults, including NATS outages of up to a minute. */
 const RECOVERY_MS_MAX = 180_000;
 const RESPONSE_MS_MAX = 30_000;
+/** How long a server may outlive the request that follows a failed sync. */
+const EXIT_MS_MAX = 2_000;
 const JUMPS_SECONDS = [8, 30, 3_600, 86_400];
 
 async function kill(node: NodeProcess, { durationMs }: PlannedFault): Promise<string> {

@@ -75,6 +75,7 @@ export async function createTeam(world: World, name: Language, urls: readonly st
     queues: WORKER_JOBS.map((role) => `${name}-${role}`),
   });
   const team = new Team(world, { name, jobs, operator, runner, application }, random);
+  watchAcknowledgements(team);
   if (name === 'typescript') await addLargestRun(team);
   await addBystanders(team);
   await team.observe();
@@ -88,6 +89,20 @@ export async function addBystanders(team: Team): Promise<void> {
     await submit(team, role, route, [{ ...drawSizes(team, 0.3), options: { delay: LONG_DELAY } }]);
     await submit(team, role, 'run', [{ ...drawSizes(team, 0.5), failures: 3 }]);
   }
+}
+
+/** The consumer's `ack_floor` is no substitute, because it also advances past discarded messages. */
+function watchAcknowledgements({ world, options, acknowledged, published }: Team): void {
+  // The subject continues with the consumer, the delivery count and the stream sequence.
+  world.jetStream.subscribe(`$JS.ACK.${options.name}.>`, {
+    callback(error, message) {
+      if (error !== null) throw error;
+      if (!/^\+(ACK|TERM)/.test(message.string())) return;
+      const sequence = Number(message.subject.split('.')[5]);
+      acknowledged.add(sequence);
+      if (published.has(sequence)) world.coverage.add('checked', 'stream-acks');
+    },
+  });
 }
 
 /** Its result has to outlast every fault. */

@@ -10,7 +10,15 @@ import type { Api, Response } from './api.ts';
 import { type JobRole, WEBHOOK_SECRET } from './jobs.ts';
 import { LONG_DELAY } from './resources.ts';
 import type { Submission, Team } from './team.ts';
-import { drawSmall, fingerprint, type TextShape, textOf } from './texts.ts';
+import {
+  drawSmall,
+  fingerprint,
+  jsonBytes,
+  PAYLOAD_BYTES_MAX,
+  REQUEST_BYTES_MAX,
+  type TextShape,
+  textOf,
+} from './texts.ts';
 
 export type Route = 'run' | 'enqueue' | 'batch' | 'nats-run' | 'nats-enqueue' | 'webhook' | 'subject';
 
@@ -47,6 +55,7 @@ export function draft(team: Team, role: JobRole, route: string, order: Order, se
   const { random, world } = team;
   const { tag = `${team.options.name}#${team.nextSerial()}`, result = drawSmall(random), region, options = {} } = order;
   const text = textOf(tag, order.payload ?? drawSmall(random));
+  const payload = role === 'shell' ? text : { text, ...(options.inputs === undefined && { region }) };
   const resultText = textOf(tag, result);
   const failures = order.failures ?? (chance(random, 0.1) ? pick(random, [1, 3]) : 0);
   const item: Item = {
@@ -55,7 +64,8 @@ export function draft(team: Team, role: JobRole, route: string, order: Order, se
     route,
     payload: fingerprint(text),
     result: fingerprint(resultText),
-    resultBytes: Buffer.byteLength(JSON.stringify(resultText)),
+    resultBytes: jsonBytes(resultText),
+    isOversized: jsonBytes(payload) > PAYLOAD_BYTES_MAX,
     ...(options.key && { key: options.key }),
     ...(options.concurrency_key && { concurrencyKey: options.concurrency_key }),
     ...(region && { region }),
@@ -67,7 +77,7 @@ export function draft(team: Team, role: JobRole, route: string, order: Order, se
   };
   world.ledger.items.push(item);
   world.witness.behaviours.set(tag, { result, failures, durationMs: chance(random, 0.03) ? 500 : 5 });
-  return { item, payload: role === 'shell' ? text : { text, ...(options.inputs === undefined && { region }) } };
+  return { item, payload };
 }
 
 export function settle(item: Item, outcome: Outcome, run?: string, detail?: string): void {
@@ -94,6 +104,7 @@ export async function submit(team: Team, role: JobRole, via: Route, orders: read
     subject: [`NATS ${team.options.name}.events`, runs[0]?.payload],
   };
   const [route, body] = requests[via];
+  if (jsonBytes(body) > REQUEST_BYTES_MAX) for (const item of items) item.isOversized = true;
   const api = via === 'webhook' ? world.admin.as(WEBHOOK_SECRET) : team.options.runner;
   const response = await api.send(route, body, requestId);
   const outcomes = outcomesOf(response);
@@ -136,7 +147,12 @@ export async function submitByLibrary(team: Team, role: JobRole, orders: readonl
     const { id, code = '', error } = outcomes[index] ?? {};
     // Any other error may follow a retry whose outcome is unknown.
     const failure = ['invalid', 'too-large'].includes(code) ? 'refused' : 'unknown';
-    settle(item, id === undefined ? failure : 'accepted', id, error?.slice(0, 200));
+    settle(
+      item,
+      id === undefined ? failure : 'accepted',
+      id,
+      (code ? `problem:${code} ${error}` : error)?.slice(0, 200),
+    );
     return item;
   });
 }

@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { chance, streamFor } from '../../sim/draw.ts';
+import { isDiscardedUnread } from '../checks/expected-failures.ts';
 import { type Finding, findingFor } from '../checks/ledger.ts';
 import { STALL_MS_MAX, until } from '../cluster/wait.ts';
 import { shuffle } from '../faults/plan.ts';
@@ -115,16 +116,16 @@ export class TeamLoad {
 
   async #untilIdle(): Promise<void> {
     const { consumers, streams } = await jetstreamManager(this.#world.jetStream, { timeout: STALL_MS_MAX });
-    await this.#forEachTeam(async ({ options: { name }, published }) => {
+    await this.#forEachTeam(async ({ options: { name }, published, acknowledged }) => {
       await until(`the stream ${name} has been read`, async () => {
         const [consumer] = await consumers.list(name).next();
         const unread = consumer && consumer.num_pending + consumer.num_ack_pending;
         return unread === 0 || `(${unread} messages)`;
       });
       const { config, state } = await streams.info(name);
+      const stream = { maxMessages: config.max_msgs, lastSequence: state.last_seq, acknowledged };
       for (const [sequence, item] of published)
-        if (config.max_msgs > 0 && sequence <= state.last_seq - config.max_msgs)
-          item.circumstances.push('discarded-by-stream');
+        if (isDiscardedUnread(sequence, stream)) item.circumstances.push('discarded-by-stream');
     });
     await untilIdle(this.#world.admin, this.#teams);
   }

@@ -55,6 +55,8 @@ export class Team {
   random: Random;
   /** JetStream messages by sequence number. */
   readonly published = new Map<number, Item>();
+  /** The sequence numbers that the cluster has acknowledged or terminated. */
+  readonly acknowledged = new Set<number>();
   #snapshot: Snapshot | undefined;
   #serial = 0;
 

@@ -6,6 +6,7 @@ import { chance, pick } from '../../sim/draw.ts';
 /** Above this, a payload or result is stored apart from its run. */
 export const INLINE_BYTES = 65_536;
 export const PAYLOAD_BYTES_MAX = 1_048_576;
+export const REQUEST_BYTES_MAX = 2_097_152;
 /** `noise` stands for text that does not compress. */
 export const FILLS = ['noise', '"', '\\', '\u0001', '<\u2028é😀'] as const;
 
@@ -33,6 +34,10 @@ export function textOf(tag: string, { fill, bytes, isEscaped }: TextShape): stri
     return `${tag} ${createHash('shake256', { outputLength: room }).update(tag).digest('base64').slice(0, room)}`;
   const width = Buffer.byteLength(isEscaped ? JSON.stringify(fill).slice(1, -1) : fill);
   return `${tag} ${fill.repeat(Math.floor(room / width))}${'x'.repeat(room % width)}`;
+}
+
+export function jsonBytes(value: unknown): number {
+  return Buffer.byteLength(JSON.stringify(value));
 }
 
 export function fingerprint(value: unknown): string {
