@@ -35,6 +35,7 @@ import { EventChecks } from './event-checks.ts';
 import { FollowUpChecks } from './follow-up-checks.ts';
 import { KeyOrderChecks } from './key-order-checks.ts';
 import { Ledger } from './ledger.ts';
+import type { LostCluster } from './lost-cluster.ts';
 import { OrderChecks } from './order-checks.ts';
 import { PayloadChecks } from './payload-checks.ts';
 import { PolicyChecks } from './policy-checks.ts';
@@ -60,16 +61,6 @@ export interface Effect {
   count: number;
   /** The previous effect, if the client reran a failed run or the stored response had expired. */
   readonly earlier?: Effect;
-}
-
-/** Describes the lost cluster from which this one was restored. */
-export interface LostCluster {
-  /** Jobs in the backup. */
-  readonly uids: readonly string[];
-  /** All runs that it started, including those after the backup. */
-  readonly runs: ReadonlySet<string>;
-  /** The highest index that it used for IDs. */
-  readonly index: number;
 }
 
 type ResponseEvent = Extract<StateEvent, { readonly type: 'answered' }>;
@@ -107,6 +98,8 @@ export class Invariants {
   readonly workflows = new WorkflowChecks();
   /** Null unless this cluster was restored. */
   lost: LostCluster | null = null;
+  /** The delayed runs that `run now` has moved to an earlier time. */
+  readonly promotedRuns = new Set<string>();
   readonly #counters = new CounterChecks();
   readonly #policies: PolicyChecks;
   readonly #delays = new DelayChecks();
@@ -219,6 +212,7 @@ export class Invariants {
     for (const [subcommand, commandEvents] of commands) this.#checkRequestedRuns(state, subcommand, commandEvents);
     for (const event of events) {
       this.payloads.record(event);
+      if (event.type === 'later' && command?.type === 'promote-runs') this.promotedRuns.add(event.id);
       const isSelfDeletion = event.type === 'job-deleted' && command?.type !== 'delete-job';
       if (isSelfDeletion) this.payloads.deletedItself(event.uid);
     }

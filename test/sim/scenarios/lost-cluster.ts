@@ -3,7 +3,7 @@
  * (`quorum-loss.ts`).
  */
 import { idIndex } from '../../../src/scheduler/state/cluster/id-index.ts';
-import type { LostCluster } from '../checks/invariants.ts';
+import type { LostCluster } from '../checks/lost-cluster.ts';
 import { checkAllRows } from '../checks/row-checks.ts';
 import { check } from '../checks/violation.ts';
 import { stateOf } from '../runtime/node-status.ts';
@@ -33,6 +33,8 @@ export function runsStartedBy(lostWorld: World): Pick<LostCluster, 'runs' | 'ind
   const runs = new Set(
     [...lostWorld.invariants.starts.keys()].map((execution) => execution.split('-').slice(0, -2).join('-')),
   );
+  // An earlier copy of the state cannot know that such a run has started, and runs it at its original time.
+  for (const run of lostWorld.invariants.promotedRuns) runs.delete(run);
   return { runs, index: idIndex(stateOf(lostWorld.steadyLeader).meta) };
 }
 

@@ -13,7 +13,7 @@ import { State } from '../../../src/scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../../src/scheduler/state/model/rows.ts';
-import type { LostCluster } from '../checks/invariants.ts';
+import type { LostCluster } from '../checks/lost-cluster.ts';
 import { check, Violation } from '../checks/violation.ts';
 import { between, chance } from '../draw.ts';
 import { Membership } from '../faults/membership.ts';

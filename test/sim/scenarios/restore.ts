@@ -15,7 +15,7 @@ import { decodeRow } from '../../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../../src/scheduler/state/model/rows.ts';
 import { rowsOnDisk } from '../checks/disk-rows.ts';
-import type { LostCluster } from '../checks/invariants.ts';
+import type { LostCluster } from '../checks/lost-cluster.ts';
 import { check } from '../checks/violation.ts';
 import { between, chance, pick } from '../draw.ts';
 import { withoutFaults } from '../plan.ts';

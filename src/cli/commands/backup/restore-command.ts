@@ -100,7 +100,10 @@ async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: B
   if (counts.open > 0)
     print(`active at the time of the backup: ${pluralize(counts.open, 'attempt')}, marked lost and not retried\n`);
   print('runs scheduled since the backup are recorded as missed (restored)\n');
-  if (counts.runs > 0) note('runs that were waiting are missed too: carillon queue list shows the failures to retry');
+  if (counts.runs > 0) {
+    note('runs that were waiting are missed too: carillon queue list shows the failures to retry');
+    note('delayed runs that are not due yet will run, even if they were cancelled or started early after the backup');
+  }
   await warnUndecryptableSecrets(session);
 }
 

@@ -9,9 +9,7 @@ import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.t
 import { INDEX_GAP, idIndex } from '../../../../src/scheduler/state/cluster/id-index.ts';
 import { beginRecovery, type Recovery, restore } from '../../../../src/scheduler/state/cluster/restore.ts';
 import type { ApplyContext } from '../../../../src/scheduler/state/core/apply-context.ts';
-import { KNOWN_LEVEL, type WrittenRow } from '../../../../src/scheduler/state/model/feature-level.ts';
-import type { RestoreStep } from '../../../../src/scheduler/state/model/meta-fields.ts';
-import { encodeRow } from '../../../../src/scheduler/state/model/row-bytes.ts';
+import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { type MetaRow, NEVER_MS } from '../../../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../../../src/scheduler/state/model/run-counts.ts';
@@ -23,33 +21,8 @@ import { FrozenMachine } from '../../frozen-machine.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL, NOON_MS, SECOND_MS } from '../../machine.ts';
 import { fireHistoryOf, scheduledQueue } from '../../scheduled-queue.ts';
-import { leadingServer, put, Server } from '../../server.ts';
-
-/** The server's rows in backup format. */
-function rowsOf({ machine }: Pick<Server, 'machine'>): [string, WrittenRow][] {
-  return [...machine.rows(), [keys.meta, machine.state.meta] as const]
-    .map(([key, row]): [string, WrittenRow] => [key, JSON.parse(Buffer.from(encodeRow(row)).toString('utf8'))])
-    .sort(([left], [right]) => (left < right ? -1 : 1));
-}
-
-function submitStep(server: Server, step: RestoreStep) {
-  const [response] = server.submit({ type: 'restore', ...step });
-  server.advance(0);
-  return response?.type === 'done' ? response.result : response;
-}
-
-const backup = 'b1';
-const BEGIN = { backup, step: 'begin', level: KNOWN_LEVEL, version: '0.9.0' } as const;
-
-/** A new cluster with one node, formed at the given time. */
-function clusterFormedAt(ms: number): Server {
-  const server = new Server();
-  server.machine.clock.advance(ms - server.machine.clock.now());
-  server.lead();
-  server.hello('n2');
-  server.advance(2 * SECOND_MS, ['n2']);
-  return server;
-}
+import { leadingServer, put, type Server } from '../../server.ts';
+import { BEGIN, backup, clusterFormedAt, rowsOf, submitStep } from './restore-steps.ts';
 
 test('a restore marks running attempts lost and overdue times missed, and continues with much higher IDs', () => {
   const oldCluster = leadingServer();
@@ -325,6 +298,27 @@ function restoredFrom(machine: FrozenMachine): Server {
   server.advance(5 * SECOND_MS, ['n2']);
   return server;
 }
+
+test('a delayed run that was started early after the backup is restored with its original time', () => {
+  const old = new Machine();
+  old.node('n1');
+  old.put();
+  const result = old.submit({ type: 'run-job', name: 'job', terms: { delayMs: 60 * MINUTE_MS } });
+  assert.ok(result.type === 'run');
+  const { id, beginsMs } = result.run;
+  const rows = rowsOf({ machine: old });
+  old.submit({ type: 'promote-runs', name: 'job', run: id });
+  const server = clusterFormedAt(old.nowMs + 2 * MINUTE_MS);
+
+  submitStep(server, { ...BEGIN, level: old.state.meta.featureLevel });
+  submitStep(server, { backup, step: 'rows', rows });
+  submitStep(server, { backup, step: 'end' });
+  server.advance(5 * SECOND_MS, ['n2']);
+
+  assert.equal(old.storedRun(id).beginsMs, old.nowMs);
+  const restored = server.machine.storedRun(id);
+  assert.deepEqual([restored.phase, restored.beginsMs], ['delayed', beginsMs]);
+});
 
 test('restoring a feature level 9 backup ends its waiting, retrying and overdue runs, and keeps runs that are due later', () => {
   const oldCluster = new FrozenMachine(9);
