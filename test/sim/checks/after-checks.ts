@@ -9,6 +9,7 @@ import { triggersOf } from '../../../src/jobs/triggers.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { CONVERTED_LIST } from '../../../src/scheduler/state/dependencies/trigger-lists.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
+import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
@@ -51,6 +52,13 @@ export class AfterChecks {
           this.#recordParentOutcome(uid, job, outcome);
       }
     }
+  }
+
+  /** A step that was marked as succeeded or skipped counts as a parent that succeeded. */
+  recordMark({ step, as }: Extract<Intent, { type: 'mark-step' }>): void {
+    if (as === 'approved' || as === 'rejected') return;
+    for (const uid of this.#ledger.uids)
+      this.#recordParentOutcome(uid, this.#ledger.jobOf(uid) as Job, { job: step, state: 'succeeded' });
   }
 
   record(state: State, event: StateEvent): void {
