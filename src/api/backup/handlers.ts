@@ -10,7 +10,7 @@ import type { RestoredRow, RestoreStep, RowPart } from '../../scheduler/state/mo
 import { isStorageKey } from '../../store/storage.ts';
 import { parseBody } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
-import { invalidField, readFields } from '../query.ts';
+import { invalidField, isConsistent, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, warningHeader } from '../request.ts';
 import { expectResult, submit, writeAuditNote } from '../submit.ts';
 
@@ -21,10 +21,11 @@ const STALE_WARNING = 'no leader could confirm that this server is up to date: t
 async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { jobs_only: jobsOnly, outputs } = readFields(OPERATIONS.backup.query, request.query);
   const { backend, clock } = context;
-  // Continue without a leader: a cluster that has lost quorum needs a backup most.
+  const mustBeNewest = isConsistent(request.query);
+  // By default, continue without a leader: a cluster that has lost quorum needs a backup most.
   const isNewest = await backend.catchUp().then(
     () => true,
-    () => false,
+    (error: unknown) => (mustBeNewest ? Promise.reject(error) : false),
   );
   const isAudited =
     isNewest && (await writeAuditNote(context, request, { operation: 'backup', about: '' })) === undefined;

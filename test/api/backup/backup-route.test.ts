@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
 import type { BackupItem } from '../../../src/backup/backup-format.ts';
 import { readBackup } from '../../../src/backup/read-backup.ts';
+import { CodedError } from '../../../src/base/errors.ts';
 import { openHttpClient } from '../../../src/client/http-client.ts';
 import { setup } from '../http-transport.ts';
 
@@ -30,6 +31,16 @@ test('a backup downloads as a complete file, with a warning if no leader confirm
   );
   assert.match(file.header('Content-Disposition') ?? '', /filename="carillon-dev-\d{8}T\d{6}Z\.jsonl\.gz"/);
   assert.match(file.header('Carillon-Warning') ?? '', /no leader could confirm/);
+});
+
+test('a consistent backup is refused if no leader confirms it', async () => {
+  const { backend, call } = setup();
+  backend.backupItems = [HEAD];
+  backend.catchUpFailure = new CodedError('no-leader', 'there is no leader');
+
+  const { status } = await call('GET', '/v1/backup?consistent=true');
+
+  assert.equal(status, 503);
 });
 
 test('each backup is recorded in the audit log', async () => {
