@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { DeadLetter } from '../../src/actors/cell.ts';
 import { ActorSystem } from '../../src/actors/system.ts';
-import { METRICS, type MetricDefinition } from '../../src/base/metrics/metrics.ts';
+import { METRICS } from '../../src/base/metrics/metrics.ts';
+import type { MetricDefinition } from '../../src/base/metrics/table/definition.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { type Labels, type Log, type LogFields, type Metrics, silentLog } from '../../src/base/telemetry.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
