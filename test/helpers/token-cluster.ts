@@ -43,8 +43,12 @@ export async function startTokenCluster(names: readonly string[], encryption: 'o
   };
   return {
     ...{ cluster, servers, admin, caFile, start, dial },
-    /** Waits until NATS knows a new token. */
-    logIn: (options: ConnectionOptions) => until('NATS accepts the login', () => dial(options).catch(() => undefined)),
+    /** Waits until NATS knows a new token. The reload may still close the first connection that it accepts (decision 0054). */
+    async logIn(options: ConnectionOptions): Promise<NatsConnection> {
+      const first = await until('NATS accepts the login', () => dial(options).catch(() => undefined));
+      await first.close();
+      return dial(options);
+    },
     async createToken(user: string, body: object): Promise<Login> {
       // A retry cannot return the token, so wait for the first response.
       const reply = await cluster.call('POST', `/v1/tokens/${user}`, { body, status: 201, timeoutMs: 30_000 });

@@ -193,7 +193,13 @@ test("a new token's first request is answered, however soon NATS accepts the log
     let connection: NatsConnection | undefined;
     while (connection === undefined) connection = await fixture.dial(login).catch(() => undefined);
 
-    assert.equal((await request(connection, `${API}.cluster.whoami`)).body.token, name);
+    const response = await request(connection, `${API}.cluster.whoami`).catch(async (error: Error) => {
+      // NATS closes a connection whose login overlaps the start of a reload. Unlike a dropped request, the client sees that.
+      if (!connection.isClosed()) throw error;
+      return request(await fixture.dial(login), `${API}.cluster.whoami`);
+    });
+
+    assert.equal(response.body.token, name);
   }
   await Promise.all(others.map((connection) => connection.close()));
 });
