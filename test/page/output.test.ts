@@ -57,7 +57,17 @@ test('scrolling up stops auto-scrolling, and returning to the end resumes it', a
     .first()
     .waitFor();
 
-  await tab.evaluate("document.querySelector('.log').scrollTop = 1000");
+  // A busy browser renders new lines before it delivers the scroll event.
+  await tab.evaluate(`{
+    const log = document.querySelector('.log');
+    const delay = (event) => event.stopPropagation();
+    document.addEventListener('scroll', delay, true);
+    log.scrollTop = 1000;
+    new Promise((resolve) => setTimeout(resolve, 1000)).then(() => {
+      document.removeEventListener('scroll', delay, true);
+      log.dispatchEvent(new Event('scroll'));
+    });
+  }`);
   const lines = async () => String(await tab.locator('.output small').textContent());
   const before = await lines();
   await until('more lines have arrived', async () => ((await lines()) === before ? undefined : true));

@@ -1,6 +1,7 @@
 /** The output viewer. The list is virtualised, so that megabytes of output scroll smoothly. */
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { type CSSProperties, useEffect, useMemo, useRef, useState } from 'react';
+import { flushSync } from 'react-dom';
 import type { Execution } from '../../src/api/runs/schemas.ts';
 import { encodeSegment, fetchResponse, query } from '../api/client.ts';
 import { showToast } from '../components/toast.ts';
@@ -137,16 +138,27 @@ function useLog(options: { readonly count: number; readonly isWrapped: boolean; 
   const height = rows.getTotalSize();
   // biome-ignore lint/correctness/useExhaustiveDependencies: scroll again whenever the height changes.
   useEffect(() => {
-    if (follows && box.current !== null) box.current.scrollTop = box.current.scrollHeight;
+    // The user's scroll event arrives with the next frame, possibly after this render.
+    if (!follows || box.current === null || hasScrolledUp(box.current, topPx.current)) return;
+    box.current.scrollTop = box.current.scrollHeight;
+    topPx.current = box.current.scrollTop;
   }, [follows, height]);
   const onScroll = () => {
     if (box.current === null) return;
-    const { scrollTop, scrollHeight, clientHeight } = box.current;
-    if (scrollHeight - scrollTop - clientHeight < END_PX) setFollows(true);
-    else if (scrollTop < topPx.current) setFollows(false);
-    topPx.current = scrollTop;
+    if (isScrolledToEnd(box.current)) setFollows(true);
+    // Synchronously, so that no render in between scrolls back down.
+    else if (hasScrolledUp(box.current, topPx.current)) flushSync(() => setFollows(false));
+    topPx.current = box.current.scrollTop;
   };
   return { box, rows, follows, setFollows, onScroll };
+}
+
+function isScrolledToEnd({ scrollTop, scrollHeight, clientHeight }: Element): boolean {
+  return scrollHeight - scrollTop - clientHeight < END_PX;
+}
+
+function hasScrolledUp(box: Element, previousTopPx: number): boolean {
+  return box.scrollTop < previousTopPx && !isScrolledToEnd(box);
 }
 
 /** Downloads all stored output, which may be more than the page holds. */
