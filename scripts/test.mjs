@@ -52,6 +52,8 @@ if (names.length === 0) fail(`no test file matches ${patterns.join(' ')}`);
 const startedMs = performance.now();
 // Few unit tests start a node, so bundling would not pay for them alone.
 if (!names.every(isUnit)) process.env.CARILLON_TEST_MAIN = await buildTestBundle();
+// Tests start thousands of short processes. Node 20 ignores this variable.
+process.env.NODE_COMPILE_CACHE ??= resolve('.build/compile-cache');
 const groups = groupsOf(names);
 const report = new Report({ groupCount: groups.length, isStrict: Boolean(process.env.CI) });
 const run = async (group) => report.add(await runGroup(group));
