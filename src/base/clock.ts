@@ -12,6 +12,8 @@ export interface Clock {
   now(): number;
   /** Monotonic time in ms, with fractions. For durations, leases and deadlines. */
   monotonic(): number;
+  /** Idle time that a virtual clock has skipped. It is in `now` but not in `monotonic`, and is no clock jump. */
+  skippedMs?(): number;
   /**
    * Calls `run` once, asynchronously, after `delayMs` (0 or more). `looseMs` is a tolerance: the timer may fire that
    * much earlier or later, to share a wake-up with other work. This saves CPU on an idle node.

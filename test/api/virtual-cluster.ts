@@ -152,9 +152,12 @@ export class VirtualCluster {
     await turn();
   }
 
-  /** Sets all wall clocks forward, which is much cheaper than running the timers in between. */
+  /** Skips idle time, which is much cheaper than running its timers. For a wrong clock, set a node's `skewMs`. */
   jump(wallMs: number): void {
-    for (const node of [this.server, ...this.#agents]) node.skewMs += wallMs;
+    for (const node of [this.server, ...this.#agents]) {
+      node.skewMs += wallMs;
+      node.skippedMs += wallMs;
+    }
   }
 
   /** Advances the virtual clock until the promise has settled. */

@@ -2,7 +2,7 @@
  * Cluster time: the timestamp that the leader puts on each log entry. It never goes back, so one forward jump of the
  * leader's clock would miss everything due in between and then stall the cluster until real time caught up. The leader
  * therefore uses its own clock only while it agrees with the majority's, and otherwise uses theirs. Without a quorum of
- * clock samples, time stands still.
+ * clock samples, time stands still. A single server has only its monotonic clock to compare with (`jump-guard.ts`).
  *
  * Heartbeats carry each server's wall clock. It is stored as an offset from the leader's monotonic clock, so that a
  * jump of any wall clock shows immediately.
@@ -11,6 +11,8 @@
 import type { Clock } from '../../base/clock.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
+import type { ClockJump } from '../state/model/meta-fields.ts';
+import { JumpGuard, LARGE_JUMP_MS } from './jump-guard.ts';
 
 export interface ClusterTimeOptions {
   readonly node: string;
@@ -42,6 +44,8 @@ export class ClusterTime {
   #others: ReadonlySet<string>;
   readonly #log: Pick<Log, 'warn'>;
   readonly #samples = new Map<string, ClockSample>();
+  readonly #guard: JumpGuard;
+  #loggedMs = 0;
   #unknownSinceMs: number | null = null;
   /** Samples are ignored before this monotonic time. */
   #acceptFromMs = Number.NEGATIVE_INFINITY;
@@ -50,6 +54,7 @@ export class ClusterTime {
     this.#options = options;
     this.#others = new Set(options.voters.filter((voter) => voter !== options.node));
     this.#log = rateLimited(options.log, options.clock, LINES_PER_MINUTE);
+    this.#guard = new JumpGuard(options.clock, this.#log);
   }
 
   follow(voters: readonly string[]): void {
@@ -85,15 +90,23 @@ export class ClusterTime {
   /** Returns the wall time in ms, or minus infinity while it is unknown, so that `stampMs` uses the last timestamp. */
   now(): number {
     const ownMs = this.#options.clock.now();
-    if (this.#others.size === 0) return ownMs;
+    // The log confirms a clock that was behind and has been corrected.
+    if (this.#others.size === 0) return this.#guard.read(ownMs, ownMs <= this.#loggedMs + LARGE_JUMP_MS);
     const offsetsMs = this.#offsetsMs();
     if (!this.#hasQuorum(offsetsMs)) return Number.NEGATIVE_INFINITY;
     const agreedMs = this.#medianMs(ownMs, offsetsMs);
-    return Math.abs(ownMs - agreedMs) <= SKEW_MS_MAX ? ownMs : agreedMs;
+    // At least two clocks have reached the lower median.
+    return this.#guard.read(Math.abs(ownMs - agreedMs) <= SKEW_MS_MAX ? ownMs : agreedMs, true);
+  }
+
+  /** Returns the accepted jumps that an entry at `nowMs` would add to logged time. */
+  jumpsBetween(loggedMs: number, nowMs: number): readonly ClockJump[] {
+    return this.#guard.jumps.filter(([, toMs]) => loggedMs < toMs && toMs <= nowMs);
   }
 
   /** Returns a command's timestamp: never before `loggedMs`, the timestamp of the last applied entry. */
   stampMs(loggedMs: number): number {
+    this.#loggedMs = loggedMs;
     return Math.max(this.now(), loggedMs);
   }
 

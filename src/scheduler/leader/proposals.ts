@@ -7,7 +7,7 @@ import type { Leader } from './leader.ts';
 
 type Settled = (outcome: AskOutcome<RaftAnswer>) => void;
 
-type Proposer = Pick<Leader, 'term' | 'askRaft' | 'bindToActor'>;
+type Proposer = Pick<Leader, 'term' | 'askRaft' | 'bindToActor'> & { withJumps(command: Command): Command };
 
 interface Gathered {
   readonly command: RunCommand;
@@ -61,7 +61,7 @@ export class Proposals {
 
   propose(command: Command, settled?: Settled): void {
     this.#proposeGathered();
-    this.#propose(encodeCommand(command), { class: 'internal', isQuiet: QUIET.has(command.type) }, settled);
+    this.#propose(this.#encode(command), { class: 'internal', isQuiet: QUIET.has(command.type) }, settled);
   }
 
   proposeOr(command: Command, rollBack: () => void): void {
@@ -74,7 +74,7 @@ export class Proposals {
     this.#proposeGathered();
     // A restored row can be larger than the entry that first created it.
     const usesHeadroom = command.type === 'restore';
-    this.#propose(encodeCommand(command), { class: 'client', isQuiet, usesHeadroom }, settled);
+    this.#propose(this.#encode(command), { class: 'client', isQuiet, usesHeadroom }, settled);
   }
 
   /** Proposes the command after the messages that are queued now, or before any other command. */
@@ -97,7 +97,7 @@ export class Proposals {
   #proposeTogether(requests: readonly Gathered[]): void {
     const commands = requests.map(({ command }) => command);
     const last = commands.at(-1) as RunCommand;
-    const data = encodeCommand(commands.length === 1 ? last : { type: 'gathered', nowMs: last.nowMs, commands });
+    const data = this.#encode(commands.length === 1 ? last : { type: 'gathered', nowMs: last.nowMs, commands });
     if (commands.length > 1 && data.byteLength > GATHERED_BYTES_MAX) {
       const half = requests.length >> 1;
       this.#proposeTogether(requests.slice(0, half));
@@ -106,6 +106,10 @@ export class Proposals {
     this.#propose(data, { class: 'client', isQuiet: requests.every(({ isQuiet }) => isQuiet) }, (outcome) => {
       for (const { settled } of requests) settled(outcome);
     });
+  }
+
+  #encode(command: Command): Uint8Array {
+    return encodeCommand(this.#leader.withJumps(command));
   }
 
   #propose(

@@ -21,6 +21,7 @@ import { quarantineOf } from '../state/core/quarantine.ts';
 import type { State } from '../state/core/state.ts';
 import type { Command, SlotOffer } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
+import { hasFeature } from '../state/model/feature-level.ts';
 import type { CompleteAnswer } from '../state/model/intent.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
@@ -352,6 +353,12 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
 
   propose(command: Command, settled?: (outcome: AskOutcome<RaftAnswer>) => void): void {
     this.#proposals.propose(command, settled);
+  }
+
+  withJumps(command: Command): Command {
+    const { state, time } = this.#options;
+    const jumps = time.jumpsBetween(state.meta.loggedMs, command.nowMs);
+    return jumps.length > 0 && hasFeature(state, 'clock-jumps') ? { ...command, jumps } : command;
   }
 
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void {

@@ -17,7 +17,7 @@ import {
   refusedByQuarantine,
   unquarantineJob,
 } from './core/quarantine.ts';
-import { expireResponses } from './core/response-expiry.ts';
+import { expireResponses, recordJumps } from './core/response-expiry.ts';
 import type { State } from './core/state.ts';
 import { noteDeliveries } from './events/note-deliveries.ts';
 import { discardUpload, stagePayload } from './events/stored-payloads.ts';
@@ -68,6 +68,7 @@ export function apply(
   const { index: appliedIndex, term: appliedTerm } = entry;
   const loggedMs = Math.max(state.meta.loggedMs, command?.nowMs ?? 0);
   const led = command === null ? {} : newLeaderMeta(state.meta, { term: appliedTerm, loggedMs });
+  if (command?.jumps !== undefined) recordJumps(state, command.jumps);
   state.meta = { ...state.meta, ...led, appliedIndex, appliedTerm, loggedMs };
   if (command === null) return [];
 

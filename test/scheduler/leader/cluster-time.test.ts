@@ -50,11 +50,49 @@ test("cluster time follows the leader's clock unless the other voters' clocks co
   }
 });
 
-test('a single server uses its own clock', () => {
-  const { clock, clusterOffset } = setup(1);
-  clock.skewMs = DAY_MS;
+test('a single server believes a jump of more than ten minutes only after it has lasted a minute', () => {
+  const cases: (readonly [afterMs: number, skewMs: number, expectedMs: number])[][] = [
+    [[0, 600_000, 600_000]],
+    [
+      [0, 600_001, 0],
+      [59_999, 600_001, 0],
+      [1, 600_001, 600_001],
+    ],
+    [
+      [0, DAY_MS, 0],
+      [50_000, 0, 0],
+      [5_000, DAY_MS, 0],
+      [50_000, DAY_MS, 0],
+    ],
+    [
+      [0, DAY_MS, 0],
+      [59_000, 9 * DAY_MS, 0],
+      [59_000, 9 * DAY_MS, 0],
+      [1_000, 9 * DAY_MS, 9 * DAY_MS],
+    ],
+  ];
+  for (const steps of cases) {
+    const { clock, clusterOffset } = setup(1);
+    for (const [afterMs, skewMs, expectedMs] of steps) {
+      clock.advance(afterMs);
+      clock.skewMs = skewMs;
 
-  assert.equal(clusterOffset(), DAY_MS);
+      assert.equal(clusterOffset(), expectedMs, JSON.stringify(steps));
+    }
+  }
+});
+
+test('jumps that another server confirms are believed at once, and only the latest are remembered', () => {
+  const { clock, time, receive, clusterOffset } = setup();
+
+  for (let day = 1; day <= 365; day += 1) {
+    clock.skewMs = day * DAY_MS;
+    receive({ s2: day * DAY_MS });
+    assert.equal(clusterOffset(), day * DAY_MS);
+  }
+
+  assert.equal(time.jumpsBetween(0, clock.now()).length, 8);
+  assert.deepEqual(time.jumpsBetween(clock.now() - 1, clock.now()), [[clock.now() - DAY_MS, clock.now()]]);
 });
 
 test('a cluster of five tolerates two wrong clocks', () => {

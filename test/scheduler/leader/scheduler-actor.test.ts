@@ -179,7 +179,10 @@ test('runs that match no node do not block the runs behind them', () => {
   for (let number = 0; number < 1_100; number += 1) {
     put(server, { name: `lost-${number}`, schedule: '@hourly', tags: { role: 'gpu' } });
   }
-  server.machine.clock.skewMs += 60 * MINUTE_MS;
+  for (let step = 0; step < 6; step += 1) {
+    server.machine.clock.skewMs += 10 * MINUTE_MS;
+    server.advance(SECOND_MS, ['n1']);
+  }
   server.advance(5 * SECOND_MS, ['n1']);
   const uid = put(server, { schedule: '* * * * * *', tags: { role: 'web' }, startWithinMs: MINUTE_MS });
   server.advance(2 * SECOND_MS, ['n1']);

@@ -15,6 +15,7 @@ export interface IncarnationOptions {
   readonly turns: VirtualTurns;
   readonly isThreaded: boolean;
   readonly skewMs: () => number;
+  readonly skippedMs?: () => number;
   /** The speed of its monotonic clock. */
   readonly rate: number;
 }
@@ -78,12 +79,13 @@ export class Thread implements Turns {
   #spentMs = 0;
   #isComputing = false;
 
-  constructor({ clock, turns, skewMs, rate }: IncarnationOptions) {
+  constructor({ clock, turns, skewMs, skippedMs = () => 0, rate }: IncarnationOptions) {
     const view = clock.view();
     this.#view = view;
     this.#turns = turns;
     this.clock = {
       now: () => view.now() + Math.floor(this.#spentMs) + skewMs(),
+      skippedMs,
       monotonic: () => (view.monotonic() + this.#spentMs) * rate,
       after: (delayMs, run) => (this.isOver ? NO_TIMER : new ThreadTimer(this, view, delayMs / rate, run)),
     };

@@ -73,6 +73,8 @@ export class SimNode {
   readonly rate: number;
   /** The wall clock offset, which survives crashes. */
   skewMs = 0;
+  /** The part of `skewMs` that stands for idle time. */
+  skippedMs = 0;
   incarnations = 0;
   crashes = 0;
   /** The highest feature level that its build supports. */
@@ -170,7 +172,14 @@ export class SimNode {
     if (world.isNewer(this)) this.knownLevel += 1;
     const { clock, turns } = world;
     const isThreaded = world.isThreaded && this.config.isServer;
-    const incarnation = new Incarnation({ clock, turns, isThreaded, skewMs: () => this.skewMs, rate: this.rate });
+    const incarnation = new Incarnation({
+      clock,
+      turns,
+      isThreaded,
+      skewMs: () => this.skewMs,
+      skippedMs: () => this.skippedMs,
+      rate: this.rate,
+    });
     this.#incarnation = incarnation;
     this.#systems = [];
     const code = this.config.isServer ? { ServerSide, startInlineConsensus } : undefined;

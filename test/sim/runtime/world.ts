@@ -204,7 +204,10 @@ export class World {
   skipTime(virtualMs: number): void {
     this.trace.add('world', `skips ${Math.round(virtualMs)} ms`);
     this.clock.skewMs += Math.round(virtualMs);
-    for (const node of this.nodes) node.skewMs += Math.round(virtualMs);
+    for (const node of this.nodes) {
+      node.skewMs += Math.round(virtualMs);
+      node.skippedMs += Math.round(virtualMs);
+    }
   }
 
   /** Runs until `isTrue` holds, and fails after `withinMs` of virtual time. */

@@ -49,6 +49,7 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   appliedIndex: 'own',
   appliedTerm: 'own',
   loggedMs: 'own',
+  jumps: 'own',
   featureLevel: 'own',
   featureVersion: 'own',
   cluster: 'own',

@@ -10,7 +10,7 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { RequestRow } from '../model/intent.ts';
-import { isPartial } from '../model/meta-fields.ts';
+import { type ClockJump, isPartial, JUMPS_MAX } from '../model/meta-fields.ts';
 import { MEMBER_PREFIX } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -25,15 +25,26 @@ const DROPPED_PER_ENTRY = 100;
 /** The row of a run this short is not appended again: it delays the list if it has `open`, and expires early if not. */
 const SHORT_RUN_MS = 60_000;
 
-/** Requests and ends of runs up to this cluster time are forgotten. Every age is judged by it alone. */
-function expiredUntilMs(nowMs: number): number {
-  return nowMs - RESPONSE_RETENTION_MS;
+/** Requests and ends of runs up to this cluster time are forgotten. Clock jumps add nothing to their age. */
+function expiredUntilMs({ meta }: State, nowMs: number): number {
+  const untilMs = nowMs - RESPONSE_RETENTION_MS;
+  return meta.jumps?.reduceRight((ms, [fromMs, toMs]) => (ms < toMs ? ms - (toMs - fromMs) : ms), untilMs) ?? untilMs;
+}
+
+/** Call before logged time advances. Several commands may carry the same jump, so only what is still ahead counts. */
+export function recordJumps(state: State, jumps: readonly ClockJump[]): void {
+  const { loggedMs, jumps: known = [] } = state.meta;
+  const added = jumps.flatMap(([fromMs, toMs]): ClockJump[] =>
+    toMs > loggedMs ? [[Math.max(fromMs, loggedMs), toMs]] : [],
+  );
+  if (added.length > 0 && hasFeature(state, 'clock-jumps'))
+    state.meta = { ...state.meta, jumps: [...known, ...added].slice(-JUMPS_MAX) };
 }
 
 export function unexpiredRow(state: State, scope: string, nowMs: number): RequestRow | undefined {
   const row = state.get(keys.request(scope));
   if (row === undefined || row.isPart === true || isOpen(row)) return row;
-  const oldMs = expiredUntilMs(nowMs);
+  const oldMs = expiredUntilMs(state, nowMs);
   return (row.calledMs ?? row.atMs) > oldMs || hasRunSince(state, row, oldMs) ? row : undefined;
 }
 
@@ -118,7 +129,7 @@ export function restoreResponse({ state, loggedMs }: ApplyContext, key: string, 
 
 /** Expires responses by cluster time. Called for every entry. */
 export function expireResponses({ state, loggedMs }: ApplyContext): void {
-  const oldMs = expiredUntilMs(loggedMs);
+  const oldMs = expiredUntilMs(state, loggedMs);
   for (let dropped = 0; dropped < DROPPED_PER_ENTRY; dropped += 1) {
     const { requests, refusals, requestOldest, requestNewest } = state.meta;
     if (requestOldest === null) return;

@@ -23,7 +23,7 @@ import type {
   RequestKey,
   VersionCondition,
 } from './intent.ts';
-import type { ClusterShortage } from './meta-fields.ts';
+import type { ClockJump, ClusterShortage } from './meta-fields.ts';
 import type { NodeRow } from './rows.ts';
 import type { KeyedStep, PlannedWith, SchedulePut } from './schedule-rows.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -134,9 +134,15 @@ export interface AssignItem {
   readonly targets: readonly Target[];
 }
 
-export type Command = ClientCommand | (InternalChange & { readonly nowMs: number });
+export type Command = ClientCommand | (InternalChange & Stamp);
 
-export type ClientCommand = RequestedChange & { readonly nowMs: number; readonly request: RequestKey };
+interface Stamp {
+  readonly nowMs: number;
+  /** The clock jumps up to `nowMs` that the leader has not yet seen applied. From feature level 13. */
+  readonly jumps?: readonly ClockJump[];
+}
+
+export type ClientCommand = RequestedChange & Stamp & { readonly request: RequestKey };
 
 export type RunCommand = Extract<ClientCommand, { readonly type: 'run-job' | 'run-jobs' }>;
 

@@ -1,4 +1,4 @@
-/** Types for the restore progress and disk shortage fields of `MetaRow`, the row with the cluster-wide values. */
+/** Types for the restore progress, clock jump and disk shortage fields of `MetaRow`. */
 
 import { formatFreeSpace } from '../../../store/disk-space.ts';
 import type { WrittenRow } from './feature-level.ts';
@@ -30,6 +30,12 @@ export interface Restored {
   /** When the restore finished. Scheduled times up to here have an unknown outcome unless the backup records one. */
   readonly untilMs: number;
 }
+
+/** A range that cluster time has skipped. */
+export type ClockJump = readonly [fromMs: number, toMs: number];
+
+/** Older jumps count as elapsed time, so a clock that keeps jumping cannot keep responses for ever. */
+export const JUMPS_MAX = 8;
 
 /** The reason given to attempts and waits that a restore ends. */
 export const RESTORED = 'restored';

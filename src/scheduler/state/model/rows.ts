@@ -19,7 +19,7 @@ import type { NotificationSubscription } from '../../../messages/subscriptions.t
 import type { AgentCounts } from './agent-rows.ts';
 import type { AuditCounts, ChangeStamp } from './audit-rows.ts';
 import type { ClusterLevel } from './feature-level.ts';
-import type { ClusterShortage, Restored, Restoring } from './meta-fields.ts';
+import type { ClockJump, ClusterShortage, Restored, Restoring } from './meta-fields.ts';
 import type { MessageCounts } from './notification-rows.ts';
 import type { RecordCounts } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -30,6 +30,8 @@ export interface MetaRow extends ClusterLevel {
   readonly appliedTerm: number;
   /** Cluster time: the latest timestamp that a leader has put on an applied command. */
   readonly loggedMs: number;
+  /** The latest forward jumps of cluster time, oldest first. From feature level 13. */
+  readonly jumps?: readonly ClockJump[];
   /** The cluster id; '' until the first command (`genesis`) is applied. */
   readonly cluster: string;
   readonly settings: ClusterSettings;

@@ -88,13 +88,19 @@ test('a stored response expires after ten minutes of logged time', () => {
   checkState(machine);
 });
 
-test('expected failure: a delayed copy of a request takes effect after cluster time has jumped ahead', () => {
+test('a delayed copy of a request has no effect after a clock jump, which counts once however many entries carry it', () => {
   const machine = new Machine();
   const intent = { type: 'delete-job', name: 'job' } as const;
   assert.equal(machine.submit(intent, 'one').type, 'refused');
+  const jumps = [[machine.nowMs, machine.nowMs + 11 * MINUTE_MS]] as const;
   machine.nowMs += 11 * MINUTE_MS;
+  for (const _copy of [1, 2]) machine.apply({ type: 'note-wishes', nowMs: machine.nowMs, wishes: [], jumps });
   machine.put();
 
+  machine.nowMs += 10 * MINUTE_MS - 1;
+  assert.equal(machine.submit(intent, 'one').type, 'refused');
+  assert.deepEqual(machine.state.meta.jumps, jumps);
+  machine.nowMs += 1;
   assert.equal(machine.submit(intent, 'one').type, 'job');
 });
 
