@@ -50,6 +50,7 @@ x-server: &server
     CARILLON_API_TOKEN_FILE: /run/secrets/server/api-token
     CARILLON_SLOTS: "0"
     CARILLON_LITERAL_PAYLOADS: ${CARILLON_LITERAL_PAYLOADS:-true}
+    CARILLON_HOLD_FEATURE_LEVEL: ${CARILLON_HOLD_FEATURE_LEVEL:-}
     CARILLON_TLS_NAMES: ${CARILLON_TLS_NAMES:-localhost}
   stop_grace_period: 35s
 

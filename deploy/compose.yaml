@@ -51,6 +51,7 @@ x-server-environment: &server-environment
   CARILLON_SLOTS: "0"
   # make-secrets.sh turns it on in .env for a new cluster.
   CARILLON_LITERAL_PAYLOADS: ${CARILLON_LITERAL_PAYLOADS:-false}
+  CARILLON_HOLD_FEATURE_LEVEL: ${CARILLON_HOLD_FEATURE_LEVEL:-}
 
 services:
   s1:

@@ -50,7 +50,9 @@ export const SUITES = {
   },
   chaos: {
     about: 'real clusters under faults',
-    command: 'node dist/test/chaos/main.js --minutes 5 && node dist/test/chaos/main.js --series 15',
+    command: ['--minutes 5', '--roll-back --minutes 2', '--series 15']
+      .map((flags) => `node dist/test/chaos/main.js ${flags}`)
+      .join(' && '),
     debian: ['curl', 'iproute2', 'iptables'],
   },
   fuzzer: { about: 'the API fuzzer', command: 'node scripts/schema-fuzz.mjs', debian: ['python3-venv'] },

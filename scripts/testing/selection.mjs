@@ -112,6 +112,7 @@ const LONG = {
     'integration/upgrade-format-crashes',
     'integration/upgrade-format-nats',
     'integration/upgrade-format-rolling',
+    'integration/upgrade-hold',
     'integration/upgrade-to-encryption',
   ],
   page: ['page/'],

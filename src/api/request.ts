@@ -26,6 +26,7 @@ import type { Denial } from './access/denials.ts';
 import type { People } from './access/people.ts';
 import type { TokenCache } from './access/token-cache.ts';
 import type { Backend } from './backend.ts';
+import { levelIssues } from './cluster/level-issues.ts';
 import type { JsonOut } from './json.ts';
 import type { Tested } from './notifications/schemas.ts';
 import type { OperationDefinition } from './operation-definition.ts';
@@ -254,9 +255,13 @@ export async function jobWallClock(context: ApiContext, job: unknown): Promise<W
 /** Throws `conflict` unless the cluster has reached the feature level, meaning that all servers support it. */
 export async function requireFeatureLevel(context: ApiContext, what: string, level: number): Promise<void> {
   if (await hasFeatureLevel(context, level)) return;
-  throw new CodedError('conflict', `not every server knows ${what} yet: upgrade the others first`, {
-    reason: 'upgrade-pending',
-  });
+  throw new CodedError('conflict', `cannot use ${what} ${untilLevel(context, level)}`, { reason: 'upgrade-pending' });
+}
+
+/** Ends a refusal with the required feature level, and what keeps the cluster from it. */
+export function untilLevel({ backend }: ApiContext, level: number): string {
+  const why = levelIssues(backend.cluster.serverLevels(), level).join('; ') || 'try again in a few seconds';
+  return `until the cluster reaches feature level ${level}: ${why}`;
 }
 
 export async function hasFeatureLevel({ backend }: ApiContext, level: number): Promise<boolean> {

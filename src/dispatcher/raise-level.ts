@@ -13,10 +13,10 @@ export interface RaiseOptions {
   readonly log: Pick<Log, 'info'>;
 }
 
-/** Proposes a higher feature level once every server's build supports it. */
+/** Proposes a higher feature level once every server's build supports it, and no server holds it. */
 export function raiseLevel({ servers, state, log }: RaiseOptions, sessions: Sessions, leader: Leader): void {
   const rows = servers()?.map((server) => sessions.row(server)) ?? [];
-  const common = commonLevel(rows, (row) => sessions.isPresent(row));
+  const common = commonLevel(rows, (row) => sessions.isPresent(row) && sessions.isCurrent(row));
   if (common === null || isAtLevel(state, common.level)) return;
   const { level: featureLevel, version } = common;
   log.info('raising the feature level, which all servers support; they can no longer be downgraded', {

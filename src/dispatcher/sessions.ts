@@ -93,6 +93,8 @@ export class Sessions {
   /** Rate-limited, because a long NATS outage closes all sessions at once. */
   readonly #lossLog: Pick<Log, 'warn'>;
   #silencedMs = 0;
+  /** The highest boot number that each server has reported to this leader. */
+  readonly #serverBoots = new Map<string, number>();
 
   constructor(options: SessionsOptions) {
     this.#options = options;
@@ -107,6 +109,7 @@ export class Sessions {
     this.#draining.clear();
     this.#full.clear();
     this.#away.clear();
+    this.#serverBoots.clear();
     this.#detector.restart(this.#monotonicMs);
   }
 
@@ -210,6 +213,7 @@ export class Sessions {
     this.#options.log.info('node forgotten after a long absence', { peer: name });
     this.#closing.delete(node);
     this.#draining.delete(node);
+    this.#serverBoots.delete(node);
   }
 
   /** Call when a message to the node had no subscriber. The node gets no more work until it is heard from again. */
@@ -236,6 +240,11 @@ export class Sessions {
       this.#draining.get(row.node) !== row.boot &&
       this.#detector.isLive(row.node, this.#monotonicMs)
     );
+  }
+
+  /** Whether the row describes the server's latest process. A restart may have changed its build or its hold. */
+  isCurrent(row: NodeRow): boolean {
+    return this.#serverBoots.get(row.node) === row.boot;
   }
 
   /** Whether the node has too little disk space to take work. */
@@ -300,6 +309,7 @@ export class Sessions {
 
   #recordStatus({ node, boot, isDraining, isAway, shortage }: NodeMessage<'hello' | 'heartbeat'>): void {
     this.heard(node);
+    if (boot > (this.#serverBoots.get(node) ?? 0) && this.#options.isServer(node)) this.#serverBoots.set(node, boot);
     if (shortage?.isScarce === true) this.#full.add(node);
     else this.#full.delete(node);
     if (isAway === true) this.#away.add(node);

@@ -66,6 +66,8 @@ export interface ExecutorActorOptions
   readonly executors: ReadonlyMap<string, Executor>;
   /** Names of the executors whose required programs and packages are installed. Default: all. */
   readonly executorsHere?: () => readonly string[];
+  /** Returns the feature level to report in a hello. Default: `knownLevel`. */
+  readonly offeredLevel?: () => number;
   /** The node's local store, and the state that `openNodeStore` read from it. */
   readonly storage: Storage;
   readonly stored: NodeStoreState;

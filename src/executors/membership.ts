@@ -150,7 +150,8 @@ export class Membership {
 
   #sendHello(leader: string): void {
     if (this.#hasLeft) return;
-    const { node, boot, name, isServer, tags, slots, version, knownLevel, address } = this.#options;
+    const { node, boot, name, isServer, tags, slots, version, address } = this.#options;
+    const knownLevel = this.#options.offeredLevel?.() ?? this.#options.knownLevel;
     const { machine, outlivedMs } = this.#options;
     if (!this.#isDraining) this.#hasAskedForSession = true;
     const known = {

@@ -1,5 +1,6 @@
 /** Loads a node's identity from its data directory, or creates it on the first start. */
 
+import { offeredLevel } from '../base/offered-level.ts';
 import { type Identity, joinCluster, markHasLog, openIdentity } from '../cluster/identity.ts';
 import type { MachineStart } from '../jobs/machine-boot.ts';
 import { ballotFileOn } from '../raft/log/ballot.ts';
@@ -7,6 +8,7 @@ import { bootstrapLog } from '../raft/log/log-open.ts';
 import { KNOWN_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../scheduler/state/model/settings.ts';
 import type { Disk } from '../store/disk.ts';
+import { recordHeldLevel } from './level-hold-file.ts';
 import type { NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';
 
@@ -21,10 +23,11 @@ export async function loadIdentity(config: NodeConfig, { disk, mint }: Pick<Plat
   const { machineBoot, outlivedMs } = config;
   const machine =
     machineBoot === undefined ? {} : { machine: await recordMachineBoot(disk, identity.boot, machineBoot) };
-  const { knownLevel = KNOWN_LEVEL, version } = config;
+  const { knownLevel = KNOWN_LEVEL, heldLevel, version } = config;
+  if (config.isServer) await recordHeldLevel(disk, heldLevel);
   const isLevelKnown = formation === null || formation.isLevelKnown === true;
   return {
-    ...(isLevelKnown ? { firstLevel: { level: knownLevel, version } } : {}),
+    ...(isLevelKnown ? { firstLevel: { level: offeredLevel({ knownLevel, heldLevel }), version } } : {}),
     ...machine,
     ...(outlivedMs === undefined ? {} : { outlivedMs }),
     node: identity.nodeId,
@@ -35,6 +38,7 @@ export async function loadIdentity(config: NodeConfig, { disk, mint }: Pick<Plat
     voters,
     settings: { ...DEFAULT_CLUSTER_SETTINGS, ...config.settings },
     knownLevel,
+    ...(heldLevel === undefined ? {} : { heldLevel }),
   };
 }
 

@@ -12,6 +12,7 @@
 import assert from 'node:assert/strict';
 import { ActorSystem } from '../actors/system.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
+import { offeredLevel } from '../base/offered-level.ts';
 import type { NotifierTools } from '../messages/notification.ts';
 import {
   createNotifierActor,
@@ -20,6 +21,7 @@ import {
   type NotifierMessage,
   type NotifierRef,
 } from '../messages/notifier-actor.ts';
+import { FORMAT_2_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
@@ -95,6 +97,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     firstSession: config.firstSession,
     isTraced: config.isTraced === true,
     servers: () => server?.servers ?? platform.servers?.() ?? self.voters,
+    offeredLevel: () => offeredLevel(self, server?.backend?.cluster.facts().level ?? FORMAT_2_LEVEL),
     isJobGone: (uid) => server?.isJobGone(uid) === true,
     rowOf: (node) => server?.rowOf(node),
     isAssignee: async (execution, node) => (await server?.isAssignee(execution, node)) === true,

@@ -43,6 +43,8 @@ export interface NodeConfig {
   readonly version: string;
   /** The highest supported feature level. Only the simulator overrides it. */
   readonly knownLevel?: number;
+  /** A server's `hold-feature-level`. */
+  readonly heldLevel?: number | undefined;
   /** The first session of the frozen server that ran in this process before. */
   readonly firstSession?: number | undefined;
   /** The API address, shown in the member list. */
@@ -79,6 +81,8 @@ export interface Platform {
   readonly waitingServers?: () => readonly KnownServer[];
   /** Returns the name that a node, including this one, has announced. */
   readonly heardName?: (node: string) => string | undefined;
+  /** Returns the `hold-feature-level` that another server has announced. */
+  readonly heardHold?: (node: string) => number | undefined;
   /** Returns an agent's last known server ids, as the same array until they change. Default: the initial voters. */
   readonly servers?: () => readonly string[];
   /** Returns the reachable nodes' ids, including this one, or the NATS address if NATS is down. Default: all. */

@@ -7,7 +7,9 @@
  *   state         applies all log entries; ids then jump far ahead, and the leader ends active runs, as after a restore
  *   log, ballot   restart at the state's index, with this server as the only voter
  */
+
 import { CodedError } from '../base/errors.ts';
+import { offeredLevel } from '../base/offered-level.ts';
 import type { Log } from '../base/telemetry.ts';
 import { successorUuid } from '../cluster/discovery/announcement.ts';
 import { type Identity, readIdentity, saveIdentity } from '../cluster/identity.ts';
@@ -23,6 +25,7 @@ import { stateMeta } from '../scheduler/storage/snapshot.ts';
 import { revertToFormat1 } from '../scheduler/storage/state-names.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
+import { readHeldLevel } from './level-hold-file.ts';
 
 export interface Recovered {
   readonly identity: Identity;
@@ -38,6 +41,8 @@ export interface RecoveryOptions {
   readonly log: Log;
   readonly version: string;
   readonly knownLevel: number;
+  /** Default: the hold with which the server last started. */
+  readonly heldLevel?: number | undefined;
   readonly nowMs: number;
   readonly mint: () => string;
 }
@@ -81,7 +86,8 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   const identity = await saveIdentity(disk, { ...found, ...own });
   if (store !== undefined) {
     const term = store.hardState.term + 1;
-    beginRecovery(state, { backup: clusterUuid, term, level: knownLevel, version, nowMs, oldNode, node });
+    const level = offeredLevel({ knownLevel, heldLevel: options.heldLevel ?? (await readHeldLevel(disk)) });
+    beginRecovery(state, { backup: clusterUuid, term, level, version, nowMs, oldNode, node });
     await flush(state);
   }
   const point = stateMeta(storage);

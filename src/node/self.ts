@@ -1,8 +1,9 @@
+import type { SupportedLevels } from '../base/offered-level.ts';
 import type { MachineStart } from '../jobs/machine-boot.ts';
 import type { ClusterSettings } from '../scheduler/state/model/settings.ts';
 
 /** The identity of a running node. `boot` is a number that grows with each restart. */
-export interface Self {
+export interface Self extends SupportedLevels {
   readonly node: string;
   readonly boot: number;
   readonly name: string;
@@ -11,8 +12,6 @@ export interface Self {
   /** Ids of the voters known when the node started. */
   readonly voters: readonly string[];
   readonly settings: ClusterSettings;
-  /** The highest feature level that the node supports. */
-  readonly knownLevel: number;
   /** The level that a new cluster starts at, and this build's version. Omitted if a server may not support it. */
   readonly firstLevel?: { readonly level: number; readonly version: string };
   /** Whether the machine has rebooted since the node last ran. Omitted if unknown. */

@@ -169,6 +169,11 @@ export class ServerSide {
       servers: () => this.servers,
       waitingServers: () => platform.waitingServers?.() ?? [],
       heardName: (node) => platform.heardName?.(node),
+      holdOf: (node) => (node === self.node ? self.heldLevel : platform.heardHold?.(node)),
+      reachable: () => {
+        const heard = platform.heardNodes?.();
+        return typeof heard === 'string' ? undefined : heard;
+      },
       isMember: () => platform.isMember?.() ?? true,
       state: consensus.stateActor,
       progressNow: () => this.progress ?? NO_PROGRESS,

@@ -36,6 +36,8 @@ export interface WorkOptions
   readonly isTraced: boolean;
   readonly transport: Transport | null;
   readonly servers: () => readonly string[];
+  /** Returns the feature level that the node reports to the leader. */
+  readonly offeredLevel: () => number;
   /** Whether a job was deleted, as far as this server knows. */
   readonly isJobGone: (uid: string) => boolean;
   /** Reads a node's row from this server's copy of the state. */

@@ -163,6 +163,7 @@ async function findCluster(
       files: disk,
       isServer,
       knownLevel: KNOWN_LEVEL,
+      heldLevel: settings.heldLevel ?? undefined,
       natsAddress: addressOf(natsAccess),
       natsProblem: () => {
         const problem = natsHealth.problemOf('exec');

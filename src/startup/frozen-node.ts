@@ -1,4 +1,5 @@
 /** Runs `dev` or `server` on the frozen server, until the node stops or its cluster switches to data format 2. */
+
 import assert from 'node:assert/strict';
 import { resolve } from 'node:path';
 import { setLogLevel } from '../base/log/pino-log.ts';
@@ -9,6 +10,7 @@ import type { HandOver, Host } from '../format-1/contract.ts';
 import { SharedExecutors } from '../format-1/shared-executors.ts';
 import type { DirectoryConverter } from '../format-1/system-converter.ts';
 import { IS_FORMAT_2_ENABLED, withFrozenServer } from '../format-1/system-frozen-server.ts';
+import { FORMAT_2_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import { hadSighup, type LoadedConfig } from './config-reload.ts';
 import { createExecutors, type NodeExecutors } from './node-executors.ts';
 import { pipedFiles } from './secrets.ts';
@@ -36,11 +38,13 @@ export async function runFrozenNode(
   const { command, version, hasSample, load, log } = options;
   let { loaded } = options;
   const { settings, sources } = loaded;
-  const converter = IS_FORMAT_2_ENABLED ? await prepareSwitch(options) : null;
+  const isHeld = settings.heldLevel !== null && settings.heldLevel < FORMAT_2_LEVEL;
+  const converter = IS_FORMAT_2_ENABLED && !isHeld ? await prepareSwitch(options) : null;
   let executors: NodeExecutors | undefined;
   const host: Host = {
     ...{ command, version, hasSample, sources, pipedFiles, hadSighup, converter },
-    given: settings.given,
+    // The frozen server would warn that the hold has no effect.
+    given: new Set([...settings.given].filter((name) => name !== 'hold-feature-level')),
     jobUsers: jobUsers(),
     async reload() {
       const latest = await load();

@@ -93,7 +93,9 @@ async function runServer(
   options: Omit<FrozenNodeOptions, 'log'>,
   runCurrent: (loaded: LoadedConfig<ServerSettings>, predecessor?: Predecessor) => Promise<'stopped' | 'format-1'>,
 ): Promise<void> {
-  const { dataDir, threads, logLevel } = options.loaded.settings;
+  const { dataDir, threads, logLevel, heldLevel } = options.loaded.settings;
+  if (heldLevel !== null)
+    startupLog(logLevel).info(`hold-feature-level is set: the feature level will not be raised above ${heldLevel}`);
   const preload = async (): Promise<void> => {
     if (threads > 1) (await import('../node/consensus-prestart.ts')).startWorkerEarly();
     await options.preload();

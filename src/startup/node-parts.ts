@@ -58,6 +58,7 @@ export function nodeConfig(settings: Omit<ServerSettings, 'http'>, version: stri
     ...(settings.surviveRestarts ? { outlivedMs: settings.restartMs } : {}),
     isTraced: otelEndpoint !== '' && process.env['OTEL_SDK_DISABLED']?.toLowerCase() !== 'true',
     version,
+    heldLevel: settings.heldLevel ?? undefined,
     machineBoot: machineBoot(),
   };
 }

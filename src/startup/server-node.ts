@@ -158,6 +158,7 @@ export async function startServerNode(
       onNatsProblem: (purpose, problem) => natsHealth.onProblem(purpose, problem),
       waitingServers: () => waitingServers(member, clock.monotonic()),
       heardName: (id) => heardName(member, id),
+      heardHold: (id) => presence.peers.get(id)?.here.heldLevel,
       heardNodes: () => heardNodes(member, clock.monotonic()),
       isMember: () => isMember(),
       onConfiguration: ({ configuration, index }) => {

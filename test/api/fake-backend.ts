@@ -344,6 +344,7 @@ export class FakeBackend implements Backend {
     limits: async () => ({ limits: [], index: this.index }),
     servers: async () => this.knownServers,
     settings: async () => this.clusterSettings,
+    serverLevels: () => [],
     storedLimits: () => [],
     members: async () => this.#page(this.nodeItems),
     facts: () => {

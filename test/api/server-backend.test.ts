@@ -435,6 +435,8 @@ function backendWithRows(
     servers: () => ['heard', 'unheard'],
     heardName: (node) => (node === 'heard' ? 's2' : undefined),
     waitingServers: () => [],
+    holdOf: () => undefined,
+    reachable: () => undefined,
     isMember: () => isMember,
     state,
     progressNow: () => progress,

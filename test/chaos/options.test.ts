@@ -11,7 +11,7 @@ test('a chaos run defaults to one minute, three servers and a random seed', () =
 
 test('the command line for replaying a chaos run parses back to the options of that run', () => {
   const args =
-    '--seed 4 --minutes 2.5 --servers 5 --nats 3 --faults nats-kill,disk-full --build ../old --upgrade-from none'.split(
+    '--seed 4 --minutes 2.5 --servers 5 --nats 3 --faults nats-kill,disk-full --build ../old --upgrade-from ../older --roll-back'.split(
       ' ',
     );
   const options = readOptions(args, () => 0);
@@ -33,6 +33,7 @@ const INVALID_ARGUMENTS = [
   '--nats 2',
   '--faults flood',
   '--speed 3',
+  '--roll-back --upgrade-from none',
 ];
 
 for (const args of INVALID_ARGUMENTS) {

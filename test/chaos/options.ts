@@ -14,6 +14,8 @@ export interface ChaosOptions {
   readonly build: string | null;
   /** The commit or built checkout from which some seeds upgrade, or `none`. Null: the latest release, unless `build` is set. */
   readonly upgradeFrom: string | null;
+  /** Every seed upgrades with the feature level held, and rolls back. */
+  readonly rollsBack: boolean;
   /** Runs consecutive seeds for this long; null for one seed. */
   readonly seriesMinutes: number | null;
   /** Print the report as JSON. */
@@ -26,7 +28,7 @@ export interface ChaosOptions {
 const MINUTES_MAX = 30;
 
 export const USAGE =
-  'npm run chaos -- [--seed N] [--minutes 1] [--series MINUTES] [--build COMMIT|PATH] [--upgrade-from COMMIT|PATH|none] [--servers 3|5] [--nats 1|3] [--faults KIND,KIND] [--json] [--keep]';
+  'npm run chaos -- [--seed N] [--minutes 1] [--series MINUTES] [--build COMMIT|PATH] [--upgrade-from COMMIT|PATH|none] [--roll-back] [--servers 3|5] [--nats 1|3] [--faults KIND,KIND] [--json] [--keep]';
 
 /** Throws a readable error for invalid arguments. */
 export function readOptions(args: readonly string[], drawSeed: () => number): ChaosOptions {
@@ -40,12 +42,16 @@ export function readOptions(args: readonly string[], drawSeed: () => number): Ch
       faults: { type: 'string' },
       build: { type: 'string' },
       'upgrade-from': { type: 'string' },
+      'roll-back': { type: 'boolean', default: false },
       series: { type: 'string' },
       json: { type: 'boolean', default: false },
       keep: { type: 'boolean', default: false },
     },
   });
+  const hasRelease = (values['upgrade-from'] ?? (values.build === undefined ? '' : 'none')) !== 'none';
+  if (values['roll-back'] && !hasRelease) throw new Error('--roll-back requires a build in --upgrade-from');
   return {
+    rollsBack: values['roll-back'],
     seed:
       values.seed === undefined
         ? drawSeed()

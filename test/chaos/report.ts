@@ -66,9 +66,11 @@ export function replayArguments({
   faults,
   build,
   upgradeFrom,
+  rollsBack,
 }: ChaosOptions): string[] {
   const flags = { seed, minutes, servers, nats: natsServers, faults, build, 'upgrade-from': upgradeFrom };
-  return Object.entries(flags).flatMap(([name, value]) => (value === null ? [] : [`--${name}`, String(value)]));
+  const args = Object.entries(flags).flatMap(([name, value]) => (value === null ? [] : [`--${name}`, String(value)]));
+  return rollsBack ? [...args, '--roll-back'] : args;
 }
 
 function byRule(violations: readonly string[]): ReadonlyMap<string, readonly string[]> {

@@ -12,7 +12,7 @@ import type { FinalState, Finding } from './checks/ledger.ts';
 import { ChaosCluster } from './cluster/chaos-cluster.ts';
 import { call } from './cluster/http.ts';
 import { detectMachine, missingFaults } from './cluster/machine.ts';
-import { upgrade } from './cluster/upgrade.ts';
+import { knownLevelOf, restartWith, untilNewestLevel } from './cluster/upgrade.ts';
 import { STALL_MS_MAX } from './cluster/wait.ts';
 import { Faults } from './faults/faults.ts';
 import { FAULT_KINDS, planCluster, planFaults } from './faults/plan.ts';
@@ -42,7 +42,7 @@ const FIRST_TEAM_STREAM = 120;
 
 export async function runChaos(options: ChaosOptions, context: RunContext): Promise<ChaosReport> {
   const { directory, build, commit, log } = context;
-  const { seed } = options;
+  const { seed, rollsBack } = options;
   const machine = await detectMachine();
   const missing = missingFaults(machine, options.natsServers);
   const kinds = options.faults ?? FAULT_KINDS;
@@ -50,7 +50,8 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
   // Filter after planning, so that a seed gives the same plan on machines that lack some faults.
   const plan = planFaults({ seed, loadMs, kinds }).filter(({ kind }) => !missing.has(kind));
   const { upgradeAtMs, backupAtMs, ...limits } = planCluster(seed, loadMs);
-  const release = upgradeAtMs === null ? null : context.release;
+  const release = upgradeAtMs === null && !rollsBack ? null : context.release;
+  const rollbackBuild = rollsBack ? release : null;
   const violations: string[] = [];
   let loadStartMs = performance.now();
   const elapsedMs = (): number => performance.now() - loadStartMs;
@@ -64,6 +65,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     ...limits,
     machine,
     build: release ?? build,
+    heldLevel: rollbackBuild === null ? null : await knownLevelOf(rollbackBuild),
     servers: options.servers,
     natsServers: options.natsServers,
     directory,
@@ -71,7 +73,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       onViolation(`${node} exited unexpectedly with ${signal ?? `exit code ${code}`}`),
   });
   const { servers } = cluster;
-  const world = await createWorld(cluster, { build, directory, hasOldNodes: release !== null });
+  const world = await createWorld(cluster, { build, directory, hasOldNodes: release !== null, rollbackBuild });
   const { admin, ledger, coverage } = world;
   const urls = [...cluster.clientRelays.keys()];
   const teams = await Promise.all(
@@ -116,8 +118,9 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       teamLoad.run(shouldStop),
       ...plan.map((fault) => at(fault.atMs, fault.kind, () => faults.inject(fault))),
       at(backupAtMs, 'backup', () => backUp('backup-under-faults')),
-      at(release === null ? null : upgradeAtMs, 'rolling upgrade', async () => {
-        await upgrade(cluster, admin, build);
+      at(release === null ? null : (upgradeAtMs ?? 0), 'rolling upgrade', async () => {
+        await restartWith(cluster.nodes, build);
+        await untilNewestLevel(admin, rollbackBuild ?? build);
         world.hasOldNodes = false;
         coverage.add('checked', 'upgrades');
       }),
@@ -131,6 +134,18 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     await endQueueSchedules(world, faultsEndMs);
     log('backing up full queues');
     await teamLoad.withFullBacklogs(() => backUp('backup-of-full-queues'));
+    if (rollbackBuild !== null) {
+      log('rolling back under load');
+      world.hasOldNodes = true;
+      let isOver = false;
+      const rollback = restartWith(cluster.nodes.toReversed(), rollbackBuild).finally(() => {
+        isOver = true;
+      });
+      await Promise.all([rollback, teamLoad.run(() => isOver)]);
+      await cluster.untilComplete(STALL_MS_MAX);
+      findings.push(...(await teamLoad.checkResumption(faults.halfOpenUrls)));
+      coverage.add('checked', 'rollbacks');
+    }
     log('running the delayed and failed work');
     world.witness.endFailures();
     await runRemainingWork(admin, teams, ledger);
@@ -150,9 +165,9 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     coverage.addAll('manual', results.manualRuns);
     coverage.addAll('fires', results.fires);
     coverage.add('checked', 'faults', faults.records.filter(({ target }) => target !== null).length);
-    violations.push(
-      ...[...teamLoad.uncoveredSteps(), ...coverage.gaps()].map((name) => `coverage: ${name} is not covered`),
-    );
+    // A restore at the previous feature level keeps no idempotency keys.
+    const gaps = coverage.gaps().filter((name) => !rollsBack || name !== 'checked/restored-replays');
+    violations.push(...[...teamLoad.uncoveredSteps(), ...gaps].map((name) => `coverage: ${name} is not covered`));
   } catch (error) {
     const health = await Promise.all(servers.map(async (server) => (await call(server, 'GET', '/health'))?.text));
     violations.push(`aborted: ${error instanceof Error ? error.stack : error}\nhealth: ${health.join(' ')}`);

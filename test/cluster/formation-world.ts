@@ -178,6 +178,7 @@ export class Directory implements IdentityFiles {
 
 export interface TestNodeOptions {
   readonly knownLevel?: number;
+  readonly heldLevel?: number | undefined;
   readonly name: string;
   readonly isServer?: boolean;
   readonly expect?: number | null;
@@ -286,6 +287,7 @@ export class TestNode {
       files: this.directory,
       isServer,
       knownLevel: this.#options.knownLevel ?? 1,
+      heldLevel: this.#options.heldLevel,
       natsAddress: 'nats:4222',
       expect,
       ...(joins === undefined ? {} : { meeting: () => ({ addresses: [joins], names: new Set([joins]), trouble: '' }) }),

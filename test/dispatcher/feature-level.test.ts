@@ -61,6 +61,19 @@ test('a server whose disk is nearly full does not keep the feature level from ri
   assert.equal(server.machine.state.meta.featureLevel, NEXT_LEVEL);
 });
 
+test('the feature level does not rise on the session of a server that has since restarted with a hold', () => {
+  const server = setup();
+  server.isHolding = true;
+  server.hello('s3', { isServer: true, knownLevel: NEXT_LEVEL });
+  server.hello('s2', { isServer: true, boot: 2, knownLevel: NEXT_LEVEL - 1 });
+
+  server.releaseSome(1);
+  server.advance(0);
+
+  assert.deepEqual([server.node('s3')?.isOpen, server.node('s2')?.boot], [true, 1]);
+  assert.deepEqual(server.commands('raise-level'), []);
+});
+
 const BLOCKING_CASES: readonly { readonly title: string; readonly arrange: (server: Server) => readonly string[] }[] = [
   { title: 'has never reported', arrange: () => ['s1', 's2'] },
   {

@@ -186,6 +186,7 @@ export function scopedBackend(
       storedLimits: unscoped.cluster.storedLimits,
       limits: unscoped.cluster.limits,
       servers: unscoped.cluster.servers,
+      serverLevels: unscoped.cluster.serverLevels,
       facts: unscoped.cluster.facts,
     },
     workflows: scopedWorkflows(unscoped.workflows, { ...own, job, refuse }),

@@ -1,4 +1,5 @@
 /** Backups are streamed as they are generated. A restore arrives in idempotent steps that return the progress. */
+
 import { backupName } from '../../backup/backup-store.ts';
 import { needsParts, ROW_PARTS_MAX, STEP_BYTES, whyUnrestorable } from '../../backup/restorable.ts';
 import { packBackup } from '../../backup/state-items.ts';
@@ -6,6 +7,7 @@ import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import type { Json } from '../../jobs/job.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
+import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import type { RestoredRow, RestoreStep, RowPart } from '../../scheduler/state/model/meta-fields.ts';
 import { isStorageKey } from '../../store/storage.ts';
 import { parseBody } from '../json.ts';
@@ -47,6 +49,8 @@ async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiR
 
 async function applyRestoreStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const step = readStep(parseBody(request.body));
+  // For a level that this build does not know, the state machine's refusal gives the required version.
+  if (step.step === 'begin' && step.level <= KNOWN_LEVEL) await requireFeatureLevel(context, 'this backup', step.level);
   if (step.step === 'part') await requireFeatureLevel(context, 'rows in parts', levelOf('row-parts'));
   const result = await submit(context, request, { type: 'restore', ...step }, { body: sha256Hex(request.body) });
   const { after, rows, isDone } = expectResult(result, 'restore').progress;

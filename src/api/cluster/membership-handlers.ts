@@ -4,12 +4,13 @@ import { CodedError, type ErrorCode } from '../../base/errors.ts';
 import type { MembershipRequest } from '../../calls/membership-requests.ts';
 import type { Configuration, ConfigurationChange, PeerStatus, RaftStatus } from '../../raft/model/raft-protocol.ts';
 import type { AuditNote } from '../../scheduler/state/model/audit-rows.ts';
-import { neededBuild } from '../../scheduler/state/model/feature-level.ts';
+import { KNOWN_LEVEL, neededBuild } from '../../scheduler/state/model/feature-level.ts';
 import { shorten } from '../json.ts';
 import { problem } from '../problem.ts';
 import { readServerQuery } from '../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { writeAuditNote } from '../submit.ts';
+import { levelIssues } from './level-issues.ts';
 import { writeLinks } from './links.ts';
 import type { KnownServer, KnownServers } from './reads.ts';
 import { whyNoLeader } from './state-checks.ts';
@@ -102,9 +103,13 @@ async function sendMembershipRequest(context: ApiContext, request: MembershipReq
   const answer = await backend.membership(request);
   if (answer.type === 'failed') return failure(backend, answer);
   const why = answer.leader === null ? await explainNoLeader(backend) : undefined;
+  const servers = await backend.cluster.servers();
+  const issues =
+    servers.level.featureLevel < KNOWN_LEVEL ? levelIssues(backend.cluster.serverLevels(), KNOWN_LEVEL) : [];
   const view = {
-    ...writeCluster(answer.status, answer.leader, await backend.cluster.servers()),
+    ...writeCluster(answer.status, answer.leader, servers),
     ...writeLinks(context),
+    ...(issues.length > 0 && { level_issues: issues }),
   };
   return { status: 200, headers: {}, body: why === undefined ? view : { ...view, issues: [why] } };
 }

@@ -8,6 +8,7 @@ import { listNodes } from '../runs/list-executions.ts';
 import { singlePage } from '../state/page.ts';
 import type { StoredState } from '../state/stored-state.ts';
 import type { ClusterInfoCache } from './cluster-info.ts';
+import type { ServerLevel } from './level-issues.ts';
 
 export interface KnownServer {
   readonly node: string;
@@ -32,6 +33,10 @@ export interface ClusterSources {
   readonly waitingServers: () => readonly KnownServer[];
   /** Returns the name that a server has announced. Used until its node record is stored, as in a new cluster. */
   readonly heardName: (node: string) => string | undefined;
+  /** Returns a server's `hold-feature-level`. */
+  readonly holdOf: (node: string) => number | undefined;
+  /** Returns the servers that this one can reach, or undefined if that is unknown. */
+  readonly reachable: () => ReadonlySet<string> | undefined;
   /** Returns the state actor's latest report of Raft status: role, leader, term and log indexes. */
   readonly progressNow: () => Progress;
 }
@@ -54,6 +59,19 @@ export function clusterReads(
         name: reader.get(keys.node(node))?.name ?? sources.heardName(node) ?? '',
       }));
       return { known, waiting: sources.waitingServers(), level: meta() ?? EMPTY_META };
+    },
+    serverLevels(): readonly ServerLevel[] {
+      const reachable = sources.reachable();
+      return sources.servers().map((node) => {
+        const row = reader.get(keys.node(node));
+        // A session stays open for some seconds after a crash.
+        const isPresent = row?.isOpen === true && reachable?.has(node) !== false;
+        return {
+          name: row?.name ?? sources.heardName(node) ?? node.slice(0, 8),
+          offeredLevel: isPresent ? (row.knownLevel ?? 1) : null,
+          heldLevel: sources.holdOf(node),
+        };
+      });
     },
     facts: () => info.newest,
   };

@@ -168,6 +168,7 @@ export const CLUSTER = object(
     waiting: listOf(object({ name: text(), node: text() }), 'servers waiting to be added'),
     issues: optional(listOf(text(), 'why there is no leader')),
     links: optional(LINKS),
+    level_issues: optional(listOf(text(), 'why the feature level is below the highest that this server supports')),
   },
   'Cluster',
 );

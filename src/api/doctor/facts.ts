@@ -1,6 +1,8 @@
 /** Everything that the rules of `carillon doctor` know about a cluster. `gather-facts.ts` collects it. */
+
 import type { Job } from '../../jobs/job.ts';
 import type { NodeView } from '../../scheduler/state/model/views.ts';
+import type { ServerLevel } from '../cluster/level-issues.ts';
 import type { Cluster } from '../cluster/schemas.ts';
 import { about, type Result, unknown } from './findings.ts';
 import type { NodeReport, ServerReport } from './node-report.ts';
@@ -11,6 +13,7 @@ export interface Facts {
   };
   /** The highest feature level of the responding server. */
   readonly knownLevel: number;
+  readonly serverLevels: readonly ServerLevel[];
   /** All servers, and the agents and workers that are alive. */
   readonly nodes: readonly NodeFacts[];
   /** The enabled jobs. */

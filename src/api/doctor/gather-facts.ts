@@ -29,6 +29,7 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
   return {
     cluster,
     knownLevel: KNOWN_LEVEL,
+    serverLevels: backend.cluster.serverLevels(),
     nodes,
     ...(await gatherJobs(context)),
     hasSecrets: (await backend.secrets.list()).length > 0,

@@ -1,8 +1,10 @@
 /** The rules for the items of the go-live checklist that a server can verify. */
+
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { type Facts, reportingNodes, serverReports, silentNodes, silentServers, unreadJobs } from './facts.ts';
 import { about, failed, namesOf, type Result, unknown, unlessAny, warning } from './findings.ts';
+import { levelProblems } from './level-rule.ts';
 
 export const GO_LIVE_RULES = {
   clocks: checkClocks,
@@ -162,7 +164,6 @@ function checkVersions(facts: Facts): readonly Result[] {
   const nodes = reportingNodes(facts).filter(({ version }) => version !== '');
   const versions = [...new Set(nodes.map(({ version }) => version))].sort();
   const finish = 'Finish the rolling upgrade: servers first, then agents.';
-  const { feature_level: level } = facts.cluster;
   if (versions.length > 1) {
     const lists = versions.map(
       (version) => `${version} on ${namesOf(nodes.filter((node) => node.version === version))}`,
@@ -170,9 +171,7 @@ function checkVersions(facts: Facts): readonly Result[] {
     return [failed(`the nodes run different versions: ${lists.join('; ')}`, finish)];
   }
   const problems = [
-    ...(level < facts.knownLevel
-      ? [failed(`the cluster is at feature level ${level}, and this version supports ${facts.knownLevel}`, finish)]
-      : []),
+    ...levelProblems(facts),
     ...silentNodes(reportingNodes(facts).filter(({ version }) => version === '')),
   ];
   return unlessAny(problems, `all nodes run ${versions.join()}`);

@@ -20,7 +20,7 @@ import { parseJson, shorten } from '../json.ts';
 import { channelWarnings } from '../notifications/handlers.ts';
 import { invalid, RefusalError } from '../problem.ts';
 import { withRawOptions } from '../raw-options.ts';
-import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel } from '../request.ts';
+import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
 import { hasLocalTimes } from './document-times.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
@@ -52,7 +52,7 @@ export async function prepareJob(
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
   const { job, warnings } = readJobDocument(document, checking, request.name === '' ? undefined : request.name);
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
-  if (level < levelOf('overlapping-subjects')) refuseOverlappingSubjects(job);
+  if (level < levelOf('overlapping-subjects')) refuseOverlappingSubjects(context, job);
   // Older servers would run the job without an approval, or never run the cleanup.
   if (job.approveWithinMs !== null) await requireFeatureLevel(context, 'approve_within', levelOf('approvals'));
   if (triggersOf(job).ends.includes('always'))
@@ -93,9 +93,9 @@ async function refuseMaskedDefaults({ backend }: ApiContext, { name, inputs }: J
 }
 
 /** Older servers would start a run for each matching subject. */
-function refuseOverlappingSubjects({ name, natsSubjects: value }: Job): void {
+function refuseOverlappingSubjects(context: ApiContext, { name, natsSubjects: value }: Job): void {
   if (!value?.some((subject, index) => value.slice(0, index).some((other) => subjectsOverlap(other, subject)))) return;
-  const message = 'can match the same message, which would start two runs until all servers are upgraded';
+  const message = `can match the same message, which would start two runs ${untilLevel(context, levelOf('overlapping-subjects'))}`;
   throw invalid(`job ${shorten(name, 60)}`, [
     { field: 'nats_subjects', value, allowed: 'subjects that do not overlap', message },
   ]);

@@ -19,6 +19,8 @@ export interface Announcement {
   readonly isServer: boolean;
   /** The highest feature level that the sender's build supports. */
   readonly knownLevel: number;
+  /** The sender's `hold-feature-level`, if set. */
+  readonly heldLevel?: number;
   readonly stage: Stage;
   /** Asks the other nodes to announce themselves now. */
   readonly asks: boolean;
@@ -80,6 +82,7 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | undefined {
     isName(name) &&
     typeof isServer === 'boolean' &&
     isCount(knownLevel) &&
+    (fields['heldLevel'] === undefined || isCount(fields['heldLevel'])) &&
     (stage === 'starting' || stage === 'forming' || stage === 'running') &&
     typeof asks === 'boolean' &&
     (clusterUuid === null || isIdText(clusterUuid)) &&

@@ -12,6 +12,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import { lruSet } from '../../base/lru-map.ts';
+import type { SupportedLevels } from '../../base/offered-level.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { Identity } from '../identity.ts';
 import {
@@ -28,11 +29,10 @@ import type { Discovery, DiscoveryMessage } from './discovery.ts';
 import type { LinkReport } from './link-report.ts';
 import { type Peer, Peers } from './peers.ts';
 
-export interface PresenceOptions {
+export interface PresenceOptions extends SupportedLevels {
   readonly discovery: Discovery;
   readonly identity: Identity;
   readonly isServer: boolean;
-  readonly knownLevel: number;
   readonly expect: number | null;
   /** `host:port` of this node's embedded `nats-server`. */
   readonly natsPeer?: string;
@@ -205,7 +205,7 @@ export class Presence {
   }
 
   #announce(asks: boolean): void {
-    const { discovery, isServer, knownLevel, life, expect, encryption, clock } = this.#options;
+    const { discovery, isServer, knownLevel, heldLevel, life, expect, encryption, clock } = this.#options;
     const { natsPeer, links } = this;
     const newAddress = this.newAddress();
     this.#answerTimer?.cancel();
@@ -232,6 +232,7 @@ export class Presence {
       promise,
       answers,
       wallMs: clock.now(),
+      ...(heldLevel === undefined ? {} : { heldLevel }),
       ...(natsPeer === undefined ? {} : { natsPeer }),
       ...(encryption === undefined ? {} : { encryption }),
       ...(hadJobs === undefined ? {} : { hadJobs }),

@@ -10,6 +10,7 @@
 
 import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError, unreachable } from '../../base/errors.ts';
+import { offeredLevel, type SupportedLevels } from '../../base/offered-level.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { isSuccessor } from '../discovery/announcement.ts';
 import { openBootHistory } from '../discovery/boot-history.ts';
@@ -32,19 +33,17 @@ export interface Formation {
   readonly clusterUuid: string;
   /** The voters' node IDs, ascending. On a server, these are the founding voters. */
   readonly voters: readonly string[];
-  /** Every voter has announced a build that knows this build's feature level, so a new cluster can start at it. */
+  /** Every voter offers at least this server's feature level, so a new cluster can start at it. */
   readonly isLevelKnown?: true;
 }
 
-export interface FormationOptions {
+export interface FormationOptions extends SupportedLevels {
   /** Used only by this process. The caller closes it. */
   readonly discovery: Discovery;
   /** Freshly opened, so its boot number (the count of this node's process starts) is new. */
   readonly identity: Identity;
   readonly files: IdentityFiles;
   readonly isServer: boolean;
-  /** The highest feature level that this build knows. */
-  readonly knownLevel: number;
   /** The NATS address, for use in messages. */
   readonly natsAddress: string;
   /** Returns why NATS is unreachable, if known. */
@@ -96,7 +95,7 @@ export async function formOrJoin(options: FormationOptions): Promise<Formed> {
     if (!isServer) watchVoters({ ...options, onMustStop }, presence);
     const { identity, peers } = presence;
     const knowsLevel = (voter: string): boolean =>
-      voter === identity.nodeId || (peers.get(voter)?.here.knownLevel ?? 0) >= options.knownLevel;
+      voter === identity.nodeId || offeredLevel(peers.get(voter)?.here ?? { knownLevel: 0 }) >= offeredLevel(options);
     const level = formation.voters.every(knowsLevel) ? { isLevelKnown: true as const } : {};
     return { identity, formation: { ...formation, ...level }, presence };
   } catch (error) {

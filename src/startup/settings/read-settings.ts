@@ -2,12 +2,14 @@
  * Resolves a node's settings. In order of precedence, each can be a flag (`--http-addr`), an environment variable
  * (`CARILLON_HTTP_ADDR`) or a key in the settings file (`http-addr`). All errors are reported together.
  */
+
 import { availableParallelism, hostname } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { readProxyConfig } from '../../base/net/system-proxy-settings.ts';
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { type NodeCommand, REQUIRED } from './definition.ts';
+import { misspelledHolds } from './level-hold.ts';
 import { publicName } from './renamed.ts';
 import { checkRules } from './rules.ts';
 import {
@@ -71,6 +73,7 @@ export function checkSettings(
   // Signing in would be pointless if NATS clients without a token were admins.
   if (settings['ssoFile'] && !names.has('nats-role')) settings['natsRole'] = null;
   faults.push(...checkRules(node, settings));
+  if (node !== 'agent') faults.push(...misspelledHolds(given.environment));
   const { join: joined = [], natsPeers = [], proxy = '', proxyBypass = '' }: Partial<NodeSettings> = settings;
   faults.push(...readProxyConfig({ proxy, proxyBypass }, given.environment).faults);
   return { settings: { ...settings, natsPeers: joined.length > 0 ? joined : natsPeers }, faults };

@@ -2,6 +2,7 @@
  * The table of node settings, with a default for each command that accepts them. Help, reference, validation and the
  * settings type are all generated from it. An empty string means none.
  */
+
 import { LOG_FORMATS, LOG_LEVELS } from '../../base/log/pino-log.ts';
 import { unknownZone } from '../../jobs/schedule/time/zone-names.ts';
 import { BACKUP_SETTINGS } from './backup.ts';
@@ -15,6 +16,7 @@ import {
   type SettingsOf,
   text,
 } from './definition.ts';
+import { LEVEL_HOLD } from './level-hold.ts';
 import { NATS_SETTINGS } from './nats.ts';
 import { NOTIFICATION_SETTINGS } from './notifications.ts';
 import { duration, integer, oneOf, readAddress, readName, readReachableAddress, readTags } from './parsers.ts';
@@ -180,6 +182,7 @@ export const SETTINGS = {
       'remove a server that has been unreachable this long, if at least 3 other voters remain and all are healthy; the decision is logged either way',
     read: (text) => (duration(0, 0)(text) === 0 ? 0 : duration(5_000, 720 * 3_600_000)(text)),
   },
+  'hold-feature-level': LEVEL_HOLD,
   'min-free-mib': {
     key: 'minFreeMib',
     placeholder: 'N',

@@ -86,7 +86,7 @@ test('a metrics token is refused below feature level 12', async () => {
   const reply = await call('POST', '/v1/tokens/prometheus', { role: 'metrics' });
 
   assert.equal(reply.status, 409);
-  assert.match(reply.text, /not every server knows the role metrics yet/);
+  assert.match(reply.text, /cannot use the role metrics until the cluster reaches feature level 12/);
   assert.deepEqual(backend.submissions, []);
 });
 

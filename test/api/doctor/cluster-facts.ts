@@ -37,6 +37,7 @@ export function factsOf(
   return {
     cluster: { leader: 's1', settled: true, feature_level: 10, servers, links: LINKS, ...cluster },
     knownLevel: 10,
+    serverLevels: [],
     nodes: presentNodes.map(({ name, change }) => nodeOf(name, change)),
     jobs: [jobOf('report')],
     unreadJobs: 0,

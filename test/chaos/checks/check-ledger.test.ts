@@ -129,7 +129,11 @@ test('a stream limit excuses only the unacknowledged messages beyond it', () => 
 });
 
 test('the faults of the previous release are not excused in a later one', () => {
-  assert.equal(LATEST_RELEASE, 'b9ba543a', 'revise `previous-release`, and the uses of `hasOldNodes` in the workload');
+  assert.equal(
+    LATEST_RELEASE,
+    'b9ba543a',
+    'revise `previous-release`, `previous-level`, `hasOldNodes` and `rollsBack`',
+  );
 });
 
 test('the chaos checks import no product code, directly or indirectly', () => {

@@ -14,6 +14,10 @@ const EXPECTED_FAILURES: Readonly<Partial<Record<Circumstance, ExpectedFailure>>
     rules: ['resumes'],
     behaviour: 'a TypeScript or Go producer with one address stays on a half-open connection',
   },
+  'previous-level': {
+    rules: ['order', 'inputs'],
+    behaviour: 'the previous feature level reorders runs at a full backlog, and drops inputs in large payloads',
+  },
   'previous-release': {
     rules: ['order', 'inputs', 'access'],
     behaviour:

@@ -4,7 +4,12 @@
 export type Outcome = 'accepted' | 'refused' | 'unknown';
 
 /** A situation in which the product has a known fault; see `expected-failures.ts`. */
-export type Circumstance = 'mistyped-filter' | 'discarded-by-stream' | 'only-address-half-open' | 'previous-release';
+export type Circumstance =
+  | 'mistyped-filter'
+  | 'discarded-by-stream'
+  | 'only-address-half-open'
+  | 'previous-release'
+  | 'previous-level';
 
 /** One piece of work that a caller submitted. Its payload starts with its tag. */
 export interface Item {

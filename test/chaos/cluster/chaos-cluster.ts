@@ -16,6 +16,8 @@ import { STALL_MS_MAX } from './wait.ts';
 export interface ChaosClusterOptions {
   readonly machine: Machine;
   readonly build: string;
+  /** The `hold-feature-level` in the environment of every node. */
+  readonly heldLevel: number | null;
   readonly minFreeMib: number;
   readonly agentSlots: number;
   readonly servers: number;
@@ -185,7 +187,7 @@ export class ChaosCluster {
     number: number,
     nodeSpec: Pick<NodeProcess['spec'], 'args' | 'prefix' | 'url' | 'environment'>,
   ): NodeProcess {
-    const { directory, build } = this.#options;
+    const { directory, build, heldLevel } = this.#options;
     const name = `${kind === 'server' ? 's' : 'a'}${number}`;
     const natsPorts = name === `s${RELAYED_SERVER}` ? this.natsRelays.map(({ port }) => port) : this.nats.ports;
     const commonArgs = ['--cluster', 'chaos', '--nats-url', this.nats.urlVia(natsPorts)];
@@ -193,6 +195,7 @@ export class ChaosCluster {
     commonArgs.push('--functions-dir', join(directory, 'functions'));
     return new NodeProcess({
       ...nodeSpec,
+      environment: { ...nodeSpec.environment, CARILLON_HOLD_FEATURE_LEVEL: String(heldLevel ?? '') },
       name,
       kind,
       build,

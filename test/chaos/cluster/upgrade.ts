@@ -1,13 +1,13 @@
-/** A rolling upgrade as the manual describes it, while the load and the faults continue. */
+/** A rolling upgrade or rollback as the manual describes it, while the load and the faults continue. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Api } from '../workload/api.ts';
-import type { ChaosCluster } from './chaos-cluster.ts';
 import { call } from './http.ts';
+import type { NodeProcess } from './node-process.ts';
 import { until } from './wait.ts';
 
-export async function upgrade(cluster: ChaosCluster, admin: Api, build: string): Promise<void> {
-  for (const node of cluster.nodes) {
+export async function restartWith(nodes: readonly NodeProcess[], build: string): Promise<void> {
+  for (const node of nodes) {
     await until(`${node.name} has no fault`, async () => {
       if (node.fault === null && node.isUp) node.fault = 'upgrade';
       return node.fault === 'upgrade';
@@ -19,16 +19,17 @@ export async function upgrade(cluster: ChaosCluster, admin: Api, build: string):
       await until(`${node.name} is ready`, async () => (await call(node, 'GET', '/readyz'))?.status === 200);
     node.fault = null;
   }
-  await untilNewestLevel(admin, build);
 }
 
 export async function untilNewestLevel(admin: Api, build: string): Promise<void> {
-  // The API reports only the cluster's current level.
-  const { KNOWN_LEVEL } = await import(
-    pathToFileURL(join(build, 'dist/src/scheduler/state/model/feature-level.js')).href
-  );
+  const level = await knownLevelOf(build);
   await until(
-    `the cluster has feature level ${KNOWN_LEVEL}`,
-    async () => (await admin.read<{ feature_level: number }>('/v1/cluster')).feature_level === KNOWN_LEVEL,
+    `the cluster has feature level ${level}`,
+    async () => (await admin.read<{ feature_level: number }>('/v1/cluster')).feature_level === level,
   );
+}
+
+/** The API reports only the cluster's current level. */
+export async function knownLevelOf(build: string): Promise<number> {
+  return (await import(pathToFileURL(join(build, 'dist/src/scheduler/state/model/feature-level.js')).href)).KNOWN_LEVEL;
 }

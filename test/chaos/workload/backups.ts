@@ -63,8 +63,8 @@ export async function checkBackup(
       report(`does not verify: ${verified.error}${verified.out.slice(-600)}`);
     await until('the new server is ready', async () => (await call(server, 'GET', '/readyz'))?.status === 200);
     const admin = new Api({ ...world.admin.options, servers: [server] });
-    await untilNewestLevel(admin, world.build);
-    const restored = await cli('restore', backup.file);
+    await untilNewestLevel(admin, server.build);
+    const restored = await runCli(server.build, server.spec.url, ADMIN_TOKEN, ['restore', backup.file]);
     const unfinished = unfinishedDuring(world.ledger, state, backup.fromMs, backup.toMs);
     if (restored.code === 0) findings.push(...(await checkRestored({ ...world, admin, directory }, teams, unfinished)));
     else report(`does not restore: ${restored.error.trim()}`);
@@ -124,7 +124,7 @@ async function startServer(world: World, directory: string, natsUrl: string, onE
     name: 'restored',
     kind: 'server',
     number: 1,
-    build: world.build,
+    build: world.rollbackBuild ?? world.build,
     directory: join(directory, 'data'),
     logFile: join(directory, 'logs', 'server.log'),
     prefix: [],

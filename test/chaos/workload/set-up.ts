@@ -26,7 +26,7 @@ import { Witness } from './witness.ts';
 
 export async function createWorld(
   cluster: ChaosCluster,
-  fields: Pick<World, 'build' | 'directory' | 'hasOldNodes'>,
+  fields: Pick<World, 'build' | 'directory' | 'hasOldNodes' | 'rollbackBuild'>,
 ): Promise<World> {
   const coverage = new Coverage();
   const ledger = emptyLedger();

@@ -73,7 +73,7 @@ export function draft(team: Team, role: JobRole, route: string, order: Order, se
     sentMs: performance.now(),
     answeredMs: Number.POSITIVE_INFINITY,
     outcome: 'unknown',
-    circumstances: world.hasOldNodes ? ['previous-release'] : [],
+    circumstances: world.hasOldNodes ? ['previous-release'] : world.rollbackBuild === null ? [] : ['previous-level'],
   };
   world.ledger.items.push(item);
   world.witness.behaviours.set(tag, { result, failures, durationMs: chance(random, 0.03) ? 500 : 5 });
@@ -121,8 +121,9 @@ export async function submit(team: Team, role: JobRole, via: Route, orders: read
   if (items.every(({ outcome }) => outcome === 'accepted')) {
     // A fault may cause a refusal, and retention may have removed the run.
     if (isRepeated) world.ledger.replays.push(...(await replay(api, submission)).filter(({ run }) => run !== null));
-    // A restore does not keep the idempotency keys that the previous release has stored.
-    const isRestorable = items.every(({ circumstances }) => !circumstances.includes('previous-release'));
+    // A restore does not keep the idempotency keys that were stored at the previous release's feature level.
+    const isRestorable =
+      world.rollbackBuild === null && items.every(({ circumstances }) => !circumstances.includes('previous-release'));
     if (isRestorable && runs.every(({ delay, key }) => delay === LONG_DELAY && key === undefined))
       world.submissions.push(submission);
   }

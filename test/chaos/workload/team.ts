@@ -24,8 +24,10 @@ export interface World {
   readonly coverage: Coverage;
   /** Requests with a long delay, to be repeated after a restore. */
   readonly submissions: Submission[];
-  /** True until the rolling upgrade is complete. */
+  /** True until the rolling upgrade is complete, and again from the start of a rollback. */
   hasOldNodes: boolean;
+  /** The release at whose feature level the cluster is held, and which restores the backups. */
+  readonly rollbackBuild: string | null;
 }
 
 export interface Submission {

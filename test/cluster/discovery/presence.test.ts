@@ -278,6 +278,7 @@ test('an announcement with any invalid field is rejected', () => {
     name: ['', 'S1', 's 1', 'a'.repeat(64), 1, 's1\u001b[2J'],
     isServer: [1, null],
     knownLevel: [0, 1.5, '1', null],
+    heldLevel: [0, 1.5, '1', null],
     stage: ['stopped', null],
     asks: ['no', null],
     clusterUuid: ['', 'C'.repeat(32), 7],
@@ -301,7 +302,8 @@ test('an announcement with any invalid field is rejected', () => {
       assert.equal(decodeAnnouncement(body), undefined, `${field}: ${JSON.stringify(value)}`);
     }
     // Older builds omit learners and levels, and a node on an external NATS has no `natsPeer`.
-    if (/^(learners|membershipIndex|knownLevel|natsPeer|encryption|newAddress|hadJobs|wallMs)$/.test(field)) continue;
+    if (/^(learners|membershipIndex|knownLevel|heldLevel|natsPeer|encryption|newAddress|hadJobs|wallMs)$/.test(field))
+      continue;
     const { [field as keyof Announcement]: _, ...rest } = valid;
     assert.equal(decodeAnnouncement(encodeFrame({ type: 'here', ...rest })), undefined, `no ${field}`);
   }

@@ -430,3 +430,19 @@ test("a new cluster may start at a server's highest feature level only if all fo
     [true, false, false],
   );
 });
+
+test('a hold on one founding server keeps the others from starting the cluster at their level', async () => {
+  const world = setup();
+  const nodes = [12, 13, undefined].map(
+    (heldLevel, index) =>
+      new TestNode(world, { name: `s${index}`, isServer: true, expect: 3, knownLevel: 13, heldLevel }),
+  );
+
+  for (const node of nodes) node.start();
+  await world.advance(3_000);
+
+  assert.deepEqual(
+    nodes.map(({ formed }) => formed && formed.formation.isLevelKnown === true),
+    [true, false, false],
+  );
+});

@@ -109,14 +109,12 @@ async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: B
 
 /** Older servers would reject a part only after the restore has begun. */
 async function requireRowParts(ask: Session['ask']): Promise<void> {
-  if (Number(parseReply(await ask({ operation: 'cluster' }))['feature_level']) >= levelOf('row-parts')) return;
-  throw new CodedError(
-    'conflict',
-    'the backup has rows that are too large for these servers: upgrade all of them first',
-    {
-      reason: 'upgrade-pending',
-    },
-  );
+  const { feature_level: level, level_issues: issues } = parseReply(await ask({ operation: 'cluster' }));
+  if (Number(level) >= levelOf('row-parts')) return;
+  const why = Array.isArray(issues) ? issues.join('; ') : 'upgrade all of them first';
+  throw new CodedError('conflict', `the backup has rows that are too large for these servers: ${why}`, {
+    reason: 'upgrade-pending',
+  });
 }
 
 /** Warns about secrets that cannot be decrypted: backups do not include the cluster key. */
@@ -145,7 +143,7 @@ async function whenFormed<Value>(ask: () => Promise<Value>): Promise<Value> {
       const isForming =
         error instanceof CodedError &&
         (error.reason === 'upgrade-pending' || error.message.includes('not every server knows'));
-      if (!isForming || performance.now() > untilMs) throw error;
+      if (!isForming || error.message.includes('hold-feature-level') || performance.now() > untilMs) throw error;
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
   }

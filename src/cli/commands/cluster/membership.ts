@@ -173,6 +173,7 @@ function describeCluster(view: Fields): string {
     `term ${cellText(view['term'])}, committed up to ${cellText(view['commit_index'])}, feature level ${cellText(view['feature_level'])}`,
     view['settled'] === true ? '' : ', a change is under way',
     '\n',
+    ...((view['level_issues'] ?? []) as readonly string[]).map((issue) => `the feature level cannot rise: ${issue}\n`),
     waiting.length === 0 ? '' : `waiting to be added: ${waiting.join(', ')}\n`,
   ];
   return lines.join('');

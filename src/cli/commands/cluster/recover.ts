@@ -40,8 +40,9 @@ async function recover({ dataDir, json = false }: RecoverFlags, version: string)
   if (dataDir === undefined)
     throw new CodedError('invalid', '--data-dir is required: specify the data directory of the server');
   if (!existsSync(dataDir)) throw new CodedError('invalid', `--data-dir ${dataDir}: there is no such directory`);
+  const heldLevel = await heldLevelOfEnvironment();
   const recovered = needsFrozenServer(dataDir) ? await recoverFormat1(dataDir, version) : null;
-  const { identity, jobs, loggedMs, woundText } = recovered ?? (await recoverFormat2(dataDir, version));
+  const { identity, jobs, loggedMs, woundText } = recovered ?? (await recoverFormat2(dataDir, version, heldLevel));
   const { clusterName, nodeName } = identity;
   if (json) return `${JSON.stringify({ cluster: clusterName, server: nodeName, jobs, as_of: new Date(loggedMs) })}\n`;
   const lost = woundText === null ? '' : `its log was already missing entries: ${woundText}\n`;
@@ -53,6 +54,18 @@ async function recover({ dataDir, json = false }: RecoverFlags, version: string)
   );
 }
 
+async function heldLevelOfEnvironment(): Promise<number | undefined> {
+  const [{ HOLD_VARIABLE, LEVEL_HOLD, misspelledHolds }, { cleanEnvironment }] = await Promise.all([
+    import('../../../startup/settings/level-hold.ts'),
+    import('../../../startup/settings/environment.ts'),
+  ]);
+  const [typo] = misspelledHolds(process.env);
+  if (typo !== undefined) throw new CodedError('invalid', `${typo.field} ${typo.message}: use ${HOLD_VARIABLE}`);
+  const level = LEVEL_HOLD.read(cleanEnvironment(process.env)[HOLD_VARIABLE] ?? '');
+  if (level === undefined) throw new CodedError('invalid', `${HOLD_VARIABLE} must be ${LEVEL_HOLD.allowed}`);
+  return level ?? undefined;
+}
+
 /** Returns null if the log contains the switch entry. The directory is then converted, and not yet recovered. */
 async function recoverFormat1(directory: string, version: string): Promise<Recovered | null> {
   const { DirectoryConverter } = await import('../../../format-1/system-converter.ts');
@@ -62,7 +75,7 @@ async function recoverFormat1(directory: string, version: string): Promise<Recov
   return recovered;
 }
 
-async function recoverFormat2(directory: string, version: string): Promise<Recovered> {
+async function recoverFormat2(directory: string, version: string, heldLevel: number | undefined): Promise<Recovered> {
   const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }] = await Promise.all([
     import('../../../node/recover-server.ts'),
     import('../../../store/system-disk.ts'),
@@ -71,7 +84,8 @@ async function recoverFormat2(directory: string, version: string): Promise<Recov
   const disk = await openSystemDisk(directory);
   const mint = (): string => randomBytes(16).toString('hex');
   try {
-    return await recoverServer({ disk, log: silentLog, version, knownLevel: KNOWN_LEVEL, nowMs: Date.now(), mint });
+    const levels = { knownLevel: KNOWN_LEVEL, heldLevel };
+    return await recoverServer({ disk, log: silentLog, version, ...levels, nowMs: Date.now(), mint });
   } finally {
     await disk.close();
   }

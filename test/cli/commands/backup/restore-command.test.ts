@@ -87,11 +87,11 @@ test('a restore waits for a cluster that was formed a moment ago', async () => {
   assert.match(out, /^restored 0 jobs/);
 });
 
-test('a restore retries twice a second for 15 seconds, and then reports that some servers are too old', async () => {
+test('a restore retries twice a second for 15 seconds, and then reports the missing feature level', async () => {
   const { code, error, refused } = await restoreWhileForming(100);
 
   assert.deepEqual([code, refused], [125, 32]);
-  assert.match(error, /not every server knows 'restore' yet: upgrade the others first/);
+  assert.match(error, /cannot use 'restore' until the cluster reaches feature level/);
 });
 
 const FUTURE_ROW: BackupRow = { key: 'run/1', value: '[2,{"type":"future"}]' };
