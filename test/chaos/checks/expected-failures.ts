@@ -1,5 +1,5 @@
 /** Known faults of the product. Each excuses certain rules for the work in one circumstance. Delete an entry with its fix. */
-import type { Circumstance, Finding, Rule } from './ledger.ts';
+import type { Circumstance, FinalState, Finding, Ledger, Rule } from './ledger.ts';
 
 const EXPECTED_FAILURES: Readonly<Partial<Record<Circumstance, ExpectedFailure>>> = {
   'mistyped-filter': {
@@ -13,6 +13,10 @@ const EXPECTED_FAILURES: Readonly<Partial<Record<Circumstance, ExpectedFailure>>
   'only-address-half-open': {
     rules: ['resumes'],
     behaviour: 'a TypeScript or Go producer with one address stays on a half-open connection',
+  },
+  'dropped-by-old-restore': {
+    rules: ['accounted'],
+    behaviour: "the previous release's restore drops the waiting runs beyond a job's limit on kept failures",
   },
   'previous-level': {
     rules: ['order', 'inputs'],
@@ -45,4 +49,14 @@ export interface StreamState {
 /** The stream's limit does not explain the loss of a message that the cluster has acknowledged. */
 export function isDiscardedUnread(sequence: number, { maxMessages, lastSequence, acknowledged }: StreamState): boolean {
   return maxMessages > 0 && sequence <= lastSequence - maxMessages && !acknowledged.has(sequence);
+}
+
+/** Excuses the work that a job has lost in the previous release's restore, only if it has counted that many drops. */
+export function markDroppedByRestore({ items, deliveries }: Ledger, { jobs }: FinalState): void {
+  const delivered = new Set(deliveries.map(({ tag }) => tag));
+  for (const [name, { hasShortRetention, droppedFailures }] of Object.entries(jobs)) {
+    const lost = items.filter(({ job, outcome, tag }) => job === name && outcome === 'accepted' && !delivered.has(tag));
+    if (!hasShortRetention || lost.length > droppedFailures) continue;
+    for (const item of lost) item.circumstances.push('dropped-by-old-restore');
+  }
 }

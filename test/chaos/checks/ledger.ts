@@ -9,6 +9,7 @@ export type Circumstance =
   | 'discarded-by-stream'
   | 'only-address-half-open'
   | 'previous-release'
+  | 'dropped-by-old-restore'
   | 'previous-level';
 
 /** One piece of work that a caller submitted. Its payload starts with its tag. */

@@ -5,6 +5,7 @@ import { freePort } from '../../helpers/free-port.ts';
 import { startNatsServer } from '../../helpers/nats-server.ts';
 import { Application } from '../applications/application.ts';
 import { checkLedger, unfinishedDuring } from '../checks/check-ledger.ts';
+import { markDroppedByRestore } from '../checks/expected-failures.ts';
 import { emptyLedger, type FinalState, type Finding, type Item } from '../checks/ledger.ts';
 import { runCli } from '../cluster/build.ts';
 import { ADMIN_TOKEN, call } from '../cluster/http.ts';
@@ -84,7 +85,7 @@ async function checkRestored(
   const ledger = emptyLedger();
   for (const item of world.ledger.items) {
     // Other accepted work may or may not be in the backup. Retries and ended delays have a new order.
-    const { concurrencyKey: _key, run: _run, ...rest } = item;
+    const { concurrencyKey: _key, run: _run, ...rest } = { ...item, circumstances: [...item.circumstances] };
     if (unfinished.includes(item)) ledger.items.push({ ...rest, run: item.run ?? '' });
     else ledger.items.push({ ...rest, outcome: item.outcome === 'refused' ? 'refused' : 'unknown' });
   }
@@ -113,6 +114,7 @@ async function checkRestored(
   coverage.add('checked', 'restores');
   coverage.add('checked', 'restored-items', unfinished.length);
   coverage.add('checked', 'restored-replays', ledger.replays.length);
+  if (world.rollbackBuild !== null) markDroppedByRestore(ledger, state);
   // Retention applies to history, and so excuses no loss of unfinished work.
   const jobs = Object.entries(state.jobs).map(([name, job]) => [name, { ...job, droppedFailures: 0 }]);
   return checkLedger(ledger, { ...state, jobs: Object.fromEntries(jobs) });
