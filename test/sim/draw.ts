@@ -61,4 +61,5 @@ export const STREAMS = {
   surviveRestarts: 100,
   queues: 101,
   workflows: 102,
+  levelHolds: 112,
 } as const;

@@ -39,6 +39,8 @@ export interface NodeEnvironment {
   readonly isThreaded: boolean;
   /** Whether it starts with a newer build than last time. */
   readonly isNewer: (node: SimNode) => boolean;
+  /** Returns the `hold-feature-level` of a starting node. */
+  readonly holdOf?: (node: SimNode) => number | undefined;
   readonly executor: (node: SimNode, incarnation: Incarnation) => Executor;
   /** Default: only `shell`. */
   readonly executorKinds?: readonly string[];
@@ -79,6 +81,7 @@ export class SimNode {
   crashes = 0;
   /** The highest feature level that its build supports. */
   knownLevel: number;
+  heldLevel: number | undefined;
   /** The node has an identity and, if it is a server, a bootstrapped log. */
   isFormed = false;
   #servers: readonly string[] = [];
@@ -169,6 +172,7 @@ export class SimNode {
     if (this.#incarnation !== undefined || this.isKeptDown) return;
     this.incarnations += 1;
     const world = this.#world;
+    this.heldLevel = world.holdOf?.(this);
     if (world.isNewer(this)) this.knownLevel += 1;
     const { clock, turns } = world;
     const isThreaded = world.isThreaded && this.config.isServer;
@@ -183,7 +187,8 @@ export class SimNode {
     this.#incarnation = incarnation;
     this.#systems = [];
     const code = this.config.isServer ? { ServerSide, startInlineConsensus } : undefined;
-    startNode({ ...this.config, knownLevel: this.knownLevel }, this.#platformOf(incarnation, isThreaded), code).then(
+    const { knownLevel, heldLevel } = this;
+    startNode({ ...this.config, knownLevel, heldLevel }, this.#platformOf(incarnation, isThreaded), code).then(
       (node) => {
         if (incarnation.isOver) return;
         incarnation.node = node;

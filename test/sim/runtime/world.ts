@@ -300,6 +300,7 @@ export class World {
       writeDelayMs: () => between(this.#diskRandom, 0, this.plan.writeDelayMsMax),
       hopMs: () => between(this.#diskRandom, 0, this.plan.hopMsMax),
       isThreaded: this.plan.isThreaded,
+      holdOf: (node) => this.levels.drawHold(node),
       isNewer: (node) => this.levels.isNewer(node),
       executor: (node, incarnation) => {
         const onStart = (task: Task): AttemptBehaviour => {
