@@ -186,6 +186,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       metrics: system.metrics,
       log: system.log,
       nameOf,
+      isDiskLow: () => state.meta.shortage !== undefined,
       ...probes.raft,
     }),
   });

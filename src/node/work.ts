@@ -68,6 +68,8 @@ export async function startWork(options: WorkOptions): Promise<Work> {
   const storage = await disk.openStorage(WORK_STORAGE, MEMORY_BYTES);
   const found = await openNodeStore(storage);
   const outputStorage = isServer ? await disk.openStorage('output', MEMORY_BYTES) : null;
+  storage.startReclaiming?.();
+  outputStorage?.startReclaiming?.();
   // Wait for a leader: resuming a surviving attempt disarms the timer that stops it before a retry elsewhere.
   await options.leaderReachable;
   const { stored, resumed } = await resumeWork(found, options);

@@ -183,6 +183,7 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
     }
     this.#reads.tick(nowMs);
     this.#peers.tick(ticks);
+    this.#compaction.tick(ticks);
   }
 
   #flush(): void {

@@ -4,16 +4,21 @@ import { ClassicLevel } from 'classic-level';
 import { CodedError, messageOf } from '../base/errors.ts';
 import { mayStartNativeWork, trackNativeWork } from '../base/process/system-native-work.ts';
 import { type Entry, Pager } from './level-pager.ts';
+import { Reclaimer, type ReclaimOptions } from './level-reclaimer.ts';
 import { codeOf, openError } from './open-error.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.ts';
 import { GroupCommit } from './system-group-commit.ts';
-import { openHandle } from './system-level-handles.ts';
+import { countSnapshots, openHandle } from './system-level-handles.ts';
 
 /**
  * Opens or creates a LevelDB. All threads of this process share the open database; other processes are refused. Closing
- * the first handle waits until the others have closed.
+ * the first handle waits until the others have closed. Without `reclaim`, only LevelDB's own compactions free space.
  */
-export async function openLevelStorage(directory: string, memoryBytes = MEMORY_BYTES): Promise<Storage> {
+export async function openLevelStorage(
+  directory: string,
+  memoryBytes = MEMORY_BYTES,
+  reclaim?: ReclaimOptions,
+): Promise<Storage> {
   const create = (): ClassicLevel<string, Uint8Array> =>
     new ClassicLevel<string, Uint8Array>(directory, {
       keyEncoding: 'utf8',
@@ -25,7 +30,7 @@ export async function openLevelStorage(directory: string, memoryBytes = MEMORY_B
     });
   try {
     const { level, close } = await openHandle(directory, create);
-    return new LevelStorage(level, close);
+    return new LevelStorage(level, close, reclaim);
   } catch (error) {
     throw levelError(directory, error);
   }
@@ -35,11 +40,32 @@ export async function openLevelStorage(directory: string, memoryBytes = MEMORY_B
 class LevelStorage extends GroupCommit implements Storage {
   readonly #level: ClassicLevel<string, Uint8Array>;
   readonly #close: () => Promise<void>;
+  readonly #reclaim: ReclaimOptions | undefined;
+  readonly #snapshots = new Set<unknown>();
+  #reclaimer: Reclaimer | undefined;
+  /** The keys that the next commit writes again unchanged. Only there can no other write intervene. */
+  readonly #rewritten: string[] = [];
 
-  constructor(level: ClassicLevel<string, Uint8Array>, close: () => Promise<void>) {
+  constructor(level: ClassicLevel<string, Uint8Array>, close: () => Promise<void>, reclaim?: ReclaimOptions) {
     super(level.location);
     this.#level = level;
     this.#close = close;
+    this.#reclaim = reclaim;
+  }
+
+  startReclaiming(): void {
+    if (this.#reclaimer !== undefined || this.#reclaim === undefined) return;
+    const level = (): ClassicLevel<string, Uint8Array> => {
+      const refusal = this.refusal();
+      if (refusal !== undefined) throw refusal;
+      return this.#level;
+    };
+    const rewrite = (keys: readonly string[]): Promise<void> =>
+      new Promise((resolve, reject) => {
+        this.#rewritten.push(...keys);
+        this.write([], (error) => (error === null ? resolve() : reject(error)));
+      });
+    this.#reclaimer = new Reclaimer({ level, rewrite }, this.#reclaim);
   }
 
   get(key: string): Uint8Array | undefined {
@@ -62,6 +88,8 @@ class LevelStorage extends GroupCommit implements Storage {
     const refusal = this.refusal();
     if (refusal !== undefined) throw refusal;
     const snapshot = this.#level.snapshot();
+    this.#snapshots.add(snapshot);
+    countSnapshots(1);
     const pager = new Pager((options) =>
       this.#level.iterator({ ...options, snapshot, highWaterMarkBytes: SCAN_BYTES }),
     );
@@ -70,7 +98,9 @@ class LevelStorage extends GroupCommit implements Storage {
     let users = 1;
     const leave = (): void => {
       users -= 1;
-      if (users === 0) void snapshot.close();
+      if (users > 0) return;
+      void snapshot.close();
+      if (this.#snapshots.delete(snapshot)) countSnapshots(-1);
     };
     const readPage = (range: ScanRange): Promise<readonly Entry[]> => {
       users += 1;
@@ -91,12 +121,19 @@ class LevelStorage extends GroupCommit implements Storage {
   }
 
   protected override commit(writes: readonly Write[]): Promise<void> {
+    this.startReclaiming();
+    this.#reclaimer?.countWrites(writes);
     return trackNativeWork(this.#commit(writes));
   }
 
   async #commit(writes: readonly Write[]): Promise<void> {
     // A chained batch calls the binding directly, and is several times cheaper than an array of operations.
     const chained = this.#level.batch();
+    for (const key of this.#rewritten.splice(0)) {
+      const value = this.#level.getSync(key);
+      if (value === undefined) chained.del(key);
+      else chained.put(key, value);
+    }
     for (const [at, write] of writes.entries()) {
       if (write.type === 'put') chained.put(write.key, write.value);
       else chained.del(write.key);
@@ -106,6 +143,9 @@ class LevelStorage extends GroupCommit implements Storage {
   }
 
   protected override release(): Promise<void> {
+    this.#reclaimer?.stop();
+    countSnapshots(-this.#snapshots.size);
+    this.#snapshots.clear();
     return this.#close();
   }
 

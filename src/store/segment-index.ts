@@ -11,7 +11,8 @@ export interface RowLocation {
 
 export class SegmentIndex {
   readonly #locations = new Map<string, RowLocation>();
-  readonly #rows = new Map<number, number>();
+  /** The live bytes of each segment. */
+  readonly #bytes = new Map<number, number>();
   #liveBytes = 0;
 
   get liveBytes(): number {
@@ -26,8 +27,8 @@ export class SegmentIndex {
     return [...this.#locations.keys()].filter((key) => key.startsWith(prefix)).sort();
   }
 
-  isEmpty(segment: number): boolean {
-    return (this.#rows.get(segment) ?? 0) === 0;
+  liveBytesIn(segment: number): number {
+    return this.#bytes.get(segment) ?? 0;
   }
 
   rowsIn(segment: number): [key: string, place: RowLocation][] {
@@ -44,7 +45,7 @@ export class SegmentIndex {
         // Deleting and adding the same key with each write would slow down the map.
         this.#uncount(key);
         this.#locations.set(key, { segment, offset: end - length, length, crc: crc32(value) });
-        this.#count(segment, 1, key.length + length);
+        this.#count(segment, key.length + length);
       } else if (operation.type === 'delete') {
         this.#delete(operation.key);
       } else if (operation.type === 'first') {
@@ -58,10 +59,10 @@ export class SegmentIndex {
    * deleted by a record whose own segment is already gone. It must not reappear.
    */
   #dropBelow(segment: number): void {
-    for (const number of this.#rows.keys()) {
+    for (const number of this.#bytes.keys()) {
       if (number >= segment) continue;
-      if (!this.isEmpty(number)) for (const [key] of this.rowsIn(number)) this.#delete(key);
-      this.#rows.delete(number);
+      if (this.liveBytesIn(number) > 0) for (const [key] of this.rowsIn(number)) this.#delete(key);
+      this.#bytes.delete(number);
     }
   }
 
@@ -73,11 +74,11 @@ export class SegmentIndex {
   #uncount(key: string): void {
     const location = this.#locations.get(key);
     if (location === undefined) return;
-    this.#count(location.segment, -1, -(key.length + location.length));
+    this.#count(location.segment, -(key.length + location.length));
   }
 
-  #count(segment: number, rows: number, bytes: number): void {
-    this.#rows.set(segment, (this.#rows.get(segment) ?? 0) + rows);
+  #count(segment: number, bytes: number): void {
+    this.#bytes.set(segment, this.liveBytesIn(segment) + bytes);
     this.#liveBytes += bytes;
   }
 }

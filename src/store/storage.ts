@@ -52,6 +52,11 @@ export interface Storage {
    */
   write(batch: readonly Write[], done: (error: Error | null) => void): void;
   snapshot(): StorageSnapshot;
+  /**
+   * Starts to free the disk space of deleted rows in the background, as the first write does too. Only one open handle of a
+   * store may do either. Absent if deleted rows take no space.
+   */
+  startReclaiming?(): void;
   /** Finishes pending writes first. Later calls fail with `stopped`. */
   close(): Promise<void>;
 }
@@ -83,6 +88,8 @@ export interface Journal extends Pick<Storage, 'get' | 'write' | 'close'> {
    * acknowledges the damage, which is then not reported again, so that write must record its consequences.
    */
   readonly damage: readonly JournalDamage[];
+  /** True if the next write will free disk space. Absent if deleted rows take no space. */
+  readonly canShrink?: boolean;
   /** Returns the keys that start with `prefix`, sorted. */
   keys(prefix: string): readonly string[];
   /** Like `get`, but non-blocking. Calls `done` once, asynchronously. */

@@ -78,7 +78,7 @@ class SystemDisk implements Disk {
     // LevelDB would create the directory world-readable, exposing job definitions and output. If this fails, LevelDB
     // reports why.
     await makeDirectory(path).catch(() => {});
-    const storage = await openLevelStorage(path, memoryBytes);
+    const storage = await openLevelStorage(path, memoryBytes, { freeBytes: async () => (await this.room()).freeBytes });
     this.#opened.push(storage);
     // The store's directory may be new. Without this sync, a power loss could remove it with all its synced batches.
     await syncDirectory(this.label);

@@ -1,7 +1,7 @@
 /**
  * A journal is an append-only key-value store. This one uses numbered files (segments) and an in-memory index. Each
- * write appends one synced record to the newest segment. The oldest segment is deleted once it has no live rows, or
- * after its live rows were copied because more than half of all bytes are dead. Disk use is therefore at most twice the
+ * write appends one synced record to the newest segment. It also deletes the oldest segment, after copying its live
+ * rows, if these are very few or more than half of all bytes are dead. Disk use is therefore at most twice the
  * live data, plus two segments and one batch.
  */
 import { mkdir, readFile, unlink } from 'node:fs/promises';
@@ -147,7 +147,7 @@ class SystemJournal extends GroupCommit implements Journal {
     const target = this.#segments[this.#segments.length - 1] as SystemSegment;
     const operations: SegmentOperation[] = [...writes];
     if (this.damage.length > 0) operations.push({ type: 'seen' });
-    const dropped = this.#isOldestDue() ? await this.#dropOldest(operations) : null;
+    const dropped = this.canShrink ? await this.#dropOldest(operations) : null;
     // Create the next segment before announcing it, so that an announced segment that is missing must have been lost.
     const next = target.size >= this.#segmentBytes ? await this.#makeSegment(target.number + 1) : null;
     if (next !== null) operations.push({ type: 'end' });
@@ -177,11 +177,12 @@ class SystemJournal extends GroupCommit implements Journal {
   }
 
   /** Only the oldest segment may be dropped, since a later one may hold deletes for rows in earlier ones. */
-  #isOldestDue(): boolean {
+  get canShrink(): boolean {
     const [oldest, second] = this.#segments;
     if (oldest === undefined || second === undefined) return false;
     const bytes = this.#segments.reduce((sum, { size }) => sum + size, 0);
-    return this.#index.isEmpty(oldest.number) || bytes > 2 * this.#index.liveBytes + 2 * this.#segmentBytes;
+    const isNearlyEmpty = this.#index.liveBytesIn(oldest.number) <= NEARLY_EMPTY_SHARE * this.#segmentBytes;
+    return isNearlyEmpty || bytes > 2 * this.#index.liveBytes + 2 * this.#segmentBytes;
   }
 
   /** Adds operations that rewrite the oldest segment's live rows and drop it. */
@@ -202,5 +203,7 @@ class SystemJournal extends GroupCommit implements Journal {
   }
 }
 
+/** A few long-lived rows must not keep their segment, and with it all later ones. */
+const NEARLY_EMPTY_SHARE = 0.001;
 const OPEN = new Set<string>();
 const SEGMENT_BYTES = 16 * 1024 * 1024;

@@ -26,6 +26,20 @@ const table: BigInt64Array =
   (getEnvironmentData(TABLE_KEY) as BigInt64Array | undefined) ?? new BigInt64Array(new SharedArrayBuffer(8 * SLOTS));
 setEnvironmentData(TABLE_KEY, table);
 
+const SNAPSHOTS_KEY = 'carillon-level-snapshots';
+/** The number of open snapshots, of all databases and threads. */
+const snapshots: Int32Array =
+  (getEnvironmentData(SNAPSHOTS_KEY) as Int32Array | undefined) ?? new Int32Array(new SharedArrayBuffer(4));
+setEnvironmentData(SNAPSHOTS_KEY, snapshots);
+
+export function countSnapshots(change: number): void {
+  Atomics.add(snapshots, 0, change);
+}
+
+export function hasOpenSnapshots(): boolean {
+  return Atomics.load(snapshots, 0) > 0;
+}
+
 /** `create` is called under the lock, because a new `ClassicLevel` opens by itself. */
 export async function openHandle<Level extends Handle>(
   location: string,

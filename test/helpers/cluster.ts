@@ -87,10 +87,15 @@ export class Cluster {
     return cluster;
   }
 
-  /** Starts a node without waiting for it. `extraArgs` is reused when the node restarts. */
-  async spawn(kind: 'server' | 'agent', name: string, extraArgs?: readonly string[]): Promise<SpawnedNode> {
+  async directoryOf(name: string): Promise<string> {
     const directory = this.#directories.get(name) ?? (await temporaryDirectory());
     this.#directories.set(name, directory);
+    return directory;
+  }
+
+  /** Starts a node without waiting for it. `extraArgs` is reused when the node restarts. */
+  async spawn(kind: 'server' | 'agent', name: string, extraArgs?: readonly string[]): Promise<SpawnedNode> {
+    const directory = await this.directoryOf(name);
     if (extraArgs !== undefined) this.#extras.set(name, extraArgs);
     const args = ['--node-name', name, '--cluster', this.name, '--nats-url', this.nats.url];
     args.push('--cluster-key-file', this.#keyFile, '--log-level', 'info');

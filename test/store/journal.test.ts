@@ -367,3 +367,17 @@ function flip(bytes: Buffer, byteOffset: number): Buffer {
 function byKey(left: string, right: string): number {
   return left.slice(0, left.indexOf('=')) < right.slice(0, right.indexOf('=')) ? -1 : 1;
 }
+
+test('a small long-lived row does not keep the segments of deleted rows', async (context) => {
+  const path = await setup(context);
+  const journal = await open(path, 10_000);
+  await write(journal, put('old', '1'), put('large', 'x'.repeat(10_000)));
+  await write(journal, { type: 'delete', key: 'large' });
+  assert.equal(journal.canShrink, true);
+
+  await write(journal, put('new', '2'));
+
+  assert.deepEqual([journal.canShrink, (await segmentsOf(path)).length], [false, 1]);
+  await journal.close();
+  assert.deepEqual(await inspect(path), { rows: ['new=2', 'old=1'], damage: [] });
+});

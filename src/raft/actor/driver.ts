@@ -22,6 +22,8 @@ export interface RaftActorOptions {
   readonly keepEntries?: number;
   /** How large the log may grow for an active follower before it gets a snapshot instead. Default 128 MiB. */
   readonly logBytesMax?: number;
+  /** Whether the cluster is low on disk space. The log then keeps less for unreachable followers. */
+  readonly isDiskLow?: () => boolean;
   readonly limits?: Partial<RaftLimits>;
 }
 

@@ -196,6 +196,16 @@ export class LogStore implements StableLog {
     return base.index;
   }
 
+  /** Returns the index to compact to so that about `bytes` are left, or 0 if the log is no larger. */
+  indexBeforeLast(bytes: number): number {
+    return this.#records.indexBeforeLast(bytes);
+  }
+
+  /** The journal frees compacted records only as it writes, so an idle log writes its head. Otherwise never calls `done`. */
+  shrink(done: (error: Error | null) => void): void {
+    if (this.#writes.length === 0 && this.#journal.canShrink === true) this.#write([], done, () => {});
+  }
+
   /**
    * Writes the install marker, which must be durable before a snapshot replaces the state. After a restart it explains
    * why the state is ahead of the log, and supplies the chain hash and configuration.

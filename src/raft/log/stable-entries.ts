@@ -172,6 +172,14 @@ export class LogRecords {
     return dropped > 0 ? this.#records[dropped]?.first : undefined;
   }
 
+  /** Returns the index after which the records take at most `bytes`, or are only one; 0 if they all fit. */
+  indexBeforeLast(bytes: number): number {
+    let [position, rest] = [0, this.#bytes];
+    for (; rest > bytes && position < this.#records.length - 1; position += 1)
+      rest -= (this.#records[position] as LogRecordInfo).bytes;
+    return position === 0 ? 0 : (this.#records[position] as LogRecordInfo).first - 1;
+  }
+
   /** `begin` must come from `beginAbove`. */
   dropBelow(begin: number): Write[] {
     return this.#drop(0, this.#lastAtMost(begin));

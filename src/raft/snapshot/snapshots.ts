@@ -102,12 +102,30 @@ export class Compaction {
   readonly #snapshots: Pick<Snapshots, 'lowestIndexNeeded'>;
   readonly #keepEntries: number;
   #isRunning = false;
-  #storedIndex = 0;
+  #storedIndex: number;
+  #ticks = 0;
+  /** The stored index at the last check of the log's size. */
+  #checkedIndex = 0;
+  /** Entries up to here are dropped even if they are among the newest, because they are too large to keep. */
+  #excessIndex = 0;
 
   constructor(driver: RaftDriver, snapshots: Pick<Snapshots, 'lowestIndexNeeded'>) {
     this.#driver = driver;
     this.#snapshots = snapshots;
     this.#keepEntries = driver.options.keepEntries ?? KEEP_ENTRIES;
+    this.#storedIndex = driver.options.appliedIndex;
+  }
+
+  /** Shrinks a log of few but large entries, also if no more arrive. Recent entries stay, in case the leader changes. */
+  tick(ticks: number): void {
+    const { logStore } = this.#driver.options;
+    logStore.shrink(this.#driver.whenDone(() => {}));
+    this.#ticks += ticks;
+    if (this.#ticks < SIZE_CHECK_TICKS) return;
+    this.#ticks = 0;
+    this.#excessIndex = Math.min(this.#checkedIndex, logStore.indexBeforeLast(KEEP_BYTES));
+    this.#checkedIndex = this.#storedIndex;
+    if (this.#excessIndex > logStore.base.index) this.consider(this.#storedIndex);
   }
 
   /** Call when the state is durable up to `index`. Compacts if none is running and enough would be dropped. */
@@ -116,8 +134,9 @@ export class Compaction {
     if (this.#isRunning) return;
     const { logStore } = this.#driver.options;
     const { base } = logStore;
-    const target = this.#targetFor(index);
-    if (target - base.index < Math.max(1, this.#keepEntries / 8)) return;
+    const byCount = this.#targetFor(index);
+    const target = byCount - base.index >= Math.max(1, this.#keepEntries / 8) ? byCount : this.#targetBySize();
+    if (target <= base.index) return;
     this.#isRunning = true;
     const done = this.#driver.whenDone(() => {
       this.#isRunning = false;
@@ -125,6 +144,17 @@ export class Compaction {
       if (logStore.base.index > base.index) this.consider(this.#storedIndex);
     });
     logStore.compact(target, done);
+  }
+
+  /** Spares the entries that a follower lacks, since a snapshot would need the space of a second state on its disk. */
+  #targetBySize(): number {
+    const { logStore, isDiskLow } = this.#driver.options;
+    if (this.#excessIndex <= logStore.base.index) return 0;
+    const { log, progress } = this.#driver.raft.state;
+    let target = Math.min(this.#excessIndex, log.applied);
+    for (const { match, isRecentlyActive, wasRecentlyActive } of progress.values())
+      if (isRecentlyActive || wasRecentlyActive || isDiskLow?.() !== true) target = Math.min(target, match);
+    return target;
   }
 
   #targetFor(storedIndex: number): number {
@@ -144,6 +174,9 @@ export class Compaction {
 }
 
 const KEEP_ENTRIES = 8_192;
+const KEEP_BYTES = 8 * 1024 * 1024;
+/** 15 seconds. */
+const SIZE_CHECK_TICKS = 150;
 const LOG_BYTES_MAX = 128 * 1024 * 1024;
 /** The log may grow to this multiple of its limit (2 GiB by default) while a follower catches up by snapshot. */
 const SNAPSHOT_GROWTH_FACTOR = 16;

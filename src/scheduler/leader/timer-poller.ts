@@ -8,7 +8,8 @@ import type { StateEvent } from '../state/model/event.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { ownerOfTimer, partsOfTimer, timerEntry } from '../state/model/run-index.ts';
 import { LAST } from '../state/model/sorted-index.ts';
-import { kindOfTimer } from '../state/model/timer-kinds.ts';
+import { kindOfTimer, type TimerKind } from '../state/model/timer-kinds.ts';
+import { isFollowUpDue } from '../state/queue/batches.ts';
 import { backfillSteps } from './backfill-steps.ts';
 import { DeadlineQueue } from './cache/deadline-queue.ts';
 import { TimeIndex } from './cache/time-index.ts';
@@ -18,6 +19,27 @@ import type { Schedules } from './planning/schedules.ts';
 import { isAppended } from './proposals.ts';
 
 type Proposer = Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon' | 'quarantine'>;
+
+/** Timers that add work wait under backpressure. Those that remove rows must not, or a full disk would stay full. */
+const ADDS_WORK: Readonly<Record<TimerKind, boolean>> = {
+  delay: true,
+  schedules: true,
+  backfill: true,
+  workflow: true,
+  'key-turn': true,
+  'key-sweep': true,
+  // It waits with the runs that would complete the match.
+  join: true,
+  // Its run may hold the units that the whole backlog waits for.
+  backoff: false,
+  // Admission sheds the children if it must.
+  triggers: false,
+  // Unless it starts a follow-up.
+  batch: false,
+  'key-release': false,
+  retention: false,
+  'workflow-retention': false,
+};
 
 export class TimerPoller {
   readonly #state: State;
@@ -99,13 +121,17 @@ export class TimerPoller {
       if (entry === undefined || partsOfTimer(entry)[1] > nowMs) continue;
       this.#cursors.set(owner, `${entry}\0`);
       const [id] = partsOfTimer(entry);
-      // A backoff ends regardless: its run may hold the units that the whole backlog waits for. Children are
-      // notified too, and admission sheds them if it must.
-      if (this.#hasBackpressure && !['backoff', 'triggers'].includes(kindOfTimer(id))) this.#skipped.add(owner);
+      if (this.#hasBackpressure && this.#addsWork(id)) this.#skipped.add(owner);
       else ids.push(id);
       if (turns.push(owner) === owners.length + COMMAND_ITEMS_MAX) break;
     }
     return ids;
+  }
+
+  #addsWork(id: string): boolean {
+    const kind = kindOfTimer(id);
+    const batch = kind === 'batch' ? this.#state.get(keys.batch(id)) : undefined;
+    return ADDS_WORK[kind] || (batch !== undefined && isFollowUpDue(batch));
   }
 
   #rewind(owner: string, entry: string): void {

@@ -57,3 +57,27 @@ test('compaction keeps the entries that follow a snapshot being sent to a follow
 
   assert.deepEqual(targets, [500, 500, 892]);
 });
+
+/** Returns the compaction targets after 15 and 30 idle seconds, for a reopened log of 900 entries whose last 10 fit. */
+function idleTargets(followers: readonly Partial<Progress>[], isDiskLow = false): number[] {
+  let target = 0;
+  const compact = (index: number) => (target = index);
+  const logStore = { base: { index: 0 }, bytes: 0, compact, shrink() {}, indexBeforeLast: () => 890 };
+  const state = { log: { applied: 900 }, progress: new Map(followers.entries()) };
+  const options = { logStore, appliedIndex: 900, isDiskLow: () => isDiskLow };
+  const driver = { options, raft: { state }, whenDone: (run: () => void) => run };
+  const compaction = new Compaction(driver as never, { lowestIndexNeeded: () => Number.POSITIVE_INFINITY });
+  return [150, 150].map((ticks) => {
+    compaction.tick(ticks);
+    return target;
+  });
+}
+
+test('an idle log drops large entries, except those that a follower lacks and can still get', () => {
+  const absent = { state: 'probe', isRecentlyActive: false, match: 300 } as const;
+
+  assert.deepEqual(idleTargets([]), [0, 890]);
+  assert.deepEqual(idleTargets([absent]), [0, 300]);
+  assert.deepEqual(idleTargets([absent], true), [0, 890]);
+  assert.deepEqual(idleTargets([{ ...absent, isRecentlyActive: true }], true), [0, 300]);
+});

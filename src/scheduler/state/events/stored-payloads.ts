@@ -30,6 +30,8 @@ const ABANDONED_MS = 300_000;
 const ABANDONED_PER_ENTRY = 2;
 /** Gathered payloads share a part up to this length, so that a long list has few rows. */
 const JOINED_LENGTH_MAX = 64 * 1024;
+/** Evicting a smaller payload would hardly shrink its run's row. */
+const SPARED_BYTES_MAX = 256;
 /** Deleting a part costs about as much as deleting this many ordinary rows. */
 export const ROWS_PER_PART = 20;
 
@@ -121,6 +123,14 @@ export function holdPayload(state: State, { id, change }: Owner): void {
 
 export function releasePayload(applying: ApplyContext, { id, change }: Owner): void {
   if (change?.storedPayload !== undefined) release(applying, ...partsOfRun(id), change.storedPayload);
+}
+
+/** For a run that is about to end: replaces the payload in its row with a reference to one that is gone. */
+export function withEvictedPayload(run: RunRow): RunRow {
+  const { payload = '', hasReferences: _flag, ...others } = run.change ?? {};
+  const bytes = Buffer.byteLength(payload);
+  if (bytes <= SPARED_BYTES_MAX || run.phase === 'running') return run;
+  return { ...run, change: { ...others, storedPayload: { id: 'evicted', bytes } } };
 }
 
 /** Like `completePayload`, for a follow-up of the job `uid`, whose run does not exist yet. */

@@ -12,6 +12,7 @@ import { unreachable } from '../../../base/errors.ts';
 import { jobNamed } from '../core/apply-context.ts';
 import { storedResponse } from '../core/idempotency.ts';
 import type { State } from '../core/state.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { DesiredJob, Intent, WriteCall } from '../model/intent.ts';
 import { type ClusterShortage, shortageText } from '../model/meta-fields.ts';
 
@@ -22,6 +23,11 @@ export function setShortage(state: State, found: ClusterShortage | null): void {
 
 export function isDiskScarce({ meta }: Pick<State, 'meta'>): boolean {
   return meta.shortage?.isScarce === true;
+}
+
+/** Whether retention and purges remove more than usual, because disk space is low. */
+export function isFreeingSpace(state: State): boolean {
+  return state.meta.shortage !== undefined && hasFeature(state, 'freeing-space');
 }
 
 /** Returns why the request is refused, or null if it is accepted. */

@@ -138,6 +138,8 @@ export interface QueuePurge extends Attributed {
   readonly cancelled: number;
   /** The scan position, as `<index> <entry>`; null when the purge is done. */
   readonly cursor: string | null;
+  /** It was requested while disk space was low. */
+  readonly evictsPayloads?: true;
 }
 
 export interface Quarantine {

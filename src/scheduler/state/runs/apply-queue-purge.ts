@@ -21,6 +21,8 @@ import {
 } from '../core/apply-context.ts';
 import { isPurged, listAsPurging, PURGES_MAX, unlistIfDone } from '../core/purged-runs.ts';
 import { containUnlessSuspended, refusedByQuarantine } from '../core/quarantine.ts';
+import { withEvictedPayload } from '../events/stored-payloads.ts';
+import { isFreeingSpace } from '../limits/backpressure.ts';
 import { keys } from '../model/row-keys.ts';
 import { runCounts } from '../model/run-counts.ts';
 import { partsOfTimer, waitIdOfEntry } from '../model/run-index.ts';
@@ -53,6 +55,7 @@ export function purgeQueue(
     ...{ index, sinceMs: loggedMs, only, runs: sizeOfBacklog(runCounts(status), only), cancelled: 0 },
     lastGroup: groupOf({ createdMs: status.groupMs, ordinal: status.groupOrdinal }),
     cursor: only === 'delayed' ? 'timers ' : 'runs ',
+    ...((isFreeingSpace(state) || earlier?.evictsPayloads) && { evictsPayloads: true }),
     ...signature,
   };
   patchStatus(state, row.uid, { purge });
@@ -83,7 +86,9 @@ export function cancelIfPurged(applying: ApplyContext, run: RunRow): boolean {
   const [uid] = partsOfRun(run.id);
   const purge = statusRow(state, uid).purge as QueuePurge;
   patchStatus(state, uid, { purge: { ...purge, cancelled: purge.cancelled + 1 } });
-  cancelActiveRun(applying, purge.by === undefined ? run : { ...run, stoppedBy: purge.by });
+  // A cancellation writes the run's row again, so with its payload a purge would need space instead of freeing it.
+  const kept = purge.evictsPayloads || isFreeingSpace(state) ? withEvictedPayload(run) : run;
+  cancelActiveRun(applying, purge.by === undefined ? kept : { ...kept, stoppedBy: purge.by });
   return true;
 }
 

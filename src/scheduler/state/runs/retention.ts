@@ -23,6 +23,7 @@ import {
   removeFailure,
 } from '../failures/kept-failures.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge } from '../history/large-run.ts';
+import { isFreeingSpace } from '../limits/backpressure.ts';
 import type { FailureRow } from '../model/failure-rows.ts';
 import { type KeyOfKind, keys } from '../model/row-keys.ts';
 import { type JobRow, NEVER_MS, type PurgeRow } from '../model/rows.ts';
@@ -244,19 +245,36 @@ export function scheduleRetention(
 ): void {
   const { state, loggedMs } = applying;
   const { retentionMs } = status;
-  const dueMs = nextExpiryMs(state, row, status);
+  const soonestMs = Math.min(nextExpiryMs(state, row, status), ageExpiryMs(state, row, status));
+  const dueMs = soonestMs < NEVER_MS ? soonestMs : null;
   if (dueMs === null ? retentionMs !== null : retentionMs === null || Math.max(dueMs, loggedMs) < retentionMs)
     setRetentionTimer(applying, row.uid, dueMs === null ? null : Math.max(dueMs, loggedMs));
 }
 
-function nextExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): number | null {
+/** `keep_runs_for` is normally applied when the next run ends, but on a full disk there may be no next run. */
+function ageExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): number {
+  if (job.keepRunsForMs === null || !isFreeingSpace(state)) return NEVER_MS;
+  const { finishedFirst, finishedNext, failedFirst, failedNext } = status;
+  const end = finishedNext - finishedFirst > 1 ? oldestOf(state, uid, status).end : undefined;
+  const failed = failedFirst < failedNext ? listedRun(state, uid, keys.failed(uid, failedFirst)) : undefined;
+  const afterMs = job.keepRunsForMs + 1 + slackMs(job.keepRunsForMs);
+  return Math.min(
+    Math.max((end?.finishedMs ?? NEVER_MS) + afterMs, resultUntilMs(job, status, end)),
+    (failed?.finishedMs ?? NEVER_MS) + afterMs,
+  );
+}
+
+function slackMs(forMs: number): number {
+  return Math.min(SLACK_MS, Math.floor(SLACK_SHARE * forMs));
+}
+
+function nextExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): number {
   const { finishedFirst, finishedNext, failedFirst, failedNext, oldestFailure, failedRuns } = status;
   const finished = finishedNext - finishedFirst;
   const isExcess = finished > Math.max(job.keepRuns, job.keepResults) || failedNext - failedFirst > job.keepRuns;
   if (isExcess || failedRuns - status.interruptedRuns > job.keepFailures) return 0;
-  if (finished <= job.keepRuns && oldestFailure === null) return null;
+  if (finished <= job.keepRuns && oldestFailure === null) return NEVER_MS;
   const { resultsForMs } = retentionPolicy(job);
-  const slackMs = (forMs: number): number => Math.min(SLACK_MS, Math.floor(SLACK_SHARE * forMs));
   const next = keptFailure(state, uid, status, afterInterrupted(state, uid, status));
   if (next?.isInterrupted === true) return 0;
   const expiryMs = (failure: FailureRow | undefined): number => {
@@ -265,12 +283,11 @@ function nextExpiryMs(state: State, { uid, job }: JobRow, status: StatusRow): nu
     return failure.atMs + forMs + slackMs(forMs);
   };
   const result = () => oldestOf(state, uid, status).end;
-  const dueMs = Math.min(
+  return Math.min(
     expiryMs(keptFailure(state, uid, status, oldestFailure)),
     expiryMs(next),
     finished <= job.keepRuns ? NEVER_MS : resultUntilMs(job, status, result()) + slackMs(resultsForMs),
   );
-  return dueMs < NEVER_MS ? dueMs : null;
 }
 
 /** Drops what has expired. If the entry's budget runs out first, the timer fires again at once. */

@@ -1,7 +1,9 @@
 /** Backpressure on low disk space. A `Shortage` with `isScarce` is critical. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { RunRow } from '../../../../src/scheduler/state/model/run-row.ts';
 import type { Shortage } from '../../../../src/store/disk-space.ts';
+import { checkState } from '../../invariants.ts';
 import { makeJob, SECOND_MS } from '../../machine.ts';
 import { put, Server } from '../../server.ts';
 
@@ -126,4 +128,57 @@ test('a run is rejected if all matching nodes have full disks, and the error lis
 
   assert.match(messages[0] ?? '', /^job 'job': the live nodes that match take no work, .* full: make room on a1$/);
   assert.match(messages[1] ?? '', /^job 'other': no live node matches its tags/);
+});
+
+const PAYLOAD = JSON.stringify('x'.repeat(1_000));
+const PURGE = { type: 'purge-queue', name: 'job', only: null } as const;
+const QUEUE = { schedule: '@manually', executor: 'worker', executorConfig: {} } as const;
+
+function setupBacklog(count: number): Server {
+  const server = setup();
+  put(server, QUEUE);
+  for (let run = 0; run < count; run += 1)
+    errorCode(server, { type: 'run-job', name: 'job', change: { payload: PAYLOAD } });
+  assert.equal(storedRuns(server).length, count);
+  return server;
+}
+
+function storedRuns({ machine }: Server): RunRow[] {
+  return [...machine.rows().values()].filter((row) => row.type === 'run');
+}
+
+for (const retention of [{ keepRuns: 1 }, { keepRunsForMs: 2 * SECOND_MS }]) {
+  test(`on critically low disk space, ${JSON.stringify(retention)} removes runs although no run ends`, () => {
+    const server = setupBacklog(10);
+    errorCode(server, PURGE);
+    advanceWith(server, CRITICAL);
+    assert.deepEqual(
+      storedRuns(server).map(({ change }) => change?.payload),
+      Array(10).fill(PAYLOAD),
+    );
+
+    put(server, { ...QUEUE, ...retention });
+    advanceWith(server, CRITICAL, 3 * SECOND_MS);
+
+    assert.equal(storedRuns(server).length, 1);
+    checkState(server.machine);
+  });
+}
+
+test('a purge on low disk space deletes the payloads, and its runs cannot run again without them', () => {
+  const server = setupBacklog(100);
+  advanceWith(server, CRITICAL);
+
+  errorCode(server, PURGE);
+  advanceWith(server, null, 2 * SECOND_MS);
+
+  const change = { storedPayload: { id: 'evicted', bytes: PAYLOAD.length } };
+  assert.deepEqual(
+    storedRuns(server).map((run) => [run.phase, run.change]),
+    Array(100).fill(['cancelled', change]),
+  );
+  checkState(server.machine);
+  const responses = server.submit({ type: 'run-job', name: 'job', change });
+  server.advance(0);
+  assert.match(JSON.stringify(responses), /the payload of the run was deleted/);
 });

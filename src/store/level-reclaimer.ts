@@ -1,0 +1,173 @@
+/**
+ * Returns the space of deleted rows to the file system. LevelDB compacts only as data arrives, and a deletion adds almost none.
+ *
+ * The first and last key of each table file are a sample of its rows: if they were deleted or overwritten, the file is
+ * probably garbage. So writes need no bookkeeping, and a restart loses nothing. One step compacts the files that hold one
+ * such key, on LevelDB's own thread, and only if the disk has space for the result.
+ */
+import { readdir } from 'node:fs/promises';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { ClassicLevel } from 'classic-level';
+import { trackNativeWork } from '../base/process/system-native-work.ts';
+import type { Write } from './storage.ts';
+import { hasOpenSnapshots } from './system-level-handles.ts';
+import {
+  bytesOf,
+  GARBAGE_BYTES_MIN,
+  isUnmerged,
+  parseTableFiles,
+  splitKeys,
+  stepBytes,
+  type TableFile,
+  toleratedBytes,
+} from './table-files.ts';
+
+export interface ReclaimOptions {
+  readonly freeBytes: () => Promise<number>;
+  /** The time between checks for garbage. Default 10 s. */
+  readonly intervalMs?: number;
+}
+
+export interface ReclaimedStore {
+  /** Throws once the store has failed or is closing. */
+  readonly level: () => ClassicLevel<string, Uint8Array>;
+  /** Writes the keys' current values, or their deletions, again. */
+  readonly rewrite: (keys: readonly string[]) => Promise<void>;
+}
+
+const INTERVAL_MS = 10_000;
+/** A store is busy if it gets this many writes between two checks. A large row counts as several. */
+const BUSY_WRITES = 2_000;
+const BYTES_PER_WRITE = 2_048;
+const SAMPLED_FILES = 32;
+const SAMPLED_ROWS = 100;
+const SAMPLED_BYTES = 128 * 1024;
+/** LevelDB measures a range in whole blocks of each level. */
+const BLOCK_SLACK_BYTES = 32 * 1024;
+/** A step creates files with other outer keys, which the next round examines. */
+const ROUNDS_MAX = 5;
+/** Stays free during a step, for the node's other writes. */
+const RESERVED_BYTES = 4 * 2 ** 20;
+const UNCACHED = { fillCache: false } as const;
+
+export class Reclaimer {
+  readonly #store: ReclaimedStore;
+  readonly #freeBytes: () => Promise<number>;
+  readonly #timer: NodeJS.Timeout;
+  #writes = 0;
+  #checks = 0;
+  #isChecking = false;
+
+  constructor(store: ReclaimedStore, { freeBytes, intervalMs = INTERVAL_MS }: ReclaimOptions) {
+    this.#store = store;
+    this.#freeBytes = freeBytes;
+    this.#timer = setInterval(() => void this.#check(), intervalMs).unref();
+  }
+
+  countWrites(writes: readonly Write[]): void {
+    if (this.#writes >= BUSY_WRITES) return;
+    for (const write of writes) this.#writes += 1 + (write.type === 'put' ? write.value.length / BYTES_PER_WRITE : 0);
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  async #check(): Promise<void> {
+    const isBusy = this.#writes >= BUSY_WRITES;
+    this.#writes = 0;
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    try {
+      if (await this.#isDue(isBusy)) for (let round = 0; round < ROUNDS_MAX && (await this.#round()); ) round += 1;
+      else if (!isBusy) await this.#removeObsoleteFiles();
+    } catch {
+      // The store is closing, or the disk is failing, which stops the node on its next write.
+    } finally {
+      this.#isChecking = false;
+    }
+  }
+
+  async #isDue(isBusy: boolean): Promise<boolean> {
+    const files = this.#files();
+    const sizeBytes = bytesOf(files);
+    if (sizeBytes < GARBAGE_BYTES_MIN) return false;
+    const tolerated = toleratedBytes(sizeBytes, await this.#freeBytes(), isBusy);
+    if (sizeBytes < tolerated || hasOpenSnapshots()) return false;
+    const stride = Math.ceil(files.length / SAMPLED_FILES);
+    const offset = this.#checks++ % stride;
+    let garbageBytes = 0;
+    for (const file of files.filter((_, at) => at % stride === offset))
+      garbageBytes += (stride * file.bytes * (await this.#suspectKeys(file)).length) / 2;
+    return garbageBytes >= tolerated;
+  }
+
+  /** Compacts each suspect file that is still there when its turn comes. Returns whether to continue. */
+  async #round(): Promise<boolean> {
+    const before = this.#files();
+    let files = before;
+    for (const file of before) {
+      const [key] = await this.#suspectKeys(file);
+      if (key === undefined || !files.some(({ first, last }) => first === key || last === key)) continue;
+      // A snapshot still needs the deleted rows, so a compaction would only copy them.
+      if (!(await this.#fits(stepBytes(this.#files()))) || hasOpenSnapshots()) return false;
+      const startMs = performance.now();
+      // LevelDB rewrites a file of the last level only to merge a newer version of a key into it.
+      await this.#store.rewrite([key, ...splitKeys(this.#files())]);
+      await trackNativeWork(this.#store.level().compactRange(key, key));
+      // Leave half of the time to LevelDB's own compactions, which writes may wait for.
+      await pause(performance.now() - startMs, undefined, { ref: false });
+      files = this.#files();
+    }
+    return bytesOf(before) - bytesOf(files) >= GARBAGE_BYTES_MIN;
+  }
+
+  /** Each returned key stands for half of the file. */
+  async #suspectKeys(file: TableFile): Promise<readonly string[]> {
+    const keys = [file.first, file.last];
+    if (isUnmerged(file)) return keys;
+    const values = await trackNativeWork(this.#store.level().getMany(keys, UNCACHED));
+    const deleted = keys.filter((_, at) => values[at] === undefined);
+    return deleted.length === 0 && (await this.#isBloated(file)) ? keys : deleted;
+  }
+
+  /** Whether the file's first rows take much more space than their current values, as after they were overwritten. */
+  async #isBloated({ first, last }: TableFile): Promise<boolean> {
+    const iterator = this.#store
+      .level()
+      .iterator({ ...UNCACHED, gte: first, lte: last, highWaterMarkBytes: SAMPLED_BYTES });
+    const rows = await trackNativeWork(iterator.nextv(SAMPLED_ROWS).finally(() => iterator.close()));
+    const liveBytes = rows.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
+    const storedBytes = await trackNativeWork(this.#store.level().approximateSize(first, rows.at(-1)?.[0] ?? first));
+    return storedBytes > 1.25 * liveBytes + BLOCK_SLACK_BYTES;
+  }
+
+  /** A compaction also flushes the write buffer. Beyond that it writes live rows, which may be far less than `bytes`. */
+  async #fits(bytes: number): Promise<boolean> {
+    const bufferBytes = Number(this.#store.level().getProperty('leveldb.approximate-memory-usage'));
+    let leftBytes = (await this.#freeBytes()) - bufferBytes - RESERVED_BYTES;
+    if (bytes <= leftBytes) return true;
+    const iterator = this.#store.level().iterator(UNCACHED);
+    try {
+      while (leftBytes > 0) {
+        const rows = await trackNativeWork(iterator.nextv(1_000));
+        if (rows.length === 0) return true;
+        for (const [key, value] of rows) leftBytes -= key.length + value.length;
+      }
+      return false;
+    } finally {
+      await iterator.close();
+    }
+  }
+
+  /** Files that were being read when a compaction replaced them stay until the next one, which may be of no key. */
+  async #removeObsoleteFiles(): Promise<void> {
+    const names = await readdir(this.#store.level().location);
+    if (names.filter((name) => name.endsWith('.ldb')).length <= this.#files().length || hasOpenSnapshots()) return;
+    if (await this.#fits(0)) await trackNativeWork(this.#store.level().compactRange('\0', '\0'));
+  }
+
+  #files(): readonly TableFile[] {
+    return parseTableFiles(this.#store.level().getProperty('leveldb.sstables'));
+  }
+}

@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { openLevelStorage } from '../../src/store/level-storage.ts';
+import type { Write } from '../../src/store/storage.ts';
+import { sizeOfFolder } from '../../src/store/system-disk-space.ts';
+import { parseTableFiles, splitKeys, toleratedBytes } from '../../src/store/table-files.ts';
+import { until } from '../helpers/dev-node.ts';
+import { ALL, put, scan, scanKeys, write } from '../suites/storage-calls.ts';
+
+const MIB = 2 ** 20;
+const KEYS = Array.from({ length: 600 }, (_, number) => `run/${1_000 + number}`);
+const DELETIONS = KEYS.map((key): Write => ({ type: 'delete', key }));
+
+/** Writes 12 MB between two small rows, then `last`, and opens the store again. */
+async function setup(context: TestContext, last: readonly Write[]) {
+  const path = await mkdtemp(join(tmpdir(), 'carillon-reclaim-'));
+  const earlier = await openLevelStorage(path, MIB);
+  for (let from = 0; from < KEYS.length; from += 100) {
+    const rows = KEYS.slice(from, from + 100).map((key): Write => ({ type: 'put', key, value: randomBytes(20_000) }));
+    await write(earlier, ...rows);
+  }
+  await write(earlier, put('a', '1'), put('z', '2'), ...last);
+  await earlier.close();
+  const disk = { freeBytes: 20 * MIB, measurements: 0 };
+  const freeBytes = async (): Promise<number> => {
+    disk.measurements += 1;
+    return disk.freeBytes;
+  };
+  const storage = await openLevelStorage(path, MIB, { freeBytes, intervalMs: 5 });
+  context.after(() => storage.close().then(() => rm(path, { recursive: true })));
+  return {
+    storage,
+    disk,
+    untilFreed: () => until('the space is free', async () => (await sizeOfFolder(path)) < 2 * MIB || undefined),
+    async assertNotFreed() {
+      await until('garbage was looked for', async () => disk.measurements >= 10 || undefined);
+      assert.ok((await sizeOfFolder(path)) > 6 * MIB);
+    },
+  };
+}
+
+test('an idle store frees the space of rows deleted before a restart, once a step fits on the disk', async (context) => {
+  const { storage, disk, untilFreed, assertNotFreed } = await setup(context, DELETIONS);
+  disk.freeBytes = MIB;
+  storage.startReclaiming?.();
+  await assertNotFreed();
+
+  disk.freeBytes = 8 * MIB;
+
+  await untilFreed();
+  assert.deepEqual(await scan(storage, ALL), ['a=1', 'z=2']);
+});
+
+test('a store frees the space of rows that were replaced with small ones', async (context) => {
+  const { storage, untilFreed } = await setup(context, []);
+
+  await write(storage, ...KEYS.map((key) => put(key, 'small')));
+
+  await untilFreed();
+  assert.deepEqual(await scan(storage, ALL), ['a=1', ...KEYS.map((key) => `${key}=small`), 'z=2']);
+});
+
+test('rows deleted during a snapshot are freed after it has closed', async (context) => {
+  const { storage, untilFreed, assertNotFreed } = await setup(context, []);
+  const snapshot = storage.snapshot();
+  await write(storage, ...DELETIONS);
+  await assertNotFreed();
+  assert.deepEqual(await scanKeys(snapshot, ALL), ['a', ...KEYS, 'z']);
+
+  snapshot.close();
+
+  await untilFreed();
+});
+
+test('a busy store tolerates more garbage than an idle one, and both less on a full disk', () => {
+  const toleratedMib = (freeMib: number): number[] =>
+    [true, false].map((isBusy) => toleratedBytes(1_000 * MIB, freeMib * MIB, isBusy) / MIB);
+
+  assert.deepEqual([...toleratedMib(100_000), ...toleratedMib(100)], [500, 100, 50, 5]);
+});
+
+test('a key is split only if neighbouring files of one level share it', () => {
+  const lines = [
+    ...['--- level 0 ---', '--- level 1 ---', " 7:10['a' @ 1 : 1 .. 'b' @ 9 : 0]", " 8:20['b' @ 2 : 1 .. 'c' @ 8 : 1]"],
+    ...['--- level 2 ---', " 3:30['c' @ 3 : 1 .. 'd' @ 4 : 1]"],
+  ];
+
+  assert.deepEqual(splitKeys(parseTableFiles(lines.join('\n'))), ['b']);
+});
