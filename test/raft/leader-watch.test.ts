@@ -221,6 +221,32 @@ test(`with unreachability hints, 95% of failovers take less than 600 ms, ${SEEDS
   assert(quantile(1) < 900, report);
 });
 
+test('with a round trip of 150 ms, a failover of three servers takes a single election', async () => {
+  const elections: number[] = [];
+  for (let seed = 1; seed <= 20; seed += 1) {
+    const world = new World({ seed, voters: 3, writeDelayMsMax: 4, hintDelayMsMax: 22 });
+    const transmit = world.transmit.bind(world);
+    for (const node of world.nodes) {
+      await node.start();
+      world.advance(world.random() * 100);
+    }
+    const leader = world.electLeader();
+    world.transmit = (from, to, channel, body) => {
+      const bytes = Uint8Array.from(body);
+      world.clock.after(75, () =>
+        from === leader.name && !leader.isUp ? undefined : transmit(from, to, channel, bytes),
+      );
+    };
+    world.advance(1_000);
+    const term = leader.role?.term ?? 0;
+
+    leader.crash();
+    elections.push((world.electLeader().role?.term ?? 0) - term);
+  }
+
+  assert.deepEqual(elections, Array(20).fill(1));
+});
+
 /** Crashes the leader of three or five staggered servers, idle or under load, and returns the failover time. */
 async function measureFailover(seed: number): Promise<number> {
   const random = seededRandom(seed * 104_729);

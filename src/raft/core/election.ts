@@ -56,6 +56,10 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
     state.electionElapsed = 0;
     state.vote = message.from;
   }
+  // On a slow network pre-votes overlap, and both servers would win theirs and then split the vote. The one with the
+  // higher ID withdraws its own pre-vote for this round.
+  if (isGranted && message.isPreVote && state.role === 'pre-candidate' && message.from < state.id)
+    state.votes.set(state.id, false);
   answerVote(state, message, isGranted);
 }
 

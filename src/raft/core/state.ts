@@ -226,6 +226,8 @@ export class RaftState {
     this.#reset(this.term + 1);
     this.vote = this.id;
     this.role = 'candidate';
+    // A fast retry must not discard votes that are still on their way from another region.
+    if (this.fastElections > 0) this.electionTimeout += 1;
   }
 
   becomeLeader(): void {
