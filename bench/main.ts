@@ -8,6 +8,7 @@ import { bulk } from './bulk.ts';
 import { startCluster } from './cluster.ts';
 import { codePath } from './code-path.ts';
 import { cost } from './cost.ts';
+import { DISTANCE_LOADS, distance } from './distance/distance.ts';
 import { DKRON_LOADS, DKRON_SIDES, dkron } from './dkron/dkron.ts';
 import { ENCRYPTION_TARGETS, encryption } from './encryption.ts';
 import { entries } from './entries.ts';
@@ -79,6 +80,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['queues', queues],
   ['production', production],
   ['soak', soak],
+  ['distance', distance],
   ['agents', agents],
   ['delayed', delayed],
   ['encryption', encryption],
@@ -89,8 +91,10 @@ const SYNC_MS = 500;
 const WAKE_UP_MS = 300;
 
 const { values, positionals } = readCommandLine();
-const progress = createProgress(process.stderr);
 const scale = readScale();
+const directory = resolve(values.out ?? join('bench', 'out'));
+await mkdir(directory, { recursive: true });
+const progress = createProgress(process.stderr, join(directory, 'results.log'));
 const urls = (values.url ?? '').split(',').filter((url) => url !== '');
 const isCluster = values.cluster === true;
 const context: BenchContext = {
@@ -141,8 +145,6 @@ const targets = [
 ];
 const selected = targets.filter((target) => sections.some(({ benchmark }) => benchmark === target.benchmark));
 const report = makeReport(machine, scale, sections, selected);
-const directory = resolve(values.out ?? join('bench', 'out'));
-await mkdir(directory, { recursive: true });
 await writeFile(join(directory, 'report.json'), `${JSON.stringify(report, null, 2)}\n`);
 await writeFile(join(directory, 'report.md'), writeMarkdown(report));
 process.stdout.write(writeMarkdown(report));
@@ -197,7 +199,12 @@ function readScale(): Scale {
   return {
     ...FULL_SCALE,
     sides,
-    loads: parseSelection('loads', values.loads, [...QUEUE_LOADS, ...PRODUCTION_LOADS, ...DKRON_LOADS]),
+    loads: parseSelection('loads', values.loads, [
+      ...QUEUE_LOADS,
+      ...PRODUCTION_LOADS,
+      ...DKRON_LOADS,
+      ...DISTANCE_LOADS,
+    ]),
     baselineDirectory: values.baseline === undefined ? null : resolve(values.baseline),
     keptResults: parseInteger('keep', values.keep, FULL_SCALE.keptResults, 10_000_000),
     loadSeconds: values.seconds === undefined ? null : seconds,

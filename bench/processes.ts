@@ -63,6 +63,16 @@ export function anonymousBytes(pid: number): number {
   }
 }
 
+/** Includes sockets and pipes. */
+export function openFiles(pid: number): number {
+  try {
+    return readdirSync(`/proc/${pid}/fd`).length;
+  } catch {
+    // The process has exited.
+    return 0;
+  }
+}
+
 export function residentBytes(pid: number): number {
   return readProcessInfo(pid)?.residentBytes ?? 0;
 }

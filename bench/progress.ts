@@ -1,4 +1,5 @@
 /** Prints progress to stderr: a single updating line on a terminal, otherwise one line per step. */
+import { appendFileSync } from 'node:fs';
 import type { Figure } from './figure.ts';
 import { writeLine } from './report.ts';
 
@@ -13,7 +14,8 @@ export interface Progress {
   done(): void;
 }
 
-export function createProgress(stream: NodeJS.WriteStream): Progress {
+/** Results are also appended to `resultsFile`, so that they survive a crash. */
+export function createProgress(stream: NodeJS.WriteStream, resultsFile?: string): Progress {
   let step = '';
   const startedAtMs = performance.now();
   const seconds = () => `${Math.round((performance.now() - startedAtMs) / 1_000)}s`.padStart(5);
@@ -32,6 +34,8 @@ export function createProgress(stream: NodeJS.WriteStream): Progress {
     },
     result(figure) {
       stream.write(`${stream.isTTY ? `\r${CLEAR_LINE}` : ''}${seconds()}    ${writeLine(figure)}\n`);
+      if (resultsFile !== undefined)
+        appendFileSync(resultsFile, `${new Date().toISOString()} ${figure.benchmark}: ${writeLine(figure)}\n`);
     },
     done() {
       if (stream.isTTY) stream.write(`\r${CLEAR_LINE}`);

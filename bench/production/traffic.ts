@@ -32,6 +32,8 @@ export class Traffic {
   /** Time from the call to its response, and to the handler's start. Replace them to begin a new interval. */
   enqueues = new Latencies();
   starts = new Latencies();
+  /** When the most recent of the acknowledged enqueues was called. */
+  lastAcceptedCallMs = 0;
   readonly #endpoint: Endpoint;
   readonly #workload: Workload;
   readonly #names: readonly string[];
@@ -111,6 +113,7 @@ export class Traffic {
       await this.#queues[run % this.#queues.length]?.submit(payload);
       this.enqueues.add(nowMs() - payload.submittedMs);
       this.ledger.accept(run);
+      this.lastAcceptedCallMs = Math.max(this.lastAcceptedCallMs, payload.submittedMs);
     } catch (error) {
       this.ledger.reject((error as { readonly code?: string }).code ?? 'unknown');
     }
