@@ -16,6 +16,7 @@ export async function runCommand(version: string): Promise<void> {
     execUnderInit();
     execWithMemorySettings();
     compileEarly();
+    (await import('../startup/phases.ts')).phases.starting('its code to load');
   }
   const program = new Command('carillon')
     .description('A highly available job scheduler and queue.')

@@ -7,7 +7,6 @@ import type { ActorRef } from '../actors/actor.ts';
 import { askPromise } from '../actors/ask.ts';
 import { WorkerThread } from '../actors/worker-thread.ts';
 import type { LogLevel } from '../base/log/pino-log.ts';
-import { warnIfSlow } from '../base/log/slow-start.ts';
 import { mergePromTexts } from '../base/metrics/prom-metrics.ts';
 import { untilNoNativeWork } from '../base/process/system-native-work.ts';
 import type { NatsSteering } from '../cluster/nats/nats-endpoint.ts';
@@ -70,7 +69,7 @@ export function consensusThread(options: {
         onStopProcess: options.onStopProcess,
         startDeadlineMs: START_DEADLINE_MS,
       });
-      await warnIfSlow(system, 'its log and state to load', thread.start());
+      await thread.start();
       control = thread.link.ref('thread');
       metrics = thread.link.ref('metrics');
       const reader = await openReader(options);

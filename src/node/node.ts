@@ -69,6 +69,8 @@ export interface ServerCode {
 
 /** `code` is required for a server. */
 export async function startNode(config: NodeConfig, platform: Platform, code?: ServerCode): Promise<RunningNode> {
+  const { phases } = platform;
+  phases?.starting('its data directory');
   const self = await loadIdentity(config, platform);
   const { disk, clock, random, metrics, turns, executors, onStopProcess } = platform;
   const log = platform.log.with({ node: config.nodeName });
@@ -107,6 +109,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     // A standalone node need not wait for a leader before resuming attempts: no other node can retry them.
     leaderReachable: transport === null ? undefined : consensusStarting,
   });
+  phases?.starting(isServer ? 'its log and state to load' : 'its stored attempts to load');
   const work = await awaitWork(starting, consensusStarting);
   if (server !== null) {
     server.output = work.output;
@@ -141,10 +144,14 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     async stop() {
       backend?.close();
       work.workers?.close();
+      phases?.stopping('its log and state to close');
       await consensus?.stop();
       system.stopAll();
+      phases?.stopping('its NATS connections to close');
       await transport?.close();
+      phases?.stopping('its executors to close');
       for (const executor of new Set(executors.values())) await executor.close();
+      phases?.stopping('its data directory to close');
       await disk.close();
     },
   };

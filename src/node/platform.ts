@@ -54,6 +54,8 @@ export interface NodeConfig {
 }
 
 export interface Platform {
+  /** Receives what the node is waiting for while it starts and stops. */
+  readonly phases?: { starting(what: string): void; stopping(what: string): void };
   readonly clock: Clock;
   readonly random: Random;
   readonly turns: Turns;

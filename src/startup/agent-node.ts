@@ -19,6 +19,7 @@ import { ownHost } from './nats/own-address.ts';
 import { createExecutors } from './node-executors.ts';
 import { advertisedAddress, clusterSecretKey, mint } from './node-parts.ts';
 import { basicReport, joinSurveys } from './node-survey.ts';
+import { phases } from './phases.ts';
 
 const GRACE_MS = 1_000;
 const INSPECT_MS = 2_000;
@@ -47,6 +48,7 @@ async function runAgent(
   const { plainLog, log, stop, renewal, metrics, onStopProcess } = shared;
   const { apiToken, certificate } = renewal;
   const probing = { nodeName, apiToken, certificate, log, metrics };
+  phases.starting('its HTTP port');
   const waiting =
     settings.http === null
       ? null
@@ -57,12 +59,14 @@ async function runAgent(
   const door = withPeerAddresses(secrets.nats, peers);
   const member = await joinAsMember({ settings, secrets, door, peers, isServer: false, log, metrics, ...hooks });
   if (member === null) {
+    phases.stopping('its client connections to close');
     await waiting?.close();
     return null;
   }
   waiting?.setReason('it has found its cluster, and is opening its store');
   const { directory, disk, natsAccess, natsHealth } = member;
   const clock = new SystemClock();
+  phases.starting('the lookup of its own address');
   const host = waiting !== null && settings.join.length > 0 ? await ownHost(settings, door.servers) : undefined;
   const address = waiting === null ? '' : advertisedAddress(settings, waiting.address, host);
   const secretKey = clusterSecretKey(secrets);
@@ -91,6 +95,7 @@ async function runAgent(
       ...createExecutors(settings, version, log, directory),
       ...(secretKey === undefined ? {} : { secretBox: secretKey.box }),
       mint,
+      phases,
       connect: (self) => openWorkTransport(natsAccess, self, { clock, log, metrics }, { ...member, hearsAll: false }),
       servers: () => member.presence.identity.voters ?? member.formation.voters,
       onStopProcess,
@@ -128,6 +133,7 @@ async function runAgent(
     presenceCheck(member),
     { name: 'links', isOk: true, detail: member.presence.links?.problems[0]?.detail ?? '' },
   ];
+  phases.starting('its HTTP port');
   const http =
     waiting === null
       ? null
@@ -147,15 +153,20 @@ async function runAgent(
     if (isReplaced) log.warn('the cluster was restored or recovered: this agent restarts to join it');
     isDraining = true;
     pollTimer.cancel();
+    if (isReplaced) phases.stopping('running jobs');
     await (isReplaced ? node.drain(settings.drainMs, undefined, true) : stop.drain(node));
+    phases.stopping('its client connections to close');
     await http?.close(GRACE_MS);
+    phases.stopping('its background tasks to end');
     await endPushing();
     await keyRenewal?.close();
     await node.stop();
+    phases.stopping('its NATS connections to close');
     await member.close();
     if (isReplaced) await (await runAgent(loaded, version, shared))?.ended;
     else log.info('agent has stopped');
   };
+  phases.end();
   const ended = Promise.race([stop.asked, replaced]).then((cause) => close(cause === 'replaced'));
   return { url, address, directory, nats: member.connection.server, ended };
 }

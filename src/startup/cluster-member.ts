@@ -29,6 +29,7 @@ import { NatsMesh } from './nats/nats-mesh.ts';
 import type { NatsPeers } from './nats/nats-peers.ts';
 import type { OwnAddress } from './nats/own-address.ts';
 import { mint, type StopProcess } from './node-parts.ts';
+import { phases } from './phases.ts';
 import type { Secrets } from './secrets.ts';
 import type { NodeSettings } from './settings/table.ts';
 
@@ -68,6 +69,8 @@ export interface JoinOptions {
   readonly metrics: Metrics;
   readonly onStopProcess: StopProcess;
   readonly stopAsked: Promise<void>;
+  /** Only a running node can drain the frozen server's attempts, so a signal ends the wait but not the start-up. */
+  readonly hasPredecessor?: boolean;
   /** Called with what the node is waiting for. `isAlone` means that no other server could answer clients. */
   readonly onWaiting: (reason: string, isAlone: boolean) => void;
 }
@@ -76,6 +79,7 @@ export interface JoinOptions {
 export async function joinAsMember(options: JoinOptions): Promise<Member | null> {
   const { settings, secrets, door, peers, isServer, log, stopAsked } = options;
   const directory = resolve(settings.dataDir);
+  phases.starting('its data directory');
   const disk = await openSystemDisk(directory);
   const stopping = new AbortController();
   void stopAsked.then(() => stopping.abort(STOPPED));
@@ -83,6 +87,7 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
   try {
     const identity = await openIdentity(disk, { clusterName: settings.cluster, nodeName: settings.nodeName, mint });
     const onWaiting = (reason: string): void => options.onWaiting(reason, true);
+    if (!isServer) phases.starting('a server to admit this agent');
     const { clusterKey } = secrets;
     const token = isServer ? undefined : await currentJoinToken(options);
     const joining = { files: disk, identity, token, clusterKey, door, log, signal, onWaiting };
@@ -113,7 +118,14 @@ async function findCluster(
   signal: AbortSignal,
 ): Promise<Member> {
   const { settings, secrets, peers, own, agents, log, isServer, metrics, onStopProcess } = options;
-  const { onWaiting, onFresh = () => {} } = options;
+  const { hasPredecessor = false, onFresh = () => {} } = options;
+  const enterPhase = (): void => phases.starting('NATS and the other nodes');
+  enterPhase();
+  const onWaiting: JoinOptions['onWaiting'] = (reason, isAlone) => {
+    // Postpones the slow-start warning while a more precise reason is being logged.
+    enterPhase();
+    options.onWaiting(reason, isAlone);
+  };
   const clock = new SystemClock();
   const natsHealth = new NatsHealth();
   const surroundings = {
@@ -178,6 +190,7 @@ async function findCluster(
       log,
       mint,
       signal,
+      wasRunning: hasPredecessor,
       onWaiting,
       onMustStop: (error) => onStopProcess(error, 'presence'),
       // Records a peer's boot number (its start count), after which messages from its earlier processes are dropped. It

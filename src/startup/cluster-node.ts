@@ -26,6 +26,7 @@ export function initProcess(
   loaded: LoadedConfig,
   version: string,
   load: () => Promise<LoadedConfig>,
+  inheritedStop?: StopSignals,
 ) {
   const { settings, secrets } = loaded;
   // `plainLog` lacks the node name, because `startNode` adds it.
@@ -34,7 +35,7 @@ export function initProcess(
   log.info(`${kind} starts`, { version, cluster: settings.cluster, pid: process.pid });
   for (const warning of secrets.warnings) log.warn(warning);
   logProxy(log);
-  const stop = new StopSignals(settings.drainMs, log);
+  const stop = inheritedStop ?? new StopSignals(settings.drainMs, log);
   const renewal = new ConfigReloader(load, loaded, log);
   const metrics = createPromMetrics({ process: true });
   renewal.certificate?.watch(metrics);

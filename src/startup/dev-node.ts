@@ -8,10 +8,9 @@ import { createHttpTransport } from '../api/transports/fastify-http.ts';
 import { parseNatsAddress } from '../api/transports/nats-address.ts';
 import { CodedError, type ErrorCode } from '../base/errors.ts';
 import { createPinoLog } from '../base/log/pino-log.ts';
-import { warnIfSlow } from '../base/log/slow-start.ts';
 import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
 import { logProxy } from '../base/net/system-proxy-settings.ts';
-import { pauseFor, SystemClock } from '../base/system-clock.ts';
+import { pauseFor } from '../base/system-clock.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
 import { extraExecutors } from '../jobs/placement/node-executors.ts';
@@ -24,6 +23,7 @@ import type { DevNode } from './dev-banner.ts';
 import type { Predecessor } from './frozen-node.ts';
 import { type DevNats, startDevNats, temporaryDirectory } from './nats/dev-nats.ts';
 import { advertisedAddress, devSecretKey, nodeConfig, reserveAddress, stopProcessWith } from './node-parts.ts';
+import { phases } from './phases.ts';
 import type { LocalRequest } from './sample-jobs.ts';
 import type { Secrets } from './secrets.ts';
 import { startServing } from './serving-node.ts';
@@ -48,10 +48,12 @@ export async function startDevNode(
   const log = createPinoLog({ level: settings.logLevel });
   for (const warning of secrets.warnings) log.warn(warning);
   logProxy(log);
+  phases.starting('its HTTP port');
   const socket =
     predecessor === undefined ? await reserveSocket(settings.http) : inheritedServer(settings.http, predecessor);
-  const stop = new StopSignals(settings.drainMs, log);
+  const stop = predecessor?.stop ?? new StopSignals(settings.drainMs, log);
   const renewal = new ConfigReloader(load, loaded, log);
+  phases.starting('its data directory');
   const temporary = settings.dataDir === '' ? temporaryDirectory('carillon-dev-') : null;
   const directory = temporary?.path ?? resolve(settings.dataDir);
   const disk = await openSystemDisk(directory);
@@ -61,6 +63,7 @@ export async function startDevNode(
   startingNats.catch(() => {});
   const removeTemporary = async () => {
     if (temporary === null) return;
+    phases.stopping('its temporary directory to be removed');
     await rm(directory, { recursive: true, force: true });
     temporary.forget();
   };
@@ -68,6 +71,7 @@ export async function startDevNode(
     const options = { settings, version, log, stop, renewal, secrets, socket, directory, afterHttp, predecessor };
     const { close, ...urls } = await startOn(disk, startingNats, options);
     const startMs = Math.round(performance.now() - sinceMs);
+    phases.end();
     const ended = stop.asked.then(close).then(removeTemporary);
     return { ...urls, directory, isTemporary: temporary !== null, version, startMs, ended };
   } catch (error) {
@@ -109,7 +113,6 @@ type Started = Pick<DevNode, 'url' | 'natsUrl'> & { readonly close: () => Promis
 async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, options: StartOptions): Promise<Started> {
   const { settings, version, log, renewal, socket } = options;
   const metrics = createPromMetrics({ process: true });
-  const slow = { clock: new SystemClock({ unref: true }), log };
   const { apiToken, certificate } = renewal;
   certificate?.watch(metrics);
   const { node, backend, context, keepFresh } = await startServing({
@@ -126,20 +129,24 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, option
   const http = createHttpTransport({ context, nodeName: settings.nodeName, version, apiToken, certificate });
   let url: string;
   try {
+    phases.starting('its HTTP port');
     url = await socket.handOver(http);
-    await warnIfSlow(slow, 'its election as leader', waitUntilRunnable(backend, node));
+    phases.starting('its election as leader');
+    await waitUntilRunnable(backend, node);
   } catch (error) {
     await http.close(1_000);
     await node.stop();
     throw error;
   }
+  phases.starting('a response from its own API');
   await backend.refreshFacts();
   const endRefreshing = keepFresh(log);
-  const sample = options.afterHttp((request) => http.instance.inject(request));
-  await warnIfSlow(slow, 'a response from its own API', sample);
-  const nats = await warnIfSlow(slow, 'nats-server', startingNats);
+  await options.afterHttp((request) => http.instance.inject(request));
+  phases.starting('nats-server');
+  const nats = await startingNats;
   const natsUrl = nats?.url ?? (settings.natsUrl === '' ? null : settings.natsUrl);
   const door = natsEndpointOf(options, nats?.url);
+  phases.starting('its code to load');
   const service = door === null ? null : await startNatsApi(options, context, door);
   if (service === null) metrics.gauge('carillon_nats_connected', 0, { connection: 'api' });
   const { JobStreams } = await import('../api/streams/nats-streams.ts');
@@ -155,10 +162,13 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, option
     streams.stop();
     service?.setReady(false);
     await options.stop.drain(node);
+    phases.stopping('its client connections to close');
     // Close after the drain, so that clients waiting for a run get its result.
     await Promise.all([service?.stop(GRACE_MS), http.close(GRACE_MS)]);
+    phases.stopping('its background tasks to end');
     await endRefreshing();
     await node.stop();
+    phases.stopping('nats-server to exit');
     await nats?.stop();
   };
   return { url, natsUrl, close };

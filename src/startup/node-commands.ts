@@ -15,6 +15,7 @@ import { asDirectoryError, checkJobDirectory, ownershipWarning } from './directo
 import { NODE_EXIT_CODES } from './exit-codes.ts';
 import type { FrozenNodeOptions, Predecessor } from './frozen-node.ts';
 import { prepareJobUsers } from './job-users.ts';
+import { phases } from './phases.ts';
 import { isNewDirectory, type LocalRequest, putDemoJobs, putSampleJob } from './sample-jobs.ts';
 import { addSettingOptions, loadSettings, type NodeOptions } from './setting-options.ts';
 import type { NodeCommand } from './settings/definition.ts';
@@ -105,7 +106,7 @@ async function runServer(
     if ((await runCurrent(options.loaded)) === 'stopped') return;
   }
   const { runFrozenNode } = await import('./frozen-node.ts');
-  const switched = await runFrozenNode({ ...options, preload, log: createPinoLog({ level: logLevel }) });
+  const switched = await runFrozenNode({ ...options, preload, log: startupLog(logLevel) });
   if (switched !== null) await runCurrent(switched.loaded, switched.predecessor);
 }
 
@@ -129,15 +130,20 @@ function nodeCommand(
       let dataDir = '';
       try {
         const load = () => loadSettings<ServerSettings>(kind, options);
+        phases.starting('its settings and secret files');
         const loaded = await load();
         setProxy(readProxyConfig(loaded.settings, process.env));
         exportLogSettings(loaded.settings);
+        phases.log = startupLog(loaded.settings.logLevel);
+        phases.starting('the check of its directories and job users');
         checkJobDirectory(loaded.settings.jobDir);
         await prepareJobUsers(loaded.settings, (message) => startupLog(loaded.settings.logLevel).warn(message));
         dataDir = loaded.settings.dataDir;
         const warning = ownershipWarning(dataDir);
         if (warning !== undefined) startupLog(loaded.settings.logLevel).warn(warning);
+        phases.starting('its code to load');
         await start(loaded, load, options);
+        phases.stopping('its last connections and timers to close');
       } catch (thrown) {
         const error = asDirectoryError(thrown, dataDir);
         if (!(error instanceof CodedError)) throw error;

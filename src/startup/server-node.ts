@@ -47,6 +47,7 @@ import { openPeers, withPeerAddresses } from './nats/nats-peers.ts';
 import { OwnAddress } from './nats/own-address.ts';
 import { account } from './nats-logins.ts';
 import { advertisedAddress, clusterSecretKey } from './node-parts.ts';
+import { phases } from './phases.ts';
 import { startServing } from './serving-node.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 import { inheritedServer, openStartupServer, type Waiting } from './startup-server.ts';
@@ -67,22 +68,32 @@ export async function startServerNode(
 ): Promise<ClusterNode | null | 'format-1'> {
   const { settings, secrets } = loaded;
   const { nodeName } = settings;
-  const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess('server', loaded, version, load);
+  const { plainLog, log, stop, renewal, metrics, onStopProcess } = initProcess(
+    'server',
+    loaded,
+    version,
+    load,
+    predecessor?.stop,
+  );
   const { cluster } = settings;
   const { apiToken } = renewal;
   const peers = openPeers(settings);
   const publicUrl = (): string => renewal.post.publicUrl;
+  phases.starting('its certificate');
   const issued = await startClusterCertificate(settings, secrets.clusterKey, publicUrl, { log, metrics });
   const certificate = renewal.certificate ?? issued;
   const encryption = openNatsEncryption(settings, issued, secrets.authorities, log);
   const managed = { settings, secrets, apiToken, encryption, log, inherited: predecessor?.managedNats };
   const agents = admitsIdentities(settings) ? new KnownAgents() : undefined;
+  phases.starting('the built-in nats-server and its port');
   const nats = peers === null ? undefined : await startManagedNats({ ...managed, peers, agents });
+  phases.starting('the lookup of its own address');
   const own = nats === undefined ? undefined : await OwnAddress.find(settings, nats.port, peers?.addresses ?? []);
   const door = withPeerAddresses(secrets.nats, peers, own);
   const startNats = ({ context, ...rest }: Waiting) =>
     startWaitingNatsService({ door, cluster, version, ...rest, context: { ...context, operations: API } });
   const startup = { hasSso: loaded.sso !== undefined, nodeName, apiToken, certificate, log, metrics, startNats };
+  phases.starting('its HTTP port');
   const waiting =
     predecessor === undefined
       ? await openStartupServer(settings.http, startup)
@@ -98,8 +109,8 @@ export async function startServerNode(
       log,
       metrics,
       onStopProcess,
-      // Inherited attempts can be drained only by a running node.
-      stopAsked: predecessor === undefined ? stop.asked : new Promise(() => {}),
+      stopAsked: stop.asked,
+      hasPredecessor: predecessor !== undefined,
       onWaiting,
       onFresh,
     },
@@ -107,10 +118,12 @@ export async function startServerNode(
     agents,
   });
   if (member === null) {
+    phases.stopping('its client connections to close');
     await waiting.close();
     return null;
   }
   if (isNewInFormat1(member)) {
+    phases.starting('its connections to close, to continue in data format 1');
     await Promise.all([waiting.close(), member.close()]);
     await Promise.all([member.disk.close(), nats?.stop()]);
     renewal.close();
@@ -187,6 +200,7 @@ export async function startServerNode(
     },
   });
   const http = createHttpTransport({ context, nodeName, version, apiToken, certificate });
+  phases.starting('its HTTP port');
   const url = await waiting.handOver(http);
   const endRefreshing = keepFresh(log);
   const service = startNatsService({
@@ -248,6 +262,7 @@ export async function startServerNode(
       log,
     });
   const parts = { http, service, streams, node, member, gateway, endRefreshing, endWatching, endJobsWatch, stop, log };
+  phases.end();
   const ended = Promise.race([stop.asked, removed]).then(() => close(parts));
   const pin = issued !== null && certificate === issued ? { caPin: caPinOf(secrets.clusterKey) } : {};
   return { url, address, directory, nats: member.connection.server, ...pin, ended };
@@ -314,6 +329,8 @@ async function close(parts: {
   readonly endJobsWatch: () => Promise<void>;
 }): Promise<void> {
   const { node, service, http, member, log } = parts;
+  parts.stop.startDeadline();
+  phases.stopping('the leadership transfer');
   parts.endWatching();
   parts.streams.stop();
   service.setReady(false);
@@ -325,13 +342,16 @@ async function close(parts: {
     log.info('leadership transferred', { leader: name });
   }
   await parts.stop.drain(node);
+  phases.stopping('its client connections to close');
   // Close after the drain, so that clients waiting for a run get its result.
   await Promise.all([service.stop(GRACE_MS), http.close(GRACE_MS)]);
+  phases.stopping('its background tasks to end');
   await parts.endRefreshing();
   await parts.gateway?.close();
   // The watcher reads the state, so stop it before the node closes the store.
   await parts.endJobsWatch();
   await node.stop();
+  phases.stopping('its NATS connections to close');
   await member.close();
   log.info('server has stopped');
 }

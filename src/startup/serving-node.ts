@@ -49,6 +49,7 @@ import { createExecutors } from './node-executors.ts';
 import { startMessenger } from './node-notifications.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
 import type { SurveyMember } from './node-survey.ts';
+import { phases } from './phases.ts';
 import { openDoctorPort } from './server-survey.ts';
 import type { BackupSettings } from './settings/backup.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
@@ -107,6 +108,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     secretKey,
     predecessor,
   } = options;
+  phases.starting('its data directory');
   await markFormat(disk, 2);
   const thread = settings.threads > 1 ? consensusThread({ directory, disk, nats, onStopProcess }) : null;
   renewal.onLogLevel((level) => thread?.setLogLevel(level));
@@ -131,6 +133,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       executorsHere,
       ...(secretKey === undefined ? {} : { secretBox: secretKey.box }),
       mint,
+      phases,
       onStopProcess,
       metricsText: thread === null ? mainText : () => thread.metricsText(mainText),
       ...(thread === null ? {} : { placeConsensus: thread.place }),
@@ -142,6 +145,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     ...started,
     async stop() {
       await started.stop();
+      phases.stopping('its notifications to be sent');
       await closeMessenger();
     },
   };

@@ -3,6 +3,7 @@ import { exitWithCode } from '../base/process/system-native-work.ts';
 import type { Log } from '../base/telemetry.ts';
 import { formatDuration } from '../jobs/schedule/time/duration.ts';
 import type { RunningNode } from '../node/node.ts';
+import { phases } from './phases.ts';
 
 /** Time allowed for shutdown beyond the drain timeout and the jobs' grace period. */
 const STOP_MS = 10_000;
@@ -33,12 +34,17 @@ export class StopSignals {
         log.info(
           `${signal}: shutting down; waiting up to ${longest} for running jobs; a second signal stops immediately`,
         );
-        this.#exitWithin(drainMs + STOP_MS);
+        this.startDeadline();
         resolve();
       };
       process.on('SIGINT', this.#onSignal);
       process.on('SIGTERM', this.#onSignal);
     });
+  }
+
+  /** Bounds the shutdown. Call it if the node stops for a reason other than a signal. */
+  startDeadline(): void {
+    if (this.#deadline === null) this.#exitWithin(this.#drainMs + STOP_MS);
   }
 
   /** Stops listening. Returns true if a signal has arrived. */
@@ -54,13 +60,17 @@ export class StopSignals {
       this.#log.warn(`jobs are still running after ${drained}: sending TERM, then KILL after at most ${grace}`);
       this.#exitWithin(graceMs + STOP_MS);
     };
+    phases.stopping('running jobs and the delivery of their results');
     const isDrained = await node.drain(this.#drainMs, onEnding, this.#isRestart);
     if (!isDrained) this.#log.warn('some results are undelivered: they will be sent when this node restarts');
   }
 
   #exitWithin(limitMs: number): void {
     if (this.#deadline !== null) clearTimeout(this.#deadline);
-    this.#deadline = setTimeout(() => exitWithCode(1), limitMs);
+    this.#deadline = setTimeout(() => {
+      this.#log.error(`the shutdown deadline has passed while waiting for ${phases.current}: exiting`);
+      exitWithCode(1);
+    }, limitMs);
     this.#deadline.unref();
   }
 }

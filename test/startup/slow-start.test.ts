@@ -6,6 +6,7 @@ import timers from 'node:timers/promises';
 import { CodedError } from '../../src/base/errors.ts';
 import { SLOW_MS, warnIfSlow } from '../../src/base/log/slow-start.ts';
 import { waitUntilRunnable } from '../../src/startup/dev-node.ts';
+import { Phases } from '../../src/startup/phases.ts';
 import { type LocalRequest, putSampleJob } from '../../src/startup/sample-jobs.ts';
 import { FakeBackend } from '../api/fake-backend.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -96,4 +97,25 @@ test('a slow start-up periodically logs what it is waiting for', async () => {
     lines,
     [10, 20].map((seconds) => `start-up is slow: still waiting for its log after ${seconds} s`),
   );
+});
+
+test('only the current phase of a start-up or shutdown is reported as slow, and none while the node is up', () => {
+  const clock = new VirtualClock();
+  const lines: string[] = [];
+  const phases = new Phases(clock);
+  phases.log = { warn: (line) => void lines.push(line) };
+
+  phases.starting('its port');
+  clock.advance(SLOW_MS - 1);
+  phases.starting('its log');
+  clock.advance(SLOW_MS);
+  phases.end();
+  clock.advance(SLOW_MS);
+  phases.stopping('its jobs');
+  clock.advance(SLOW_MS);
+
+  assert.deepEqual(lines, [
+    'start-up is slow: still waiting for its log after 10 s',
+    'shutdown is slow: still waiting for its jobs after 10 s',
+  ]);
 });
