@@ -75,7 +75,7 @@ export const OTHER_EXITS = {
     { code: 0, meaning: 'the node stopped after a signal' },
     {
       code: 1,
-      meaning: 'an internal error, or a second signal forced an immediate stop',
+      meaning: 'an internal error, or a second signal or the shutdown deadline forced an immediate stop',
       remedy: 'restart, and report the log line with its `stack`',
     },
   ],
