@@ -109,6 +109,7 @@ const LONG = {
   ],
   upgrade: [
     'integration/format-conversion',
+    'integration/lifecycle-phases',
     'integration/upgrade-format-crashes',
     'integration/upgrade-format-nats',
     'integration/upgrade-format-rolling',
