@@ -365,6 +365,16 @@ groups:
           description: "The disk is too slow for a server: every change waits for it."
           runbook: docs/troubleshooting.md#no-leader
 
+      - alert: CarillonClockWasAhead
+        expr: carillon_logged_time_ahead_seconds > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Cluster time is {{ $value | humanizeDuration }} ahead of the clocks"
+          description: "No schedule, delay or retry becomes due. Correct the servers' clocks; if they are right, reset cluster time."
+          runbook: docs/disaster-recovery.md#a-clock-was-ahead
+
       - alert: CarillonClockWrong
         expr: carillon_clock_ahead_seconds != 0
         for: 1m

@@ -69,6 +69,7 @@ const REPEATED = [
 /** Files that only the long suites run, by suite (`long-suites.mjs`). */
 const LONG = {
   cluster: [
+    'integration/clock-was-ahead',
     'integration/cluster-audit',
     'integration/cluster-forming',
     'integration/cluster-identities',

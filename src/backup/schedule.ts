@@ -85,7 +85,8 @@ export class BackupSchedule {
   /** Takes a backup if one is due, and resolves when it is done. Never rejects. */
   async poll(): Promise<void> {
     const { isLeader, hadJobs, clock } = this.#options;
-    if (!isLeader() || !hadJobs()) {
+    const wasClockAhead = Math.max(this.#newest?.atMs ?? 0, this.#retryAtMs - RETRY_MS) > clock.now();
+    if (!isLeader() || !hadJobs() || wasClockAhead) {
       this.#newest = undefined;
       this.#dueMs = null;
       this.#unverifiedSinceMs = Number.POSITIVE_INFINITY;

@@ -306,7 +306,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#beats += 1;
     if (this.#outgoing.beat()) this.#flushSoon();
     if (isConfirmed && (this.#beats <= INITIAL_BEACONS || this.#beats % 2 === 0)) this.#sendBeacon();
-    this.#options.time.report();
+    this.#options.time.report(this.#options.state.meta.loggedMs);
     this.#recordShortage();
     this.#pollLiveness();
     // A quorum's confirmation is valid for `marginMs`. The next must arrive by then, or heartbeats go unanswered.

@@ -6,6 +6,8 @@
  *                 the `recovery` file keeps the old and new values until the end, so that an interrupted recovery can resume
  *   state         applies all log entries; ids then jump far ahead, and the leader ends active runs, as after a restore
  *   log, ballot   restart at the state's index, with this server as the only voter
+ *
+ * A clock reset (`reset-clock.ts`) has lost no entries, so it keeps the active runs.
  */
 
 import { CodedError } from '../base/errors.ts';
@@ -13,6 +15,7 @@ import { offeredLevel } from '../base/offered-level.ts';
 import type { Log } from '../base/telemetry.ts';
 import { successorUuid } from '../cluster/discovery/announcement.ts';
 import { type Identity, readIdentity, saveIdentity } from '../cluster/identity.ts';
+import type { Zones } from '../jobs/schedule/time/zone.ts';
 import { ballotFileOn } from '../raft/log/ballot.ts';
 import { findStateSource, openLogStore, resetLogToState } from '../raft/log/log-open.ts';
 import type { LogStore } from '../raft/log/log-store.ts';
@@ -26,6 +29,7 @@ import { revertToFormat1 } from '../scheduler/storage/state-names.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 import { readHeldLevel } from './level-hold-file.ts';
+import { checkClockReset, resetClock } from './reset-clock.ts';
 
 export interface Recovered {
   readonly identity: Identity;
@@ -34,6 +38,7 @@ export interface Recovered {
   readonly loggedMs: number;
   /** Describes any data that this server's log had lost before the recovery, or null if it lost none. */
   readonly woundText: string | null;
+  readonly isClockReset: boolean;
 }
 
 export interface RecoveryOptions {
@@ -44,6 +49,8 @@ export interface RecoveryOptions {
   /** Default: the hold with which the server last started. */
   readonly heldLevel?: number | undefined;
   readonly nowMs: number;
+  readonly resetsClock?: boolean;
+  readonly zones: Zones;
   readonly mint: () => string;
 }
 
@@ -67,18 +74,28 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   };
   const { name, storage } = await openVerifiedState({ disk, log, findSource });
   const state = new State(storage, knownLevel);
-  const { restoring } = state.meta;
-  const marker = savedMarker ?? { oldUuid, oldNode, ...successorOf(found, restoring?.backup, options.mint()) };
-  const { parentUuid, node } = marker;
+  const { restoring, restored, ledTerm, appliedTerm } = state.meta;
+  const recovered = (ledTerm === appliedTerm ? restoring : (restoring ?? restored))?.backup;
+  const reset = options.resetsClock === true && { resetToMs: nowMs };
+  const marker: RecoveryMarker = savedMarker ?? {
+    oldUuid,
+    oldNode,
+    ...reset,
+    ...successorOf(found, recovered, options.mint()),
+  };
+  const { parentUuid, node, resetToMs } = marker;
   const clusterUuid = successorUuid(parentUuid, node);
   // False if an interrupted recovery has already rewritten the state.
-  const isStateOld = restoring?.backup !== clusterUuid;
+  const isStateOld = recovered !== clusterUuid;
   const store = isStateOld
     ? await openLogStore({ journal, ballot, clusterUuid: oldUuid, state: stateMeta(storage) })
     : undefined;
   if (store !== undefined) await applyAll(state, store, disk);
   if (isRestoring(state) && state.meta.restoring?.isComplete !== true)
     throw new CodedError('directory-unusable', 'a backup was being restored here: restore it into a new cluster');
+  if (reset && resetToMs === undefined)
+    throw new CodedError('invalid', 'an earlier recovery was interrupted: finish it without --reset-clock first');
+  if (reset && savedMarker === undefined) checkClockReset(state, nowMs);
 
   // From here until recovery completes, the server refuses to start, because its log belongs to another cluster.
   await disk.replaceFile(MARKER_FILE, Buffer.from(JSON.stringify(marker)));
@@ -87,7 +104,9 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   if (store !== undefined) {
     const term = store.hardState.term + 1;
     const level = offeredLevel({ knownLevel, heldLevel: options.heldLevel ?? (await readHeldLevel(disk)) });
-    beginRecovery(state, { backup: clusterUuid, term, level, version, nowMs, oldNode, node });
+    if (resetToMs !== undefined) await resetClock(disk, state, options.zones, resetToMs);
+    const keepsRuns = resetToMs !== undefined && !isRestoring(state);
+    beginRecovery(state, { backup: clusterUuid, term, level, version, nowMs, oldNode, node, keepsRuns });
     await flush(state);
   }
   const point = stateMeta(storage);
@@ -96,7 +115,13 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   await resetLogToState(journal, ballot, clusterUuid, point, node);
   await journal.close();
   await disk.replaceFile(MARKER_FILE, new Uint8Array());
-  return { identity, jobs: state.meta.jobs, loggedMs: state.meta.loggedMs, woundText: store?.woundText ?? null };
+  return {
+    identity,
+    jobs: state.meta.jobs,
+    loggedMs: state.meta.loggedMs,
+    woundText: store?.woundText ?? null,
+    isClockReset: resetToMs !== undefined,
+  };
 }
 
 interface RecoveryMarker {
@@ -106,6 +131,8 @@ interface RecoveryMarker {
   /** The new cluster UUID is derived from `parentUuid` and `node`. */
   readonly parentUuid: string;
   readonly node: string;
+  /** The true time of a clock reset. */
+  readonly resetToMs?: number;
 }
 
 /** Picks the cluster UUID that agents know. If an earlier recovery never elected a leader, that is the one before. */

@@ -1,5 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import { type ClockWorld, playFalseFuture } from '../helpers/false-future.ts';
+import { checkRows } from '../scheduler/invariants.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
 const MINUTE_MS = 60_000;
@@ -67,4 +72,78 @@ test('accepted clock jumps do not age an idempotency key, which still expires af
 
   assert.equal(cluster.state.meta.jumps?.length, 3);
   assert.notEqual(await put('daily', '@monthly', 'key'), reused);
+});
+
+function worldOf(cluster: VirtualCluster): ClockWorld {
+  const nodes = [cluster.agent, cluster.server];
+  const setClocks = async (aheadMs: number): Promise<void> => {
+    for (const node of nodes) node.skewMs = aheadMs;
+  };
+  const restart = async (meanwhile: () => Promise<void>): Promise<void> => {
+    for (const node of nodes) cluster.crash(node);
+    await meanwhile();
+    await cluster.start();
+  };
+  return {
+    call: async (method, url, body) => (await cluster.send([{ method, url, body }]))[0] ?? assert.fail(),
+    trueMs: () => cluster.nowMs,
+    setClocks,
+    wait: (ms) => cluster.runFor(ms),
+    reboot: (aheadMs) => restart(() => setClocks(aheadMs)),
+    reset: () => restart(() => cluster.resetClock()),
+    async verify() {
+      const { state } = cluster;
+      const scan = promisify(state.scan.bind(state));
+      const ranges = [
+        { from: '', to: HASH_KEY },
+        { from: `${HASH_KEY}0`, to: '~' },
+      ];
+      const rows = await cluster.settled(Promise.all(ranges.map((range) => scan({ ...range, limit: 10_000 }))));
+      checkRows(new Map(rows.flat().map(({ key, row }) => [key, row])).set(keys.meta, state.meta));
+    },
+  };
+}
+
+for (const fault of ['jump', 'boot'] as const)
+  test(`a ${fault} to next year is reported, and a reset brings all work back to the true time`, async () => {
+    const { cluster } = await setup();
+    const fences: number[] = [];
+    cluster.fateOf = ({ job, fence }) => {
+      if (job === 'flaky') fences.push(fence);
+      return { runMs: 0, outcome: job === 'flaky' ? 'failed' : 'succeeded', outputBytes: 0 };
+    };
+
+    await playFalseFuture(worldOf(cluster), fault);
+
+    assert.ok(fences.length === 2 && Number(fences[1]) > Number(fences[0]), String(fences));
+  });
+
+test('a reset ends the attempts that were running, and moves the output of an early run out of the way', async () => {
+  const { cluster, started, put } = await setup();
+  const world = worldOf(cluster);
+  await put('daily', '@daily');
+  await world.call('POST', '/v1/jobs', { name: 'slow', schedule: '@daily', command: 'true' });
+  let outputBytes = 9_000;
+  cluster.fateOf = ({ job, run }) => {
+    if (job === 'daily') started.push(run);
+    return { runMs: job === 'slow' ? DAY_MS : 0, outcome: 'succeeded', outputBytes };
+  };
+  const read = async (path: string) => (await world.call('GET', `/v1/${path}`)).text;
+  await world.reboot(DAY_MS);
+  await cluster.runFor(10_000);
+  await assert.rejects(world.reset(), /is not ahead of this machine's clock/);
+
+  await world.setClocks(0);
+  await world.reset();
+  await cluster.runFor(20_000);
+  assert.equal(JSON.parse(await read('jobs/slow')).status, 'failed');
+  const [early] = JSON.parse(await read('jobs/daily/runs'));
+  outputBytes = 7_000;
+  cluster.jump(DAY_MS);
+  await cluster.runFor(10_000);
+
+  assert.deepEqual(started, [started[0], started[0]]);
+  assert.equal(JSON.parse(await read(`jobs/daily/executions/${early.id}-0-1`)).output.length, 9_000);
+  assert.equal(JSON.parse(await read(`jobs/daily/executions/${started[0]}-0-1`)).output.length, 7_000);
+  await world.verify();
 });

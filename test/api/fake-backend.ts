@@ -346,6 +346,7 @@ export class FakeBackend implements Backend {
     settings: async () => this.clusterSettings,
     serverLevels: () => [],
     storedLimits: () => [],
+    loggedMs: () => 0,
     members: async () => this.#page(this.nodeItems),
     facts: () => {
       const { level, liveNodes: nodes } = this;

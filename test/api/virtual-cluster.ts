@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
 import { TokenCache } from '../../src/api/access/token-cache.ts';
 import { type Random, seededRandom } from '../../src/base/random.ts';
+import { silentLog } from '../../src/base/telemetry.ts';
 import type { Task } from '../../src/executors/executor.ts';
 import type { Notifier } from '../../src/messages/notification.ts';
 import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
+import { recoverServer } from '../../src/node/recover-server.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
@@ -59,6 +61,7 @@ export class VirtualCluster {
   #http: Setup | undefined;
   #requestIds = 0;
   #boots = 0;
+  #isReset = false;
 
   constructor(seed: number, { moreAgents = 0, slots = 3, notifier = NOOP_NOTIFIER, executors }: ClusterOptions = {}) {
     this.#random = seededRandom(seed);
@@ -132,6 +135,15 @@ export class VirtualCluster {
 
   crash(node: SimNode): void {
     node.crash(this.#random, 'prefix');
+  }
+
+  /** Runs `cluster recover --reset-clock` on the stopped server. `replica` cannot follow from then on. */
+  async resetClock(): Promise<void> {
+    this.#isReset = true;
+    const disk = this.server.drive.open();
+    const options = { disk, log: silentLog, version: '', knownLevel: KNOWN_LEVEL, mint: () => SERVER_ID };
+    const recovery = recoverServer({ ...options, nowMs: this.nowMs, zones: schedules.zones, resetsClock: true });
+    await this.settled(recovery.finally(() => disk.close()));
   }
 
   /** Sends the requests concurrently, so that the leader prepares each without seeing the effects of the others. */
@@ -220,7 +232,7 @@ export class VirtualCluster {
       probes: () => ({
         onApplied: (state, entry, events) => {
           try {
-            this.replica.follow(state, entry, events);
+            if (!this.#isReset) this.replica.follow(state, entry, events);
           } catch (error) {
             this.#failures.push(error);
           }

@@ -43,6 +43,18 @@ describe('scheduled backups', () => {
     );
   });
 
+  test('backups continue after one was taken while the clock was ahead', async () => {
+    const { clock, files, poll } = setup(Date.UTC(2026, 0, 5));
+    clock.skewMs = 1_000 * HOUR_MS;
+    await poll();
+
+    clock.skewMs = 0;
+    await poll();
+    await poll();
+
+    assert.ok(files.has(NEWER));
+  });
+
   test('backups keep their schedule after a failover, and are not taken by followers', async () => {
     const { clock, files, poll, addFollower } = setup(Date.UTC(2026, 0, 1, 6, 10));
     await poll();

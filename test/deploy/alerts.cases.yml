@@ -391,6 +391,8 @@ tests:
         values: 0+9x80
       - series: 'carillon_clock_ahead_seconds{job="carillon", instance="s1:8080"}'
         values: -12x80
+      - series: 'carillon_logged_time_ahead_seconds{job="carillon", instance="s1:8080"}'
+        values: 86400x80
       - series: 'carillon_thread_up{job="carillon", instance="s1:8080", thread="consensus"}'
         values: 0x80
       - series: 'carillon_invalid_frames_total{job="carillon", instance="s1:8080", thread="main", reason="mac"}'
@@ -410,6 +412,8 @@ tests:
           - labels: '{alertname="CarillonBackupLate"}'
             value: 1
           - labels: '{alertname="CarillonCalendarEnding"}'
+            value: 1
+          - labels: '{alertname="CarillonClockWasAhead"}'
             value: 1
           - labels: '{alertname="CarillonClockWrong"}'
             value: 1

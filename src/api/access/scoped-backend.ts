@@ -184,6 +184,7 @@ export function scopedBackend(
       // These reveal nothing about jobs.
       settings: unscoped.cluster.settings,
       storedLimits: unscoped.cluster.storedLimits,
+      loggedMs: unscoped.cluster.loggedMs,
       limits: unscoped.cluster.limits,
       servers: unscoped.cluster.servers,
       serverLevels: unscoped.cluster.serverLevels,

@@ -52,6 +52,7 @@ export function clusterReads(
     limits: () => indexed(() => ({ limits: storedLimits() })),
     /** May be slightly stale; for warnings only. */
     storedLimits,
+    loggedMs: () => meta()?.loggedMs ?? 0,
     members: () => indexed(async () => singlePage(await listNodes(reader, sources.progressNow().leader))),
     async servers(): Promise<KnownServers> {
       const known = sources.servers().map((node) => ({

@@ -4,6 +4,7 @@ import { parseUid } from '../../jobs/ids.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { majority } from '../../raft/model/configuration.ts';
 import type { RoleStatus } from '../../raft/model/raft-protocol.ts';
+import { describeTimeAhead } from '../../scheduler/leader/time-ahead.ts';
 import { idIndex } from '../../scheduler/state/cluster/id-index.ts';
 import { RESTORING_MESSAGE } from '../../scheduler/state/cluster/restore.ts';
 import { shortageText } from '../../scheduler/state/model/meta-fields.ts';
@@ -77,10 +78,12 @@ function nameOf(reader: DiskReader, node: string): string {
 
 /** Fails on a server that has just joined or lost its state, and so cannot serve reads yet. */
 export function stateCheck(reader: DiskReader, nowMs: number): Check {
-  const { appliedIndex = 0, restoring, quarantined, applyFailedMs = 0 } = reader.get(keys.meta) ?? {};
+  const { appliedIndex = 0, loggedMs = 0, restoring, quarantined, applyFailedMs = 0 } = reader.get(keys.meta) ?? {};
   if (appliedIndex === 0)
     return { name: 'state', isOk: false, detail: 'this server has no state yet: waiting for the leader to send it' };
+  const timeAhead = describeTimeAhead(loggedMs - nowMs, "this server's clock");
   const warnings = [
+    timeAhead !== undefined && `${timeAhead}: see carillon doctor`,
     restoring !== undefined && RESTORING_MESSAGE,
     quarantined !== undefined &&
       `${pluralize(quarantined, 'job')} quarantined after an internal error: see carillon run failures`,

@@ -16,6 +16,8 @@ export interface Facts {
   readonly serverLevels: readonly ServerLevel[];
   /** All servers, and the agents and workers that are alive. */
   readonly nodes: readonly NodeFacts[];
+  /** How far logged time is ahead of the responding server's clock. */
+  readonly loggedAheadMs?: number;
   /** The enabled jobs. */
   readonly jobs: readonly JobFacts[];
   /** The number of jobs beyond the limit, which were not read. */

@@ -31,6 +31,7 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
     knownLevel: KNOWN_LEVEL,
     serverLevels: backend.cluster.serverLevels(),
     nodes,
+    loggedAheadMs: backend.cluster.loggedMs() - clock.now(),
     ...(await gatherJobs(context)),
     hasSecrets: (await backend.secrets.list()).length > 0,
     undelivered: (await backend.notifications.list({ isGivenUp: true, limit: 1 })).total,

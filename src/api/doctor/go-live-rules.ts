@@ -2,6 +2,7 @@
 
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
+import { describeTimeAhead, TIME_AHEAD_REMEDY } from '../../scheduler/leader/time-ahead.ts';
 import { type Facts, reportingNodes, serverReports, silentNodes, silentServers, unreadJobs } from './facts.ts';
 import { about, failed, namesOf, type Result, unknown, unlessAny, warning } from './findings.ts';
 import { levelProblems } from './level-rule.ts';
@@ -44,7 +45,11 @@ function checkClocks(facts: Facts): readonly Result[] {
     name: `${name} (${(skewMs / 1_000).toFixed(1)} s ${aheadMs > 0 ? 'ahead' : 'behind'})`,
   }));
   const ntp = 'Enable NTP on these machines, for example with timedatectl set-ntp true.';
+  const timeAhead = describeTimeAhead(
+    facts.loggedAheadMs === undefined ? 0 : facts.loggedAheadMs - (median?.aheadMs ?? 0),
+  );
   const problems = [
+    ...(timeAhead === undefined ? [] : [failed(`${timeAhead}, so nothing becomes due`, `${TIME_AHEAD_REMEDY}.`)]),
     ...about(described, (names) => failed(`clocks differ from that of ${median?.name}: ${names}`, ntp)),
     ...about(unsure, (names) => unknown(`${names} replied too slowly to compare clocks`, 'Run carillon doctor again.')),
     ...silentNodes(nodes),

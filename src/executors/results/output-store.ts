@@ -11,6 +11,7 @@ import type { Storage, Write } from '../../store/storage.ts';
 
 /** One row for each job that has tails here. */
 export const JOB_PREFIX = 'job/';
+export const ORDER_PREFIX = 'order/';
 const ROW_VERSION = 1;
 
 interface Meta {
@@ -56,7 +57,7 @@ export function putOutput(execution: string, bytes: Uint8Array, storedAtMs: numb
 
 /** Prefix of the rows that list a job's stored tails, oldest first. */
 export function orderPrefix(uid: string): string {
-  return `order/${uid}/`;
+  return `${ORDER_PREFIX}${uid}/`;
 }
 
 /** Returns the writes that delete the tail of an `order/` row, and the number of bytes freed. */
@@ -64,6 +65,23 @@ export function deleteOutput(storage: Storage, orderKey: string): { writes: read
   const execution = orderKey.slice(orderKey.lastIndexOf('/') + 1);
   const writes = [orderKey, metaKey(execution), bytesKey(execution)].map((key) => ({ type: 'delete', key }) as const);
   return { writes, freedBytes: readRow<Meta>(storage, metaKey(execution))?.totalBytes ?? 0 };
+}
+
+/** Returns the writes that give the tail of an `order/` row its new ID, and date it no later than `nowMs`. */
+export function moveOutput(
+  storage: Storage,
+  orderKey: string,
+  renamed: (execution: string) => string,
+  nowMs: number,
+): readonly Write[] {
+  const [, , storedAt, execution = ''] = orderKey.split('/');
+  const isMoved = Number(storedAt) > nowMs || renamed(execution) !== execution;
+  const bytes = isMoved ? readOutput(storage, execution) : undefined;
+  if (bytes === undefined) return [];
+  return [
+    ...deleteOutput(storage, orderKey).writes,
+    ...putOutput(renamed(execution), bytes, Math.min(Number(storedAt), nowMs)),
+  ];
 }
 
 function metaKey(execution: string): string {

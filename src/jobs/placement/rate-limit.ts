@@ -82,6 +82,11 @@ export function countsAtRate(started: StartCounts, perMs: number, rate: Rate, no
   return started.map(([slot, count]) => [Math.floor(lastMs(slot) / slotMs(rate)), count]);
 }
 
+/** Moves starts that were counted after `nowMs` to its slot. */
+export function countsUntil(started: StartCounts, rate: Pick<Rate, 'perMs'>, nowMs: number): StartCounts {
+  return started.map(([slot, count]) => [Math.min(slot, Math.floor(nowMs / slotMs(rate))), count]);
+}
+
 function recent(started: StartCounts, rate: Rate, nowMs: number): StartCounts {
   const oldest = Math.floor(nowMs / slotMs(rate)) - SLOTS;
   return started.filter(([slot]) => slot >= oldest);

@@ -13,6 +13,7 @@ import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { ClockJump } from '../state/model/meta-fields.ts';
 import { JumpGuard, LARGE_JUMP_MS } from './jump-guard.ts';
+import { describeTimeAhead, TIME_AHEAD, TIME_AHEAD_REMEDY } from './time-ahead.ts';
 
 export interface ClusterTimeOptions {
   readonly node: string;
@@ -68,6 +69,7 @@ export class ClusterTime {
     this.#unknownSinceMs = null;
     // Only the leader reports, so a former leader would otherwise keep its last value.
     this.#options.metrics.gauge('carillon_clock_ahead_seconds', 0);
+    this.#options.metrics.gauge('carillon_logged_time_ahead_seconds', 0);
   }
 
   /** Discards samples after this leader has stalled: queued heartbeats carry outdated clocks. */
@@ -111,11 +113,12 @@ export class ClusterTime {
   }
 
   /** Logs and exports clock problems. The leader calls it periodically. */
-  report(): void {
+  report(loggedMs = 0): void {
     const { clock, metrics } = this.#options;
     const offsetsMs = this.#offsetsMs();
     if (!this.#hasQuorum(offsetsMs)) return this.#reportUnknown();
     this.#unknownSinceMs = null;
+    this.#reportLogged(loggedMs - this.now());
     const ownMs = clock.now();
     const aheadMs = ownMs - this.#medianMs(ownMs, offsetsMs);
     const isOff = Math.abs(aheadMs) > SKEW_MS_MAX;
@@ -125,6 +128,13 @@ export class ClusterTime {
     const seconds = Math.round(Math.abs(aheadMs) / 1_000);
     const message = `the leader's clock is ${side} the majority's, so the majority's time is used: check NTP on this server`;
     this.#log.warn(message, { seconds });
+  }
+
+  #reportLogged(aheadMs: number): void {
+    const problem = describeTimeAhead(aheadMs);
+    this.#options.metrics.gauge('carillon_logged_time_ahead_seconds', problem === undefined ? 0 : aheadMs / 1_000);
+    if (problem !== undefined)
+      this.#log.warn(`${TIME_AHEAD}. ${TIME_AHEAD_REMEDY}`, { seconds: Math.round(aheadMs / 1_000) });
   }
 
   #reportUnknown(): void {

@@ -95,6 +95,19 @@ test('jumps that another server confirms are believed at once, and only the late
   assert.deepEqual(time.jumpsBetween(clock.now() - 1, clock.now()), [[clock.now() - DAY_MS, clock.now()]]);
 });
 
+test('logged time that is more than 30 s ahead of the clocks is logged and exported', async () => {
+  const { clock, time, warnings, metrics } = setup(1);
+
+  time.report(clock.now() + 30_000);
+  assert.equal(warnings.length, 0);
+  time.report(clock.now() + DAY_MS);
+
+  assert.match(warnings.join(), /ahead of the clocks.*--reset-clock/);
+  assert.match(await metrics.text(), /^carillon_logged_time_ahead_seconds 86400$/m);
+  time.restart();
+  assert.match(await metrics.text(), /^carillon_logged_time_ahead_seconds 0$/m);
+});
+
 test('a cluster of five tolerates two wrong clocks', () => {
   const { clock, receive, clusterOffset } = setup(5);
   clock.skewMs = DAY_MS;

@@ -4,6 +4,7 @@
  * reused. That cluster is then lost too, and the same disk is recovered a second and a third time. The third cluster is
  * lost within seconds, and is recovered from its own directory.
  */
+
 import type { Random } from '../../../src/base/random.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { successorUuid } from '../../../src/cluster/discovery/announcement.ts';
@@ -13,6 +14,7 @@ import { State } from '../../../src/scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../../src/scheduler/state/model/rows.ts';
+import { schedules } from '../../scheduler/machine.ts';
 import type { LostCluster } from '../checks/lost-cluster.ts';
 import { check, Violation } from '../checks/violation.ts';
 import { between, chance } from '../draw.ts';
@@ -181,7 +183,7 @@ async function recoverDisk(world: World, server: SimNode, id: string, random: Ra
   for (;;) {
     const steps = chance(random, CRASH_SHARE) ? Math.floor(between(random, 0, CRASH_STEPS_MAX)) : STEPS_MAX;
     const disk = server.drive.open();
-    const options = { disk, log: silentLog, version: '0.0.0', knownLevel: server.knownLevel };
+    const options = { disk, zones: schedules.zones, log: silentLog, version: '0.0.0', knownLevel: server.knownLevel };
     let reported: Identity | undefined;
     const recover = (): Promise<void> =>
       recoverServer({ ...options, nowMs: world.clock.now(), mint: () => id }).then(({ identity }) => {

@@ -64,6 +64,10 @@ export const CLUSTER_METRICS: Readonly<Record<string, MetricDefinition>> = {
     "How far the leader's clock is ahead of the majority of servers.",
     "0 while the skew is within 10 s. Beyond that, the leader uses the majority's time",
   ),
+  carillon_logged_time_ahead_seconds: gauge(
+    "How far the time in the log is ahead of the servers' clocks. Nothing becomes due for that long.",
+    '0 up to 30 s, and on followers',
+  ),
 
   carillon_raft_leader: gauge(
     '1 if this server is the leader, otherwise 0.',

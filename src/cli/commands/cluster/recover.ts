@@ -13,14 +13,18 @@ import { printOut } from '../common/terminal.ts';
 
 interface RecoverFlags {
   readonly dataDir?: string;
+  readonly resetClock?: boolean;
   readonly json?: boolean;
 }
+
+type Outcome = Recovered & { readonly isClockReset?: boolean };
 
 export function addRecoverCommand(cluster: Command): void {
   cluster
     .command('recover')
     .description('recover from permanent loss of quorum, using the data directory of a surviving server')
     .option('--data-dir <dir>', 'data directory of the surviving server, which must be stopped')
+    .option('--reset-clock', "after a clock was ahead: set cluster time back to this machine's, and keep waiting runs")
     .option('--json', 'print the result as JSON')
     .addHelpText(
       'after',
@@ -36,19 +40,25 @@ export function addRecoverCommand(cluster: Command): void {
     });
 }
 
-async function recover({ dataDir, json = false }: RecoverFlags, version: string): Promise<string> {
+async function recover({ dataDir, json = false, resetClock = false }: RecoverFlags, version: string): Promise<string> {
   if (dataDir === undefined)
     throw new CodedError('invalid', '--data-dir is required: specify the data directory of the server');
   if (!existsSync(dataDir)) throw new CodedError('invalid', `--data-dir ${dataDir}: there is no such directory`);
+  if (resetClock && needsFrozenServer(dataDir))
+    throw new CodedError('invalid', '--reset-clock requires data format 2: first finish the upgrade to this version');
   const heldLevel = await heldLevelOfEnvironment();
   const recovered = needsFrozenServer(dataDir) ? await recoverFormat1(dataDir, version) : null;
-  const { identity, jobs, loggedMs, woundText } = recovered ?? (await recoverFormat2(dataDir, version, heldLevel));
+  const { identity, jobs, loggedMs, woundText, isClockReset }: Outcome =
+    recovered ?? (await recoverFormat2(dataDir, version, heldLevel, resetClock));
   const { clusterName, nodeName } = identity;
   if (json) return `${JSON.stringify({ cluster: clusterName, server: nodeName, jobs, as_of: new Date(loggedMs) })}\n`;
   const lost = woundText === null ? '' : `its log was already missing entries: ${woundText}\n`;
+  const next = isClockReset
+    ? 'schedules from that time on; times that ran early will run again'
+    : 'records runs scheduled during the outage as missed (restored)';
   return (
     `recovered cluster ${clusterName} from server ${nodeName}, with ${pluralize(jobs, 'job')} as of ${formatTime(loggedMs)}\n${lost}` +
-    `1. start ${nodeName} as usual: it becomes the only server, and records runs scheduled during the outage as missed (restored)\n` +
+    `1. start ${nodeName} as usual: it becomes the only server, and ${next}\n` +
     '2. start the other servers with empty data directories, and add each: carillon cluster add NAME\n' +
     '3. restart any agents that kept running during the outage\n'
   );
@@ -75,17 +85,24 @@ async function recoverFormat1(directory: string, version: string): Promise<Recov
   return recovered;
 }
 
-async function recoverFormat2(directory: string, version: string, heldLevel: number | undefined): Promise<Recovered> {
-  const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }] = await Promise.all([
+async function recoverFormat2(
+  directory: string,
+  version: string,
+  heldLevel: number | undefined,
+  resetsClock: boolean,
+): Promise<Outcome> {
+  const [{ recoverServer }, { openSystemDisk }, { KNOWN_LEVEL }, { openZones }] = await Promise.all([
     import('../../../node/recover-server.ts'),
     import('../../../store/system-disk.ts'),
     import('../../../scheduler/state/model/feature-level.ts'),
+    import('../../../jobs/schedule/time/system-zones.ts'),
   ]);
   const disk = await openSystemDisk(directory);
   const mint = (): string => randomBytes(16).toString('hex');
   try {
     const levels = { knownLevel: KNOWN_LEVEL, heldLevel };
-    return await recoverServer({ disk, log: silentLog, version, ...levels, nowMs: Date.now(), mint });
+    const time = { nowMs: Date.now(), zones: openZones(), resetsClock };
+    return await recoverServer({ disk, log: silentLog, version, ...levels, ...time, mint });
   } finally {
     await disk.close();
   }

@@ -271,10 +271,15 @@ export interface Recovery {
   /** The server's old and new node ids. */
   readonly oldNode: string;
   readonly node: string;
+  /** No entry was lost, so no active run or scheduled time has an unknown outcome. */
+  readonly keepsRuns?: boolean;
 }
 
 /** Turns one server's state into that of a new cluster, like a completed restore. Takes the place of a log entry. */
-export function beginRecovery(state: State, { backup, term, level, version, nowMs, oldNode, node }: Recovery): void {
+export function beginRecovery(
+  state: State,
+  { backup, term, level, version, nowMs, oldNode, node, keepsRuns }: Recovery,
+): void {
   const { meta } = state;
   const row = state.get(keys.node(oldNode));
   if (row !== undefined) {
@@ -288,7 +293,9 @@ export function beginRecovery(state: State, { backup, term, level, version, nowM
     appliedIndex: meta.appliedIndex + 1,
     appliedTerm: term,
     indexOffset: offsetForNow({ ...meta, indexOffset: (meta.indexOffset ?? 0) + INDEX_GAP }, nowMs),
-    restoring: { backup, after: '', rows: 0, isComplete: true },
+    ...(keepsRuns === true
+      ? { restored: { backup, untilMs: meta.restored?.untilMs ?? 0 } }
+      : { restoring: { backup, after: '', rows: 0, isComplete: true } }),
   };
 }
 

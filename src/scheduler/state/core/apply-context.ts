@@ -98,7 +98,7 @@ export function runRow(state: State, run: string): RunRow {
 const DUE = { type: 'due' } as const;
 
 /** Moves the job's entry in the due index, which is ordered on disk. */
-export function moveDue(applying: ApplyContext, uid: string, fromMs: number | null, toMs: number | null): void {
+export function moveDue(applying: Writing, uid: string, fromMs: number | null, toMs: number | null): void {
   const { state, events } = applying;
   if (fromMs !== null && fromMs !== toMs) state.remove(keys.due(fromMs, uid), DUE);
   if (toMs !== null && fromMs !== toMs) state.create(keys.due(toMs, uid), DUE);

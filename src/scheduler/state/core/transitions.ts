@@ -19,7 +19,7 @@ import {
   type Tally,
   type Wait,
 } from '../model/run-row.ts';
-import type { ApplyContext } from './apply-context.ts';
+import type { ApplyContext, Writing } from './apply-context.ts';
 import { trackForPurge } from './purged-runs.ts';
 import { storeRun, storeTargetWait } from './run-store.ts';
 import type { Mutable } from './state.ts';
@@ -80,7 +80,7 @@ export function markEnded(
   return move(applying, ended, next) as EndedRun;
 }
 
-export function keepPhase(applying: ApplyContext, run: RunRow): void {
+export function keepPhase(applying: Writing, run: RunRow): void {
   storeRun(applying, run);
 }
 

@@ -2,7 +2,7 @@
 
 import { definedFields } from '../../../base/defined-fields.ts';
 import { countCalendars, currentVersions } from '../cluster/records.ts';
-import { type ApplyContext, countInMeta } from '../core/apply-context.ts';
+import { type ApplyContext, countInMeta, type Writing } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { escaped } from '../model/key-parts.ts';
@@ -71,7 +71,7 @@ type Pace = Pick<SchedulesRow, 'fullSinceMs' | 'backoffMs'>;
  * Sets the queue's timer for its earliest schedule. If that is overdue, the timer goes behind those of other jobs.
  * Without `pace`, a timer for overdue schedules stays as it is.
  */
-export function armSchedules(applying: ApplyContext, uid: string, pace?: Pace): void {
+export function armSchedules(applying: Writing & Pick<ApplyContext, 'loggedMs'>, uid: string, pace?: Pace): void {
   const { state, loggedMs } = applying;
   const summary = scheduleSummary(state, uid);
   if (summary === undefined) return;

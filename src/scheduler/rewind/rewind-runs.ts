@@ -1,0 +1,64 @@
+/** Brings runs back from the false future. `run-store.ts` moves their index entries and timers. */
+import { isDeepStrictEqual } from 'node:util';
+import { CAUSE } from '../../jobs/run.ts';
+import type { Writing } from '../state/core/apply-context.ts';
+import { deleteRun, storeTargetWait } from '../state/core/run-store.ts';
+import type { Mutable, State } from '../state/core/state.ts';
+import { keepPhase } from '../state/core/transitions.ts';
+import { keys } from '../state/model/row-keys.ts';
+import { NEVER_MS } from '../state/model/rows.ts';
+import { historyText, parseHistoryEntry } from '../state/model/run-history.ts';
+import { hasEnded, isBackoff, type RunRow, type Wait } from '../state/model/run-row.ts';
+import type { FalseFuture } from './false-future.ts';
+
+export function rewindRun(writing: Writing, future: FalseFuture, before: RunRow): void {
+  // Its hash may be sealed in the history.
+  if (hasEnded(before) && before.finishedMs <= future.nowMs) return;
+  const run = rewoundRun(future, before);
+  const targets = before.tally === undefined ? 0 : before.targets;
+  const waits = Array.from({ length: targets }, (_, ordinal) => writing.state.get(keys.wait(before.id, ordinal)));
+  if (targets === 0 && isDeepStrictEqual(run, before)) return;
+  for (const [ordinal, wait] of waits.entries()) if (wait) storeTargetWait(writing, before, ordinal, undefined);
+  if (run.id !== before.id) deleteRun(writing, before.id);
+  keepPhase(writing, run);
+  for (const [ordinal, wait] of waits.entries())
+    if (wait) storeTargetWait(writing, run, ordinal, rewoundWait(future, wait));
+}
+
+/** Unseals the entry of a run that `rewindRun` changes. */
+export function rewindHistoryEntry(state: State, future: FalseFuture, uid: string, text: string): void {
+  const { number, run, seal } = parseHistoryEntry(text);
+  if (future.renamed(run) === run && (seal?.finishedMs ?? 0) <= future.nowMs) return;
+  state.index(keys.history(uid)).delete(text);
+  state.index(keys.history(uid)).add(historyText({ number, run: future.renamed(run) }));
+}
+
+function rewoundRun(future: FalseFuture, before: RunRow): RunRow {
+  const { nowMs } = future;
+  const { createdMs, beginsMs, startByMs, triggeredMs = 0, wait } = before;
+  const run: Mutable<RunRow> = future.rewound(before);
+  if (run.id !== before.id) Object.assign(run, { cause: CAUSE.hand, scheduledAtMs: null });
+  // Its outcome has left the job's schedule history.
+  if (triggeredMs > nowMs) delete run.triggeredMs;
+  if (beginsMs !== undefined)
+    run.beginsMs = run.phase === 'delayed' ? future.deadlineOrDate(beginsMs, createdMs) : Math.min(beginsMs, nowMs);
+  if (startByMs !== undefined)
+    run.startByMs = earlier(startByMs, (beginsMs ?? createdMs) - (run.beginsMs ?? run.createdMs));
+  if (wait !== undefined) run.wait = rewoundWait(future, wait);
+  return run;
+}
+
+/** No row records when a backoff began, so each one keeps its remaining time. A start deadline moves with its wait. */
+function rewoundWait(future: FalseFuture, wait: Wait): Wait {
+  const fromMs = isBackoff(wait) ? future.deadline(wait.fromMs) : Math.min(wait.fromMs, future.nowMs);
+  const byMs = wait.fromMs - fromMs;
+  const ends =
+    wait.endMs === undefined
+      ? { untilMs: earlier(wait.untilMs, byMs) }
+      : { untilMs: future.deadline(wait.untilMs), endMs: earlier(wait.endMs, byMs) };
+  return { ...future.rewound(wait), fromMs, ...ends };
+}
+
+function earlier(atMs: number, byMs: number): number {
+  return atMs >= NEVER_MS ? atMs : atMs - byMs;
+}

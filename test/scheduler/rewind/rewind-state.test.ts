@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { rewindState } from '../../../src/scheduler/rewind/rewind-state.ts';
+import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { NEVER_MS } from '../../../src/scheduler/state/model/rows.ts';
+import { allRows, busyState } from '../invariants/busy-state.ts';
+import { checkRows } from '../invariants.ts';
+import { Machine, MINUTE_MS, NOON_MS, schedules } from '../machine.ts';
+import { DAY_MS, settle } from '../workflow-graph.ts';
+
+const YEAR_MS = 365 * DAY_MS;
+
+async function rewind(machine: Machine, nowMs: number): Promise<void> {
+  let isDone = false;
+  const rewinding = rewindState(machine.state, schedules.zones, nowMs).finally(() => {
+    isDone = true;
+  });
+  for (; !isDone; await turn()) machine.clock.advance(10);
+  await rewinding;
+  machine.nowMs = nowMs;
+  checkRows(allRows(machine));
+}
+
+/** The kinds of rows and their fields that have a later time. */
+function timesAfter(machine: Machine, afterMs: number): string[] {
+  const found = new Set<string>();
+  for (const [key, row] of allRows(machine))
+    JSON.stringify({ key: key.split('/').map(Number), row }, (field, value) => {
+      if (typeof value === 'number' && value > afterMs && value < NEVER_MS) found.add(`${key.split('/')[0]}.${field}`);
+      return value;
+    });
+  return [...found].sort();
+}
+
+test('in rows of every kind, only IDs, versions and times that a user chose stay in the false future', async () => {
+  const machine = busyState();
+
+  await rewind(machine, NOON_MS - YEAR_MS);
+
+  const chosen = [
+    'backfill-part.0',
+    'backfill-part.1',
+    'backfill.atMs',
+    'backfill.firstMs',
+    'backfill.lastMs',
+    'run.scheduledAtMs',
+  ];
+  const versions = ['calendar.version', 'job.bank', 'meta.calendarsChanged', 'schedule.bank', 'schedules.bank'];
+  // A stored response is repeated as it was, and a sign-out's time identifies it.
+  const ids = ['status.groupMs', 'request.createdMs', 'sign-out.createdMs', 'sign-out.modifiedMs'];
+  assert.deepEqual(timesAfter(machine, NOON_MS - YEAR_MS / 2), [...chosen, ...versions, ...ids].sort());
+  settle(machine);
+  checkRows(allRows(machine));
+});
+
+test('a busy state stays consistent wherever the true time falls, also if the rewind is repeated', async () => {
+  for (const backMs of [1, 90_000, DAY_MS]) {
+    const machine = busyState();
+    const { loggedMs } = machine.state.meta;
+
+    await rewind(machine, loggedMs - backMs);
+    machine.state.meta = { ...machine.state.meta, loggedMs };
+    await rewind(machine, loggedMs - backMs);
+    settle(machine);
+
+    checkRows(allRows(machine));
+  }
+});
+
+test('times that ran early run again, whatever became of their runs, and earlier outcomes stay', async () => {
+  const machine = new Machine();
+  const nodes = ['n1', 'n2'].map((node) => machine.node(node, { slots: 100 }));
+  const jobs = [
+    { targets: 1 },
+    { targets: 1, retries: 1 },
+    { targets: 2, retries: 1 },
+    { concurrency: 'queue-all' },
+  ] as const;
+  const uids = jobs.map((job, at) => machine.put({ name: `j${at}`, schedule: '0 * * * * *', ...job }));
+  machine.put({ name: 'child', after: ['j0'] });
+  const play = (outcomes: readonly ('succeeded' | 'failed' | null)[]): void => {
+    for (const outcome of outcomes) {
+      machine.nowMs += MINUTE_MS;
+      for (const uid of uids) {
+        machine.fire(uid, nodes.slice(0, uid === uids[2] ? 2 : 1));
+        if (outcome !== null) machine.finish(`${uid}-s${machine.nowMs}-0-1`, outcome);
+      }
+    }
+  };
+  play(['succeeded', 'succeeded', 'succeeded', 'failed', null]);
+  const runs = () => [...machine.rows().values()].filter((row) => row.type === 'run' && row.job !== 'child').length;
+
+  await rewind(machine, NOON_MS + 2 * MINUTE_MS);
+  const fires = machine.fires(uids[0] as string).map(({ lastMs, count, outcome }) => [lastMs, count, outcome]);
+  for (const { id } of machine.openRuns(uids[3] as string)) machine.finish(`${id}-0-1`, 'succeeded');
+  play(['succeeded', 'succeeded', 'succeeded']);
+
+  assert.deepEqual(fires, [[NOON_MS + 2 * MINUTE_MS, 2, 'ran']]);
+  assert.equal(
+    runs(),
+    8 * jobs.length,
+  );
+  checkRows(allRows(machine));
+});
+
+test('a token keeps its expiry, or its lifetime if it was created in the false future', async () => {
+  const machine = new Machine();
+  for (const name of ['old', 'new']) {
+    const value = { hash: name, role: 'admin', expiresMs: machine.nowMs + DAY_MS } as const;
+    machine.submit({ type: 'set-record', kind: 'token', name, value });
+    machine.nowMs += YEAR_MS;
+  }
+
+  await rewind(machine, NOON_MS + MINUTE_MS);
+
+  assert.equal(machine.state.get(keys.token('old'))?.value.expiresMs, NOON_MS + DAY_MS);
+  assert.equal(machine.state.get(keys.token('new'))?.value.expiresMs, NOON_MS + MINUTE_MS + DAY_MS);
+});
