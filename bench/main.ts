@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { readArguments } from '../test/helpers/arguments.ts';
 import { agents } from './agents/agents.ts';
 import { backlog } from './backlog/backlog.ts';
+import { RECLAIM_TARGETS, reclaim } from './backlog/reclaim.ts';
 import { bulk } from './bulk.ts';
 import { startCluster } from './cluster.ts';
 import { codePath } from './code-path.ts';
@@ -62,6 +63,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['page', page],
   ['jobs', jobs],
   ['backlog', backlog],
+  ['reclaim', reclaim],
   ['schedules', schedules],
   ['search', search],
   ['format-switch', formatSwitch],
@@ -133,6 +135,7 @@ const targets = [
   ...ROW_TARGETS,
   ...JOBS_TARGETS,
   ...backlogTargets(scale.isFillOnly ? [] : scale.backlogs),
+  ...RECLAIM_TARGETS,
   ...formatSwitchTargets(scale),
   ...DKRON_TARGETS,
   ...QUEUE_TARGETS,

@@ -336,6 +336,24 @@ groups:
 
   - name: carillon-machines
     rules:
+      - alert: CarillonExpiresSoon
+        expr: min by (job, cluster_name, kind, name) ((carillon_expiry_timestamp_seconds{kind!="calendar"} and carillon_expiry_warning_timestamp_seconds <= time()) * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.cluster_name }} is valid only until {{ $value | humanizeTimestamp }}"
+          description: "A token, certificate or credential in use expires soon, or has expired. `carillon doctor` says how to replace it."
+          runbook: docs/monitoring.md#expiry
+
+      - alert: CarillonDiskFillingUp
+        expr: carillon_disk_remaining_seconds > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} runs low in about {{ $value | humanizeDuration }}"
+          description: "Free space is falling steadily. `carillon cluster disk` shows which jobs use the most."
+          runbook: docs/monitoring.md#disk-usage
+
       - alert: CarillonDiskLow
         expr: carillon_disk_free_bytes < 2e9
         labels:

@@ -83,7 +83,11 @@ async function measure(system: SystemUnderTest): Promise<void> {
   const { p50Ms, maxMs } = failovers.measures();
   const note = `${KILLS} kills, ${(await currentTerm(servers)) - quietTerm} elections`;
   await report({ label: 'kill -9 of the leader to the first acknowledged enqueue', measures: { p50Ms, maxMs }, note });
-  await traffic.finish().finally(() => report(traffic.ledger.verdict()));
+  try {
+    await traffic.finish();
+  } finally {
+    await report(traffic.ledger.verdict());
+  }
 }
 
 /** Kills and restarts the leader. Returns the time until an enqueue that was called after the kill is acknowledged. */

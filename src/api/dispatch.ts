@@ -22,6 +22,7 @@ import { CALENDAR_HANDLERS } from './calendars/handlers.ts';
 import { getEvents } from './cluster/change-stream.ts';
 import { CLUSTER_HANDLERS } from './cluster/handlers.ts';
 import { MEMBERSHIP_HANDLERS } from './cluster/membership-handlers.ts';
+import { DISK_HANDLERS } from './disk/handlers.ts';
 import { DKRON_HANDLERS } from './dkron/handlers.ts';
 import { DOCTOR_HANDLERS } from './doctor/handlers.ts';
 import { FAILURE_HANDLERS } from './failures/handlers.ts';
@@ -112,6 +113,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...MEMBERSHIP_HANDLERS,
   ...CLUSTER_HANDLERS,
   ...DOCTOR_HANDLERS,
+  ...DISK_HANDLERS,
   ...DKRON_HANDLERS,
   ...BACKFILL_HANDLERS,
   ...BACKUP_HANDLERS,

@@ -11,6 +11,7 @@ import { BACKFILL_OPERATIONS } from './backfills/definitions.ts';
 import { BACKUP_OPERATIONS } from './backup/definitions.ts';
 import { CALENDAR_OPERATIONS } from './calendars/definitions.ts';
 import { CLUSTER_OPERATIONS } from './cluster/definitions.ts';
+import { DISK_OPERATIONS } from './disk/definitions.ts';
 import { DKRON_OPERATIONS } from './dkron/definitions.ts';
 import { DOCTOR_OPERATIONS } from './doctor/definitions.ts';
 import { FAILURE_OPERATIONS } from './failures/definitions.ts';
@@ -35,6 +36,7 @@ export const OPERATIONS = {
   ...SEARCH_OPERATIONS,
   ...CLUSTER_OPERATIONS,
   ...DOCTOR_OPERATIONS,
+  ...DISK_OPERATIONS,
   ...MESSAGE_OPERATIONS,
   ...ACCESS_OPERATIONS,
   ...AGENT_OPERATIONS,

@@ -27,6 +27,7 @@ import type { People } from './access/people.ts';
 import type { TokenCache } from './access/token-cache.ts';
 import type { Backend } from './backend.ts';
 import { levelIssues } from './cluster/level-issues.ts';
+import type { DiskUsage } from './disk/schemas.ts';
 import type { JsonOut } from './json.ts';
 import type { Tested } from './notifications/schemas.ts';
 import type { OperationDefinition } from './operation-definition.ts';
@@ -55,6 +56,8 @@ export interface ApiContext {
   readonly messages: NotificationPort;
   /** Without it, `carillon doctor` has no reports from nodes. */
   readonly doctor?: DoctorPort;
+  /** Covers all jobs, whatever the caller's scope. */
+  readonly diskUsage: () => Promise<DiskUsage>;
   /** The worker registry, or null if this server has none. */
   readonly workers: WorkerPort | null;
   readonly access: Access;

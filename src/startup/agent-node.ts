@@ -19,6 +19,7 @@ import { ownHost } from './nats/own-address.ts';
 import { createExecutors } from './node-executors.ts';
 import { advertisedAddress, clusterSecretKey, mint } from './node-parts.ts';
 import { basicReport, joinSurveys } from './node-survey.ts';
+import { openOutlook } from './outlook/node-outlook.ts';
 import { phases } from './phases.ts';
 
 const GRACE_MS = 1_000;
@@ -102,8 +103,11 @@ async function runAgent(
     },
   );
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'agent' }, log);
-  mainMetrics.begin(node);
-  joinSurveys(member, false, () => Promise.resolve(basicReport(settings)));
+  const certificates = { http: certificate, cluster: null };
+  const outlook = openOutlook({ settings, node, disk, directory, certificates, metrics, log });
+  const endOutlook = outlook.watch();
+  mainMetrics.begin(node, [outlook.report]);
+  joinSurveys(member, false, async () => ({ ...basicReport(settings), ...(await outlook.report()) }));
   const endPushing = mainMetrics.push(settings, () => mainMetrics.text(), log);
   const lonely = new LeaderlessFailover();
   const outageLog = rateLimited(log, clock, OUTAGE_LINES_PER_MINUTE);
@@ -153,6 +157,7 @@ async function runAgent(
     if (isReplaced) log.warn('the cluster was restored or recovered: this agent restarts to join it');
     isDraining = true;
     pollTimer.cancel();
+    endOutlook();
     if (isReplaced) phases.stopping('running jobs');
     await (isReplaced ? node.drain(settings.drainMs, undefined, true) : stop.drain(node));
     phases.stopping('its client connections to close');

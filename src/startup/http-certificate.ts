@@ -8,9 +8,6 @@ import { settingsError } from './settings/read-settings.ts';
 
 const POLL_MS = 10_000;
 const DAY_MS = 86_400_000;
-/** Warn this long before expiry, or when a fifth of the certificate's lifetime is left if that is later. */
-const WARN_MS = 14 * DAY_MS;
-const WARN_SHARE = 1 / 5;
 
 export class HttpCertificate implements ServerCertificate {
   readonly #settings: CertificateSettings;
@@ -20,7 +17,6 @@ export class HttpCertificate implements ServerCertificate {
   #pair: CertificatePair;
   #lastError = '';
   #hasLoggedError = false;
-  #warnedMs = Number.NEGATIVE_INFINITY;
 
   constructor(settings: CertificateSettings, pair: CertificatePair, { log, clock }: { log: Log; clock: Clock }) {
     this.#settings = settings;
@@ -38,7 +34,8 @@ export class HttpCertificate implements ServerCertificate {
   }
 
   watch(metrics: Metrics): void {
-    this.#reportExpiry(metrics);
+    const untilMs = Date.parse(new X509Certificate(this.#pair.cert).validTo);
+    metrics.gauge('carillon_http_certificate_days', (untilMs - this.#clock.now()) / DAY_MS);
     this.#clock.after(
       POLL_MS,
       () => {
@@ -58,7 +55,6 @@ export class HttpCertificate implements ServerCertificate {
     this.#lastError = '';
     if (pair.cert === this.#pair.cert && pair.key === this.#pair.key) return;
     this.#pair = pair;
-    this.#warnedMs = Number.NEGATIVE_INFINITY;
     for (const use of this.#listeners) use(pair);
     const { validTo } = new X509Certificate(pair.cert);
     this.#log.info('HTTPS has a new certificate', { until: new Date(validTo).toISOString() });
@@ -70,17 +66,5 @@ export class HttpCertificate implements ServerCertificate {
     this.#lastError = faults;
     if (!isNew && !this.#hasLoggedError) this.#log.error(`HTTPS keeps its old certificate: ${faults}`);
     this.#hasLoggedError = !isNew;
-  }
-
-  #reportExpiry(metrics: Metrics): void {
-    const { validFrom, validTo } = new X509Certificate(this.#pair.cert);
-    const [fromMs, untilMs, nowMs] = [Date.parse(validFrom), Date.parse(validTo), this.#clock.now()];
-    const leftMs = untilMs - nowMs;
-    metrics.gauge('carillon_http_certificate_days', leftMs / DAY_MS);
-    if (leftMs > Math.min(WARN_MS, (untilMs - fromMs) * WARN_SHARE) || nowMs - this.#warnedMs < DAY_MS) return;
-    this.#warnedMs = nowMs;
-    const state = leftMs > 0 ? 'expires soon' : 'has expired, and clients refuse it';
-    const advice = 'write a new one into the file of --http-tls-cert';
-    this.#log.warn(`the HTTPS certificate ${state}: ${advice}`, { until: new Date(untilMs).toISOString() });
   }
 }

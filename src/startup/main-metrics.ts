@@ -9,8 +9,8 @@ import type { NodeSettings } from './settings/table.ts';
 
 type PushSettings = Pick<NodeSettings, 'nodeName' | 'dkronMetrics' | 'statsd' | 'dogStatsd' | 'dogStatsdTags'>;
 
-/** Updates metrics that are derived from the replicated state. */
-type Refresher = () => Promise<void>;
+/** Updates metrics that are computed on demand. */
+type Refresher = () => Promise<unknown>;
 
 export class MainMetrics {
   readonly #metrics: PromMetrics;
@@ -29,8 +29,8 @@ export class MainMetrics {
     metrics.gauge('carillon_cluster_info', 1, { cluster_name: cluster, kind });
   }
 
-  /** Call once the node is running. Only servers pass `refreshers`. */
-  begin(node: RunningNode, refreshers: readonly Refresher[] = []): void {
+  /** Call once the node is running. */
+  begin(node: RunningNode, refreshers: readonly Refresher[]): void {
     this.#node = node;
     this.#size.refresh();
     this.#refreshers = refreshers;

@@ -154,6 +154,7 @@ export async function startServerNode(
     member,
     findNats: () => Promise.resolve(natsAccess.door),
     discovered: { links: () => links.summary(), newAddress: (id, boot) => newAddressOf(member, id, boot) },
+    issued,
     joinTerms: () => joinTermsOf(settings, secrets),
     refreshMetrics: () => links.report(metrics),
     config: { ...clusterConfig(settings, member, version), address },

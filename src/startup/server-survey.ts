@@ -1,16 +1,16 @@
 /** A server's part in `carillon doctor`: it tests its disk and backup location on demand, and surveys the others. */
-import type { BackupReport, NodeReport } from '../api/doctor/node-report.ts';
+import type { BackupReport, NodeReport, Outlook } from '../api/doctor/node-report.ts';
 import type { DoctorPort } from '../api/request.ts';
 import { readBackupName } from '../backup/backup-store.ts';
 import { openStore } from '../backup/system-backup-location.ts';
 import { messageOf } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
-import { SystemClock } from '../base/system-clock.ts';
 import type { Log } from '../base/telemetry.ts';
 import { storedSubscriptions } from '../messages/routing.ts';
 import type { NotificationConfig } from '../messages/sender.ts';
 import { measureSyncMs } from '../store/system-sync-probe.ts';
 import { basicReport, joinSurveys, type SurveyMember } from './node-survey.ts';
+import { boundedProbe } from './outlook/bounded-probe.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 
 interface ServerSurveyOptions {
@@ -21,6 +21,7 @@ interface ServerSurveyOptions {
   readonly member: SurveyMember | undefined;
   readonly requiresToken: boolean;
   readonly notifications: () => NotificationConfig;
+  readonly outlook: () => Promise<Outlook>;
   readonly log: Log;
 }
 
@@ -39,17 +40,23 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
   const probeDisk = boundedProbe(
     () => measureSyncMs(directory).catch(logged('a test write to the data directory failed', null)),
     PROBE_MS,
+    PROBE_MS,
   );
   const probeBackups = boundedProbe<BackupReport['ageMs']>(
     () => newestBackupAge(settings).catch(logged('backup-dir cannot be read', 'unreadable')),
     'timeout',
+    PROBE_MS,
   );
   const report = async (): Promise<NodeReport> => {
-    const [syncMs, ageMs] = await Promise.all([probeDisk(), backupDir === '' ? null : probeBackups()]);
+    const [syncMs, ageMs, outlook] = await Promise.all([
+      probeDisk(),
+      backupDir === '' ? null : probeBackups(),
+      options.outlook(),
+    ]);
     const backups = ageMs === null ? null : { location: sha256Hex(backupDir.replace(/\/+$/, '')), everyMs, ageMs };
     const server = { requiresToken, literalPayloads, syncMs, backups, notifications: fingerprint(notifications()) };
     // Even a server without slots runs the output processors of jobs.
-    return { ...basicReport(settings), sharesUser: settings.jobUser === '', server };
+    return { ...basicReport(settings), ...outlook, sharesUser: settings.jobUser === '', server };
   };
   const surveyOthers = member === undefined ? undefined : joinSurveys(member, true, report);
   return {
@@ -58,26 +65,6 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
       const [others = [], own] = await Promise.all([surveyOthers?.(nodes.filter((node) => node !== nodeId)), report()]);
       return new Map([...others, [nodeId, { report: own, aheadMs: 0, errorMs: 0 }]]);
     },
-  };
-}
-
-/**
- * Makes concurrent callers share one probe, because each call to a hung disk blocks an I/O thread. A caller gets
- * `whenLate` after `PROBE_MS`.
- */
-function boundedProbe<Value>(probe: () => Promise<Value>, whenLate: Value): () => Promise<Value> {
-  const clock = new SystemClock({ unref: true });
-  let running: Promise<Value> | undefined;
-  return () => {
-    running ??= new Promise((resolve) => {
-      const timer = clock.after(PROBE_MS, () => resolve(whenLate));
-      void probe().then((value) => {
-        timer.cancel();
-        running = undefined;
-        resolve(value);
-      });
-    });
-    return running;
   };
 }
 

@@ -49,6 +49,8 @@ import { createExecutors } from './node-executors.ts';
 import { startMessenger } from './node-notifications.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
 import type { SurveyMember } from './node-survey.ts';
+import type { ServedCertificates } from './outlook/credential-expiries.ts';
+import { openOutlook } from './outlook/node-outlook.ts';
 import { phases } from './phases.ts';
 import { openDoctorPort } from './server-survey.ts';
 import type { BackupSettings } from './settings/backup.ts';
@@ -69,6 +71,8 @@ export interface ServingOptions {
   readonly nats: NatsAccess | null;
   /** Absent for `dev`. */
   readonly member?: SurveyMember;
+  /** The certificate from the cluster's CA, if this server has one. */
+  readonly issued?: ServedCertificates['cluster'];
   readonly secretKey?: SecretKey | undefined;
   /** Resolves to the NATS on which events are published, or null. */
   readonly findNats: () => Promise<NatsEndpoint | null>;
@@ -154,7 +158,17 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const backend = node.backend as ServerBackend;
   const scraping = { ...rows, clock: node.system.clock, metrics };
   const stateMetrics = new StateMetrics({ ...scraping, jobsMax, hasDkronNames });
+  const access = createAccess(options, backend, node.system.clock);
+  const certificates = { http: renewal.certificate, cluster: options.issued ?? null };
+  const outlook = openOutlook({
+    ...options,
+    node,
+    certificates,
+    tokens: access.tokens,
+    log: log.with({ node: settings.nodeName }),
+  });
   mainMetrics.begin(node, [
+    outlook.report,
     () => stateMetrics.refresh(),
     async () => {
       const urgent = await refreshAttentionMetrics({ ...scraping, attention: backend.attention, queuesMax });
@@ -186,11 +200,13 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       directory,
       log,
       member: options.member,
+      outlook: outlook.report,
       nodeId: node.self.node,
       requiresToken: renewal.apiToken !== null,
       notifications: () => sender.post,
     }),
-    access: createAccess(options, backend, node.system.clock),
+    access,
+    diskUsage: outlook.diskUsage,
     refused: (refusal) => {
       logRefusal(refusal);
       refusals.add(refusal);
@@ -221,6 +237,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       backend.readAhead();
       const attention = new AttentionWatch({ ...context, backend, reader: rows.reader });
       attention.start();
+      const endOutlook = outlook.watch();
       const endFacts = keepFactsFresh(backend, onStopProcess);
       const endPushing = mainMetrics.push(settings, () => backend.metrics(), nodeLog);
       const endTracing = config.isTraced
@@ -241,6 +258,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       });
       return async () => {
         attention.stop();
+        endOutlook();
         endBackups();
         await Promise.all([endPushing(), endTracing?.()]);
         await endFacts();

@@ -78,6 +78,11 @@ class LevelStorage extends GroupCommit implements Storage {
     }
   }
 
+  fileBytes(from: string, to: string): Promise<number> {
+    const refusal = this.refusal();
+    return refusal === undefined ? trackNativeWork(this.#level.approximateSize(from, to)) : Promise.reject(refusal);
+  }
+
   scan(range: ScanRange, done: (error: Error | null, rows: readonly Row[]) => void): void {
     const { from, to, limit, reverse = false } = range;
     const options = { gte: from, lt: to, limit, reverse, highWaterMarkBytes: SCAN_BYTES };

@@ -45,6 +45,8 @@ export interface Storage {
   get(key: string): Uint8Array | undefined;
   /** Calls `done` once, asynchronously. */
   scan(range: ScanRange, done: (error: Error | null, rows: readonly Row[]) => void): void;
+  /** Estimates the compressed size of [from, to) without reading rows. Omits the latest writes. Absent if there are no files. */
+  fileBytes?(from: string, to: string): Promise<number>;
   /**
    * Writes atomically, and syncs before `done(null)`. Batches become durable in order. After one error all later writes
    * fail, because LevelDB can lose acknowledged writes after a failed one. Never modify a value that was passed to

@@ -38,6 +38,8 @@ async function readUnitBytes(directory: string): Promise<number | undefined> {
   }
 }
 
+type PartSize = { readonly name: string; readonly bytes: number };
+
 const PARTS: readonly (readonly [part: string, folder: RegExp])[] = [
   ['log', /^log\.journal$/],
   ['state', /^state(-.*)?$/],
@@ -67,7 +69,8 @@ export class DataSize {
   }
 
   /** Never rejects. A part that cannot be measured keeps its last value, and does not affect the others. */
-  async measure(): Promise<void> {
+  async measure(): Promise<readonly PartSize[]> {
+    const sizes: PartSize[] = [];
     for (const [part, pattern] of PARTS) {
       try {
         const entries = await readdir(this.#directory, { withFileTypes: true });
@@ -75,13 +78,16 @@ export class DataSize {
         const folders = entries.filter((entry) => !entry.isFile() && pattern.test(entry.name));
         let bytes = 0;
         for (const { name } of folders) bytes += await sizeOfFolder(join(this.#directory, name));
-        if (folders.length > 0) this.#metrics.gauge('carillon_data_bytes', bytes, { part });
+        if (folders.length === 0) continue;
+        this.#metrics.gauge('carillon_data_bytes', bytes, { part });
+        sizes.push({ name: part, bytes });
       } catch (error) {
         // A snapshot may replace the state's folder during the scan.
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
           this.#log.warn('cannot measure the data directory', { part, error: messageOf(error) });
       }
     }
+    return sizes;
   }
 }
 

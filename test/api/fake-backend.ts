@@ -455,6 +455,7 @@ export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> =
     leave: () => {},
     makeRequestId: () => `made-${++requests}`,
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },
+    diskUsage: async () => ({ server: 's1', free_bytes: 5e9, remaining_seconds: null, parts: [], jobs: [] }),
     listening: { count: 0, countMax: CHANGE_STREAMS_MAX },
     ...changes,
   };

@@ -76,6 +76,37 @@ test('a leader change neither duplicates nor hides an alert', async () => {
   );
 });
 
+test('an expiry raises one alert from its warning time on, however many servers report it', async () => {
+  const query = 'count(ALERTS{alertname="CarillonExpiresSoon", alertstate="firing"})';
+  const series = (server: string, kind: string, warning: number, expiry: number) => ({
+    [seriesOf(server, 'carillon_expiry_timestamp_seconds', `kind="${kind}", name="a"`)]: `${expiry}x5`,
+    [seriesOf(server, 'carillon_expiry_warning_timestamp_seconds', `kind="${kind}", name="a"`)]: `${warning}x5`,
+  });
+
+  await check([
+    { name: 'not yet', query, series: series('s1', 'token', 300, 900) },
+    {
+      name: 'soon',
+      query,
+      series: { ...series('s1', 'token', 200, 900), ...series('s2', 'token', 200, 900) },
+      value: 1,
+    },
+    { name: 'expired', query, series: series('s2', 'nats-ca', 10, 20), value: 1 },
+    { name: 'calendars have their own alert', query, series: series('s1', 'calendar', 200, 900) },
+  ]);
+});
+
+test('the forecast of a full disk raises an alert until space is low', async () => {
+  const query = 'count(ALERTS{alertname="CarillonDiskFillingUp", alertstate="firing"})';
+  const remaining = seriesOf('s1', 'carillon_disk_remaining_seconds');
+
+  await check([
+    { name: 'filling up', query, series: { [remaining]: '9000-60x5' }, value: 1 },
+    { name: 'freed', query, series: { [remaining]: '9000 stale' } },
+    { name: 'low', query, series: { [remaining]: '60 0x4' } },
+  ]);
+});
+
 test("the manual's PromQL expression detects a job that has never succeeded", async () => {
   const query = `count(${await expressionInManual('time() -')})`;
   const success = seriesOf('s1', 'carillon_job_last_success_timestamp_seconds', 'job_name="backup"');

@@ -25,7 +25,8 @@ export async function playFalseFuture(world: ClockWorld, fault: 'jump' | 'boot')
     return JSON.parse(text);
   };
   const read = async (path: string, field: string) => at(await ok('GET', `${path}?consistent=true`), field);
-  const start = async (job: string, body = {}) => `runs/${at(await ok('POST', `jobs/${job}/run?wait=false`, body), 'run.id')}`;
+  const start = async (job: string, body = {}) =>
+    `runs/${at(await ok('POST', `jobs/${job}/run?wait=false`, body), 'run.id')}`;
   const until = async (isTrue: () => Promise<boolean>): Promise<void> => {
     for (let seconds = 0; !(await isTrue()); seconds += 1) {
       assert.ok(seconds < 90, `timed out waiting for ${isTrue}`);

@@ -85,9 +85,7 @@ test('a shorter retention frees full disks', OPTIONS, async (context) => {
   await cluster.call('POST', '/v1/queues/flood/purge', { body: {}, status: 202 });
   await until(
     'all runs have ended',
-    async () =>
-      (await cluster.call('GET', '/v1/queues/flood/purge')).body['done'] === true ||
-      undefined,
+    async () => (await cluster.call('GET', '/v1/queues/flood/purge')).body['done'] === true || undefined,
     RECOVERY_MS,
   );
   await fillDisks();

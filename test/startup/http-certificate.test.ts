@@ -62,8 +62,8 @@ test('if the new certificate file is invalid, the old certificate stays in use a
   assert.match(lines[0] ?? '', /^HTTPS keeps its old certificate: http-tls-cert: .*live\.crt" contains no usable cert/);
 });
 
-test('a warning is logged daily when a certificate is about to expire, and a metric reports the days left', async () => {
-  const { certificate, clock, lines } = await setup();
+test('a metric reports the days until the certificate expires', async () => {
+  const { certificate, clock } = await setup();
   const days: number[] = [];
   const metrics = {
     ...noMetrics,
@@ -73,15 +73,10 @@ test('a warning is logged daily when a certificate is about to expire, and a met
   certificate.watch(metrics);
   clock.skewMs = 1.7 * DAY_MS;
   certificate.watch(metrics);
-  certificate.watch(metrics);
   clock.skewMs += DAY_MS;
   certificate.watch(metrics);
 
-  assert.deepEqual(days, [2, 0.3, 0.3, -0.7]);
-  assert.deepEqual(
-    lines.map((line) => line.replace(/:.*/, '')),
-    ['the HTTPS certificate expires soon', 'the HTTPS certificate has expired, and clients refuse it'],
-  );
+  assert.deepEqual(days, [2, 0.3, -0.7]);
 });
 
 for (const [what, arrange, expected] of [

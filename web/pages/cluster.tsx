@@ -4,6 +4,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import type { Cluster, Links } from '../../src/api/cluster/schemas.ts';
 import type { Messages, WaitingMessage } from '../../src/api/notifications/schemas.ts';
+import { bytesText } from '../../src/base/text/disk-text.ts';
 import type { Server } from '../api/api-types.ts';
 import { encodeSegment, fetchResponse, selection } from '../api/client.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
@@ -14,6 +15,7 @@ import { showToast } from '../components/toast.ts';
 import type { Status } from '../format/status.ts';
 import { capitalize, count } from '../format/text.ts';
 import { duration, fromNow, useNow } from '../format/time.ts';
+import { DiskCard } from '../monitoring/disk-card.tsx';
 import { countUnreachable } from '../monitoring/health.ts';
 
 /** A lag of up to this many entries is normal replication delay. */
@@ -100,6 +102,7 @@ export function ClusterPage() {
         {cluster?.links !== undefined && <LinksCard links={cluster.links} />}
         {/* Metrics cover all jobs, so scoped tokens cannot read them. */}
         {!isLimited && <ThisServer />}
+        {!isLimited && <DiskCard />}
         <UndeliveredCard />
       </div>
     </>
@@ -129,9 +132,9 @@ function ThisServer() {
   const writes = metricOf('carillon_raft_fsync_seconds_count') ?? 0;
   const spent = metricOf('carillon_raft_fsync_seconds_sum') ?? 0;
   const rows = [
-    ['Free disk space', free === undefined ? undefined : bytes(free)],
+    ['Free disk space', free === undefined ? undefined : bytesText(free)],
     ['Mean fsync time', writes === 0 ? undefined : duration((spent / writes) * 1_000)],
-    ['Memory', bytes(metricOf('process_resident_memory_bytes') ?? 0)],
+    ['Memory', bytesText(metricOf('process_resident_memory_bytes') ?? 0)],
     ['Queued runs', metricOf('carillon_pending_runs')],
     ['Certificate', days === undefined ? undefined : days < 0 ? 'expired' : `${count(Math.floor(days), 'day')} left`],
   ] as const;
@@ -190,11 +193,6 @@ function describe({ servers, issues = [], leader, links }: Cluster): string {
   return spare > 0
     ? `The cluster can tolerate ${count(spare, unreachable === 0 ? 'server failure' : 'more server failure')}.`
     : 'The cluster cannot tolerate another failure. Restart or replace unreachable servers.';
-}
-
-function bytes(number: number): string {
-  const [unit, size] = number >= 2 ** 30 ? (['GiB', 2 ** 30] as const) : (['MiB', 2 ** 20] as const);
-  return `${(number / size).toFixed(number / size < 10 ? 1 : 0)} ${unit}`;
 }
 
 /** Reads Prometheus metrics from the server that served the UI. */

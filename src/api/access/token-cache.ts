@@ -20,6 +20,10 @@ export class TokenCache {
   #next: Promise<void> | null = null;
   /** Maps the revocation callback of each waiting request to the check of whether it is revoked. */
   readonly #watchers = new Map<() => void, () => boolean>();
+  /** The hashes of expiring tokens that were presented since the last `takeUsed`. */
+  readonly #used = new Set<string>();
+  /** The token hash of each open stream and waiting request. */
+  readonly #watched = new Map<() => void, string>();
 
   constructor(backend: Source, readSignOuts = async (): Promise<readonly SignOut[]> => []) {
     this.#readSignOuts = readSignOuts;
@@ -51,11 +55,25 @@ export class TokenCache {
     if (this.#isStale) await this.#read();
     // The read in flight may be the first, or bring a new token.
     if (!this.#byHash.has(hash)) await this.#reading;
-    return this.#byHash.get(hash);
+    const token = this.#byHash.get(hash);
+    if (token !== undefined) this.markUsed(token);
+    return token;
+  }
+
+  markUsed({ value: { hash, expiresMs } }: Token): void {
+    if (expiresMs !== undefined) this.#used.add(hash);
+  }
+
+  /** Returns the hashes of the tokens used since the last call. An idle stream uses its token too. */
+  takeUsed(): ReadonlySet<string> {
+    const used = new Set([...this.#used, ...this.#watched.values()]);
+    this.#used.clear();
+    return used;
   }
 
   /** Calls `onRevoked` when this server learns that the token is gone. Returns a function that stops watching. */
   watch(hash: string, onRevoked: () => void): () => void {
+    this.#watched.set(onRevoked, hash);
     return this.#watch(() => !this.#byHash.has(hash), onRevoked);
   }
 
@@ -85,7 +103,10 @@ export class TokenCache {
     this.#watchers.set(onRevoked, isRevoked);
     if (this.#isStale) this.#readForWatchers();
     else if (isRevoked()) onRevoked();
-    return () => void this.#watchers.delete(onRevoked);
+    return () => {
+      this.#watchers.delete(onRevoked);
+      this.#watched.delete(onRevoked);
+    };
   }
 
   /** Ignores a failed read: the cache stays stale, and each waiting request checks its token again at the end. */

@@ -30,6 +30,10 @@ export class UsedCalendars {
     }));
   }
 
+  ends(): readonly (readonly [name: string, endMs: number])[] {
+    return this.#lastDays().map(([name, lastDay]) => [name, endMs(lastDay)]);
+  }
+
   /** Omits calendars that never end. */
   #lastDays(): readonly (readonly [name: string, lastDay: string])[] {
     const { calendarJobs = {}, calendarsChanged } = this.#reader.get(keys.meta) ?? {};

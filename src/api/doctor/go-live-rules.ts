@@ -6,6 +6,7 @@ import { describeTimeAhead, TIME_AHEAD_REMEDY } from '../../scheduler/leader/tim
 import { type Facts, reportingNodes, serverReports, silentNodes, silentServers, unreadJobs } from './facts.ts';
 import { about, failed, namesOf, type Result, unknown, unlessAny, warning } from './findings.ts';
 import { levelProblems } from './level-rule.ts';
+import { checkExpiry, checkSpace } from './outlook-rules.ts';
 
 export const GO_LIVE_RULES = {
   clocks: checkClocks,
@@ -18,6 +19,8 @@ export const GO_LIVE_RULES = {
   isolation: checkIsolation,
   payloads: checkPayloads,
   timeouts: checkTimeouts,
+  space: checkSpace,
+  expiry: checkExpiry,
 };
 
 /** NTP keeps clocks far closer than this. */

@@ -1,6 +1,8 @@
 /** A node's report for `carillon doctor`. Other versions read it, so new fields must be optional. */
 
-export interface NodeReport {
+import type { DueExpiry } from '../expiry/expiry.ts';
+
+export interface NodeReport extends Partial<Outlook> {
   /** The same for all nodes that share a kernel, including those in containers. Null if the system does not tell. */
   readonly machine: string | null;
   readonly http: Protection;
@@ -13,6 +15,13 @@ export interface NodeReport {
   readonly sharesUser?: boolean;
   /** Absent on agents. */
   readonly server?: ServerReport;
+}
+
+/** `readNodeReport` does not validate these fields; their rules skip invalid values. */
+export interface Outlook {
+  readonly expiring: readonly DueExpiry[];
+  /** The time until disk space is low: 0 if it already is, and null if that is not in sight. */
+  readonly diskRemainingSeconds: number | null;
 }
 
 /** `local`: only loopback addresses are used, or none at all. */

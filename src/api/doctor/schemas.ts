@@ -22,6 +22,8 @@ export const CHECKS = {
   isolation: 'go-live',
   payloads: 'go-live',
   timeouts: 'go-live',
+  space: 'go-live',
+  expiry: 'go-live',
 } as const satisfies Record<string, (typeof GROUPS)[number]>;
 
 export type CheckName = keyof typeof CHECKS;

@@ -45,6 +45,11 @@ export class DiskReader {
     });
   }
 
+  /** See `Storage.fileBytes`. */
+  async fileBytes(from: string, to: string): Promise<number> {
+    return this.#storage().fileBytes?.(from, to) ?? 0;
+  }
+
   /** Iterates over [from, to) a page at a time. */
   async *pages(from: string, to: string, limit: number, reverse = false): AsyncGenerator<readonly Row[], undefined> {
     for (let [first, end] = [from, to]; ; ) {

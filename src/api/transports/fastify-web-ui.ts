@@ -7,6 +7,7 @@ import { extname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { packageFile } from '../../base/process/system-package.ts';
+import { acceptsGzip } from './accept-encoding.ts';
 
 const FOLDER = packageFile('web/dist');
 
@@ -65,7 +66,7 @@ function relativeRoot(url: string): string {
 }
 
 function send(request: FastifyRequest, reply: FastifyReply, file: PageFile, caching: string): FastifyReply {
-  const isZipped = file.zipped !== null && /\bgzip\b/.test(String(request.headers['accept-encoding']));
+  const isZipped = file.zipped !== null && acceptsGzip(request.headers['accept-encoding']);
   reply.headers({ ...HEADERS, 'Content-Type': file.type, 'Cache-Control': caching });
   if (isZipped) reply.header('Content-Encoding', 'gzip');
   return reply.send(isZipped ? file.zipped : file.bytes);

@@ -1,4 +1,7 @@
 /** HTTP routes outside the operation table: probes, metrics and the node summary at `/v1`. */
+
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Clock } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
@@ -6,6 +9,7 @@ import type { Log, Metrics } from '../../base/telemetry.ts';
 import { tagsOfNode } from '../../jobs/placement/placement.ts';
 import type { HealthView } from '../backend.ts';
 import { type ApiContext, isPresent, type Query } from '../request.ts';
+import { acceptsGzip } from './accept-encoding.ts';
 
 interface ProbeBackend {
   health(): Promise<Pick<HealthView, 'checks'>>;
@@ -61,14 +65,18 @@ export function addProbes(instance: FastifyInstance, backend: ProbeBackend): voi
       .send(isVerbose || !isReady ? readyText(health, isReady) : 'ok');
   });
 
-  instance.get('/metrics', async ({ rights }, reply) => {
+  instance.get('/metrics', async ({ rights, headers }, reply) => {
     // Metrics contain the names of all jobs.
     if (rights?.token?.value.limits !== undefined)
       throw new CodedError(
         'forbidden',
         'metrics cover all jobs, but this token is restricted to some: use an unrestricted token',
       );
-    return reply.type(METRICS).send(await backend.metrics());
+    const text = await backend.metrics();
+    reply.type(METRICS).header('Vary', 'Accept-Encoding');
+    if (!acceptsGzip(headers['accept-encoding'])) return reply.send(text);
+    const compressed = await promisify(gzip)(text);
+    return reply.header('Content-Encoding', 'gzip').send(compressed);
   });
 }
 

@@ -222,6 +222,7 @@ export class TokenGateway {
     const token = this.#tokens.get(id);
     const nowMs = this.#options.context.clock.now();
     if (token === undefined) throw unknownTokenError();
+    this.#options.context.access.tokens.markUsed(token);
     if (hasExpired(token, nowMs)) throw invalidatedTokenError(token, nowMs);
     const given = headers?.get('Authorization', Match.IgnoreCase) ?? '';
     if (given === '' || hashOfToken(bearerToken(given)) === token.value.hash) return token;

@@ -12,6 +12,7 @@ import type { Storage, Write } from '../../store/storage.ts';
 /** One row for each job that has tails here. */
 export const JOB_PREFIX = 'job/';
 export const ORDER_PREFIX = 'order/';
+export const OUTPUT_PREFIX = 'bytes/';
 const ROW_VERSION = 1;
 
 interface Meta {
@@ -89,7 +90,7 @@ function metaKey(execution: string): string {
 }
 
 function bytesKey(execution: string): string {
-  return `bytes/${execution}/000000`;
+  return `${OUTPUT_PREFIX}${execution}/000000`;
 }
 
 function putRow(key: string, content: object): Write {

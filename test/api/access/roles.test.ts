@@ -24,7 +24,7 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     runs run-list run-search run-get logs failures executions execution busy batch batch-results
     queues queue queue-history queue-failures queue-retrying attention queue-purge-get workflows workflow
     queue-schedules queue-schedule-fires queue-schedule-why
-    members leader isleader cluster health doctor settings limits stats events message-list
+    members leader isleader cluster health doctor disk-usage settings limits stats events message-list
     backfills backfill openapi whoami sign-out`),
   runner: words(`
     run run-many enqueue stream queue-put queue-schedule queue-unschedule take run-stop workflow-cancel

@@ -97,10 +97,7 @@ test('times that ran early run again, whatever became of their runs, and earlier
   play(['succeeded', 'succeeded', 'succeeded']);
 
   assert.deepEqual(fires, [[NOON_MS + 2 * MINUTE_MS, 2, 'ran']]);
-  assert.equal(
-    runs(),
-    8 * jobs.length,
-  );
+  assert.equal(runs(), 8 * jobs.length);
   checkRows(allRows(machine));
 });
 

@@ -56,6 +56,10 @@ export const CLUSTER_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'Free space on the disk that holds the data directory.',
     'alert well before the disk is full',
   ),
+  carillon_disk_remaining_seconds: gauge(
+    'Estimated time until only `min-free-mib` is free on the disk that holds the data directory.',
+    'absent unless the disk is [filling up steadily](../monitoring.md#disk-usage); 0 once space is low',
+  ),
   carillon_disk_free_files: gauge(
     'Free inodes on the disk that holds the data directory.',
     'absent if the file system does not count inodes',

@@ -68,9 +68,21 @@ export const PROCESS_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'operation',
     'status',
   ),
+  carillon_expiry_timestamp_seconds: gauge(
+    'When a certificate, or a token, credential or calendar in use, expires.',
+    'see [the kinds](../monitoring.md#expiry). A node reports up to 100 of each',
+    'kind',
+    'name',
+  ),
+  carillon_expiry_warning_timestamp_seconds: gauge(
+    'When the warnings about an expiry start.',
+    'alert once `time()` has passed it',
+    'kind',
+    'name',
+  ),
   carillon_http_certificate_days: gauge(
     'Days until the HTTPS certificate expires; negative once it has expired.',
-    'only with `--http-tls-cert`. Alert below 7: the certificate has not been renewed',
+    'only with `--http-tls-cert`. Prefer `carillon_expiry_timestamp_seconds`: `promtool check metrics` objects to the unit of this metric and the next',
   ),
   carillon_cluster_certificate_days: gauge(
     "Days until this server's certificate from the cluster's CA expires.",

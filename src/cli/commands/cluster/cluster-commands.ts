@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { type Client, type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
 import { relativeTime, table } from '../common/output.ts';
 import { type ClientFlags, cellText, clientGroup, definedFields, requestAction } from '../common/session.ts';
+import { addDiskCommand } from './disk-usage.ts';
 import { grantedTagsText, identityKindText } from './join-tokens.ts';
 import { addKeyCommands } from './keys.ts';
 import { addServerCommands } from './membership.ts';
@@ -42,6 +43,7 @@ export function clusterCommands(): Command {
       return `${cellText(leader['Name'])} ${cellText(leader['address'])}\n`;
     },
   );
+  addDiskCommand(cluster);
   addSetCommand(cluster);
   addServerCommands(cluster);
   addRecoverCommand(cluster);
