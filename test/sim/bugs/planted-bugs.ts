@@ -152,8 +152,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: 'a rejected request is mistaken for a due job',
     file: 'scheduler/leader/proposals.js',
-    find: "this.#propose(encodeCommand(command), { class: 'client', isQuiet, usesHeadroom }, settled);",
-    replace: `this.#propose(encodeCommand(command), { class: 'client', isQuiet, usesHeadroom }, (outcome) => {
+    find: "this.#propose(this.#encode(command), { class: 'client', isQuiet, usesHeadroom }, settled);",
+    replace: `this.#propose(this.#encode(command), { class: 'client', isQuiet, usesHeadroom }, (outcome) => {
             if (!isAppended(outcome)) this.#leader.cache.releaseFires([command.request.scope]);
             settled(outcome);
         });`,
