@@ -122,6 +122,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   #epoch = 0;
   #leadingSinceMs = 0;
   #timer: Timer | null = null;
+  /** Undefined while a sweep is reading. */
+  #sweepTimer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #refusedUntilMs = 0;
 
@@ -290,6 +292,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     if (isRestoring(this.#options.state)) return;
     this.#continuePurge();
     const { nowMs } = this;
+    // After a clock jump, the jobs that are due have not been loaded yet.
+    if (nowMs > this.cache.due.horizonMs && this.#sweepTimer !== undefined) this.#sweep(false);
     this.#timers.poll(nowMs);
     // Expire first, so that an overdue wait cannot block its job's next fire.
     this.#deadlines.poll(nowMs, this.#ledMs >= this.#options.downMs);
@@ -387,13 +391,15 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   }
 
   #sweep(isFirst: boolean): void {
+    this.#sweepTimer?.cancel();
+    this.#sweepTimer = undefined;
     const onSwept = afterRead(this, (found: SweepResult) => this.#onSwept(isFirst, found));
     this.cache.sweep(this.nowMs, onSwept);
   }
 
   #onSwept(isFirst: boolean, found: SweepResult): void {
     // Schedule the next sweep only now, so that sweeps never overlap.
-    this.after(this.#pace.sweepMs, () => this.#sweep(false));
+    this.#sweepTimer = this.after(this.#pace.sweepMs, () => this.#sweep(false));
     // During a restore the sweep has seen only part of the backup.
     if (isRestoring(this.#options.state)) return this.#restoring.poll();
     this.cache.take(found);

@@ -65,6 +65,17 @@ test('a leader whose clock briefly went backwards still fires on time', () => {
   assert.equal(server.commands('fire').length, 1);
 });
 
+test('a job that a clock jump makes due fires in the next pass, without waiting for the sweep', () => {
+  const server = setup();
+  put(server, { schedule: '0 5 * * * *' });
+
+  server.machine.clock.skewMs = 5 * MINUTE_MS;
+  put(server, { name: 'prompts-a-pass', schedule: '@manually' });
+  server.advance(100, ['n1']);
+
+  assert.equal(server.commands('fire').length, 1);
+});
+
 test('jobs that are due at the same time are batched into shared Raft commands', () => {
   const server = setup(2_000);
   for (let number = 0; number < 1_200; number += 1) put(server, { name: `job-${number}`, schedule: '10 * * * * *' });
