@@ -55,6 +55,11 @@ export const SUITES = {
       .join(' && '),
     debian: ['curl', 'iproute2', 'iptables'],
   },
+  year: {
+    about: 'a real cluster through a year of clock steps',
+    command: 'node dist/test/year/main.js',
+    debian: ['libfaketime'],
+  },
   fuzzer: { about: 'the API fuzzer', command: 'node scripts/schema-fuzz.mjs', debian: ['python3-venv'] },
   brokers: {
     about: 'Kafka, RabbitMQ, email, S3, traces and alerts against real servers',

@@ -1,0 +1,29 @@
+/** Decides from weekly samples whether anything keeps growing. */
+import type { Sample } from './measure.ts';
+
+/** By then, every retention period and count of the workload has been reached. */
+const WARM_UP_DAYS = 42;
+/** With fewer samples, noise looks like a trend. */
+export const GROWTH_DAYS_MIN = 182;
+/** These folders shrink only by whole segments or compactions, of which this workload causes too few for a trend. */
+const STORE = /^\w+\/(log\.journal|state|output|node) /;
+const STORE_MAX = { bytes: 64 * 1024 * 1024, files: 40 };
+
+export function growthProblems(samples: readonly Sample[]): readonly string[] {
+  const steady = samples.filter(({ day }) => day >= WARM_UP_DAYS);
+  const names = new Set(steady.flatMap(({ sizes }) => Object.keys(sizes)));
+  return [...names].flatMap((name) => {
+    const values = steady.map(({ sizes }) => sizes[name] ?? 0);
+    return isBounded(name, values) ? [] : [`${name} grow: ${values.join(' ')}`];
+  });
+}
+
+/** Compares the lowest of the last third with the highest of the first. Bytes rise a little, as IDs and counters get longer. */
+function isBounded(name: string, values: readonly number[]): boolean {
+  const isBytes = name.endsWith(' bytes');
+  if (STORE.test(name)) return Math.max(...values) <= (isBytes ? STORE_MAX.bytes : STORE_MAX.files);
+  const third = Math.floor(values.length / 3);
+  const early = Math.max(...values.slice(0, third));
+  const late = Math.min(...values.slice(-third));
+  return late <= (isBytes ? early * 1.1 + 256 : early + 2);
+}
