@@ -2,6 +2,7 @@
 #   docker compose up --detach                       # add `--profile demo` before `up` for sample jobs and Grafana
 #   docker compose run --rm secrets show token       # to sign in at http://127.0.0.1:8080/ui/
 #   docker compose run --rm cli job list
+#   deploy/roll.sh                                   # applies an upgrade or changed settings without an outage
 # Set the variables in `.env`, and make other changes in `compose.override.yaml`. See docs/compose.md.
 
 # Not `carillon`: that project, with its volumes, belongs to deploy/compose.yaml.
@@ -113,6 +114,12 @@ services:
       - agent-secrets:/run/secrets/agent
       - prometheus-secrets:/run/secrets/prometheus
       - ca:/run/ca:ro
+      # Makes these files readable for the users of Prometheus and Grafana, whatever the umask of the clone.
+      - ./deploy/cluster/prometheus.yml:/run/public/prometheus.yml
+      - ./deploy/alerts.yml:/run/public/alerts.yml
+      - ./deploy/grafana-datasource.yml:/run/public/grafana-datasource.yml
+      - ./deploy/grafana-dashboards.yml:/run/public/grafana-dashboards.yml
+      - ./deploy/grafana-dashboard.json:/run/public/grafana-dashboard.json
 
   # Jobs run in these containers, which have a shell, coreutils and Node.js.
   agent:
@@ -152,8 +159,16 @@ services:
   cli:
     <<: *task
     profiles: [cli]
+    # If /backups is mounted, it runs as that folder's owner, who then owns the backups. It can still read root's files.
     entrypoint:
-      [sh, -c, 'CARILLON_TOKEN=$${CARILLON_TOKEN-$$(cat /run/secrets/server/api-token)} exec carillon "$$@"', cli]
+      - sh
+      - -c
+      - |
+        export CARILLON_TOKEN="$${CARILLON_TOKEN-$$(cat /run/secrets/server/api-token)}"
+        [ -d /backups ] && [ "$$(id -u)" = 0 ] || exec carillon "$$@"
+        exec setpriv $$(stat --format '--reuid=%u --regid=%g' /backups) --keep-groups \
+          --inh-caps=+dac_override --ambient-caps=+dac_override carillon "$$@"
+      - cli
     environment: *client-environment
     # Its output can contain new tokens.
     logging: { driver: none }

@@ -23,6 +23,7 @@ const FIRST = ['sim/sim', 'integration/docs-commands', 'integration/upgrade-from
 const ALONE = [
   'integration/misbehaving-jobs',
   'deploy/compose-faults',
+  'deploy/compose-manual',
   'deploy/compose-secure',
   'kubernetes/chart',
   'kubernetes/chart-secure',

@@ -1,12 +1,15 @@
 // The one-off services of compose.yaml. They run as root at every `up`, and store secrets in volumes.
 import {
+  chmodSync,
   chownSync,
   closeSync,
   existsSync,
   fsyncSync,
   openSync,
+  readdirSync,
   readFileSync,
   renameSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
@@ -21,6 +24,8 @@ const FILES = {
   ca: '/run/ca/ca.pem',
   'grafana-password': `${SECRETS}/grafana/password`,
 };
+/** Configuration files of the clone, without secrets, that other containers mount. */
+const PUBLIC = '/run/public';
 const NODE_UID = 1000;
 /** For the users of other images. Only the containers that mount the volume see the file. */
 const ANY_USER = 0o444;
@@ -37,6 +42,7 @@ function keys() {
 }
 
 async function tokens() {
+  if (existsSync(PUBLIC)) for (const name of readdirSync(PUBLIC)) makeReadable(name);
   const admin = new Admin(SERVER);
   const joinToken = (stored) => admin.joinToken(stored, 'agents of compose.yaml', process.env.AGENT_TAGS ?? '');
   const metricsToken = (stored) => admin.apiToken(stored, 'compose-prometheus', ['--role=metrics']);
@@ -46,6 +52,16 @@ async function tokens() {
   update(`${SECRETS}/prometheus/agent-metrics-token`, () => agentToken, ANY_USER);
   console.log('Carillon is ready at http://127.0.0.1:8080/ui/');
   console.log('To sign in, get the admin token with: docker compose run --rm secrets show token');
+}
+
+/** A failure, as in a read-only clone, must not keep the agents from starting. */
+function makeReadable(name) {
+  try {
+    const { mode } = statSync(`${PUBLIC}/${name}`);
+    if ((mode & ANY_USER) !== ANY_USER) chmodSync(`${PUBLIC}/${name}`, mode | ANY_USER);
+  } catch (error) {
+    console.error(`cannot make ${name} readable (${error.code}): run \`chmod a+r\` on that file in deploy/`);
+  }
 }
 
 async function demo() {

@@ -126,7 +126,14 @@ const LONG = {
   brokers: ['brokers/'],
   keycloak: ['keycloak/'],
   package: ['deploy/package'],
-  deploy: ['deploy/compose', 'deploy/compose-faults', 'deploy/compose-secure', 'deploy/container', 'deploy/helm'],
+  deploy: [
+    'deploy/compose',
+    'deploy/compose-faults',
+    'deploy/compose-manual',
+    'deploy/compose-secure',
+    'deploy/container',
+    'deploy/helm',
+  ],
   systemd: ['systemd/'],
   kubernetes: ['kubernetes/'],
 };

@@ -8,7 +8,7 @@ import { assertNoGaps, describeFires, firstSecondMs, readFires } from '../helper
 import { type Item, SERVERS } from './compose-cluster.ts';
 import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-daemon.ts';
 import { makeSecrets } from './secrets.ts';
-import { SecureCluster, WAIT_MS } from './secure-cluster.ts';
+import { SecureCluster, untilScraped, WAIT_MS } from './secure-cluster.ts';
 
 const HTTPS = 'https://127.0.0.1:8081,https://127.0.0.1:8082,https://127.0.0.1:8083';
 const API = 'carillon.carillon.api';
@@ -26,6 +26,8 @@ describe('the recommended Compose cluster', { skip: skipReason !== undefined }, 
   before(async () => {
     daemon = await startDockerDaemon();
     cluster = await SecureCluster.clone(daemon);
+    // CRLF line ends are the worst that a Windows checkout can have.
+    await cluster.shell(`echo '* text=auto eol=crlf' >.git/info/attributes; git reset --hard`);
   });
   after(async () => {
     try {
@@ -249,14 +251,4 @@ describe('the recommended Compose cluster', { skip: skipReason !== undefined }, 
 
 function stateOf({ run }: Item): unknown {
   return (run as Item | undefined)?.['state'];
-}
-
-async function untilScraped(): Promise<void> {
-  const isScraped = async () => {
-    const response = await fetch('http://127.0.0.1:9090/api/v1/targets');
-    const { data } = (await response.json()) as { data: { activeTargets: { health: string; labels: Item }[] } };
-    const up = data.activeTargets.filter(({ health, labels }) => health === 'up' && labels['job'] === 'carillon');
-    return up.length === 5 || undefined;
-  };
-  await until('three servers and two agents are scraped', () => isScraped().catch(() => undefined), WAIT_MS);
 }

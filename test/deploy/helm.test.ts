@@ -71,6 +71,18 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(errors, []);
   });
 
+  test('the chart replaces one server at a time, and stops an agent only after its replacement is ready', async () => {
+    const objects = await render({ 'agents.replicas': 8 });
+
+    const [servers, agents] = ['StatefulSet', 'Deployment'].map((kind) => objects.find((o) => o.kind === kind)?.spec);
+    assert.deepEqual(servers?.['updateStrategy'], { type: 'RollingUpdate' });
+    assert.deepEqual(agents?.['strategy'], {
+      type: 'RollingUpdate',
+      rollingUpdate: { maxUnavailable: 0, maxSurge: '25%' },
+    });
+    for (const spec of [servers, agents]) assert.match(JSON.stringify(spec), /"readinessProbe":[^}]*"\/readyz"/);
+  });
+
   test('the chart passes environment variables through, including those from secrets, and mounts volumes', async () => {
     const secret = { valueFrom: { secretKeyRef: { name: 'backup', key: 'password' } } };
     const volume = { name: 'reports', nfs: { server: 'files', path: '/reports' } };

@@ -13,53 +13,67 @@ import type { DockerDaemon } from './docker-daemon.ts';
 const run = promisify(execFile);
 const NATS_CLI_VERSION = 'v0.5.0';
 const NATS_CLI = join(projectRoot(), '.build', `natscli-${NATS_CLI_VERSION}`);
-/** Debian's Compose 1.29 is too old for this file. */
-const COMPOSE = join(projectRoot(), '.build', 'conda', 'docker-compose');
 const BUILD_MS = 1_500_000;
 export const WAIT_MS = 120_000;
 
 export class SecureCluster {
   readonly #daemon: DockerDaemon;
-  readonly #config: string;
+  /** The home directory of `shell`, and Docker's configuration directory. */
+  readonly home: string;
   readonly clone: string;
   readonly caFile: string;
-  /** The admin token, after `up`. */
+  /** The admin token, after `signIn`. */
   token = '';
 
   private constructor(daemon: DockerDaemon, directory: string) {
     this.#daemon = daemon;
-    this.#config = directory;
+    this.home = directory;
     this.clone = join(directory, 'carillon');
     this.caFile = join(directory, 'ca.pem');
   }
 
-  /** Clones the last commit with CRLF line ends, the worst that a Windows checkout can have. Starts nothing. */
-  static async clone(daemon: DockerDaemon): Promise<SecureCluster> {
+  /** Clones the repository without checking out a commit. Starts nothing. Uses the latest Compose by default. */
+  static async clone(daemon: DockerDaemon, composeVersion?: string): Promise<SecureCluster> {
     await assertPortsFree();
-    await installTools();
+    const compose = await installTools(process.env['CARILLON_COMPOSE_VERSION'] || composeVersion);
     await buildStandIns(daemon, projectRoot(), 'Dockerfile');
     const directory = await temporaryDirectory();
     await mkdir(join(directory, 'cli-plugins'));
-    await symlink(join(COMPOSE, 'bin', 'docker-compose'), join(directory, 'cli-plugins', 'docker-compose'));
+    await symlink(compose, join(directory, 'cli-plugins', 'docker-compose'));
     const cluster = new SecureCluster(daemon, directory);
     await run('git', ['clone', '--no-checkout', projectRoot(), cluster.clone]);
-    await writeFile(join(cluster.clone, '.git', 'info', 'attributes'), '* text=auto eol=crlf\n');
-    await run('git', ['-C', cluster.clone, 'reset', '--hard']);
-    // The test's daemon has no default bridge.
-    await writeFile(join(cluster.clone, 'compose.override.yaml'), 'services: {secrets: {build: {network: host}}}\n');
+    await cluster.override({});
     // A cached daemon may have the image of an earlier commit.
     await daemon.run('docker', ['image', 'rm', '--force', '--no-prune', 'carillon:compose']);
     return cluster;
   }
 
+  /** Writes `compose.override.yaml`. */
+  async override(services: object): Promise<void> {
+    // The test's daemon has no default bridge.
+    const file = { services: { secrets: { build: { network: 'host' } }, ...services } };
+    await writeFile(join(this.clone, 'compose.override.yaml'), JSON.stringify(file));
+  }
+
+  /** Runs a script in the clone, and fails at its first failing command. */
+  shell(script: string): Promise<string> {
+    const environment = { DOCKER_CONFIG: this.home, HOME: this.home, NATS_CLI };
+    const args = ['-ec', `exec </dev/null; PATH=$PATH:$NATS_CLI\n${script}`];
+    return this.#daemon.run('bash', args, { cwd: this.clone, environment, timeoutMs: BUILD_MS });
+  }
+
   compose(...args: readonly string[]): Promise<string> {
-    const environment = { DOCKER_CONFIG: this.#config };
+    const environment = { DOCKER_CONFIG: this.home };
     return this.#daemon.run('docker', ['compose', ...args], { cwd: this.clone, environment, timeoutMs: BUILD_MS });
   }
 
-  /** Waits for three servers and two agents. */
   async up(): Promise<void> {
     await this.compose('up', '--detach');
+    await this.signIn();
+  }
+
+  /** Reads the admin token and the CA, and waits for all nodes. */
+  async signIn(): Promise<void> {
     this.token = await this.show('token');
     await writeFile(this.caFile, await this.show('ca'));
     await this.untilAllOnline();
@@ -76,7 +90,7 @@ export class SecureCluster {
   /** Sends a request from the host to any server, and returns the response. */
   async nats(user: string, password: string, subject: string, body: object): Promise<Item> {
     const NATS_URL = [4222, 4223, 4224].map((port) => `tls://127.0.0.1:${port}`).join();
-    const env = { HOME: this.#config, NATS_URL, NATS_CA: this.caFile, NATS_USER: user, NATS_PASSWORD: password };
+    const env = { HOME: this.home, NATS_URL, NATS_CA: this.caFile, NATS_USER: user, NATS_PASSWORD: password };
     const args = ['request', '--raw', '--timeout=30s', subject, JSON.stringify(body)];
     const { stdout, stderr } = await run(join(NATS_CLI, 'nats'), args, { env });
     if (stdout.trim() === '') throw new Error(`no response on ${subject}: ${stderr}`);
@@ -120,10 +134,25 @@ export class SecureCluster {
   }
 }
 
-async function installTools(): Promise<void> {
-  if (!existsSync(join(COMPOSE, 'bin', 'docker-compose')))
-    await run('micromamba', ['create', '--yes', '--prefix', COMPOSE, '--channel', 'conda-forge', 'docker-compose>=2']);
+export async function untilScraped(nodes = 5): Promise<void> {
+  const isScraped = async () => {
+    const response = await fetch('http://127.0.0.1:9090/api/v1/targets');
+    const { data } = (await response.json()) as { data: { activeTargets: { health: string; labels: Item }[] } };
+    const up = data.activeTargets.filter(({ health, labels }) => health === 'up' && labels['job'] === 'carillon');
+    return up.length === nodes || undefined;
+  };
+  await until(`${nodes} nodes are scraped`, () => isScraped().catch(() => undefined), WAIT_MS);
+}
+
+/** Returns the path of Compose. Debian's version 1.29 is too old. */
+async function installTools(version?: string): Promise<string> {
+  const prefix = join(projectRoot(), '.build', 'conda', version ? `docker-compose-${version}` : 'docker-compose');
+  const compose = join(prefix, 'bin', 'docker-compose');
+  const wanted = version ? `docker-compose=${version}` : 'docker-compose>=2';
+  if (!existsSync(compose))
+    await run('micromamba', ['create', '--yes', '--prefix', prefix, '--channel', 'conda-forge', wanted]);
   const env = { ...process.env, GOBIN: NATS_CLI };
   if (!existsSync(join(NATS_CLI, 'nats')))
     await run('go', ['install', `github.com/nats-io/natscli/nats@${NATS_CLI_VERSION}`], { env });
+  return compose;
 }

@@ -36,6 +36,8 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
   'docs/compose.md': [
     { prefix: 'docker compose', skipped: NEEDS_DOCKER },
     { prefix: 'mkdir', skipped: NEEDS_DOCKER },
+    { prefix: 'deploy/roll.sh', skipped: NEEDS_DOCKER },
+    { prefix: 'cp deploy/roll.sh', skipped: NEEDS_DOCKER },
   ],
   'docs/monitoring.md': [{ prefix: 'carillon token create', before: 'carillon dev; until_up' }],
   'docs/nats-triggers.md': [{ prefix: 'carillon job put', before: 'carillon dev; until_up' }],

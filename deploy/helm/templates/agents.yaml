@@ -8,6 +8,10 @@ spec:
   {{- if not .Values.agents.autoscaling.enabled }}
   replicas: {{ .Values.agents.replicas }}
   {{- end }}
+  # An old agent drains only after its replacement is ready. The default would stop a quarter of them first.
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: { maxUnavailable: 0, maxSurge: 25% }
   selector:
     matchLabels:
       {{- include "carillon.selector" . | nindent 6 }}

@@ -9,6 +9,8 @@ spec:
   serviceName: {{ $name }}-peers
   # They found the cluster together.
   podManagementPolicy: Parallel
+  # An update still replaces one server at a time, and stops at the first that does not become ready.
+  updateStrategy: { type: RollingUpdate }
   selector:
     matchLabels:
       {{- include "carillon.selector" . | nindent 6 }}
