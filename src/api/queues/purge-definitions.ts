@@ -1,4 +1,4 @@
-import { bool, integer, object, orNull, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import { bool, integer, object, optional, orNull, text, time, type ValueOf, word } from '../../base/json/shape.ts';
 import { PURGED_KINDS } from '../../jobs/runs/queue-purge.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { oneOf } from '../query-parsers.ts';
@@ -11,6 +11,7 @@ const PURGE = object(
     remaining: integer('how many of them are not yet recorded as cancelled'),
     done: bool('whether all are recorded as cancelled'),
     started_at: time('when the purge was accepted'),
+    deletes_payloads: optional(bool('true if it also deletes payloads, because disk space is or was low')),
   },
   'Purge',
 );

@@ -48,7 +48,7 @@ function rejectIgnoredFilters({ query, body }: ApiRequest): void {
 
 function writePurge({ job: { name }, purge }: JobView): Purge {
   if (purge === undefined) throw new CodedError('not-found', `job '${name}' has never been purged`);
-  const { only, runs, cancelled, sinceMs, cursor } = purge;
+  const { only, runs, cancelled, sinceMs, cursor, evictsPayloads } = purge;
   const done = cursor === null;
   return {
     name,
@@ -57,5 +57,6 @@ function writePurge({ job: { name }, purge }: JobView): Purge {
     remaining: done ? 0 : Math.max(0, runs - cancelled),
     done,
     started_at: writeInstant(sinceMs),
+    ...(evictsPayloads && { deletes_payloads: true }),
   };
 }

@@ -5,7 +5,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
-import { describeBacklog, PURGED_KINDS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
+import { describeBacklog, PURGED_KINDS, PURGED_PAYLOADS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
 import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
 import { printProgress } from '../common/terminal.ts';
@@ -63,9 +63,10 @@ export async function awaitPurge(session: Session, started: Purge): Promise<Purg
   } finally {
     if (showsProgress) printProgress('');
   }
-  return { ...started, remaining: 0, done: true };
+  return { ...started, remaining: 0, done: true, ...(last.deletes_payloads && { deletes_payloads: true }) };
 }
 
-export function purgeText({ name, runs, done }: Purge): string {
-  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of job ${name}\n`;
+export function purgeText({ name, runs, done, deletes_payloads }: Purge): string {
+  const loss = deletes_payloads ? `; ${PURGED_PAYLOADS}` : '';
+  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of job ${name}${loss}\n`;
 }

@@ -32,6 +32,8 @@ const ABANDONED_PER_ENTRY = 2;
 const JOINED_LENGTH_MAX = 64 * 1024;
 /** Evicting a smaller payload would hardly shrink its run's row. */
 const SPARED_BYTES_MAX = 256;
+/** The ID of every payload that a purge has deleted. */
+const PURGED_ID = 'evicted';
 /** Deleting a part costs about as much as deleting this many ordinary rows. */
 export const ROWS_PER_PART = 20;
 
@@ -78,7 +80,8 @@ export function admitPayload(applying: ApplyContext, row: JobRow, change?: RunOv
     return refusal;
   }
   if (entryOf(applying.state, row.uid, id) !== undefined) return undefined;
-  const message = 'the payload of the run was deleted to make room for newer ones: send it again';
+  const why = id === PURGED_ID ? 'by a purge while disk space was low' : 'to make room for newer ones';
+  const message = `the payload of the run was deleted ${why}: send it again`;
   return { type: 'refused', code: 'conflict', message };
 }
 
@@ -130,7 +133,7 @@ export function withEvictedPayload(run: RunRow): RunRow {
   const { payload = '', hasReferences: _flag, ...others } = run.change ?? {};
   const bytes = Buffer.byteLength(payload);
   if (bytes <= SPARED_BYTES_MAX || run.phase === 'running') return run;
-  return { ...run, change: { ...others, storedPayload: { id: 'evicted', bytes } } };
+  return { ...run, change: { ...others, storedPayload: { id: PURGED_ID, bytes } } };
 }
 
 /** Like `completePayload`, for a follow-up of the job `uid`, whose run does not exist yet. */

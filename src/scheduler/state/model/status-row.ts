@@ -138,7 +138,7 @@ export interface QueuePurge extends Attributed {
   readonly cancelled: number;
   /** The scan position, as `<index> <entry>`; null when the purge is done. */
   readonly cursor: string | null;
-  /** It was requested while disk space was low. */
+  /** Disk space has been low at some time since it was requested. */
   readonly evictsPayloads?: true;
 }
 

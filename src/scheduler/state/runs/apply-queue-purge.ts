@@ -21,6 +21,7 @@ import {
 } from '../core/apply-context.ts';
 import { isPurged, listAsPurging, PURGES_MAX, unlistIfDone } from '../core/purged-runs.ts';
 import { containUnlessSuspended, refusedByQuarantine } from '../core/quarantine.ts';
+import type { State } from '../core/state.ts';
 import { withEvictedPayload } from '../events/stored-payloads.ts';
 import { isFreeingSpace } from '../limits/backpressure.ts';
 import { keys } from '../model/row-keys.ts';
@@ -55,7 +56,7 @@ export function purgeQueue(
     ...{ index, sinceMs: loggedMs, only, runs: sizeOfBacklog(runCounts(status), only), cancelled: 0 },
     lastGroup: groupOf({ createdMs: status.groupMs, ordinal: status.groupOrdinal }),
     cursor: only === 'delayed' ? 'timers ' : 'runs ',
-    ...((isFreeingSpace(state) || earlier?.evictsPayloads) && { evictsPayloads: true }),
+    ...evictionOf(state, earlier),
     ...signature,
   };
   patchStatus(state, row.uid, { purge });
@@ -85,11 +86,16 @@ export function cancelIfPurged(applying: ApplyContext, run: RunRow): boolean {
   if (!isPurged(state, run)) return false;
   const [uid] = partsOfRun(run.id);
   const purge = statusRow(state, uid).purge as QueuePurge;
-  patchStatus(state, uid, { purge: { ...purge, cancelled: purge.cancelled + 1 } });
-  // A cancellation writes the run's row again, so with its payload a purge would need space instead of freeing it.
-  const kept = purge.evictsPayloads || isFreeingSpace(state) ? withEvictedPayload(run) : run;
+  const eviction = evictionOf(state, purge);
+  patchStatus(state, uid, { purge: { ...purge, ...eviction, cancelled: purge.cancelled + 1 } });
+  const kept = eviction.evictsPayloads ? withEvictedPayload(run) : run;
   cancelActiveRun(applying, purge.by === undefined ? kept : { ...kept, stoppedBy: purge.by });
   return true;
+}
+
+/** A cancellation writes the run's row again, so with its payload a purge would need space instead of freeing it. */
+function evictionOf(state: State, purge: QueuePurge | undefined): Pick<QueuePurge, 'evictsPayloads'> {
+  return purge?.evictsPayloads || isFreeingSpace(state) ? { evictsPayloads: true } : {};
 }
 
 /** The cursor is stored before each cancellation, which can move it back (`trackForPurge`). */
