@@ -87,7 +87,7 @@ export function serverBackend(options: ServerBackendOptions) {
   const queues = new QueueReader(reader, clock);
   const backups = new BackupStreams({
     ...{ uuid: options.clusterUuid, version: options.version, clock },
-    takeSnapshot: () => reader.snapshot(),
+    takeSnapshot: (starts) => reader.snapshot(starts),
     readOutput: (execution) => readOutput(execution, BACKUP_SEARCH_MS),
   });
   /** Everything that `agents` and `attention` build on. */

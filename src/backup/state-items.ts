@@ -29,7 +29,7 @@ export interface BackupScope {
 
 export interface StateSource extends BackupScope, Pick<BackupHead, 'uuid' | 'version'> {
   /** The snapshot is always closed, even on failure. */
-  readonly takeSnapshot: () => StorageSnapshot;
+  readonly takeSnapshot: (starts: readonly string[]) => StorageSnapshot;
   readonly clock: Clock;
   /** Returns undefined if no server has the output. */
   readonly readOutput: (execution: string) => Promise<Uint8Array | undefined>;
@@ -49,12 +49,13 @@ const BYTES_PER_MS = 16 * 1024;
 export async function* stateItems(source: StateSource): AsyncGenerator<readonly BackupItem[]> {
   const { isJobsOnly, hasOutputs } = source;
   const throttle = new Throttle(source.clock);
-  const snapshot = source.takeSnapshot();
+  const prefixes = isJobsOnly ? JOBS_ONLY : ALL_ROWS;
+  const snapshot = source.takeSnapshot([...prefixes, ...WITH_ATTEMPTS]);
   try {
     const head = await readHead(snapshot, source);
     yield [{ type: 'head', head }];
     let sum = 0;
-    for (const prefix of isJobsOnly ? JOBS_ONLY : ALL_ROWS) {
+    for (const prefix of prefixes) {
       for await (const rows of pagesOf(snapshot, prefix)) {
         const kept = rows.filter(({ key }) => key !== HASH_KEY);
         for (const { key, value } of kept) if (key !== keys.meta) sum = (sum + hashRow(key, value)) >>> 0;

@@ -26,7 +26,7 @@ serveThread<ConsensusThreadConfig>({
   }),
   metrics,
   async start({ self, timing, directory, nats }, system, link) {
-    disk = await openSystemDisk(directory, { lock: 'shared' });
+    disk = await openSystemDisk(directory, { lock: 'shared', log: system.log });
     // Actor names are public: they are values of the `actor` label, and part of StatsD names.
     system.spawn<MetricsMessage, string>({
       name: 'metrics',

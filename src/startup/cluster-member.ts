@@ -80,7 +80,7 @@ export async function joinAsMember(options: JoinOptions): Promise<Member | null>
   const { settings, secrets, door, peers, isServer, log, stopAsked } = options;
   const directory = resolve(settings.dataDir);
   phases.starting('its data directory');
-  const disk = await openSystemDisk(directory);
+  const disk = await openSystemDisk(directory, { log });
   const stopping = new AbortController();
   void stopAsked.then(() => stopping.abort(STOPPED));
   const { signal } = stopping;

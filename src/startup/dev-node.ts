@@ -56,7 +56,7 @@ export async function startDevNode(
   phases.starting('its data directory');
   const temporary = settings.dataDir === '' ? temporaryDirectory('carillon-dev-') : null;
   const directory = temporary?.path ?? resolve(settings.dataDir);
-  const disk = await openSystemDisk(directory);
+  const disk = await openSystemDisk(directory, { log });
   const devNats = predecessor?.devNats ?? null;
   const startingNats = settings.natsUrl === '' && devNats === null ? startDevNats(log) : Promise.resolve(devNats);
   // Awaited below; avoid an unhandled rejection until then.

@@ -1,63 +1,78 @@
 /**
- * Reads consecutive pages of one LevelDB snapshot through one iterator. A closed iterator keeps its last page in native
- * memory until V8 collects it, so an iterator per page would accumulate gigabytes while a large state is copied.
+ * Reads pages of a LevelDB as it was at one moment, through iterators that were all opened then.
+ *
+ * It holds no LevelDB snapshot, because compactions would then keep two versions of a row, sometimes in neighbouring files.
+ * LevelDB 1.20 can move the newer one to a deeper level alone, and reads then return the older one. An iterator needs no
+ * snapshot: it keeps the files that it was opened on.
  */
+import type { ClassicLevel, Iterator } from 'classic-level';
 import type { ScanRange } from './storage.ts';
 
 export type Entry = readonly [key: string, value: Uint8Array];
 
-interface LevelIterator {
-  nextv(size: number): Promise<readonly Entry[]>;
-  close(): Promise<void>;
+type Level = ClassicLevel<string, Uint8Array>;
+
+interface Cursor {
+  readonly iterator: Iterator<Level, string, Uint8Array>;
+  /** The start of the range that it can read without seeking. */
+  from: string | null;
 }
 
-type Open = (options: { readonly gte: string; readonly lt: string; readonly reverse: boolean }) => LevelIterator;
+/** Scans fetch rows in chunks of this size. Each chunk costs a thread switch, and the default is only 16 KiB. */
+export const SCAN_BYTES = 256 * 1024;
+const CHUNK_ROWS_MAX = 1_000;
 
 export class Pager {
-  readonly #open: Open;
-  /** The iterator of the last full page, and the range that it has yet to read. */
-  #idle: { readonly iterator: LevelIterator; readonly from: string; readonly to: string } | null = null;
-  #isClosed = false;
+  readonly #forward: Cursor;
+  readonly #backward: Cursor;
+  readonly #cursors: readonly Cursor[];
+  /** An iterator reads one page at a time. */
+  #reading: Promise<unknown> = Promise.resolve();
 
-  constructor(open: Open) {
-    this.#open = open;
+  /** A page that starts neither at one of `starts` nor after a full page needs a seek, which is synchronous. */
+  constructor(level: Level, starts: readonly string[]) {
+    // The iterators only copy its sequence number, but would refuse to read once `ref` reports that it is closed.
+    const snapshot = Object.assign(level.snapshot(), { ref() {}, unref() {} });
+    const open = (from: string | null, reverse = false): Cursor => ({
+      iterator: level.iterator({
+        ...(from && { gte: from }),
+        reverse,
+        snapshot,
+        fillCache: false,
+        highWaterMarkBytes: SCAN_BYTES,
+      }),
+      from,
+    });
+    this.#forward = open(null);
+    this.#backward = open(null, true);
+    this.#cursors = [...starts.map((from) => open(from)), this.#forward, this.#backward];
+    void snapshot.close();
   }
 
-  async page({ from, to, limit, reverse = false }: ScanRange): Promise<readonly Entry[]> {
-    const idle = !reverse && this.#idle?.from === from && this.#idle.to === to ? this.#idle : null;
-    if (idle !== null) this.#idle = null;
-    const iterator = idle?.iterator ?? this.#open({ gte: from, lt: to, reverse });
+  page(range: ScanRange): Promise<readonly Entry[]> {
+    const page = this.#reading.then(() => this.#read(range));
+    this.#reading = page.catch(() => {});
+    return page;
+  }
+
+  /** Requested pages are completed first. */
+  async close(): Promise<void> {
+    await this.#reading;
+    await Promise.all(this.#cursors.map(({ iterator }) => iterator.close()));
+  }
+
+  async #read({ from, to, limit, reverse = false }: ScanRange): Promise<readonly Entry[]> {
+    const cursor = reverse ? this.#backward : (this.#cursors.find((one) => one.from === from) ?? this.#forward);
+    if (cursor.from !== from) cursor.iterator.seek(reverse ? to : from);
+    cursor.from = null;
     const entries: Entry[] = [];
-    try {
-      for (let isAtEnd = false; !isAtEnd && entries.length < limit; ) {
-        const chunk = await iterator.nextv(Math.min(limit - entries.length, CHUNK_ROWS_MAX));
-        entries.push(...chunk);
-        isAtEnd = chunk.length === 0;
-      }
-    } catch (error) {
-      await iterator.close();
-      throw error;
-    }
-    const last = entries.at(-1);
-    if (last === undefined || entries.length < limit || reverse || this.#isClosed) await iterator.close();
-    else {
-      this.#closeIdle();
-      this.#idle = { iterator, from: `${last[0]}\0`, to };
+    while (entries.length < limit) {
+      const chunk = await cursor.iterator.nextv(Math.min(limit - entries.length, CHUNK_ROWS_MAX));
+      entries.push(...chunk.filter(([key]) => key >= from && key < to));
+      const last = chunk.at(-1)?.[0];
+      if (last === undefined || (reverse ? last < from : last >= to)) break;
+      if (!reverse && entries.length === limit) cursor.from = `${last}\0`;
     }
     return entries;
   }
-
-  /** Pages that are being read are completed. */
-  close(): void {
-    this.#isClosed = true;
-    this.#closeIdle();
-  }
-
-  #closeIdle(): void {
-    // An idle iterator only drops a reference, so this cannot fail.
-    void this.#idle?.iterator.close();
-    this.#idle = null;
-  }
 }
-
-const CHUNK_ROWS_MAX = 1_000;

@@ -9,7 +9,10 @@ import { readdir } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
 import { trackNativeWork } from '../base/process/system-native-work.ts';
-import type { Write } from './storage.ts';
+import type { Log } from '../base/telemetry.ts';
+import { bytesText } from '../base/text/disk-text.ts';
+import { Pager } from './level-pager.ts';
+import { endOfPrefix, type Write } from './storage.ts';
 import { hasOpenSnapshots } from './system-level-handles.ts';
 import {
   bytesOf,
@@ -24,11 +27,13 @@ import {
 
 export interface ReclaimOptions {
   readonly freeBytes: () => Promise<number>;
+  readonly log?: Pick<Log, 'warn'> | undefined;
   /** The time between checks for garbage. Default 10 s. */
   readonly intervalMs?: number;
 }
 
 export interface ReclaimedStore {
+  readonly label: string;
   /** Throws once the store has failed or is closing. */
   readonly level: () => ClassicLevel<string, Uint8Array>;
   /** Writes the keys' current values, or their deletions, again. */
@@ -48,25 +53,37 @@ const BLOCK_SLACK_BYTES = 32 * 1024;
 const ROUNDS_MAX = 5;
 /** Stays free during a step, for the node's other writes. */
 const RESERVED_BYTES = 4 * 2 ** 20;
+/** A blocked compaction is logged at the third check in a row, and then hourly. */
+const BLOCKED_CHECKS = { first: 3, every: 360 } as const;
+/** After a scan has found too many live rows, the next one waits for this multiple of its duration. */
+const SCAN_PAUSE_FACTOR = 10;
 const UNCACHED = { fillCache: false } as const;
 
 export class Reclaimer {
   readonly #store: ReclaimedStore;
   readonly #freeBytes: () => Promise<number>;
   readonly #timer: NodeJS.Timeout;
+  readonly #log: ReclaimOptions['log'];
+  /** The live bytes that the last complete scan found, plus all that were written since it started. */
+  #liveBytesMax = Number.POSITIVE_INFINITY;
+  #nextScanMs = 0;
+  #blockedChecks = 0;
   #writes = 0;
   #checks = 0;
   #isChecking = false;
 
-  constructor(store: ReclaimedStore, { freeBytes, intervalMs = INTERVAL_MS }: ReclaimOptions) {
+  constructor(store: ReclaimedStore, { freeBytes, log, intervalMs = INTERVAL_MS }: ReclaimOptions) {
     this.#store = store;
     this.#freeBytes = freeBytes;
+    this.#log = log;
     this.#timer = setInterval(() => void this.#check(), intervalMs).unref();
   }
 
   countWrites(writes: readonly Write[]): void {
-    if (this.#writes >= BUSY_WRITES) return;
-    for (const write of writes) this.#writes += 1 + (write.type === 'put' ? write.value.length / BYTES_PER_WRITE : 0);
+    let bytes = 0;
+    for (const write of writes) if (write.type === 'put') bytes += write.key.length + write.value.length;
+    this.#writes += writes.length + bytes / BYTES_PER_WRITE;
+    this.#liveBytesMax += bytes;
   }
 
   stop(): void {
@@ -78,6 +95,7 @@ export class Reclaimer {
     this.#writes = 0;
     if (this.#isChecking) return;
     this.#isChecking = true;
+    const blockedChecks = this.#blockedChecks;
     try {
       if (await this.#isDue(isBusy)) for (let round = 0; round < ROUNDS_MAX && (await this.#round()); ) round += 1;
       else if (!isBusy) await this.#removeObsoleteFiles();
@@ -85,6 +103,7 @@ export class Reclaimer {
       // The store is closing, or the disk is failing, which stops the node on its next write.
     } finally {
       this.#isChecking = false;
+      if (this.#blockedChecks === blockedChecks) this.#blockedChecks = 0;
     }
   }
 
@@ -93,7 +112,7 @@ export class Reclaimer {
     const sizeBytes = bytesOf(files);
     if (sizeBytes < GARBAGE_BYTES_MIN) return false;
     const tolerated = toleratedBytes(sizeBytes, await this.#freeBytes(), isBusy);
-    if (sizeBytes < tolerated || hasOpenSnapshots()) return false;
+    if (sizeBytes < tolerated) return false;
     const stride = Math.ceil(files.length / SAMPLED_FILES);
     const offset = this.#checks++ % stride;
     let garbageBytes = 0;
@@ -109,8 +128,7 @@ export class Reclaimer {
     for (const file of before) {
       const [key] = await this.#suspectKeys(file);
       if (key === undefined || !files.some(({ first, last }) => first === key || last === key)) continue;
-      // A snapshot still needs the deleted rows, so a compaction would only copy them.
-      if (!(await this.#fits(stepBytes(this.#files()))) || hasOpenSnapshots()) return false;
+      if (!(await this.#mayStep())) return false;
       const startMs = performance.now();
       // LevelDB rewrites a file of the last level only to merge a newer version of a key into it.
       await this.#store.rewrite([key, ...splitKeys(this.#files())]);
@@ -120,6 +138,26 @@ export class Reclaimer {
       files = this.#files();
     }
     return bytesOf(before) - bytesOf(files) >= GARBAGE_BYTES_MIN;
+  }
+
+  async #mayStep(): Promise<boolean> {
+    const files = this.#files();
+    // A snapshot keeps the files that a compaction replaces. That is worth a warning only if space is short.
+    if (hasOpenSnapshots()) {
+      if ((await this.#freeBytes()) < bytesOf(files))
+        this.#blocked('a backup or a snapshot transfer is reading it. Wait for that to end, or cancel the backup');
+      return false;
+    }
+    const missingBytes = await this.#missingBytes(stepBytes(files));
+    if (missingBytes > 0)
+      this.#blocked(`compaction needs up to ${bytesText(missingBytes)} more. Free that much, or enlarge the disk`);
+    return missingBytes === 0;
+  }
+
+  #blocked(why: string): void {
+    this.#blockedChecks += 1;
+    if (this.#blockedChecks % BLOCKED_CHECKS.every === BLOCKED_CHECKS.first)
+      this.#log?.warn(`cannot free the disk space of deleted data: ${why}`, { store: this.#store.label });
   }
 
   /** Each returned key stands for half of the file. */
@@ -143,20 +181,30 @@ export class Reclaimer {
   }
 
   /** A compaction also flushes the write buffer. Beyond that it writes live rows, which may be far less than `bytes`. */
-  async #fits(bytes: number): Promise<boolean> {
+  async #missingBytes(bytes: number): Promise<number> {
     const bufferBytes = Number(this.#store.level().getProperty('leveldb.approximate-memory-usage'));
-    let leftBytes = (await this.#freeBytes()) - bufferBytes - RESERVED_BYTES;
-    if (bytes <= leftBytes) return true;
-    const iterator = this.#store.level().iterator(UNCACHED);
+    const leftBytes = (await this.#freeBytes()) - bufferBytes - RESERVED_BYTES;
+    const missing = (): number => Math.max(0, Math.min(bytes, this.#liveBytesMax) - leftBytes);
+    if (missing() > 0 && leftBytes > 0 && performance.now() >= this.#nextScanMs) await this.#measureLive(leftBytes);
+    return missing();
+  }
+
+  /** Gives up beyond `bytesMax`, but passes over all garbage on the way, so it must not run for each step. */
+  async #measureLive(bytesMax: number): Promise<void> {
+    const startMs = performance.now();
+    const pager = new Pager(this.#store.level(), ['']);
+    this.#liveBytesMax = 0;
     try {
-      while (leftBytes > 0) {
-        const rows = await trackNativeWork(iterator.nextv(1_000));
-        if (rows.length === 0) return true;
-        for (const [key, value] of rows) leftBytes -= key.length + value.length;
+      for (let from = ''; this.#liveBytesMax <= bytesMax; ) {
+        const rows = await trackNativeWork(pager.page({ from, to: endOfPrefix(''), limit: SAMPLED_ROWS }));
+        for (const [key, value] of rows) this.#liveBytesMax += key.length + value.length;
+        if (rows.length < SAMPLED_ROWS) return;
+        from = `${rows.at(-1)?.[0]}\0`;
       }
-      return false;
+      this.#liveBytesMax = Number.POSITIVE_INFINITY;
+      this.#nextScanMs = performance.now() + SCAN_PAUSE_FACTOR * (performance.now() - startMs);
     } finally {
-      await iterator.close();
+      await pager.close();
     }
   }
 
@@ -164,7 +212,7 @@ export class Reclaimer {
   async #removeObsoleteFiles(): Promise<void> {
     const names = await readdir(this.#store.level().location);
     if (names.filter((name) => name.endsWith('.ldb')).length <= this.#files().length || hasOpenSnapshots()) return;
-    if (await this.#fits(0)) await trackNativeWork(this.#store.level().compactRange('\0', '\0'));
+    if ((await this.#missingBytes(0)) === 0) await trackNativeWork(this.#store.level().compactRange('\0', '\0'));
   }
 
   #files(): readonly TableFile[] {

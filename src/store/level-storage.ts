@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ClassicLevel } from 'classic-level';
 import { CodedError, messageOf } from '../base/errors.ts';
 import { mayStartNativeWork, trackNativeWork } from '../base/process/system-native-work.ts';
-import { type Entry, Pager } from './level-pager.ts';
+import { type Entry, Pager, SCAN_BYTES } from './level-pager.ts';
 import { Reclaimer, type ReclaimOptions } from './level-reclaimer.ts';
 import { codeOf, openError } from './open-error.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.ts';
@@ -41,7 +41,7 @@ class LevelStorage extends GroupCommit implements Storage {
   readonly #level: ClassicLevel<string, Uint8Array>;
   readonly #close: () => Promise<void>;
   readonly #reclaim: ReclaimOptions | undefined;
-  readonly #snapshots = new Set<unknown>();
+  readonly #snapshots = new Set<Pager>();
   #reclaimer: Reclaimer | undefined;
   /** The keys that the next commit writes again unchanged. Only there can no other write intervene. */
   readonly #rewritten: string[] = [];
@@ -65,7 +65,7 @@ class LevelStorage extends GroupCommit implements Storage {
         this.#rewritten.push(...keys);
         this.write([], (error) => (error === null ? resolve() : reject(error)));
       });
-    this.#reclaimer = new Reclaimer({ level, rewrite }, this.#reclaim);
+    this.#reclaimer = new Reclaimer({ label: this.label, level, rewrite }, this.#reclaim);
   }
 
   get(key: string): Uint8Array | undefined {
@@ -89,38 +89,21 @@ class LevelStorage extends GroupCommit implements Storage {
     this.#read(() => this.#level.iterator(options).all(), done);
   }
 
-  snapshot(): StorageSnapshot {
+  snapshot(starts: readonly string[] = ['']): StorageSnapshot {
     const refusal = this.refusal();
     if (refusal !== undefined) throw refusal;
-    const snapshot = this.#level.snapshot();
-    this.#snapshots.add(snapshot);
+    const pager = new Pager(this.#level, starts);
+    this.#snapshots.add(pager);
     countSnapshots(1);
-    const pager = new Pager((options) =>
-      this.#level.iterator({ ...options, snapshot, highWaterMarkBytes: SCAN_BYTES }),
-    );
-    let isOpen = true;
-    // A page takes several reads, and a read from a closed snapshot would fail the whole storage.
-    let users = 1;
-    const leave = (): void => {
-      users -= 1;
-      if (users > 0) return;
-      void snapshot.close();
-      if (this.#snapshots.delete(snapshot)) countSnapshots(-1);
-    };
-    const readPage = (range: ScanRange): Promise<readonly Entry[]> => {
-      users += 1;
-      return pager.page(range).finally(leave);
-    };
     return {
       scan: (range, done) => {
-        if (isOpen) this.#read(() => readPage(range), done);
+        if (this.#snapshots.has(pager)) this.#read(() => pager.page(range), done);
         else setImmediate(done, this.closedError('a snapshot of'), []);
       },
       close: () => {
-        if (!isOpen) return;
-        isOpen = false;
-        pager.close();
-        leave();
+        if (!this.#snapshots.delete(pager)) return;
+        countSnapshots(-1);
+        void pager.close();
       },
     };
   }
@@ -180,8 +163,6 @@ const WRITES_PER_TURN = 2_000;
 const SYNCED = { sync: true } as const;
 /** The size of each of up to two write buffers. Less would mean more compaction. */
 const MEMORY_BYTES = 8 * 1024 * 1024;
-/** Scans fetch rows in chunks of this size. Each chunk costs a thread switch, and the default is only 16 KiB. */
-const SCAN_BYTES = 256 * 1024;
 
 function levelError(directory: string, error: unknown): CodedError {
   const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;

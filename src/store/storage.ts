@@ -53,7 +53,8 @@ export interface Storage {
    * `write` or returned by a read.
    */
   write(batch: readonly Write[], done: (error: Error | null) => void): void;
-  snapshot(): StorageSnapshot;
+  /** `starts` lists where scans will start, by default at ''. One that starts elsewhere blocks while it skips deleted rows. */
+  snapshot(starts?: readonly string[]): StorageSnapshot;
   /**
    * Starts to free the disk space of deleted rows in the background, as the first write does too. Only one open handle of a
    * store may do either. Absent if deleted rows take no space.

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, open, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { CodedError, messageOf } from '../base/errors.ts';
+import type { Log } from '../base/telemetry.ts';
 import { assertDiskName, type Disk } from './disk.ts';
 import type { DiskSpace } from './disk-space.ts';
 import { openLevelStorage } from './level-storage.ts';
@@ -17,15 +18,17 @@ import { syncDirectory } from './system-sync.ts';
 export interface SystemDiskOptions {
   /** `take` (default), or `shared` for a second thread of a process that already holds the lock. */
   readonly lock?: 'take' | 'shared';
+  /** For warnings about background compaction. */
+  readonly log?: Log;
 }
 
 /** Opens or creates a data directory and locks it. Throws `directory-unusable` or, if transient, `storage-failed`. */
-export async function openSystemDisk(directory: string, { lock = 'take' }: SystemDiskOptions = {}): Promise<Disk> {
+export async function openSystemDisk(directory: string, { lock = 'take', log }: SystemDiskOptions = {}): Promise<Disk> {
   const path = resolve(directory);
   try {
     const firstMade = await makeDirectory(path);
     if (firstMade !== undefined) await syncDirectory(dirname(firstMade));
-    if (lock === 'shared') return new SystemDisk(path, undefined);
+    if (lock === 'shared') return new SystemDisk(path, undefined, log);
     const taken = await takeLock(join(path, 'lock'), path);
     try {
       await rotateStartMarker(path);
@@ -33,7 +36,7 @@ export async function openSystemDisk(directory: string, { lock = 'take' }: Syste
       await taken.release();
       throw error;
     }
-    return new SystemDisk(path, taken);
+    return new SystemDisk(path, taken, log);
   } catch (error) {
     if (error instanceof CodedError) throw error;
     throw openError(`cannot use the data directory ${path}`, error);
@@ -61,15 +64,17 @@ async function makeDirectory(path: string): Promise<string | undefined> {
 class SystemDisk implements Disk {
   readonly label: string;
   readonly #lock: SystemLock | undefined;
+  readonly #log: Log | undefined;
   readonly #space: SystemDiskSpace;
   readonly #opened: Pick<Storage, 'close'>[] = [];
   /** Serialises file replacements, so that the last call wins. */
   #replacing: Promise<void> = Promise.resolve();
   #isClosed = false;
 
-  constructor(path: string, lock: SystemLock | undefined) {
+  constructor(path: string, lock: SystemLock | undefined, log: Log | undefined) {
     this.label = path;
     this.#lock = lock;
+    this.#log = log;
     this.#space = new SystemDiskSpace(path);
   }
 
@@ -78,7 +83,10 @@ class SystemDisk implements Disk {
     // LevelDB would create the directory world-readable, exposing job definitions and output. If this fails, LevelDB
     // reports why.
     await makeDirectory(path).catch(() => {});
-    const storage = await openLevelStorage(path, memoryBytes, { freeBytes: async () => (await this.room()).freeBytes });
+    const storage = await openLevelStorage(path, memoryBytes, {
+      freeBytes: async () => (await this.room()).freeBytes,
+      log: this.#log,
+    });
     this.#opened.push(storage);
     // The store's directory may be new. Without this sync, a power loss could remove it with all its synced batches.
     await syncDirectory(this.label);

@@ -51,8 +51,8 @@ export function stepBytes(files: readonly TableFile[]): number {
 }
 
 /**
- * The keys with versions in two neighbouring files, which an open snapshot can cause. LevelDB 1.20 may compact the file
- * with the newer version alone, and the older one then reappears.
+ * The keys with versions in two neighbouring files, which the snapshots of earlier releases left behind. LevelDB 1.20 may
+ * compact the file with the newer version alone, and the older one then reappears.
  */
 export function splitKeys(files: readonly TableFile[]): string[] {
   return files

@@ -25,19 +25,17 @@ async function setup(context: TestContext, last: readonly Write[]) {
   }
   await write(earlier, put('a', '1'), put('z', '2'), ...last);
   await earlier.close();
-  const disk = { freeBytes: 20 * MIB, measurements: 0 };
-  const freeBytes = async (): Promise<number> => {
-    disk.measurements += 1;
-    return disk.freeBytes;
-  };
-  const storage = await openLevelStorage(path, MIB, { freeBytes, intervalMs: 5 });
+  const disk = { freeBytes: 20 * MIB, warnings: [] as string[] };
+  const freeBytes = async (): Promise<number> => disk.freeBytes;
+  const log = { warn: (text: string) => void disk.warnings.push(text) };
+  const storage = await openLevelStorage(path, MIB, { freeBytes, log, intervalMs: 5 });
   context.after(() => storage.close().then(() => rm(path, { recursive: true })));
   return {
     storage,
     disk,
     untilFreed: () => until('the space is free', async () => (await sizeOfFolder(path)) < 2 * MIB || undefined),
-    async assertNotFreed() {
-      await until('garbage was looked for', async () => disk.measurements >= 10 || undefined);
+    async assertNotFreed(why: RegExp) {
+      assert.match(await until('a warning is logged', async () => disk.warnings[0]), why);
       assert.ok((await sizeOfFolder(path)) > 6 * MIB);
     },
   };
@@ -47,7 +45,7 @@ test('an idle store frees the space of rows deleted before a restart, once a ste
   const { storage, disk, untilFreed, assertNotFreed } = await setup(context, DELETIONS);
   disk.freeBytes = MIB;
   storage.startReclaiming?.();
-  await assertNotFreed();
+  await assertNotFreed(/compaction needs up to \d+ MiB more/);
 
   disk.freeBytes = 8 * MIB;
 
@@ -65,10 +63,11 @@ test('a store frees the space of rows that were replaced with small ones', async
 });
 
 test('rows deleted during a snapshot are freed after it has closed', async (context) => {
-  const { storage, untilFreed, assertNotFreed } = await setup(context, []);
+  const { storage, disk, untilFreed, assertNotFreed } = await setup(context, []);
   const snapshot = storage.snapshot();
   await write(storage, ...DELETIONS);
-  await assertNotFreed();
+  disk.freeBytes = 8 * MIB;
+  await assertNotFreed(/cancel the backup/);
   assert.deepEqual(await scanKeys(snapshot, ALL), ['a', ...KEYS, 'z']);
 
   snapshot.close();

@@ -22,8 +22,8 @@ export class DiskReader {
     return bytes === undefined ? undefined : decodeRow<RowAt<Key>>(bytes);
   }
 
-  snapshot(): StorageSnapshot {
-    return this.#storage().snapshot();
+  snapshot(starts: readonly string[]): StorageSnapshot {
+    return this.#storage().snapshot(starts);
   }
 
   get pauses(): readonly SharedPause[] {
