@@ -26,9 +26,9 @@ async function setup(context: TestContext) {
 
 test('a row that changes during a snapshot keeps its new value through compactions', async (context) => {
   const { storage, compact } = await setup(context);
-  // Flushes one file to level 2, and one to level 1.
-  for (const value of ['older', 'old']) {
-    await write(storage, ...KEYS.map((name) => put(name, value)));
+  // Flushes two files to level 2, and one to level 1.
+  for (const names of [[key(0)], [key(149)], KEYS]) {
+    await write(storage, ...names.map((name) => put(name, 'old')));
     await compact(' ');
   }
   const snapshot = storage.snapshot();
