@@ -244,7 +244,7 @@ export interface ChannelListener {
 /** The wall clock for reading local times such as `03:00`. Defaults to the cluster's time zone. */
 export function wallClockIn(
   { backend, clock, zones }: ApiContext,
-  zone = backend.cluster.facts().defaultZone,
+  zone = backend.cluster.facts(0).defaultZone,
 ): WallClock {
   return { nowMs: clock.now(), zone: zones.table(zone) ?? UTC };
 }
@@ -269,7 +269,7 @@ export function untilLevel({ backend }: ApiContext, level: number): string {
 
 export async function hasFeatureLevel({ backend }: ApiContext, level: number): Promise<boolean> {
   // The level never decreases, so the cached value is safe.
-  if (backend.cluster.facts().level >= level) return true;
+  if (backend.cluster.facts(level).level >= level) return true;
   const isKnown = async () => (await backend.cluster.servers()).level.featureLevel >= level;
   if (await isKnown()) return true;
   // In a new cluster the level may have risen too recently to be on disk.

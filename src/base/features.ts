@@ -8,7 +8,7 @@ export const FEATURES = {
   approvals: [12, '`approve_within`, and approving or rejecting a step'],
   'attention-notifications': [12, '`attention` notifications'],
   backfills: [12, 'Backfills that the servers run'],
-  'clock-jumps': [13, 'A forward jump of the clock does not age idempotency keys'],
+  'clock-jumps': [13, 'A forward clock jump does not age idempotency keys, and a clock reset corrects delays'],
   'run-repairs': [12, 'Starting waiting runs now, and retrying a run with another payload'],
   'event-headers': [12, 'Runs receive the headers of NATS messages'],
   'exception-groups': [12, 'Error groups use exception messages'],

@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { partsOfRun } from '../../src/jobs/ids.ts';
 import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { Disk } from '../../src/store/disk.ts';
 import { type ClockWorld, playFalseFuture } from '../helpers/false-future.ts';
 import { checkRows } from '../scheduler/invariants.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
 const MINUTE_MS = 60_000;
+const HOUR_MS = 3_600_000;
 const DAY_MS = 86_400_000;
 
 async function setup() {
@@ -70,8 +73,8 @@ test('accepted clock jumps do not age an idempotency key, which still expires af
   assert.equal(await put('daily', '@monthly', 'key'), reused);
   cluster.jump(MINUTE_MS);
 
-  assert.equal(cluster.state.meta.jumps?.length, 3);
   assert.notEqual(await put('daily', '@monthly', 'key'), reused);
+  assert.equal(cluster.state.meta.jumps?.length, 3);
 });
 
 function worldOf(cluster: VirtualCluster): ClockWorld {
@@ -123,6 +126,8 @@ test('a reset ends the attempts that were running, and moves the output of an ea
   const world = worldOf(cluster);
   await put('daily', '@daily');
   await world.call('POST', '/v1/jobs', { name: 'slow', schedule: '@daily', command: 'true' });
+  await world.call('PUT', '/v1/queues/mail', {});
+  await world.call('PUT', '/v1/queues/mail/schedules', { schedules: [{ key: 'ann', schedule: '@daily' }] });
   let outputBytes = 9_000;
   cluster.fateOf = ({ job, run }) => {
     if (job === 'daily') started.push(run);
@@ -138,6 +143,7 @@ test('a reset ends the attempts that were running, and moves the output of an ea
   await cluster.runFor(20_000);
   assert.equal(JSON.parse(await read('jobs/slow')).status, 'failed');
   const [early] = JSON.parse(await read('jobs/daily/runs'));
+  assert.match(await read('queues/mail/schedules'), /"next":"2026-01-02T00:00:00Z"/);
   outputBytes = 7_000;
   cluster.jump(DAY_MS);
   await cluster.runFor(10_000);
@@ -145,5 +151,69 @@ test('a reset ends the attempts that were running, and moves the output of an ea
   assert.deepEqual(started, [started[0], started[0]]);
   assert.equal(JSON.parse(await read(`jobs/daily/executions/${early.id}-0-1`)).output.length, 9_000);
   assert.equal(JSON.parse(await read(`jobs/daily/executions/${started[0]}-0-1`)).output.length, 7_000);
+  await world.verify();
+});
+
+test('a retry whose start time has passed finds its run before any entry has recorded the jump', async () => {
+  const { cluster, put } = await setup();
+  await put('plain', '@manually');
+  const body = { at: new Date(cluster.nowMs + 1_000).toISOString() };
+  const request = { method: 'POST', url: '/v1/jobs/plain/run?wait=false', body, headers: { 'Idempotency-Key': 'k' } };
+  const [first] = await cluster.send([request]);
+  await cluster.runFor(5_000);
+
+  cluster.server.skewMs = DAY_MS;
+  await cluster.runFor(MINUTE_MS + 2_000);
+  assert.equal(cluster.state.meta.jumps, undefined);
+  const [again] = await cluster.send([request]);
+
+  assert.equal(JSON.parse(again?.text ?? '').run?.id, JSON.parse(first?.text ?? '').run.id, again?.text);
+});
+
+test('a reset moves only the delays and backoffs of the false future, once, even if it is interrupted', async () => {
+  const { cluster, put } = await setup();
+  const world = worldOf(cluster);
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'failed', outputBytes: 0 });
+  await put('plain', '@manually');
+  const post = async (path: string, body: object) => {
+    const { status, text } = await world.call('POST', `/v1/${path}`, body);
+    assert.ok(status < 300, text);
+    await cluster.runFor(1_000);
+    return JSON.parse(text).run?.id as string;
+  };
+  const start = (job: string, body = {}) => post(`jobs/${job}/run?wait=false`, body);
+  const retry = { delay: '10h' };
+  await post('jobs', { name: 'flaky', schedule: '@manually', command: 'false', targets: 2, retries: 1, retry });
+  const at = new Date(cluster.nowMs - (cluster.nowMs % 1_000) + 10 * HOUR_MS + 123).toISOString();
+  const delayed = [await start('plain', { key: 'a', delay: '5h' })];
+  const retrying = [await start('flaky')];
+  await world.reboot(2 * HOUR_MS);
+  await cluster.runFor(5_000);
+  delayed.push(await start('plain', { at }), await start('plain', { key: 'b', delay: '5h' }));
+  await start('plain', { key: 'a', on_same_key: 'postpone', delay: '10h' });
+  await start('plain', { key: 'b', on_same_key: 'postpone', at });
+  retrying.push(await start('flaky'));
+
+  const startTimes = () => [
+    ...delayed.map((id) => cluster.state.get(keys.run(...partsOfRun(id)))?.beginsMs),
+    ...retrying.flatMap((id) => [0, 1].map((ordinal) => cluster.state.get(keys.wait(id, ordinal))?.fromMs)),
+  ];
+  const before = startTimes();
+
+  await world.setClocks(0);
+  for (const node of [cluster.agent, cluster.server]) cluster.crash(node);
+  let failures = 0;
+  const interrupt = (disk: Disk): void => {
+    const replaceFile = disk.replaceFile.bind(disk);
+    let writes = 0;
+    disk.replaceFile = (...args) => (writes++ === failures ? Promise.reject(new Error('crash')) : replaceFile(...args));
+  };
+  const hasCrashed = (error: Error) => /crash/.test(error.message) || Promise.reject(error);
+  while (await cluster.resetClock(interrupt).then(() => false, hasCrashed)) failures += 1;
+  await cluster.start();
+
+  const hours = startTimes().map((atMs, index) => Math.round((Number(before[index]) - Number(atMs)) / HOUR_MS));
+  assert.deepEqual(hours, [2, 0, 0, 0, 0, 2, 2]);
+  assert.ok(failures >= 3);
   await world.verify();
 });

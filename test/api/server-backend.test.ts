@@ -294,6 +294,7 @@ test('`facts()` returns a new feature level as soon as it is stored, without a r
 
   rows.set(keys.meta, { featureLevel: KNOWN_LEVEL });
 
+  assert.equal(backend.cluster.facts(before).level, before, 'a sufficient level is not re-read');
   assert.deepEqual([before, backend.cluster.facts().level], [KNOWN_LEVEL - 1, KNOWN_LEVEL]);
 });
 

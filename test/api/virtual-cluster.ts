@@ -11,6 +11,7 @@ import { recoverServer } from '../../src/node/recover-server.ts';
 import type { State } from '../../src/scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import type { Disk } from '../../src/store/disk.ts';
 import { VirtualTurns } from '../actors/virtual-turns.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 import { MemoryNetwork } from '../cluster/memory-transport.ts';
@@ -138,9 +139,10 @@ export class VirtualCluster {
   }
 
   /** Runs `cluster recover --reset-clock` on the stopped server. `replica` cannot follow from then on. */
-  async resetClock(): Promise<void> {
+  async resetClock(prepare?: (disk: Disk) => void): Promise<void> {
     this.#isReset = true;
     const disk = this.server.drive.open();
+    prepare?.(disk);
     const options = { disk, log: silentLog, version: '', knownLevel: KNOWN_LEVEL, mint: () => SERVER_ID };
     const recovery = recoverServer({ ...options, nowMs: this.nowMs, zones: schedules.zones, resetsClock: true });
     await this.settled(recovery.finally(() => disk.close()));

@@ -36,9 +36,13 @@ export class ClusterInfoCache {
     this.#info = { cluster, defaultZone, defaultTargets, nodes: null, executors: [], level: EMPTY_META.featureLevel };
   }
 
-  /** The cached information. Its feature level limits what may be stored, so it is re-read until it is the maximum. */
   get newest(): ClusterInfo {
-    if (this.#info.level < KNOWN_LEVEL) {
+    return this.forLevel(KNOWN_LEVEL);
+  }
+
+  /** The feature level limits what may be stored, so it is re-read while it is lower than the caller needs. */
+  forLevel(neededLevel: number): ClusterInfo {
+    if (this.#info.level < neededLevel) {
       const { featureLevel: level } = this.#reader.get(keys.meta) ?? EMPTY_META;
       this.#info = { ...this.#info, level };
     }

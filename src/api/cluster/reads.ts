@@ -74,6 +74,7 @@ export function clusterReads(
         };
       });
     },
-    facts: () => info.newest,
+    /** Frequent callers pass the level that they need, which saves a read while the level is held. */
+    facts: (neededLevel?: number) => (neededLevel === undefined ? info.newest : info.forLevel(neededLevel)),
   };
 }

@@ -68,7 +68,7 @@ export class RunExplainer {
 
   async lacking(run: Waiting): Promise<WaitContext> {
     const { lack, change, state } = run;
-    const { nodes } = this.#backend.cluster.facts();
+    const { nodes } = this.#backend.cluster.facts(0);
     const view = await this.#job(run.job);
     if (view === undefined) return { lack, tags: change?.tags ?? null, nodes };
     const { job } = view;

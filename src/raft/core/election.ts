@@ -57,9 +57,13 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
     state.vote = message.from;
   }
   // On a slow network pre-votes overlap, and both servers would win theirs and then split the vote. The one with the
-  // higher ID withdraws its own pre-vote for this round.
-  if (isGranted && message.isPreVote && state.role === 'pre-candidate' && message.from < state.id)
+  // higher ID withdraws its own pre-vote for this round. Outside the few fast retries, only once in a term: a rival that
+  // hears no responses, or whose disk is stalled, never wins, and may ask in step with every round.
+  const isRival = isGranted && message.isPreVote && state.role === 'pre-candidate' && message.from < state.id;
+  if (isRival && (state.fastElections > 0 || state.withdrawnTerm !== state.term)) {
+    state.withdrawnTerm = state.term;
     state.votes.set(state.id, false);
+  }
   answerVote(state, message, isGranted);
 }
 

@@ -105,6 +105,8 @@ export class RaftState {
   isLeaderGone = false;
   /** Counts the fast election retries after such a hint. 0 in normal operation. */
   fastElections = 0;
+  /** The latest term in which this server withdrew a pre-vote in favour of a rival. */
+  withdrawnTerm: number | null = null;
 
   /** Leader only: the index of its term's first entry. */
   termStart = 0;

@@ -28,7 +28,7 @@ export interface ClientRequestsOptions {
   readonly clock: Clock;
   readonly random: Random;
   /** Returns the current cluster time, or null until that time and the cluster settings are known. */
-  readonly moment: () => Pick<CompletionContext, 'nowMs' | 'isSettled'> | null;
+  readonly moment: () => Pick<CompletionContext, 'nowMs' | 'jumpedMs' | 'isSettled'> | null;
   readonly proposals: Pick<Proposals, 'gather' | 'proposeForClient'>;
   /** Called when building a request's command throws. */
   readonly onError: (error: unknown, intent: Intent) => void;
@@ -66,10 +66,11 @@ export class ClientRequests {
   }
 
   /** An uncaught exception would stop this leader, and the retried request would then stop the next one. */
-  #complete(call: WriteCall, now: Pick<CompletionContext, 'nowMs' | 'isSettled'>): Completed {
+  #complete(call: WriteCall, now: Pick<CompletionContext, 'nowMs' | 'jumpedMs' | 'isSettled'>): Completed {
     const { state, schedules, roster, random, onError } = this.#options;
+    const { nowMs, jumpedMs, isSettled } = now;
     try {
-      return complete({ state, schedules, roster, random, nowMs: now.nowMs, isSettled: now.isSettled }, call);
+      return complete({ state, schedules, roster, random, nowMs, jumpedMs, isSettled }, call);
     } catch (error) {
       if (isFatal(error)) throw error;
       onError(error, call.intent);

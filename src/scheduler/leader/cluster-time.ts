@@ -106,6 +106,10 @@ export class ClusterTime {
     return this.#guard.jumps.filter(([, toMs]) => loggedMs < toMs && toMs <= nowMs);
   }
 
+  jumpedMs(loggedMs: number, nowMs: number): number {
+    return this.jumpsBetween(loggedMs, nowMs).reduce((ms, [fromMs, toMs]) => ms + toMs - Math.max(fromMs, loggedMs), 0);
+  }
+
   /** Returns a command's timestamp: never before `loggedMs`, the timestamp of the last applied entry. */
   stampMs(loggedMs: number): number {
     this.#loggedMs = loggedMs;

@@ -50,7 +50,7 @@ const NAMES_MAX = 10;
 export function complete(completing: CompletionContext, call: WriteCall): Completed {
   const { state, nowMs } = completing;
   const { request, intent } = call;
-  const repeated = storedResponse(state, request, nowMs);
+  const repeated = storedResponse(state, request, nowMs - (completing.jumpedMs ?? 0));
   if (repeated !== undefined) return { type: 'result', result: repeated };
   if ('isLookup' in intent) return { type: 'result', result: REUSED_ID };
   // During a restore `apply` refuses every command, so propose the one that is cheapest to build.

@@ -11,6 +11,8 @@ export interface CompletionContext {
   readonly roster: Roster;
   readonly random: Random;
   readonly nowMs: number;
+  /** The length of the clock jumps before `nowMs` that no entry has recorded yet. */
+  readonly jumpedMs?: number | undefined;
   /** The leader has had time to hear from every live node, so finding no match is conclusive. */
   readonly isSettled: boolean;
 }

@@ -348,7 +348,8 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   #moment(): ReturnType<ClientRequestsOptions['moment']> {
     const { state, time } = this.#options;
     if (state.meta.cluster === '' || !time.isKnown) return null;
-    return { nowMs: this.nowMs, isSettled: this.#ledMs >= SETTLE_MS };
+    const { nowMs } = this;
+    return { nowMs, jumpedMs: time.jumpedMs(state.meta.loggedMs, nowMs), isSettled: this.#ledMs >= SETTLE_MS };
   }
 
   get #ledMs(): number {

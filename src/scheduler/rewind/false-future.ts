@@ -7,9 +7,10 @@ import { NEVER_MS } from '../state/model/rows.ts';
 const setOf = (names: string): ReadonlySet<string> => new Set(names.split(/\s+/));
 
 /** Fields that record when something happened. */
-const TIMESTAMPS = setOf(`anchorMs applyFailedMs assignedMs atMs calledMs closedMs createdMs cursorMs droppedUntilMs
-  endedMs failuresSinceMs finishedMs firstMs forMs fullSinceMs joinedMs lastErrorMs lastMs lastSeenMs lastSuccessMs
-  linedUpMs logicalMs modifiedMs natsProblemMs needsSinceMs openedMs renewedMs revokedMs sinceMs startedMs triedMs`);
+const TIMESTAMPS = setOf(`anchorMs applyFailedMs assignedMs atMs calledMs closedMs createdMs cursorMs delayFromMs
+  droppedUntilMs endedMs failuresSinceMs finishedMs firstMs forMs fullSinceMs joinedMs lastErrorMs lastMs lastSeenMs
+  lastSuccessMs linedUpMs logicalMs modifiedMs natsProblemMs needsSinceMs openedMs renewedMs revokedMs sinceMs
+  startedMs triedMs`);
 /** The times of timers whose handlers work out what is due, and set the timer again. */
 const RECHECKS = setOf('deadlineMs retentionMs timerMs');
 const RUN_REFERENCES = setOf('execution id queued retriedAs run runs turns');
@@ -53,18 +54,13 @@ export class FalseFuture {
     return this.nowMs + Math.max(0, untilMs - this.#loggedMs);
   }
 
-  /** Like `deadline`, but keeps a date. Rows do not record whether the user gave one; only a date is a whole second. */
-  deadlineOrDate(untilMs: number, setMs: number): number {
-    const isDate = untilMs % 1_000 === 0 && setMs % 1_000 !== 0;
-    return isDate ? untilMs : this.deadline(untilMs, setMs);
-  }
-
+  /** Rows do not record whether the user gave a date. A whole second is taken for one, and the command says so. */
   period<Period extends Pick<Pause, 'sinceMs' | 'untilMs'>>(period: Period): Period {
     const { sinceMs, untilMs } = period;
     return {
       ...period,
       sinceMs: Math.min(sinceMs, this.nowMs),
-      untilMs: untilMs && this.deadlineOrDate(untilMs, sinceMs),
+      untilMs: untilMs && (untilMs % 1_000 === 0 && sinceMs % 1_000 !== 0 ? untilMs : this.deadline(untilMs, sinceMs)),
     };
   }
 }

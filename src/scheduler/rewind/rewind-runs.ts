@@ -1,5 +1,6 @@
 /** Brings runs back from the false future. `run-store.ts` moves their index entries and timers. */
 import { isDeepStrictEqual } from 'node:util';
+import { partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import type { Writing } from '../state/core/apply-context.ts';
 import { deleteRun, storeTargetWait } from '../state/core/run-store.ts';
@@ -22,7 +23,22 @@ export function rewindRun(writing: Writing, future: FalseFuture, before: RunRow)
   if (run.id !== before.id) deleteRun(writing, before.id);
   keepPhase(writing, run);
   for (const [ordinal, wait] of waits.entries())
-    if (wait) storeTargetWait(writing, run, ordinal, rewoundWait(future, wait));
+    if (wait)
+      storeTargetWait(
+        writing,
+        run,
+        ordinal,
+        rewoundWait(future, wait, rewindFailure(writing.state, future, before, wait)),
+      );
+}
+
+/** Returns when a target's previous attempt ended. That time moves with the wait, so that no repeat moves it twice. */
+function rewindFailure(state: State, { nowMs }: FalseFuture, run: RunRow, wait: Wait): number | null | undefined {
+  if (!wait.ordinal || wait.attempt < 2) return run.attempt?.finishedMs;
+  const key = keys.execution(...partsOfRun(run.id), wait.ordinal, wait.attempt - 1);
+  const row = state.get(key);
+  if (row !== undefined && (row.finishedMs ?? 0) > nowMs) state.put(key, { ...row, finishedMs: nowMs });
+  return row?.finishedMs;
 }
 
 /** Unseals the entry of a run that `rewindRun` changes. */
@@ -41,16 +57,25 @@ function rewoundRun(future: FalseFuture, before: RunRow): RunRow {
   // Its outcome has left the job's schedule history.
   if (triggeredMs > nowMs) delete run.triggeredMs;
   if (beginsMs !== undefined)
-    run.beginsMs = run.phase === 'delayed' ? future.deadlineOrDate(beginsMs, createdMs) : Math.min(beginsMs, nowMs);
+    run.beginsMs =
+      run.phase === 'delayed' ? future.deadline(beginsMs, delayStartMs(before)) : Math.min(beginsMs, nowMs);
   if (startByMs !== undefined)
     run.startByMs = earlier(startByMs, (beginsMs ?? createdMs) - (run.beginsMs ?? run.createdMs));
-  if (wait !== undefined) run.wait = rewoundWait(future, wait);
+  if (wait !== undefined) run.wait = rewoundWait(future, wait, before.attempt?.finishedMs);
   return run;
 }
 
-/** No row records when a backoff began, so each one keeps its remaining time. A start deadline moves with its wait. */
-function rewoundWait(future: FalseFuture, wait: Wait): Wait {
-  const fromMs = isBackoff(wait) ? future.deadline(wait.fromMs) : Math.min(wait.fromMs, future.nowMs);
+/** Returns 0 if the start time may be a date that a user chose, which must not move. */
+function delayStartMs({ delayFromMs, cause, schedule, key, createdMs }: RunRow): number {
+  const isJitterOrGathering = cause === CAUSE.schedule || schedule !== undefined || key === '';
+  return delayFromMs ?? (isJitterOrGathering ? createdMs : 0);
+}
+
+/** A backoff that began in the false future keeps its remaining time. A start deadline moves with its wait. */
+function rewoundWait(future: FalseFuture, wait: Wait, failedMs: number | null | undefined): Wait {
+  const fromMs = isBackoff(wait)
+    ? future.deadline(wait.fromMs, failedMs ?? wait.fromMs)
+    : Math.min(wait.fromMs, future.nowMs);
   const byMs = wait.fromMs - fromMs;
   const ends =
     wait.endMs === undefined

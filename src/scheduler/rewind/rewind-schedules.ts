@@ -1,6 +1,6 @@
 /** Forgets the outcomes of scheduled times in the false future, and plans jobs and queue schedules from the present. */
-import { nextDue } from '../../jobs/schedule/catch-up.ts';
-import { countInstants } from '../../jobs/schedule/next.ts';
+import { nextDue, type ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
+import { countInstants, previousInstant } from '../../jobs/schedule/next.ts';
 import { delayMs, undecided } from '../leader/planning/chain.ts';
 import type { Schedules } from '../leader/planning/schedules.ts';
 import { jobRow, moveDue, patchStatus, statusRow, type Writing } from '../state/core/apply-context.ts';
@@ -28,10 +28,11 @@ export function rewindJob(rewinding: Rewinding, before: JobRow): void {
   for (const check of takeChecks(state, uid, ({ nominalMs }) => nominalMs > nowMs))
     if (check.what === 'summary' || check.what === 'waiting')
       addCheck(state, uid, { ...check, nominalMs: nowMs, atMs: future.deadline(check.atMs) });
-  const { cursorMs, startedRuns, nextMs: dueMs } = statusRow(state, uid);
-  if (cursorMs <= nowMs) return;
-  const nextMs = nextDue(undecided(schedules, row, { cursorMs: nowMs, startedRuns }));
-  patchStatus(state, uid, { cursorMs: nowMs, nextMs });
+  const { cursorMs: decidedMs, startedRuns, nextMs: dueMs } = statusRow(state, uid);
+  if (decidedMs <= nowMs) return;
+  const cursorMs = cursorAt(schedules.sourceOf(row, 0), row.openedMs, nowMs);
+  const nextMs = nextDue(undecided(schedules, row, { cursorMs, startedRuns }));
+  patchStatus(state, uid, { cursorMs, nextMs });
   moveDue(rewinding, uid, dueMs, nextMs);
 }
 
@@ -64,8 +65,19 @@ export function rewindQueueSchedule({ state, future, schedules }: Rewinding, uid
       return truncated(fire, schedules.sourceOf(timed, 0), nowMs);
     });
   const row = future.rewound({ ...before, fires });
-  const source = undecided(schedules, { ...row, job }, { cursorMs: nowMs, startedRuns: 0 });
-  storeSchedule(state, uid, before, { ...row, nextMs: nextDue(source), delayMs: delayMs(job, source) || undefined });
+  const cursorMs = cursorAt(schedules.sourceOf({ ...row, job }, 0), row.openedMs, nowMs);
+  const source = undecided(schedules, { ...row, job }, { cursorMs, startedRuns: 0 });
+  storeSchedule(state, uid, before, {
+    ...row,
+    cursorMs,
+    nextMs: nextDue(source),
+    delayMs: delayMs(job, source) || undefined,
+  });
+}
+
+/** A cron cursor between two scheduled times would count the nearer one as done (`decidedUntilMs`). */
+function cursorAt({ schedule, context }: ScheduleInContext, openedMs: number, nowMs: number): number {
+  return schedule.type === 'cron' ? Math.max(openedMs, previousInstant(schedule, context, nowMs) ?? 0) : nowMs;
 }
 
 function truncated<Fire extends ScheduleFire>(

@@ -22,8 +22,8 @@ const UNFLUSHED_ROWS_MAX = 1_000;
 export async function rewindState(state: State, zones: Zones, nowMs: number): Promise<void> {
   const future = new FalseFuture(nowMs, state.meta.loggedMs);
   const schedules = new Schedules(zones, state);
-  // Jobs read the old times of their status, and keys those of their runs.
-  for (const kind of new Set<KindName>(['job', 'key', ...KIND_NAMES])) {
+  // Jobs read the old times of their status, keys those of their runs, and runs those of their attempts.
+  for (const kind of new Set<KindName>(['job', 'key', 'run', ...KIND_NAMES])) {
     const step = ROW_STEPS[kind] as RowStep<StateRow> | null;
     if (step === null) continue;
     for await (const key of keysOf(state, kind)) {

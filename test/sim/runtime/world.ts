@@ -200,13 +200,13 @@ export class World {
     await this.run(() => isOver || this.clock.monotonic() > untilMs);
   }
 
-  /** Skips idle time by moving all wall clocks forward, without firing any timer. */
-  skipTime(virtualMs: number): void {
+  /** Skips idle time by moving all wall clocks forward, without firing any timer. The leader records a `jump`. */
+  skipTime(virtualMs: number, as: 'idle' | 'jump' = 'idle'): void {
     this.trace.add('world', `skips ${Math.round(virtualMs)} ms`);
     this.clock.skewMs += Math.round(virtualMs);
     for (const node of this.nodes) {
       node.skewMs += Math.round(virtualMs);
-      node.skippedMs += Math.round(virtualMs);
+      if (as === 'idle') node.skippedMs += Math.round(virtualMs);
     }
   }
 

@@ -60,7 +60,8 @@ async function recover({ dataDir, json = false, resetClock = false }: RecoverFla
     `recovered cluster ${clusterName} from server ${nodeName}, with ${pluralize(jobs, 'job')} as of ${formatTime(loggedMs)}\n${lost}` +
     `1. start ${nodeName} as usual: it becomes the only server, and ${next}\n` +
     '2. start the other servers with empty data directories, and add each: carillon cluster add NAME\n' +
-    '3. restart any agents that kept running during the outage\n'
+    '3. restart any agents that kept running during the outage\n' +
+    (isClockReset ? '4. check any pause that began while the clock was ahead: its end may have moved back too\n' : '')
   );
 }
 

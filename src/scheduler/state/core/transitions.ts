@@ -88,12 +88,16 @@ function move(applying: ApplyContext, before: Run & Partial<Phase>, next: Phase)
   const { phase } = before;
   if (phase !== undefined && SUCCESSORS[phase]?.includes(next.phase) !== true)
     throw new Error(`run ${before.id} is ${phase}, and cannot become ${next.phase}`);
-  const run = trackForPurge(applying.state, Object.assign(copyForNextPhase(before), next), phase);
+  const run = trackForPurge(applying.state, Object.assign(copyForNextPhase(before, next), next), phase);
   storeRun(applying, run, phase === undefined);
   return run;
 }
 
-function copyForNextPhase(run: Run & Partial<Phase>): Run {
+function copyForNextPhase(run: Run & Partial<Phase>, next: Phase): Run {
+  if (run.delayFromMs !== undefined && next.phase !== 'delayed') {
+    const { delayFromMs: _delayFromMs, ...released } = run;
+    return released;
+  }
   // A plain copy is many times faster than one that omits fields.
   if ((run.on ?? run.wait ?? run.tally) === undefined) return { ...run };
   const { on: _on, wait: _wait, tally: _tally, ...fields } = run;

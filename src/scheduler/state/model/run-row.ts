@@ -23,6 +23,8 @@ export interface RunRequest extends Attributed {
   readonly scheduledAtMs: number | null;
   /** When its delay, or its wait behind a concurrency key, ends or ended. */
   readonly beginsMs?: number;
+  /** While it is delayed by a duration, not until a date: when that duration began. From feature level 13. */
+  readonly delayFromMs?: number;
   /** The payload, and overrides of the job's fields. */
   readonly change?: RunOverrides;
   readonly options?: RunOptions;

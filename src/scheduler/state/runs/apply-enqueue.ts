@@ -212,7 +212,9 @@ export function submitRun(applying: ApplyContext, row: JobRow, given: Enqueued):
   if (noRoom !== undefined) return noRoom;
   const beginsMs = startTimeOf(applying, terms);
   const known = terms.key === undefined ? undefined : unpurgedRunWithKey(applying, row.uid, terms.key);
-  const shared = known && deduplicate(applying, row, known, { ...requested, onSameKey: terms.onSameKey, beginsMs });
+  const { onSameKey } = terms;
+  const shared =
+    known && deduplicate(applying, row, known, { ...requested, onSameKey, beginsMs, ...delayStartOf(applying, terms) });
   if (shared !== undefined && 'type' in shared) return shared;
   // The server would discard it only with its response, which may wait for the run.
   if (shared !== undefined) discardUploadOf(applying, row, change);
@@ -265,6 +267,10 @@ function startTimeOf({ loggedMs }: ApplyContext, { atMs, delayMs = 0 }: EnqueueO
   return atMs ?? loggedMs + delayMs;
 }
 
+function delayStartOf({ state, loggedMs }: ApplyContext, { atMs }: EnqueueOptions): Pick<RunRequest, 'delayFromMs'> {
+  return atMs === undefined && hasFeature(state, 'clock-jumps') ? { delayFromMs: loggedMs } : {};
+}
+
 function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, terms: EnqueueOptions): RunRequest {
   const { scheduledAtMs, isEvent, change, batch, afterBatch, parents, place, schedule } = requested;
   const { key, concurrencyKey: line, priority } = terms;
@@ -272,7 +278,7 @@ function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, 
   const cause = isEvent === true ? CAUSE.event : isBackfill ? CAUSE.backfill : CAUSE.hand;
   const startMs = startTimeOf(applying, terms);
   const run: Mutable<RunRequest> = requestOf(applying, row, cause);
-  if (startMs > applying.loggedMs) run.beginsMs = startMs;
+  if (startMs > applying.loggedMs) Object.assign(run, { beginsMs: startMs }, delayStartOf(applying, terms));
   if (scheduledAtMs !== undefined) run.scheduledAtMs = scheduledAtMs;
   if (change !== undefined) run.change = change;
   if (key !== undefined) run.key = key;

@@ -19,6 +19,7 @@ import { overtakeLongWaits } from './apply-ends.ts';
 export interface Duplicate {
   readonly onSameKey: EnqueueOptions['onSameKey'];
   readonly beginsMs: number;
+  readonly delayFromMs?: number;
   readonly change?: RunOverrides;
   /** As requested, without the job's defaults. */
   readonly terms?: EnqueueOptions;
@@ -48,11 +49,11 @@ export function deduplicate(
 /** For a run without a running attempt. If the overrides cannot be merged, returns the reason. */
 export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, request: Duplicate): RunView | string {
   const { state, signature } = applying;
-  const { change, onSameKey, beginsMs, terms: { priority } = {} } = request;
+  const { change, onSameKey, terms: { priority } = {} } = request;
   const merged = change !== undefined && run.change !== undefined ? mergeRunOverrides(run.change, change) : change;
   if (typeof merged === 'string') return merged;
   const kept = merged && change && withPayloadOf(applying, run, change, merged);
-  const isPostponed = onSameKey === 'postpone' && postpone(applying, job, run, beginsMs);
+  const isPostponed = onSameKey === 'postpone' && postpone(applying, job, run, request);
   const options = runOptionsOf(request.terms, run.options);
   if (!isPostponed && (merged ?? priority ?? options.options) === undefined) return runView(run);
   const ranked = priority === undefined ? {} : { priority };
@@ -88,10 +89,16 @@ function withPayloadOf(applying: ApplyContext, run: RunRow, change: RunOverrides
 }
 
 /** Returns false if the run keeps its position: behind its key, or after it was handed back by a node. */
-function postpone(applying: ApplyContext, job: JobRow, run: RunRow, untilMs: number): boolean {
+function postpone(
+  applying: ApplyContext,
+  job: JobRow,
+  run: RunRow,
+  { beginsMs: untilMs, delayFromMs }: Duplicate,
+): boolean {
   const isDelayed = run.phase === 'delayed';
   if (!isDelayed && (untilMs <= applying.loggedMs || run.attempts > 0 || run.wait === undefined)) return false;
-  const { lack: _lack, ...delayed } = run;
+  const { lack: _lack, delayFromMs: _delayFromMs, ...rest } = run;
+  const delayed = delayFromMs === undefined ? rest : { ...rest, delayFromMs };
   markDelayed(applying, delayed, Math.max(untilMs, applying.loggedMs));
   if (isDelayed) return true;
   leaveKey(applying, job, run);
