@@ -62,6 +62,8 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
   const isRival = isGranted && message.isPreVote && state.role === 'pre-candidate' && message.from < state.id;
   if (isRival && (state.fastElections > 0 || state.withdrawnTerm !== state.term)) {
     state.withdrawnTerm = state.term;
+    // An immediate next round would win with the responses to this one.
+    state.electionElapsed = 0;
     state.votes.set(state.id, false);
   }
   answerVote(state, message, isGranted);
