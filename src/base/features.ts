@@ -13,7 +13,7 @@ export const FEATURES = {
   'event-headers': [12, 'Runs receive the headers of NATS messages'],
   'exception-groups': [12, 'Error groups use exception messages'],
   'failure-trends': [12, 'Jobs record their latest failure and the trend of failures'],
-  'freeing-space': [13, 'On low disk space, a purge deletes payloads, and `keep_runs_for` needs no further run'],
+  'freeing-space': [13, 'A purge can delete payloads, and on low disk space `keep_runs_for` needs no further run'],
   'interrupted-runs': [13, "Runs that a restore ends are kept failures, whatever their job's limits"],
   'list-order': [13, 'No run overtakes an earlier run of its list that was refused for backpressure'],
   'held-responses': [13, 'An idempotency key holds until all its runs have ended, and survives a restore'],

@@ -75,7 +75,7 @@ test('purging a queue frees full disks', OPTIONS, async (context) => {
   const { cluster, fillDisks, assertRecovers } = await setup(context);
   await fillDisks();
 
-  await cluster.call('POST', '/v1/queues/flood/purge', { body: {}, status: 202 });
+  await cluster.call('POST', '/v1/queues/flood/purge?delete_payloads=true', { body: {}, status: 202 });
 
   await assertRecovers();
 });

@@ -3,7 +3,6 @@ import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Job } from '../../src/api/job-schemas.ts';
 import type { Queue } from '../../src/api/queues/schemas.ts';
-import { PURGED_PAYLOADS } from '../../src/jobs/runs/queue-purge.ts';
 import { isPaused } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
@@ -23,7 +22,7 @@ export function QueueActions({ queue, job }: { readonly queue: Queue; readonly j
   const { name } = job;
   const { may } = usePermissions();
   const actions = useJobActions();
-  const purging = useWrites<{ readonly runs: number; readonly done: boolean; readonly deletes_payloads?: boolean }>();
+  const purging = useWrites<{ readonly runs: number; readonly done: boolean }>();
   const [dialog, setDialog] = useState<'pause' | 'purge'>();
   const close = (): void => setDialog(undefined);
   const refused = actions.data?.find(({ hasFailed }) => hasFailed);
@@ -37,10 +36,8 @@ export function QueueActions({ queue, job }: { readonly queue: Queue; readonly j
   const purge = (only: string): void => {
     close();
     purging.mutate([{ method: 'POST', path: `/v1/queues/${encodeSegment(name)}/purge${query({ only })}` }], {
-      onSuccess: ([reply]) => {
-        const loss = reply?.body.deletes_payloads ? `; ${PURGED_PAYLOADS}` : '';
-        showToast(`${reply?.body.done ? 'Purged' : 'Purging'} ${count(reply?.body.runs ?? 0, 'run')}${loss}.`);
-      },
+      onSuccess: ([reply]) =>
+        showToast(`${reply?.body.done ? 'Purged' : 'Purging'} ${count(reply?.body.runs ?? 0, 'run')}.`),
     });
   };
   const [operation, text, onClick] = job.disabled

@@ -1,7 +1,7 @@
 import { bool, integer, object, optional, orNull, text, time, type ValueOf, word } from '../../base/json/shape.ts';
 import { PURGED_KINDS } from '../../jobs/runs/queue-purge.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
-import { oneOf } from '../query-parsers.ts';
+import { oneOf, yesOrNo } from '../query-parsers.ts';
 
 const PURGE = object(
   {
@@ -11,7 +11,7 @@ const PURGE = object(
     remaining: integer('how many of them are not yet recorded as cancelled'),
     done: bool('whether all are recorded as cancelled'),
     started_at: time('when the purge was accepted'),
-    deletes_payloads: optional(bool('true if it also deletes payloads, because disk space is or was low')),
+    deletes_payloads: optional(bool('true if it also deletes payloads')),
   },
   'Purge',
 );
@@ -23,7 +23,10 @@ export const PURGE_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/queues/:job/purge'],
     nats: 'queue.purge',
-    query: { only: param(oneOf(...PURGED_KINDS), 'cancel only the runs of this kind') },
+    query: {
+      only: param(oneOf(...PURGED_KINDS), 'cancel only the runs of this kind'),
+      delete_payloads: param(yesOrNo, '`true`: also delete their payloads, to free disk space'),
+    },
     answer: PURGE,
     status: 202,
     changes: 'runs',

@@ -1,5 +1,6 @@
 /** Handlers that purge a job's backlog and report the progress. */
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { withNearestName } from '../../base/text/nearest-name.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
@@ -8,20 +9,26 @@ import { parseJson, shorten } from '../json.ts';
 import { COMMON_QUERY } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { PURGE_OPERATIONS, type Purge } from './purge-definitions.ts';
 
 export const PURGE_HANDLERS = { 'queue-purge': purgeQueue, 'queue-purge-get': getPurge };
 
 const QUERY = PURGE_OPERATIONS['queue-purge'].query;
+const KEPT_PAYLOADS =
+  'disk space is low, and cancelled runs keep their payloads: repeat the purge with --delete-payloads (delete_payloads=true) if it is not done yet, and lower keep_runs';
 
 async function purgeQueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   rejectIgnoredFilters(request);
-  const { only = null } = readFields(QUERY, request.query);
-  const intent = { type: 'purge-queue', name: request.name, only } as const;
-  const { job } = expectResult(await submit(context, request, intent, { body: only ?? '' }), 'job');
-  return { status: 202, headers: {}, body: writePurge(job) };
+  const { only = null, delete_payloads } = readFields(QUERY, request.query);
+  const evictsPayloads = delete_payloads === 'true';
+  if (evictsPayloads) await requireFeatureLevel(context, 'delete_payloads', levelOf('freeing-space'));
+  const intent = { type: 'purge-queue', name: request.name, only, ...(evictsPayloads && { evictsPayloads }) } as const;
+  const body = `${only ?? ''}${evictsPayloads ? ' payloads' : ''}`;
+  const { job } = expectResult(await submit(context, request, intent, { body }), 'job');
+  const warnings = job.purge?.wasDiskLow && !evictsPayloads ? [KEPT_PAYLOADS] : [];
+  return withWarnings({ status: 202, headers: {}, body: writePurge(job) }, warnings);
 }
 
 async function getPurge({ backend }: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {

@@ -4,9 +4,6 @@ import { pluralize } from '../../base/text/pluralize.ts';
 export const PURGED_KINDS = ['waiting', 'delayed', 'retrying'] as const;
 export type PurgedKind = (typeof PURGED_KINDS)[number];
 
-export const PURGED_PAYLOADS =
-  'disk space was low, so payloads of 257 bytes to 64 KiB are deleted, and their runs cannot be repeated';
-
 export type Backlog = Readonly<Record<PurgedKind, number>>;
 
 /** `only` selects one kind; null selects all. */

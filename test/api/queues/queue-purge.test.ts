@@ -1,8 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Purge } from '../../../src/api/queues/purge-definitions.ts';
-import { purgeText } from '../../../src/cli/commands/queues/purge.ts';
-import { CANCELLED_PER_ENTRY } from '../../../src/scheduler/state/runs/apply-queue-purge.ts';
 import { at } from '../http-transport.ts';
 import { overrides } from '../run-overrides.ts';
 
@@ -27,25 +24,30 @@ test('a purge returns its progress, which can be read again', async () => {
   assert.deepEqual((await ask('runner', 'GET', PURGE_URL)).json, started.json);
 });
 
-test('a purge reports that it deletes payloads once disk space is low, and such a run cannot be repeated', async () => {
+async function purgeOnLowDisk(query: string) {
   const { ask, put, run, machine } = overrides();
   await put({ executor: 'worker' });
-  for (let count = 0; count < CANCELLED_PER_ENTRY; count += 1) await run('admin', {});
-  const last = String(at((await run('admin', { delay: '1h', payload: 'x'.repeat(300) })).json, 'run.id'));
-  const started = await ask('admin', 'POST', PURGE_URL);
+  const id = String(at((await run('admin', { delay: '1h', payload: 'x'.repeat(300) })).json, 'run.id'));
   const { nowMs } = machine;
-
   machine.apply({ type: 'note-shortage', nowMs, shortage: { isScarce: false, servers: [] } });
-  machine.apply({ type: 'continue-purge', nowMs, uid: machine.uid('job') ?? '' });
+  const response = await ask('admin', 'POST', `${PURGE_URL}${query}`);
   machine.apply({ type: 'note-shortage', nowMs, shortage: null });
-  // The fixture updates its view of the job on a write.
-  await run('admin', {});
+  const repeated = machine.submit({ type: 'settle-failures', name: 'job', action: 'replay', runs: [id] });
+  return { response, repeated: JSON.stringify(repeated) };
+}
 
-  const ended = (await ask('admin', 'GET', PURGE_URL)).json as Purge;
-  assert.deepEqual([at(started.json, 'deletes_payloads'), ended.deletes_payloads], [undefined, true]);
-  assert.match(purgeText(ended), /^cancelled 81 runs of job job; .* cannot be repeated\n$/);
-  const repeated = machine.submit({ type: 'settle-failures', name: 'job', action: 'replay', runs: [last] });
-  assert.match(JSON.stringify(repeated), /"conflict".*was deleted by a purge while disk space was low/);
+test('a purge on low disk space warns that it keeps payloads, and its runs can be repeated', async () => {
+  const { response, repeated } = await purgeOnLowDisk('');
+
+  assert.match(JSON.stringify(response.headers), /--delete-payloads/);
+  assert.doesNotMatch(repeated, /refused|conflict/);
+});
+
+test('with delete_payloads, the runs of a purge cannot be repeated', async () => {
+  const { response, repeated } = await purgeOnLowDisk('?delete_payloads=true');
+
+  assert.equal(at(response.json, 'deletes_payloads'), true);
+  assert.match(repeated, /"conflict".*was deleted by a purge/);
 });
 
 test('a purge with a filter that would be ignored, or without the permission, cancels nothing', async () => {

@@ -227,6 +227,7 @@ const INTENTS: IntentDraws = {
       type: 'purge-queue',
       name: drawName(random),
       only: pick(random, [null, ...PURGED_KINDS]),
+      ...(chance(random, 0.3) && { evictsPayloads: true }),
     }),
   },
   'cancel-workflow': {

@@ -5,13 +5,14 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
-import { describeBacklog, PURGED_KINDS, PURGED_PAYLOADS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
+import { describeBacklog, PURGED_KINDS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
 import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
 import { printProgress } from '../common/terminal.ts';
 
 interface PurgeFlags extends ClientFlags {
   readonly only?: PurgedKind;
+  readonly deletePayloads?: boolean;
   readonly yes?: boolean;
   readonly wait: boolean;
 }
@@ -24,24 +25,31 @@ export function addPurge(queue: Command): void {
     .description("cancel all of a job's waiting, delayed and retrying runs; running attempts continue")
     .argument('<name>', 'job name')
     .addOption(new Option('--only <kind>', 'cancel only the runs of this kind').choices(PURGED_KINDS))
+    .option('--delete-payloads', 'also delete their payloads, to free disk space; the runs then cannot be repeated')
     .option('--yes', 'do not ask for confirmation on a terminal')
     .option('--no-wait', 'return once the purge is accepted; the cluster finishes it')
     .addHelpText('after', '\nExamples:\n  carillon queue purge mail\n  carillon queue purge mail --only delayed --yes');
-  sessionAction<PurgeFlags>(purge, async (session, { only = null, yes = false, wait }, name) => {
+  sessionAction<PurgeFlags>(purge, async (session, { only = null, deletePayloads, yes = false, wait }, name) => {
     if (!yes && isInteractive()) {
       const backlog = await readBacklog(session, name);
       const runs = backlog === undefined ? 'the backlog' : describeBacklog(backlog, only) || 'the backlog (now empty)';
       await confirm(`Cancel ${runs} of job ${name}?`, 'nothing was cancelled');
     }
-    const started = await startPurge(session, name, only);
+    const started = await startPurge(session, name, only, deletePayloads);
     const last = wait ? await awaitPurge(session, started) : started;
     session.print(session.isJson ? `${JSON.stringify(last)}\n` : purgeText(last));
     return 0;
   });
 }
 
-export async function startPurge({ ask }: Session, name: string, only: PurgedKind | null): Promise<Purge> {
-  return parseReply(await ask({ operation: 'queue-purge', name, query: only === null ? {} : { only } })) as Purge;
+export async function startPurge(
+  { ask }: Session,
+  name: string,
+  only: PurgedKind | null,
+  deletesPayloads = false,
+): Promise<Purge> {
+  const query = { ...(only !== null && { only }), ...(deletesPayloads && { delete_payloads: 'true' }) };
+  return parseReply(await ask({ operation: 'queue-purge', name, query })) as Purge;
 }
 
 /** Waits through failovers, and shows the progress on a terminal. */
@@ -63,10 +71,9 @@ export async function awaitPurge(session: Session, started: Purge): Promise<Purg
   } finally {
     if (showsProgress) printProgress('');
   }
-  return { ...started, remaining: 0, done: true, ...(last.deletes_payloads && { deletes_payloads: true }) };
+  return { ...started, remaining: 0, done: true };
 }
 
-export function purgeText({ name, runs, done, deletes_payloads }: Purge): string {
-  const loss = deletes_payloads ? `; ${PURGED_PAYLOADS}` : '';
-  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of job ${name}${loss}\n`;
+export function purgeText({ name, runs, done }: Purge): string {
+  return `${done ? 'cancelled' : 'cancelling'} ${pluralize(runs, 'run')} of job ${name}\n`;
 }

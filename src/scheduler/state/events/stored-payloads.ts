@@ -80,7 +80,7 @@ export function admitPayload(applying: ApplyContext, row: JobRow, change?: RunOv
     return refusal;
   }
   if (entryOf(applying.state, row.uid, id) !== undefined) return undefined;
-  const why = id === PURGED_ID ? 'by a purge while disk space was low' : 'to make room for newer ones';
+  const why = id === PURGED_ID ? 'by a purge' : 'to make room for newer ones';
   const message = `the payload of the run was deleted ${why}: send it again`;
   return { type: 'refused', code: 'conflict', message };
 }

@@ -25,7 +25,7 @@ export function isDiskScarce({ meta }: Pick<State, 'meta'>): boolean {
   return meta.shortage?.isScarce === true;
 }
 
-/** Whether retention and purges remove more than usual, because disk space is low. */
+/** Whether retention removes more than usual, because disk space is low. */
 export function isFreeingSpace(state: State): boolean {
   return state.meta.shortage !== undefined && hasFeature(state, 'freeing-space');
 }

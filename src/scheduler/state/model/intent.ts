@@ -105,7 +105,12 @@ export type DirectIntent =
   /** Deletes a job's ended runs and resets its counters. */
   | { readonly type: 'forget-runs'; readonly name: string }
   /** Cancels a job's backlog, or its runs of one kind. */
-  | { readonly type: 'purge-queue'; readonly name: string; readonly only: PurgedKind | null }
+  | {
+      readonly type: 'purge-queue';
+      readonly name: string;
+      readonly only: PurgedKind | null;
+      readonly evictsPayloads?: true;
+    }
   | { readonly type: 'cancel-workflow'; readonly workflow: string }
   /** Runs the job `from` again, or else every job that left work undone, and then their descendants unless `isAlone`. */
   | {

@@ -138,8 +138,10 @@ export interface QueuePurge extends Attributed {
   readonly cancelled: number;
   /** The scan position, as `<index> <entry>`; null when the purge is done. */
   readonly cursor: string | null;
-  /** Disk space has been low at some time since it was requested. */
+  /** A cancellation writes the run's row again, so without this a purge needs space instead of freeing it. */
   readonly evictsPayloads?: true;
+  /** Disk space was low when it was requested. */
+  readonly wasDiskLow?: true;
 }
 
 export interface Quarantine {

@@ -7,7 +7,7 @@
 
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { type PurgedKind, sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
+import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import {
   type Applied,
   type ApplyContext,
@@ -21,9 +21,10 @@ import {
 } from '../core/apply-context.ts';
 import { isPurged, listAsPurging, PURGES_MAX, unlistIfDone } from '../core/purged-runs.ts';
 import { containUnlessSuspended, refusedByQuarantine } from '../core/quarantine.ts';
-import type { State } from '../core/state.ts';
 import { withEvictedPayload } from '../events/stored-payloads.ts';
 import { isFreeingSpace } from '../limits/backpressure.ts';
+import { hasFeature } from '../model/feature-level.ts';
+import type { Intent } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
 import { runCounts } from '../model/run-counts.ts';
 import { partsOfTimer, waitIdOfEntry } from '../model/run-index.ts';
@@ -38,7 +39,7 @@ const VISITED_PER_ENTRY = 1_000;
 
 export function purgeQueue(
   applying: ApplyContext,
-  { name, only }: { readonly name: string; readonly only: PurgedKind | null },
+  { name, only, evictsPayloads }: Extract<Intent, { type: 'purge-queue' }>,
 ): Applied {
   const { state, index, loggedMs, signature } = applying;
   const row = jobNamed(state, name);
@@ -56,7 +57,8 @@ export function purgeQueue(
     ...{ index, sinceMs: loggedMs, only, runs: sizeOfBacklog(runCounts(status), only), cancelled: 0 },
     lastGroup: groupOf({ createdMs: status.groupMs, ordinal: status.groupOrdinal }),
     cursor: only === 'delayed' ? 'timers ' : 'runs ',
-    ...evictionOf(state, earlier),
+    ...(evictsPayloads && hasFeature(state, 'freeing-space') && { evictsPayloads }),
+    ...(isFreeingSpace(state) && { wasDiskLow: true }),
     ...signature,
   };
   patchStatus(state, row.uid, { purge });
@@ -86,16 +88,10 @@ export function cancelIfPurged(applying: ApplyContext, run: RunRow): boolean {
   if (!isPurged(state, run)) return false;
   const [uid] = partsOfRun(run.id);
   const purge = statusRow(state, uid).purge as QueuePurge;
-  const eviction = evictionOf(state, purge);
-  patchStatus(state, uid, { purge: { ...purge, ...eviction, cancelled: purge.cancelled + 1 } });
-  const kept = eviction.evictsPayloads ? withEvictedPayload(run) : run;
+  patchStatus(state, uid, { purge: { ...purge, cancelled: purge.cancelled + 1 } });
+  const kept = purge.evictsPayloads ? withEvictedPayload(run) : run;
   cancelActiveRun(applying, purge.by === undefined ? kept : { ...kept, stoppedBy: purge.by });
   return true;
-}
-
-/** A cancellation writes the run's row again, so with its payload a purge would need space instead of freeing it. */
-function evictionOf(state: State, purge: QueuePurge | undefined): Pick<QueuePurge, 'evictsPayloads'> {
-  return purge?.evictsPayloads || isFreeingSpace(state) ? { evictsPayloads: true } : {};
 }
 
 /** The cursor is stored before each cancellation, which can move it back (`trackForPurge`). */

@@ -165,11 +165,11 @@ for (const retention of [{ keepRuns: 1 }, { keepRunsForMs: 2 * SECOND_MS }]) {
   });
 }
 
-test('a purge on low disk space deletes the payloads, and its runs cannot run again without them', () => {
+test('a purge on low disk space can delete the payloads, and its runs cannot run again without them', () => {
   const server = setupBacklog(100);
   advanceWith(server, CRITICAL);
 
-  errorCode(server, PURGE);
+  errorCode(server, { ...PURGE, evictsPayloads: true });
   advanceWith(server, null, 2 * SECOND_MS);
 
   const change = { storedPayload: { id: 'evicted', bytes: PAYLOAD.length } };
