@@ -70,6 +70,7 @@ import { SEARCH_HANDLERS } from './search/handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
 import { rejectEmptySelectors, SELECTORS } from './selectors.ts';
 import { SIGN_IN_HANDLERS } from './sign-in/handlers.ts';
+import { RANGE_HANDLERS } from './streams/handlers.ts';
 import { WEBHOOK_HANDLERS } from './webhooks/handlers.ts';
 import { handleWorkerHeartbeat, handleWorkerPoll } from './workers/handlers.ts';
 import { handleWorkerStream } from './workers/stream-handler.ts';
@@ -126,6 +127,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...CALENDAR_HANDLERS,
   ...QUEUE_HANDLERS,
   ...PURGE_HANDLERS,
+  ...RANGE_HANDLERS,
   ...QUEUE_SCHEDULE_HANDLERS,
   ...WORKFLOW_HANDLERS,
   stream: handleRequestStream,

@@ -27,6 +27,7 @@ import { RUN_OPERATIONS } from './runs/definitions.ts';
 import { SEARCH_OPERATIONS } from './search/definitions.ts';
 import { SECRET_OPERATIONS } from './secrets/definitions.ts';
 import { SIGN_IN_OPERATIONS } from './sign-in/definitions.ts';
+import { RANGE_OPERATIONS } from './streams/definitions.ts';
 import { WORKER_OPERATIONS } from './workers/definitions.ts';
 import { WORKFLOW_OPERATIONS } from './workflows/definitions.ts';
 
@@ -52,6 +53,7 @@ export const OPERATIONS = {
   ...REPAIR_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...PURGE_OPERATIONS,
+  ...RANGE_OPERATIONS,
   ...QUEUE_SCHEDULE_OPERATIONS,
   ...BACKFILL_OPERATIONS,
   ...WORKFLOW_OPERATIONS,

@@ -7,6 +7,7 @@ export const ATTENTION_KINDS = [
   'failed-workflow',
   'failed-run',
   'missed',
+  'missed-messages',
   'growing-backlog',
   'unretried-failures',
   'pending-approval',

@@ -166,6 +166,7 @@ export const FIELD_SOURCES: { readonly [Key in keyof Job]: FieldScope } = {
   gatherPayloads: { appliesTo: EVENTS },
   natsStream: { appliesTo: ['stream'], isTrigger: true },
   approveWithinMs: { appliesTo: ['parent'], refuses: allBut('parent') },
+  natsEncoding: { appliesTo: ['nats', 'stream'] },
 };
 
 export function scopeOf(job: Job, key: keyof Job): Scope {

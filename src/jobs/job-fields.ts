@@ -16,6 +16,7 @@ import { WORKFLOW_FIELDS } from './fields/workflow-fields.ts';
 import { text } from './values/field-types.ts';
 
 const { approveWithinMs, ...EARLIER_WORKFLOW_FIELDS } = WORKFLOW_FIELDS;
+const { natsEncoding, ...EARLIER_EVENT_FIELDS } = EVENT_FIELDS;
 
 export const JOB_FIELDS = {
   ...DKRON_FIELDS,
@@ -23,8 +24,9 @@ export const JOB_FIELDS = {
   ...START_FIELDS,
   ...QUEUE_FIELDS,
   ...EARLIER_WORKFLOW_FIELDS,
-  ...EVENT_FIELDS,
+  ...EARLIER_EVENT_FIELDS,
   approveWithinMs,
+  natsEncoding,
 } as const;
 
 /** A shorthand that is expanded to `executor` and `executor_config`, and not stored itself. */

@@ -157,6 +157,9 @@ async function startOn(disk: Disk, startingNats: Promise<DevNats | null>, option
     nodeName,
     shared: () => service?.connection,
     endpoint: options.secrets.jetstream,
+    domain: settings.jetstreamDomain,
+    series: metrics,
+    seriesMax: settings.queueMetrics,
   });
   const close = async () => {
     streams.stop();

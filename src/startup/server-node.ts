@@ -229,6 +229,9 @@ export async function startServerNode(
     nodeName,
     shared: () => service.connection,
     endpoint: secrets.jetstream,
+    domain: settings.jetstreamDomain,
+    series: metrics,
+    seriesMax: settings.queueMetrics,
   });
   if (mesh !== null) mesh.steerOthers = moveNats;
   if (mesh !== null && node.consensus !== null) {

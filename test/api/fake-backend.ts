@@ -153,6 +153,8 @@ export class FakeBackend implements Backend {
       case 'note-attention':
       case 'note-deliveries':
       case 'stage-payload':
+      case 'note-stream':
+      case 'settle-ranges':
       case 'discard-upload':
         return { type: 'noted' };
       case 'note-results':
@@ -234,6 +236,7 @@ export class FakeBackend implements Backend {
       return { ...this.failuresPage, index: this.index };
     },
     subjectsIndex: () => this.index,
+    restoredMs: () => 0,
     natsJobs: async () => [],
     subjects: async () =>
       new Map([...this.stored.values()].flatMap(({ job }) => (job.natsSubjects ?? []).map((one) => [one, [job.name]]))),

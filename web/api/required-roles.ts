@@ -24,6 +24,8 @@ export const REQUIRED_ROLES = {
   'queue-retry': 'operator',
   'queue-discard': 'operator',
   'queue-purge': 'operator',
+  'ranges-run': 'operator',
+  'ranges-dismiss': 'operator',
   'queue-schedule': 'runner',
   'queue-unschedule': 'runner',
   'backfill-cancel': 'runner',

@@ -19,6 +19,7 @@ const APPEARANCES: Readonly<Record<AttentionKind, Appearance>> = {
   'failed-workflow': { status: 'bad', category: 'Workflows' },
   'failed-run': { status: 'bad', category: 'Failed' },
   missed: { status: 'missed', category: 'Missed' },
+  'missed-messages': { status: 'missed', category: 'Missed' },
   'growing-backlog': { status: 'late', category: 'Backlog' },
   'pending-approval': { status: 'wait', category: 'Approvals' },
   'unretried-failures': { status: 'bad', category: 'Failed' },

@@ -1,4 +1,5 @@
 /** The job page: schedule, run history and definition. */
+
 import { useState } from 'react';
 import { Link, Redirect } from 'wouter';
 import type { Job, Preview, ScoreLine } from '../../src/api/job-schemas.ts';
@@ -22,6 +23,7 @@ import { JobActions } from '../jobs/job-actions.tsx';
 import { EXEC_JOB } from '../jobs/job-list.ts';
 import { NoSuchJob } from '../jobs/no-jobs.tsx';
 import { quarantineText, ReleaseButton } from '../jobs/quarantine.tsx';
+import { RangesCard } from '../jobs/ranges-card.tsx';
 import { History, WhyNow } from '../jobs/run-history.tsx';
 import { Versions } from '../jobs/versions.tsx';
 import { backlogText, queuePath } from '../queues/queue-text.ts';
@@ -82,6 +84,7 @@ export function JobPage({ name }: { readonly name: string }) {
       </PageHeader>
       <BackfillsCard job={name} />
       <TimelineCard isNamed={false} jobs={[name]} zone={zone} span={spanFor(intervalOf(preview))} />
+      {job.nats_stream !== undefined && <RangesCard job={name} />}
       {job.webhook !== undefined && <DeliveriesCard job={name} zone={zone} />}
       <DependenciesCard name={name} zone={zone} />
       <div className="cols">

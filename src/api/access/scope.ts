@@ -3,6 +3,7 @@
 import type { Job } from '../../jobs/job.ts';
 import { parseTags, type Tags, tagsOfNode } from '../../jobs/placement/placement.ts';
 import { mentionsSecrets } from '../../jobs/secrets/references.ts';
+import { isSubjectWithin } from '../../jobs/subjects.ts';
 import { consumedSubjects } from '../../jobs/triggers.ts';
 import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
 import type { JobScopeFields } from '../state/job-filters.ts';
@@ -49,18 +50,6 @@ export function coversSecret({ secrets = [] }: TokenLimits, name: string): boole
 
 export function coversLimit({ limits }: TokenLimits, name: string): boolean {
   return limits === undefined || limits.some((pattern) => matchesGlob(name, pattern));
-}
-
-/** Whether every subject that `subject` matches also matches `pattern`. Both may contain NATS wildcards. */
-export function isSubjectWithin(subject: string, pattern: string): boolean {
-  const [words, allowed] = [subject.split('.'), pattern.split('.')];
-  for (const [index, wanted] of allowed.entries()) {
-    const word = words[index];
-    if (word === undefined) return false;
-    if (wanted === '>') return true;
-    if (word === '>' || (wanted !== '*' && word !== wanted)) return false;
-  }
-  return words.length === allowed.length;
 }
 
 /** Returns a subject that the job subscribes or publishes to, and that is outside the token's `subjects`. */

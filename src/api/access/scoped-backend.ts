@@ -82,6 +82,7 @@ export function scopedBackend(
       },
       failures: (filter) => unscoped.jobs.failures({ ...filter, ...own }),
       subjectsIndex: () => 0,
+      restoredMs: () => 0,
       natsJobs: async () => [],
       subjects: async () => new Map(),
     },

@@ -102,6 +102,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'forget-runs':
     case 'promote-runs':
     case 'remove-schedule':
+    case 'settle-ranges':
     case 'purge-queue':
     case 'stage-payload':
     case 'discard-upload':
@@ -129,6 +130,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'change-agents':
     case 'note':
     case 'note-attention':
+    case 'note-stream':
     case 'note-deliveries':
     case 'set-settings':
       throw refuse('cluster-wide resources');

@@ -3,7 +3,9 @@
 import { pluralize } from '../../base/text/pluralize.ts';
 import { runIdOf } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
+import { describeRanges } from '../../jobs/runs/describe-ranges.ts';
 import { describeMiss, describeWait } from '../../jobs/runs/describe-wait.ts';
+import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { logicalDateOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { findStatus, jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
@@ -63,6 +65,12 @@ export async function describeProblem(
         await explainer.lacking({ ...missed, job: job.name, state: 'missed', reason }),
       );
       return { summary: `missed ${pluralize(count, 'scheduled time')}`, cause };
+    }
+    case 'missed-messages': {
+      const ranges = visibleRanges(status.streamLedger).filter(
+        ({ state, recordedMs }) => state !== 'dismissed' && recordedMs >= problem.sinceMs,
+      );
+      return { summary: `up to ${pluralize(count, 'stream message')} without a run`, cause: describeRanges(ranges) };
     }
     case 'unretried-failures': {
       const kept = run?.failure === undefined ? undefined : reader.get(keys.failure(job.uid, run.failure));

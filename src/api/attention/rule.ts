@@ -1,6 +1,8 @@
 /** Decides what needs attention. The overview, the command line, health, notifications and metrics all use this rule. */
+
 import { ATTENTION_KINDS, type AttentionKind } from '../../jobs/attention.ts';
 import { type Blocker, isHeldBy } from '../../jobs/runs/blockers.ts';
+import { needsAttention, type StreamRange, sizeOf } from '../../jobs/runs/stream-ranges.ts';
 import { LONG_WAIT_MS } from '../../scheduler/state/notifications/sla-deadlines.ts';
 
 export interface Symptom {
@@ -21,6 +23,7 @@ export interface Symptoms {
   readonly workflow?: Symptom | undefined;
   readonly lastRun?: Symptom | undefined;
   readonly missed?: Symptom | undefined;
+  readonly ranges?: readonly StreamRange[];
   readonly kept?: Symptom | undefined;
   readonly approvals?: Symptom | undefined;
 }
@@ -65,11 +68,18 @@ export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): re
     'failed-workflow': workflow,
     'failed-run': lastRun,
     missed,
+    'missed-messages': missedMessages(symptoms, nowMs),
     'unretried-failures': kept,
     'pending-approval': symptoms.approvals,
     ...(backlogKind && { [backlogKind]: backlog }),
   };
   return ATTENTION_KINDS.flatMap((kind) => (found[kind] === undefined ? [] : { ...found[kind], kind }));
+}
+
+function missedMessages({ ranges = [] }: Symptoms, nowMs: number): Symptom | undefined {
+  const open = ranges.filter((range) => needsAttention(range, nowMs));
+  if (open.length === 0) return undefined;
+  return { count: sizeOf(open), sinceMs: Math.min(...open.map(({ recordedMs }) => recordedMs)) };
 }
 
 function kindOfBacklog(

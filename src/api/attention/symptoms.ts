@@ -2,6 +2,7 @@
 
 import { causeOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
+import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -23,6 +24,7 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
   return {
     quarantine: quarantine === null ? undefined : { count: 1, sinceMs: quarantine.sinceMs },
     source: natsProblem === null ? undefined : { count: 1, sinceMs: natsProblemMs },
+    ranges: visibleRanges(status.streamLedger),
     missed: miss && { count: miss.count, sinceMs: miss.firstMs },
     attempts: failedAttempts(reader, uid, status),
     kept: keptFailures(reader, uid, status),

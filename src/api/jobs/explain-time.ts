@@ -12,6 +12,7 @@ import {
   hasLostNode,
   PARENT_STATUS_SUFFIXES,
 } from '../../jobs/runs/describe-outcome.ts';
+import { rangesClause } from '../../jobs/runs/describe-ranges.ts';
 import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
@@ -51,6 +52,7 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
   const answer = [
     why.answer,
     view.natsProblem === undefined ? '' : `; ${view.natsProblem}`,
+    rangesClause(request.name, view.streamLedger, clock.nowMs),
     await stuckRunText(context, request.name),
     await waitingRunText(context, { job: request.name, words: explainer, explainedId: run?.run.id }),
     describeDeliveries(view, clock.nowMs, (instantMs) => formatInJobZone(subject, instantMs)),

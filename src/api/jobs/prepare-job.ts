@@ -5,7 +5,7 @@ import { levelOf } from '../../base/features.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { MASK } from '../../base/text/mask.ts';
 import type { Field } from '../../jobs/fields/field.ts';
-import { subjectsOverlap } from '../../jobs/fields/start-fields.ts';
+import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';

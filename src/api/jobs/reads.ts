@@ -42,6 +42,8 @@ export function jobReads(
       indexed(async (index) => listFailures(reader, await jobIndex.entries(index), filter)),
     /** Increases once a change to a job with `nats_subjects` or `nats_stream` is on disk; 0 if there never was one. */
     subjectsIndex: () => meta()?.subjectsIndex ?? 0,
+    /** When the cluster was restored or recovered; 0 if it never was. */
+    restoredMs: () => meta()?.restored?.untilMs ?? 0,
     /** Maps each NATS subject to the jobs that it triggers. */
     async subjects(fits?: (job: JobEntry) => boolean): Promise<ReadonlyMap<string, readonly string[]>> {
       const found = new Map<string, readonly string[]>();

@@ -18,7 +18,13 @@ export async function messageOverrides(context: ApiContext, job: Job, payload: U
   const bytes = payload.byteLength;
   if (bytes > PAYLOAD_BYTES_MAX && kindOf(job.executor)?.payload !== null)
     throw new CodedError('invalid', `the payload has ${bytes} bytes, but the limit is ${PAYLOAD_BYTES_MAX}`);
-  return eventOverrides(context, job, { payload, inputs: {} });
+  const body = job.natsEncoding === 'base64' ? Buffer.from(Buffer.from(payload).toString('base64')) : payload;
+  try {
+    return await eventOverrides(context, job, { payload: body, inputs: {} });
+  } catch (error) {
+    if (!(error instanceof CodedError) || error.code !== 'invalid' || isUtf8(body)) throw error;
+    throw new CodedError('invalid', `${error.message}; for binary messages, set the job's nats_encoding to base64`);
+  }
 }
 
 /** The sender is untrusted, so anything that looks like a secret reference stays literal text. */

@@ -4,6 +4,7 @@ import { lruSet } from '../../base/lru-map.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
 import { isQueue, type Job } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
+import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { dependsOnName } from '../../jobs/schedule/schedule.ts';
 import { type ScheduledJob, scheduleSettingsOf } from '../../jobs/schedule/schedule-settings.ts';
 import { consumedSubjects, triggersOf } from '../../jobs/triggers.ts';
@@ -53,6 +54,10 @@ export interface NatsJob extends Pick<Job, 'name' | 'disabled'>, Pick<JobRow, 'u
   readonly subjects: readonly string[];
   readonly stream: string;
   readonly problem: string | null;
+  /** The stream that the job has read last, or ''. */
+  readonly cursorStream: string;
+  /** See `StreamLedger`. */
+  readonly requests: number;
 }
 
 interface QueueEntry {
@@ -177,6 +182,7 @@ export class JobEntries {
 function mayNeedAttention(row: StatusRow): boolean {
   const { quarantine, natsProblem, trend, failedRuns, told } = row;
   if (hasUnresolvedFailure(row) || (quarantine ?? natsProblem ?? trend) !== null) return true;
+  if (visibleRanges(row.streamLedger).length > 0) return true;
   return failedRuns + runCounts(row).waiting + (told?.attention?.length ?? 0) > 0;
 }
 
@@ -227,7 +233,19 @@ function timedIn({ job, ...row }: ScheduledJob): ScheduledJob {
   return { job: { name, schedule, disabled, startsAtMs, expiresAtMs }, ...reading, anchorMs };
 }
 
-function natsJobOf({ uid, job, createdMs, modifiedIndex }: JobRow, { natsProblem: problem }: StatusRow): NatsJob {
+function natsJobOf({ uid, job, createdMs, modifiedIndex }: JobRow, status: StatusRow): NatsJob {
+  const { natsProblem: problem, streamCursor, streamLedger } = status;
+  const read = { cursorStream: streamCursor?.stream ?? '', requests: streamLedger?.requests ?? 0 };
   const { name, disabled, natsStream: stream } = job;
-  return { uid, name, disabled, createdMs, modifiedIndex, subjects: triggersOf(job).subjects, stream, problem };
+  return {
+    uid,
+    name,
+    disabled,
+    createdMs,
+    modifiedIndex,
+    subjects: triggersOf(job).subjects,
+    stream,
+    problem,
+    ...read,
+  };
 }

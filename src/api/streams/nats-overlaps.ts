@@ -1,7 +1,7 @@
 /** Finds streams that store the API's or a job's subjects. Such a stream answers each request before Carillon does. */
 import type { NatsConnection } from 'nats';
-import { subjectsOverlap } from '../../jobs/fields/start-fields.ts';
-import { managerOf } from './nats-consumer.ts';
+import { subjectsOverlap } from '../../jobs/subjects.ts';
+import { managerOf } from './nats-requests.ts';
 
 /** Further streams are not checked. */
 const STREAMS_MAX = 2_000;

@@ -2,7 +2,7 @@
  * JetStream as a source of runs. The leader runs one reader for each enabled job with `nats_stream`, deletes the consumers
  * that no job needs any more, and records each job's problem in its status. The JetStream library is loaded on first use.
  *
- *   stream ──► durable consumer ──► nats-consumer ──► stream-feed ──► Raft log: runs and cursor ──► acknowledgement
+ *   stream ──► durable consumer ──► nats-consumer ──► nats-reader ──► stream-feed ──► Raft log ──► acknowledgement
  */
 
 import type { NatsConnection } from 'nats';
@@ -10,6 +10,7 @@ import type { Timer } from '../../base/clock.ts';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
+import type { SeriesSets } from '../../base/telemetry.ts';
 import { dialNats } from '../../cluster/nats/nats-dial.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
 import { shorten } from '../json.ts';
@@ -17,6 +18,8 @@ import type { ApiContext } from '../request.ts';
 import type { NatsJob } from '../state/job-entry.ts';
 import { submit } from '../submit.ts';
 import { Drops } from '../transports/nats-buffer.ts';
+import { ConsumerWatch, consumerKey } from './consumer-watch.ts';
+import type { NatsStream } from './nats-requests.ts';
 
 export interface StreamsOptions {
   readonly context: ApiContext;
@@ -26,6 +29,11 @@ export interface StreamsOptions {
   readonly shared: () => NatsConnection | undefined;
   /** The NATS that has the streams, if it is another one. */
   readonly endpoint: NatsEndpoint | undefined;
+  /** The JetStream domain, or ''. */
+  readonly domain: string;
+  readonly series: SeriesSets;
+  /** How many jobs export their lag, largest first. */
+  readonly seriesMax: number;
 }
 
 const REVIEW_MS = 1_000;
@@ -49,7 +57,12 @@ export class JobStreams {
   readonly #failures = new Map<string, string | null>();
   #index = 0;
   #wasLeading = false;
-  #unused: { readonly job: NatsJob; readonly untilMs: number }[] = [];
+  #level = 0;
+  /** The jobs whose current stream has answered a pull. */
+  readonly #readable = new Set<string>();
+  /** Consumers of deleted jobs and of earlier streams. */
+  readonly #unused = new Map<string, { readonly job: NatsJob; readonly untilMs: number }>();
+  readonly #watch: ConsumerWatch;
   #overlaps: ReadonlyMap<string, string> | undefined;
   #overlapsDueMs = 0;
   #mayListStreams = true;
@@ -59,6 +72,7 @@ export class JobStreams {
   constructor(options: StreamsOptions) {
     this.#options = options;
     this.#drops = new Drops(options.context);
+    this.#watch = new ConsumerWatch(options.context.clock, (job) => this.#open(job));
     void this.#tick();
   }
 
@@ -82,11 +96,14 @@ export class JobStreams {
   async #review(): Promise<void> {
     const { backend } = this.#options.context;
     const [index, isLeading] = [backend.jobs.subjectsIndex(), backend.isLeading()];
-    if (index !== this.#index || isLeading !== this.#wasLeading) {
-      this.#update(index === 0 ? [] : await backend.jobs.natsJobs(), isLeading);
+    const { level } = backend.cluster.facts();
+    if (index !== this.#index || isLeading !== this.#wasLeading || level !== this.#level) {
+      this.#update(index === 0 ? [] : await backend.jobs.natsJobs(), isLeading && level === this.#level);
+      this.#level = level;
       this.#index = index;
       this.#wasLeading = isLeading;
     }
+    this.#watchConsumers(isLeading && !this.#stopping.signal.aborted);
     if (!isLeading || this.#stopping.signal.aborted) return;
     for (const job of this.#jobs.values())
       if (job.stream !== '' && !job.disabled && !this.#readers.has(job.uid)) void this.#read(job);
@@ -94,16 +111,41 @@ export class JobStreams {
     await this.#noteProblems();
   }
 
-  #update(jobs: readonly NatsJob[], isLeading: boolean): void {
+  #watchConsumers(isLeading: boolean): void {
+    const { series, seriesMax } = this.#options;
+    const kept = [...this.#unused.values()].map(({ job }) => job).filter((job) => this.#isKept(job));
+    const jobs = isLeading ? [...this.#jobs.values(), ...kept].filter(({ stream }) => stream !== '') : [];
+    this.#watch.poll(jobs);
+    const lags = jobs.flatMap((job) => {
+      const value = this.#watch.lagOf(job);
+      return value === undefined ? [] : { labels: { job_name: job.name, stream: job.stream }, value };
+    });
+    series.replace(
+      'carillon_nats_stream_lag_messages',
+      lags.sort((left, right) => right.value - left.value).slice(0, seriesMax),
+    );
+  }
+
+  /** An earlier stream's consumer stays until the new stream is readable, in case the edit was a mistake. */
+  #isKept({ uid }: NatsJob): boolean {
+    return Boolean(this.#jobs.get(uid)?.stream) && !this.#readable.has(uid);
+  }
+
+  #update(jobs: readonly NatsJob[], keepsReaders: boolean): void {
     const nowMs = this.#options.context.clock.monotonic();
     const before = this.#jobs;
     this.#jobs = new Map(jobs.map((job) => [job.uid, job]));
-    this.#unused = this.#unused.filter(({ untilMs }) => untilMs > nowMs);
+    for (const [key, { untilMs }] of this.#unused) if (untilMs <= nowMs) this.#unused.delete(key);
+    const recorded = jobs.flatMap((job) => (job.stream === '' ? [] : { ...job, stream: job.cursorStream }));
+    for (const job of [...before.values(), ...recorded])
+      if (job.stream !== '' && job.stream !== this.#jobs.get(job.uid)?.stream)
+        this.#unused.set(consumerKey(job), { job, untilMs: nowMs + CLEAN_UP_MS });
+    for (const job of jobs) this.#unused.delete(consumerKey(job));
     this.#overlapsDueMs = 0;
     for (const [uid, job] of before) {
       const current = this.#jobs.get(uid);
-      if (job.stream !== '' && job.stream !== current?.stream) this.#unused.push({ job, untilMs: nowMs + CLEAN_UP_MS });
-      if (isLeading && job.modifiedIndex === current?.modifiedIndex) continue;
+      if (keepsReaders && job.modifiedIndex === current?.modifiedIndex && job.requests === current.requests) continue;
+      this.#readable.delete(uid);
       this.#readers.get(uid)?.abort();
       this.#readers.delete(uid);
       this.#failures.delete(uid);
@@ -121,18 +163,14 @@ export class JobStreams {
     };
     this.#readers.set(uid, reader);
     try {
-      const [connection, { readStream }] = await Promise.all([this.#connection(), import('./nats-consumer.ts')]);
+      const [source, { readStream }] = await Promise.all([this.#open(job), import('./nats-consumer.ts')]);
       const view = (await context.backend.jobs.get(name))?.job;
       if (view?.modifiedIndex !== modifiedIndex) return;
-      const consumer = this.#consumerOf(job);
-      await readStream(connection, {
-        context,
-        view,
-        consumer,
-        drops: this.#drops,
-        signal,
-        onHealthy: () => report(null),
-      });
+      const onReading = (problem: string | null): void => {
+        if (!signal.aborted) this.#readable.add(uid);
+        report(problem && shorten(problem, PROBLEM_LENGTH_MAX));
+      };
+      await readStream(source, { context, view, drops: this.#drops, signal, onReading });
     } catch (error) {
       // An election or an edit of the job interrupts a reader, which is no cause for a report.
       const isRoutine =
@@ -145,9 +183,12 @@ export class JobStreams {
     }
   }
 
-  /** The uid alone could be that of another job, in an earlier cluster with the same name. */
-  #consumerOf({ uid, createdMs }: NatsJob): string {
-    return `carillon-${this.#options.cluster}-${uid}-${createdMs.toString(36)}`;
+  async #open({ uid, createdMs, stream }: NatsJob): Promise<NatsStream> {
+    const { cluster, domain } = this.#options;
+    const [connection, { NatsStream, managerOf }] = await Promise.all([this.#connection(), import('./nats-requests.ts')]);
+    // The uid alone could be that of another job, in an earlier cluster with the same name.
+    const consumer = `carillon-${cluster}-${uid}-${createdMs.toString(36)}`;
+    return new NatsStream(await managerOf(connection, domain), stream, consumer);
   }
 
   async #connection(): Promise<NatsConnection> {
@@ -180,23 +221,25 @@ export class JobStreams {
   /** Runs apart from the reviews, which must not wait for NATS. Whatever fails is tried again later. */
   async #maintain(): Promise<void> {
     this.#isMaintaining = true;
+    const unused = [...this.#unused.values()].filter(({ job }) => !this.#isKept(job));
     await Promise.allSettled([
       this.#checkOverlaps(),
-      ...this.#unused.slice(0, NOTED_MAX).map(({ job, untilMs }) => this.#cleanUp(job, untilMs)),
+      ...unused.slice(0, NOTED_MAX).map(({ job, untilMs }) => this.#cleanUp(job, untilMs)),
     ]);
     this.#isMaintaining = false;
   }
 
   async #cleanUp(job: NatsJob, untilMs: number): Promise<void> {
     const { backend, clock } = this.#options.context;
-    if (clock.monotonic() < untilMs) {
-      const [connection, { deleteConsumer }] = await Promise.all([this.#connection(), import('./nats-consumer.ts')]);
-      await backend.catchUp();
-      const view = (await backend.jobs.get(job.name))?.job;
-      if (view?.uid !== job.uid || view.job.natsStream !== job.stream)
-        await deleteConsumer(connection, job.stream, this.#consumerOf(job));
-    }
-    this.#unused = this.#unused.filter((unused) => unused.job !== job);
+    if (clock.monotonic() >= untilMs) this.#unused.delete(consumerKey(job));
+    const stream = await this.#open(job);
+    await backend.catchUp();
+    const view = (await backend.jobs.get(job.name))?.job;
+    // The job may have been edited again.
+    const wanted = view?.uid === job.uid ? view.job.natsStream : '';
+    if (wanted === job.stream || wanted !== (this.#jobs.get(job.uid)?.stream ?? '') || this.#isKept(job)) return;
+    await stream.deleteConsumer();
+    this.#unused.delete(consumerKey(job));
   }
 
   async #checkOverlaps(): Promise<void> {
@@ -251,6 +294,6 @@ function explain(error: unknown): string {
   const text = messageOf(error);
   if (DENIED.test(text)) return `${text}: grant the JetStream permissions in deploy/nats.conf`;
   if (error instanceof Error && error.name === 'JetStreamNotEnabled')
-    return 'this NATS has no JetStream: set jetstream-url on the servers to the NATS that has the stream';
+    return 'this NATS has no JetStream: set jetstream-url on the servers to the NATS that has the stream, and check jetstream-domain';
   return text.includes("'filter_subjects' requires") ? 'several nats_subjects need NATS 2.10 or later' : text;
 }

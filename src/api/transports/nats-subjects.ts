@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log } from '../../base/telemetry.ts';
-import { subjectsOverlap } from '../../jobs/fields/start-fields.ts';
+import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { shorten, writeJson } from '../json.ts';
 import type { ApiContext, ApiResponse } from '../request.ts';
 import { type JobMessage, MessageBuffer, type MessageFate } from './nats-buffer.ts';

@@ -2,11 +2,13 @@
  * Starts jobs for the messages that a token publishes. Of the jobs whose `nats_subjects` match, only those in the token's
  * scope get a run, so a subject or wildcard can be shared between teams.
  */
+
 import { CodedError } from '../../base/errors.ts';
 import { isAtLeast } from '../../jobs/role.ts';
+import { isSubjectWithin } from '../../jobs/subjects.ts';
 import { withToken } from '../access/authenticate.ts';
 import { insufficientRole } from '../access/authorize.ts';
-import { coversJob, isSubjectWithin } from '../access/scope.ts';
+import { coversJob } from '../access/scope.ts';
 import { scopedBackend } from '../access/scoped-backend.ts';
 import type { Token } from '../access/token-cache.ts';
 import { shorten } from '../json.ts';

@@ -15,7 +15,7 @@ export const COMMAND_HEADINGS: Readonly<Record<string, Headings>> = {
   job: {
     Define: ['put', 'get', 'list', 'delete', 'versions', 'restore-version'],
     Run: ['run', 'run-many', 'backfill*', 'stop'],
-    Inspect: ['why', 'logs', 'attempts', 'fires', 'missed'],
+    Inspect: ['why', 'logs', 'attempts', 'fires', 'missed', 'ranges'],
     Suspend: ['pause', 'resume', 'disable', 'enable', 'toggle', 'unquarantine'],
   },
   queue: {
@@ -46,7 +46,7 @@ const JOB: Headings = {
   Failures: ['retries', 'retry', 'on-lost', 'pause-after'],
   Queue: ['delay', 'key*', 'priority*', 'max-backlog', 'on-pause'],
   Workflow: ['after*', 'approv*', 'parent-job'],
-  'Webhooks and NATS': ['webhook-*', 'nats-subjects', 'nats-stream', 'gather*'],
+  'Webhooks and NATS': ['webhook-*', 'nats-subjects', 'nats-stream', 'nats-encoding', 'gather*'],
   Notifications: ['notify', 'must-*'],
   'Output and retention': ['streams', 'processors', 'keep-*'],
   ...CONNECTION_HEADINGS,

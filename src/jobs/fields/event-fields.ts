@@ -62,4 +62,12 @@ export const EVENT_FIELDS = {
       'a [JetStream stream](../nats-triggers.md#jetstream) whose messages start exactly one run each, including those already stored. `nats_subjects` then filters the stream, and `starts_at` skips older messages',
     level: levelOf('nats-streams'),
   }),
+  natsEncoding: field({
+    json: 'nats_encoding',
+    kind: choice('text', 'base64'),
+    standard: 'text',
+    meaning:
+      'how a run receives the body of a NATS or JetStream message. With `base64` every body is encoded, so that [binary messages](../nats-triggers.md#binary-messages) can run',
+    level: levelOf('stream-ranges'),
+  }),
 } as const;

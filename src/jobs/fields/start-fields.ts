@@ -49,16 +49,6 @@ export function isSubject(text: string): boolean {
   return text.length <= LENGTH_MAX && /^[^\s.*>]+(\.([^\s.*>]+|\*))*(\.>)?$/.test(text.replace(/^[*>](?=\.|$)/, 'x'));
 }
 
-export function subjectsOverlap(left: string, right: string): boolean {
-  const [tokens, others] = [left.split('.'), right.split('.')];
-  for (let index = 0; ; index += 1) {
-    const [word, other] = [tokens[index], others[index]];
-    if (word === undefined || other === undefined) return word === other;
-    if (word === '>' || other === '>') return true;
-    if (word !== other && word !== '*' && other !== '*') return false;
-  }
-}
-
 const CALENDARS_MAX = 10;
 const DAY_MS = 86_400_000;
 const RUNS_MAX = 1_000_000;

@@ -99,6 +99,8 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'note-attention':
     case 'note-deliveries':
     case 'stage-payload':
+    case 'note-stream':
+    case 'settle-ranges':
     case 'discard-upload':
     case 'note-results':
     case 'forget-runs':

@@ -19,6 +19,7 @@ import {
 } from './core/quarantine.ts';
 import { expireResponses, recordJumps } from './core/response-expiry.ts';
 import type { State } from './core/state.ts';
+import { noteStream, settleRanges } from './events/apply-streams.ts';
 import { noteDeliveries } from './events/note-deliveries.ts';
 import { discardUpload, stagePayload } from './events/stored-payloads.ts';
 import { recordActivity } from './history/activity.ts';
@@ -131,6 +132,8 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
     case 'remove-schedule':
     case 'purge-queue':
     case 'stage-payload':
+    case 'note-stream':
+    case 'settle-ranges':
     case 'discard-upload':
     case 'forget-runs':
       return jobNamed(state, command.name)?.uid;
@@ -213,6 +216,10 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return addAuditNotes(applying, command.notes);
     case 'note-attention':
       return noteAttention(applying, command.notes);
+    case 'note-stream':
+      return noteStream(applying, command);
+    case 'settle-ranges':
+      return settleRanges(applying, command);
     case 'note-deliveries':
       return noteDeliveries(applying, command.jobs);
     case 'stage-payload':

@@ -132,6 +132,14 @@ export const NATS_SETTINGS = {
     allowed: 'a credentials file',
     help: 'NATS credentials file for --jetstream-url',
   }),
+  'jetstream-domain': {
+    key: 'jetstreamDomain',
+    placeholder: 'NAME',
+    standards: forServers(''),
+    allowed: 'a name without spaces or wildcards',
+    help: "JetStream domain of the jobs' streams, such as the hub of a leaf node",
+    read: (given: string) => (/^(?:[^\s.*>]+(?:\.[^\s.*>]+)*)?$/.test(given) ? given : undefined),
+  },
   'nats-role': {
     key: 'natsRole',
     placeholder: 'ROLE',

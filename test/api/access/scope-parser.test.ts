@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isSubjectWithin } from '../../../src/api/access/scope.ts';
 import { readScope, writeScope } from '../../../src/api/access/scope-parser.ts';
 import type { Json } from '../../../src/jobs/job.ts';
+import { isSubjectWithin } from '../../../src/jobs/subjects.ts';
 
 function read(fields: Record<string, Json>) {
   const invalidFields: string[] = [];

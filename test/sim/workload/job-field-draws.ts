@@ -75,6 +75,7 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
   gatherPayloads: { share: 0.25, draw: () => 'all' },
   natsSubjects: { share: 0.3, draw: ({ random }) => pick(random, SUBJECT_LISTS) },
   natsStream: { share: 0.15, draw: () => 'ORDERS' },
+  natsEncoding: { share: 0.05, draw: () => 'base64' },
   gatherMs: { share: 0.35, draw: ({ random }) => drawWaitMs(random) },
   delayMs: { share: 0.2, draw: ({ random }) => drawWaitMs(random) },
   key: { share: 0.2, draw: ({ random }) => pick(random, RUN_KEYS) },

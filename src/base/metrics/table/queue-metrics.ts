@@ -75,8 +75,14 @@ export const QUEUE_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'Jobs with a problem that nobody has acknowledged.',
     '0 on followers; `carillon run failures` lists them',
   ),
+  carillon_nats_stream_lag_messages: transientGauge(
+    "Messages that a job's JetStream consumer has not delivered yet, or that are not acknowledged.",
+    'polled every 5 s; the largest, up to `--queue-metrics`',
+    'job_name',
+    'stream',
+  ),
   carillon_job_attention: transientGauge(
-    'A problem of a job that nobody has acknowledged: its number of attempts, runs or missed times, or 1.',
+    'A problem of a job that nobody has acknowledged: its number of attempts, runs, missed times or stream messages, or 1.',
     'the 5,000 most urgent; none with `--queue-metrics 0`',
     'job_name',
     'kind',

@@ -28,18 +28,24 @@ export async function restoreJobs(session: Session, backup: Backup, isReplacing:
   const source: RowSource = { get: <Key extends string>(key: Key) => rows.get(key) as RowAt<Key> | undefined, pauses };
   if (scheduledQueues > 0) session.warn(`--jobs-only omits ${omittedSchedules(scheduledQueues)}`);
   await restoreLimits(session, limits, isReplacing);
-  const names = new Set(parseItems(await fetchList(session, { operation: 'list' }, {})).map(({ name }) => name));
+  const stored = parseItems(await fetchList(session, { operation: 'list' }, {}));
+  const streams = new Map(stored.map((job) => [job['name'], job['nats_stream']]));
   const documents: Document[] = [];
   const calendars = new Set<string>();
   let kept = 0;
   for (const row of rows.values()) {
     if (row.type !== 'job') continue;
-    const isKept = !isReplacing && names.has(row.job.name);
+    const isKept = !isReplacing && streams.has(row.job.name);
     if (isKept) session.print(session.isJson ? '' : `job ${row.job.name} already exists and was kept\n`);
     if (isKept) {
       kept += 1;
       continue;
     }
+    const { name: job, natsStream } = row.job;
+    if (natsStream !== '' && streams.get(job) !== natsStream)
+      session.warn(
+        `--jobs-only omits the position of job ${job} in stream ${natsStream}, so stored messages run again from the oldest: set starts_at to skip them`,
+      );
     documents.push(documentOf(source, row));
     for (const name of calendarsOf(row.job)) calendars.add(name);
   }

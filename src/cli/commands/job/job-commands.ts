@@ -34,6 +34,7 @@ const LOADERS: CommandLoaders = {
   executions: history,
   fires: history,
   why: async () => (await import('./why.ts')).addWhy,
+  ranges: async () => (await import('./ranges.ts')).addRanges,
   versions,
   'restore-version': versions,
   missed: async () => (await import('../backfill/missed-times.ts')).addMissed,

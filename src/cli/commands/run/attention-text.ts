@@ -26,5 +26,6 @@ export function attentionText({ items, total }: Attention, listed: ReadonlySet<u
 function commandFor({ kind, job, workflow }: AttentionItem): string {
   if (kind === 'failing-attempts' || kind === 'unretried-failures') return `queue failures ${job}`;
   if (kind === 'unattended-backlog' || kind === 'growing-backlog') return `queue show ${job}`;
+  if (kind === 'missed-messages') return `job ranges ${job}`;
   return workflow === undefined ? `job why ${job}` : `workflow show ${workflow}`;
 }

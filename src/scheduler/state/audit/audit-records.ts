@@ -54,6 +54,10 @@ export function changesOf(
     const after = changed.length === 1 ? { key: changed[0]?.key } : { schedules: changed.length };
     return changed.length === 0 ? [] : [{ operation: operationOf(command), about: command.name, after }];
   }
+  if (command.type === 'settle-ranges' && result.type === 'job') {
+    const range = command.from === undefined ? 'all' : `${command.from}-${command.to}`;
+    return [{ operation: operationOf(command), about: command.name, after: { range } }];
+  }
   if (command.type === 'purge-queue' && result.type === 'job') {
     const after = { ...(command.only === null ? {} : { only: command.only }), runs: result.job.purge?.runs ?? 0 };
     return [{ operation: operationOf(command), about: command.name, after }];
@@ -269,6 +273,8 @@ function operationOf(command: ClientCommand): string {
       return 'queue-schedule';
     case 'remove-schedule':
       return 'queue-unschedule';
+    case 'settle-ranges':
+      return `ranges-${command.action}`;
     case 'purge-queue':
       return 'queue-purge';
     case 'cancel-workflow':
@@ -288,6 +294,7 @@ function operationOf(command: ClientCommand): string {
     case 'change-agents':
     case 'note':
     case 'note-attention':
+    case 'note-stream':
     case 'note-deliveries':
     case 'stage-payload':
     case 'discard-upload':

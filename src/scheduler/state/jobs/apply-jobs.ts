@@ -230,6 +230,7 @@ function deletedView({
   paused: _paused,
   quarantine: _quarantine,
   purge: _purge,
+  streamLedger: _ledger,
   exceptions: _exceptions,
   ...view
 }: JobView): JobView {

@@ -78,6 +78,8 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'note':
     case 'note-attention':
     case 'note-deliveries':
+    case 'note-stream':
+    case 'settle-ranges':
     case 'discard-upload':
     case 'note-results':
     case 'forget-runs':

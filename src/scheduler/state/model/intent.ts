@@ -24,6 +24,7 @@ import type { RecordChange } from './record-rows.ts';
 import type { QueueSchedule, SchedulesChanged } from './schedule-rows.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { ResultSummary } from './status-row.ts';
+import type { NoteStream, SettleRanges } from './stream-intents.ts';
 import type { ExecutionView, JobView, RunView } from './views.ts';
 
 export interface VersionCondition {
@@ -97,6 +98,8 @@ export type DirectIntent =
   | { readonly type: 'remove-schedule'; readonly name: string; readonly key: string }
   /** Records webhook deliveries that started no run. */
   | { readonly type: 'note-deliveries'; readonly jobs: readonly NotedDeliveries[] }
+  | NoteStream
+  | SettleRanges
   | ({ readonly type: 'stage-payload' } & StagedPart)
   /** Deletes the staged parts of a payload, unless a run uses it. From feature level 13. */
   | { readonly type: 'discard-upload'; readonly name: string; readonly id: string }
@@ -189,7 +192,11 @@ export interface EventRun extends Pick<Submission, 'requestId' | 'bodyHash' | 'b
 }
 
 /** A message of the job's stream, which the job's cursor deduplicates. From feature level 12. */
-export type StreamRun = Omit<EventRun, 'requestId' | 'bodyHash' | 'subjectHash' | 'isCallerKey'> & StreamPosition;
+export type StreamRun = Omit<EventRun, 'requestId' | 'bodyHash' | 'subjectHash' | 'isCallerKey'> &
+  StreamPosition & {
+    /** For a message of a running range: the ledger's revision before the entry. From feature level 13. */
+    readonly revision?: number;
+  };
 
 export interface EventHeaders {
   /** The headers of an event's run. Ignored below feature level 12. */

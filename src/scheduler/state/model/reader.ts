@@ -53,6 +53,7 @@ export function jobView(
       : { dropped: { count: status.droppedFailures, untilMs: status.droppedUntilMs } }),
     ...(status.refusedDeliveries.length === 0 ? {} : { refusedDeliveries: status.refusedDeliveries }),
     ...(status.streamCursor === null ? {} : { streamCursor: status.streamCursor }),
+    ...(status.streamLedger === null ? {} : { streamLedger: status.streamLedger }),
     ...(status.natsProblem === null ? {} : { natsProblem: status.natsProblem }),
     ...(status.purge === null ? {} : { purge: status.purge }),
     ...parentsView(source, row, status),

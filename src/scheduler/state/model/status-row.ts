@@ -1,4 +1,5 @@
 /** A job's mutable state, kept apart from its definition. */
+
 import type { Attributed } from '../../../jobs/caller.ts';
 import type { JobStatus } from '../../../jobs/job.ts';
 import type { Pause } from '../../../jobs/pause.ts';
@@ -6,6 +7,7 @@ import type { RunState } from '../../../jobs/run.ts';
 import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
+import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
 import type { NotificationState } from './notification-rows.ts';
 
 /** `status/<uid>`: changes with every fire and every ended run. */
@@ -98,6 +100,8 @@ export interface StatusRow extends ResultSummary {
   readonly trend: FailureTrend | null;
   /** The unresolved failure. Unlike `status`, it outlasts a successful backfill or retry of an earlier time. */
   readonly lastFailure: LastFailure | null;
+  /** From feature level 13. */
+  readonly streamLedger: StreamLedger | null;
 }
 
 /** The results of a job so far. */
@@ -219,6 +223,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   interruptedThrough: null,
   evictedFailedPayloads: 0,
   evictedOtherPayloads: 0,
+  streamLedger: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

@@ -11,6 +11,7 @@ import type { RunOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
+import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import type { Acknowledgement, ParentRunEnd, Quarantine, QueuePurge, ResultSummary } from './status-row.ts';
@@ -43,6 +44,7 @@ export interface JobView extends Attributed, ResultSummary {
   readonly quarantine?: Quarantine;
   readonly refusedDeliveries?: readonly RefusedDelivery[];
   readonly streamCursor?: StreamCursor;
+  readonly streamLedger?: StreamLedger;
   readonly natsProblem?: string;
   /** Kept failures that a count limit has dropped, and when the newest of them failed. */
   readonly dropped?: { readonly count: number; readonly untilMs: number };

@@ -11,7 +11,8 @@ import {
   withEnqueueDefaults,
 } from '../../../jobs/runs/enqueue-options.ts';
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
-import { advanceCursor, isSameCursor } from '../../../jobs/runs/stream-cursor.ts';
+import { advanceCursor } from '../../../jobs/runs/stream-cursor.ts';
+import { advanceRanges } from '../../../jobs/runs/stream-ledger.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import {
@@ -26,6 +27,7 @@ import {
 } from '../core/apply-context.ts';
 import { expireResponses } from '../core/response-expiry.ts';
 import type { Mutable } from '../core/state.ts';
+import { isNextInStream } from '../events/apply-streams.ts';
 import { deduplicateEvent } from '../events/deduplicate-event.ts';
 import { admitPayload, completePayload, discardUploadOf } from '../events/stored-payloads.ts';
 import { isRangeUnchanged, splitForBackfill } from '../history/fires.ts';
@@ -138,7 +140,9 @@ function runEvents(applying: ApplyContext, command: RunJobs, events: readonly (E
   const found = jobToRun(applying, { ...command, isEvent: true });
   if ('result' in found) return found;
   const { afterCursor } = command;
-  if (afterCursor !== undefined && !isSameCursor(afterCursor, statusRow(applying.state, found.uid).streamCursor))
+  const [first] = events;
+  const revision = first !== undefined && 'sequence' in first ? first.revision : undefined;
+  if (afterCursor !== undefined && !isNextInStream(statusRow(applying.state, found.uid), afterCursor, revision))
     return refused('conflict', `job '${command.name}' has consumed other messages of its stream meanwhile`);
   const runs: RunOutcome[] = [];
   for (const [place, event] of events.entries()) {
@@ -165,8 +169,10 @@ function runStreamMessage(applying: ApplyContext, row: JobRow, message: StreamRu
   const signed = { ...applying, signature: definedFields({ by: message.by }) };
   const outcome = submitRun(signed, row, { ...message, targets: [], isEvent: true });
   if (outcome.type === 'refused') return outcome;
-  const streamCursor = advanceCursor(statusRow(state, row.uid).streamCursor, row.job.natsStream, message);
-  patchStatus(state, row.uid, { streamCursor });
+  const { streamCursor, streamLedger } = statusRow(state, row.uid);
+  if (message.revision === undefined || streamLedger === null)
+    patchStatus(state, row.uid, { streamCursor: advanceCursor(streamCursor, row.job.natsStream, message) });
+  else patchStatus(state, row.uid, { streamLedger: advanceRanges(streamLedger, message.sequence) });
   return outcome;
 }
 

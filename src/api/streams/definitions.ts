@@ -1,0 +1,63 @@
+import { levelOf } from '../../base/features.ts';
+import { bool, integer, listOf, object, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import { RANGE_REASONS, RANGE_STATES } from '../../jobs/runs/stream-ranges.ts';
+import { type OperationDefinition, param } from '../operation-definition.ts';
+import type { QueryParser } from '../query-parsers.ts';
+
+const STREAM_RANGE = object(
+  {
+    stream: text('the JetStream stream'),
+    first: integer('the first sequence number'),
+    last: integer('the last sequence number; messages in between may have other subjects'),
+    reason: word(RANGE_REASONS, 'why the messages started no run; with `unknown`, some may have run'),
+    state: word(RANGE_STATES, '`gone` if the stream is known not to have the messages any more'),
+    explanation: text('the reason in words'),
+    recorded_at: time('when the range was recorded or last extended'),
+    needs_attention: bool('false once it is dismissed, or a week old'),
+  },
+  'StreamRange',
+);
+
+const STREAM_RANGES = object({ items: listOf(STREAM_RANGE, 'by sequence number') }, 'StreamRanges');
+export type StreamRanges = ValueOf<typeof STREAM_RANGES>;
+
+const sequences: QueryParser<{ readonly from: number; readonly to: number } | 'all'> = {
+  allowed: 'a sequence number, a range such as 5-29, or all',
+  read(given) {
+    if (given === 'all') return given;
+    const [, from, to = from] = /^(\d{1,15})(?:-(\d{1,15}))?$/.exec(given) ?? [];
+    return Number(from) <= Number(to) ? { from: Number(from), to: Number(to) } : undefined;
+  },
+};
+
+const WRITE = {
+  role: 'operator',
+  query: { range: param(sequences, 'the messages to select among the recorded ranges; required') },
+  answer: STREAM_RANGES,
+  changes: 'runs',
+  level: levelOf('stream-ranges'),
+} as const;
+
+export const RANGE_OPERATIONS = {
+  ranges: {
+    does: "lists the ranges of a job's JetStream messages that started no run",
+    role: 'viewer',
+    http: ['GET /v1/jobs/:job/ranges'],
+    nats: 'job.ranges',
+    answer: STREAM_RANGES,
+    isRead: true,
+  },
+  'ranges-run': {
+    ...WRITE,
+    does: 'starts one run for each message of the recorded ranges that the stream still has',
+    http: ['POST /v1/jobs/:job/ranges/run'],
+    nats: 'job.ranges-run',
+    status: 202,
+  },
+  'ranges-dismiss': {
+    ...WRITE,
+    does: 'dismisses recorded ranges, so that they stop running and need no attention',
+    http: ['POST /v1/jobs/:job/ranges/dismiss'],
+    nats: 'job.ranges-dismiss',
+  },
+} as const satisfies Record<string, OperationDefinition>;
