@@ -108,6 +108,7 @@ const LONG = {
     'integration/follow-output',
     'integration/package',
     'integration/proxy-node',
+    'integration/stream-ranges',
     'integration/study-job',
   ],
   upgrade: [

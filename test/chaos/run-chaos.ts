@@ -77,7 +77,9 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
   const { admin, ledger, coverage } = world;
   const urls = [...cluster.clientRelays.keys()];
   const teams = await Promise.all(
-    LANGUAGES.map((name, number) => createTeam(world, name, urls, streamFor(seed, FIRST_TEAM_STREAM + number))),
+    LANGUAGES.map((name, number) =>
+      createTeam(world, name, urls, streamFor(seed, FIRST_TEAM_STREAM + number), seed + number),
+    ),
   );
   const applications = teams.map((team) => team.options.application);
   const schedules = new Schedules(directory, servers);
@@ -158,8 +160,9 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     await cluster.close();
     for (const backup of backups) {
       log(`restoring ${backup.name}`);
-      findings.push(...(await checkBackup(world, teams, state, backup)));
+      findings.push(...(await checkBackup(world, teams, state, backup, cluster.jetStream.url)));
     }
+    await cluster.jetStream.stop();
     coverage.addLedger(ledger, state);
     coverage.addAll('registers', { ...load.counts });
     coverage.addAll('manual', results.manualRuns);

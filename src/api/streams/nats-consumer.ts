@@ -4,9 +4,9 @@
  * duplicates, and are only acknowledged.
  */
 import type { ConsumerMessages, JsMsg } from '@nats-io/jetstream';
-import type { NatsStream } from './nats-requests.ts';
-import { openConsumer } from './nats-reconcile.ts';
 import { type Reading, StreamReader } from './nats-reader.ts';
+import { openConsumer } from './nats-reconcile.ts';
+import type { NatsStream } from './nats-requests.ts';
 
 /** One pull is held in memory at a time. Its size follows from the largest message of the previous one. */
 const PULL_MESSAGES_MIN = 8;
@@ -41,7 +41,7 @@ export async function readStream(stream: NatsStream, reading: Reading): Promise<
     }
     reading.onReading(problem);
     if (sizes.length < count && !signal.aborted) {
-      await reader.checkIdle();
+      await reader.checkIdle(sizes.length === 0);
       // The next reader checks whether the stream has gained the missing subject.
       if (problem !== null && sizes.length === 0) return;
     }

@@ -9,9 +9,9 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { ApiContext } from '../request.ts';
 import type { Drops } from '../transports/nats-buffer.ts';
 import { headersOf } from '../transports/nats-message.ts';
+import { type GapEvidence, mayHaveDiscarded, positionAt, recordGap } from './nats-gaps.ts';
 import type { NatsStream } from './nats-requests.ts';
 import { StreamFeed, type StreamMessage } from './stream-feed.ts';
-import { type GapEvidence, mayHaveDiscarded, positionAt, recordGap } from './nats-gaps.ts';
 
 export interface Reading {
   readonly context: ApiContext;
@@ -24,6 +24,8 @@ export interface Reading {
 
 /** How many messages that were read straight from the stream are held in memory. */
 const STORED_BATCH = 8;
+/** How far a reader gets ahead of a consumer that delivers nothing, before it pulls again. */
+const UNDELIVERED_MAX = 10_000;
 /** How often the cursor of an idle job follows the messages of other subjects, unless the stream is about to pass it. */
 const IDLE_PASS_MS = 60_000;
 
@@ -83,14 +85,19 @@ export class StreamReader {
   }
 
   /** Finds losses that no later message reveals, and keeps the cursor ahead of other subjects' expiring messages. */
-  async checkIdle(): Promise<void> {
+  async checkIdle(wasPullEmpty: boolean): Promise<void> {
     const { progress } = this.feed;
     if (progress === undefined) return;
     const { cursor, ledger } = progress;
     const { state } = await this.stream.info();
     const nowMs = this.reading.context.clock.now();
     if (state.last_seq > cursor.sequence) {
-      if ((await this.stream.next(cursor.sequence + 1, ledger.source.subjects)) !== undefined) return;
+      const { subjects } = ledger.source;
+      const next = await this.stream.next(cursor.sequence + 1, subjects);
+      // NATS 2.9.10 delivers nothing once a literal filter has become a wildcard.
+      if (next !== undefined && wasPullEmpty)
+        await this.readStored(cursor.sequence, Math.min(state.last_seq, next.seq + UNDELIVERED_MAX), subjects);
+      if (next !== undefined) return;
       const isDue = nowMs - cursor.storedMs > IDLE_PASS_MS || cursor.sequence < (state.first_seq + state.last_seq) / 2;
       if (isDue) await this.passTo(state.last_seq);
     }

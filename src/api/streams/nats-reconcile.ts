@@ -17,9 +17,9 @@ import {
   type StreamSource,
 } from '../../jobs/runs/stream-ledger.ts';
 import { isSubjectWithin, subjectsOverlap } from '../../jobs/subjects.ts';
-import { filterOf, type NatsStream } from './nats-requests.ts';
 import { positionAt, subjectsOf } from './nats-gaps.ts';
 import type { StreamReader } from './nats-reader.ts';
+import { filterOf, type NatsStream } from './nats-requests.ts';
 
 /** A consumer that starts at the cursor's time starts this much earlier, in case the clocks of NATS servers differ. */
 const CLOCK_SKEW_MS = 600_000;
@@ -206,7 +206,9 @@ async function catchUp(
   const wasMissing = known === undefined && source.unprotected !== undefined;
   const wasReverted = known !== undefined && !isChanged && !isSameFilter(filterOf(known), source.subjects);
   await feed.write(withUnprotected(progress, info, { isRestored, isExposed: wasMissing || wasReverted }));
-  await reader.readStored(progress.cursor.sequence, last, source.subjects);
+  // A stream that was itself restored may end before the cursor.
+  const after = progress.cursor.sequence > info.state.last_seq ? floor.stream_seq : progress.cursor.sequence;
+  await reader.readStored(after, last, source.subjects);
   await reader.passTo(last);
   if (!isChanged) return;
   await feed.update((current) =>

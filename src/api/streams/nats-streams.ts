@@ -185,7 +185,10 @@ export class JobStreams {
 
   async #open({ uid, createdMs, stream }: NatsJob): Promise<NatsStream> {
     const { cluster, domain } = this.#options;
-    const [connection, { NatsStream, managerOf }] = await Promise.all([this.#connection(), import('./nats-requests.ts')]);
+    const [connection, { NatsStream, managerOf }] = await Promise.all([
+      this.#connection(),
+      import('./nats-requests.ts'),
+    ]);
     // The uid alone could be that of another job, in an earlier cluster with the same name.
     const consumer = `carillon-${cluster}-${uid}-${createdMs.toString(36)}`;
     return new NatsStream(await managerOf(connection, domain), stream, consumer);

@@ -22,7 +22,7 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     list get check plan versions version
     fires missed why preview score starts calendars calendar
     runs run-list run-search run-get logs failures executions execution busy batch batch-results
-    queues queue queue-history queue-failures queue-retrying attention queue-purge-get workflows workflow
+    queues queue queue-history queue-failures queue-retrying attention queue-purge-get ranges workflows workflow
     queue-schedules queue-schedule-fires queue-schedule-why
     members leader isleader cluster health doctor disk-usage settings limits stats events message-list
     backfills backfill openapi whoami sign-out`),
@@ -31,7 +31,7 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     work work-socket work-stream work-heartbeat backfill-start backfill-cancel`),
   operator: words(`
     put put-list apply delete version-restore enable disable toggle pause resume unquarantine
-    exec run-again workflow-retry queue-retry queue-discard queue-purge delete-executions
+    exec run-again workflow-retry queue-retry queue-discard queue-purge ranges-run ranges-dismiss delete-executions
     calendar-put calendar-delete limit-set limit-delete node-drain node-undrain
     run-now queue-run-now run-retry
     workflow-mark workflow-retry-many

@@ -62,6 +62,7 @@ const SCENARIOS: Scenarios = [
   ['jitterMs', { value: '12h' }],
   ['maxRuns', { value: 1, secondDay: {} }],
   ['gatherMs', { value: '1h' }],
+  ['natsEncoding', { value: 'base64', observe: payloads }],
   ['gatherPayloads', { value: 'all', base: { gather: '1s' }, observe: payloads }],
   ['webhookEvents', { value: 'release' }],
   ['webhookInputs', { value: 'city', base: { inputs: { city: 'Rome|Paris' } }, webhookQuery: '?city=Paris' }],

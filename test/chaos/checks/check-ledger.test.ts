@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { LATEST_RELEASE } from '../../helpers/released-build.ts';
 import { checkLedger } from './check-ledger.ts';
-import { expectedFailureOf, isDiscardedUnread } from './expected-failures.ts';
+import { expectedFailureOf } from './expected-failures.ts';
 import {
   type Change,
   type Delivery,
@@ -111,21 +111,11 @@ for (const [name, [fields, ...rules]] of Object.entries(CASES)) {
 }
 
 test('an expected failure excuses only its own rule, in its own circumstance', () => {
-  const finding = { rule: 'accounted', text: '', circumstances: ['mistyped-filter'] } as const;
+  const finding = { rule: 'order', text: '', circumstances: ['previous-release'] } as const;
 
-  assert.match(expectedFailureOf(finding) ?? '', /mistyped filter/);
+  assert.match(expectedFailureOf(finding) ?? '', /previous release/);
   assert.equal(expectedFailureOf({ ...finding, rule: 'repeat' }), undefined);
   assert.equal(expectedFailureOf({ ...finding, circumstances: [] }), undefined);
-});
-
-test('a stream limit excuses only the unacknowledged messages beyond it', () => {
-  const stream = { maxMessages: 8, lastSequence: 11, acknowledged: new Set([2]) };
-
-  assert.deepEqual(
-    [1, 2, 3, 4].filter((sequence) => isDiscardedUnread(sequence, stream)),
-    [1, 3],
-  );
-  assert.equal(isDiscardedUnread(1, { ...stream, maxMessages: -1 }), false);
 });
 
 test('the faults of the previous release are not excused in a later one', () => {

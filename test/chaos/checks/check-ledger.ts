@@ -96,6 +96,7 @@ function* checkAccounted(evidence: readonly Evidence[], state: FinalState): Iter
   const dropped = new Map<string, number>();
   for (const { item, deliveries, children, effects } of evidence) {
     if (item.outcome !== 'accepted' || effects.includes('cancel') || effects.includes('discard')) continue;
+    if (item.isInRange && deliveries.length === 0) continue;
     const job = state.jobs[item.job];
     if (deliveries.some(({ hasSucceeded }) => hasSucceeded)) {
       if (item.region !== undefined && children.length === 0)

@@ -2,14 +2,6 @@
 import type { Circumstance, FinalState, Finding, Ledger, Rule } from './ledger.ts';
 
 const EXPECTED_FAILURES: Readonly<Partial<Record<Circumstance, ExpectedFailure>>> = {
-  'mistyped-filter': {
-    rules: ['accounted'],
-    behaviour: 'JetStream messages that a mistyped filter has passed never run after its correction',
-  },
-  'discarded-by-stream': {
-    rules: ['accounted'],
-    behaviour: 'nothing reports the unread messages that a stream discards at max_msgs',
-  },
   'only-address-half-open': {
     rules: ['resumes'],
     behaviour: 'a TypeScript or Go producer with one address stays on a half-open connection',
@@ -37,18 +29,6 @@ interface ExpectedFailure {
 /** Returns the known behaviour that explains the finding, if any. */
 export function expectedFailureOf({ rule, circumstances }: Finding): string | undefined {
   return circumstances.map((name) => EXPECTED_FAILURES[name]).find((entry) => entry?.rules.includes(rule))?.behaviour;
-}
-
-export interface StreamState {
-  /** Negative for no limit. */
-  readonly maxMessages: number;
-  readonly lastSequence: number;
-  readonly acknowledged: ReadonlySet<number>;
-}
-
-/** The stream's limit does not explain the loss of a message that the cluster has acknowledged. */
-export function isDiscardedUnread(sequence: number, { maxMessages, lastSequence, acknowledged }: StreamState): boolean {
-  return maxMessages > 0 && sequence <= lastSequence - maxMessages && !acknowledged.has(sequence);
 }
 
 /** Excuses the work that a job has lost in the previous release's restore, only if it has counted that many drops. */

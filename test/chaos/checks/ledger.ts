@@ -4,13 +4,7 @@
 export type Outcome = 'accepted' | 'refused' | 'unknown';
 
 /** A situation in which the product has a known fault; see `expected-failures.ts`. */
-export type Circumstance =
-  | 'mistyped-filter'
-  | 'discarded-by-stream'
-  | 'only-address-half-open'
-  | 'previous-release'
-  | 'dropped-by-old-restore'
-  | 'previous-level';
+export type Circumstance = 'only-address-half-open' | 'previous-release' | 'dropped-by-old-restore' | 'previous-level';
 
 /** One piece of work that a caller submitted. Its payload starts with its tag. */
 export interface Item {
@@ -36,6 +30,8 @@ export interface Item {
   outcome: Outcome;
   run?: string;
   detail?: string;
+  /** A JetStream message that cannot be run any more, and that its job has recorded. */
+  isInRange?: true;
   readonly circumstances: Circumstance[];
 }
 

@@ -130,11 +130,11 @@ export class ChaosCluster {
     }
   }
 
+  /** JetStream keeps running, for the restores. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all(this.nodes.map((node) => node.kill()));
     await this.nats.close();
-    await this.jetStream.stop();
     for (const relay of [...this.clientRelays.values(), ...this.natsRelays]) relay.close();
     for (const disk of this.tinyDisks) await disk.unmount();
   }

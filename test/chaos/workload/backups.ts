@@ -1,4 +1,5 @@
 /** Takes backups, and restores each into a new cluster, which must then do the work that was unfinished in the backup. */
+
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { freePort } from '../../helpers/free-port.ts';
@@ -15,6 +16,7 @@ import { STALL_MS_MAX, until } from '../cluster/wait.ts';
 import { Api } from './api.ts';
 import { jobsOf, readFinalState, runRemainingWork } from './drain.ts';
 import { QUEUES, WORKER_JOBS } from './jobs.ts';
+import { accountForRestore, sourceOf } from './streams.ts';
 import { replay } from './submit.ts';
 import type { Team, World } from './team.ts';
 
@@ -49,13 +51,16 @@ export async function checkBackup(
   teams: readonly Team[],
   state: FinalState,
   backup: Backup,
+  jetStreamUrl: string,
 ): Promise<Finding[]> {
   const directory = join(world.directory, backup.name);
   const findings: Finding[] = [];
   const report = (text: string): void => void findings.push({ rule: 'backup', text, circumstances: [] });
   await mkdir(join(directory, 'logs'), { recursive: true });
   const nats = await startNatsServer();
-  const server = await startServer(world, directory, nats.url, () => report('the new server exited'));
+  const server = await startServer(world, directory, ['--nats-url', nats.url, '--jetstream-url', jetStreamUrl], () =>
+    report('the new server exited'),
+  );
   const cli = (...args: string[]) => runCli(world.build, server.spec.url, ADMIN_TOKEN, args);
   try {
     const verified = await cli('backup', 'show', backup.file, '--verify');
@@ -67,7 +72,8 @@ export async function checkBackup(
     await untilNewestLevel(admin, server.build);
     const restored = await runCli(server.build, server.spec.url, ADMIN_TOKEN, ['restore', backup.file]);
     const unfinished = unfinishedDuring(world.ledger, state, backup.fromMs, backup.toMs);
-    if (restored.code === 0) findings.push(...(await checkRestored({ ...world, admin, directory }, teams, unfinished)));
+    if (restored.code === 0)
+      findings.push(...(await checkRestored({ ...world, admin, directory }, teams, unfinished, backup)));
     else report(`does not restore: ${restored.error.trim()}`);
   } finally {
     await server.kill();
@@ -80,6 +86,7 @@ async function checkRestored(
   world: World,
   teams: readonly Team[],
   unfinished: readonly Item[],
+  backup: Backup,
 ): Promise<readonly Finding[]> {
   const { admin, build, directory, witness, coverage } = world;
   const ledger = emptyLedger();
@@ -98,6 +105,7 @@ async function checkRestored(
     await admin.require(`PUT /v1/queues/${job}`, { disabled: false, tags: jobsOf(teams).get(job)?.['tags'] ?? null });
     await admin.require(`POST /v1/jobs/${job}/resume`);
   }
+  for (const team of teams) await admin.require(`PUT /v1/queues/${team.job('stream')}`, sourceOf(team));
   const worker = await Application.start({
     language: 'typescript',
     build,
@@ -108,7 +116,8 @@ async function checkRestored(
     slots: 16,
     queues: teams.flatMap((team) => WORKER_JOBS.map((role) => team.job(role))),
   });
-  await runRemainingWork(admin, teams, ledger).finally(() => worker.kill());
+  const accounts = teams.map((team) => accountForRestore(admin, team, ledger, backup.toMs));
+  await Promise.all([runRemainingWork(admin, teams, ledger), ...accounts]).finally(() => worker.kill());
   const state = await readFinalState(admin, teams, ledger);
   await writeFile(join(directory, 'ledger.json'), JSON.stringify({ ...ledger, state }, null, 1));
   coverage.add('checked', 'restores');
@@ -120,7 +129,12 @@ async function checkRestored(
   return checkLedger(ledger, { ...state, jobs: Object.fromEntries(jobs) });
 }
 
-async function startServer(world: World, directory: string, natsUrl: string, onExit: () => void): Promise<NodeProcess> {
+async function startServer(
+  world: World,
+  directory: string,
+  natsArgs: readonly string[],
+  onExit: () => void,
+): Promise<NodeProcess> {
   const address = `127.0.0.1:${await freePort()}`;
   const server = new NodeProcess({
     name: 'restored',
@@ -131,7 +145,7 @@ async function startServer(world: World, directory: string, natsUrl: string, onE
     logFile: join(directory, 'logs', 'server.log'),
     prefix: [],
     args: [
-      ...['--cluster', 'chaos', '--bootstrap-expect', '1', '--nats-url', natsUrl, '--http-addr', address],
+      ...['--cluster', 'chaos', '--bootstrap-expect', '1', ...natsArgs, '--http-addr', address],
       ...['--cluster-key-file', join(world.directory, 'cluster.key'), '--tag', 'shell=yes', '--slots', '4'],
       ...[
         '--api-token-file',

@@ -59,6 +59,7 @@ const REQUIRED: Readonly<Record<string, readonly string[]>> = {
     'restored-replays',
   ],
   items: ['accepted', 'refused'],
+  retentions: ['limits', 'interest', 'workqueue'],
   routes: LANGUAGES,
   slips: ['empty'],
   registers: ['acknowledged', 'reads'],

@@ -3,7 +3,6 @@
 import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { jetstreamManager } from '@nats-io/jetstream';
 import type { Random } from '../../../src/base/random.ts';
 import { chance, pick } from '../../sim/draw.ts';
 import { Application, type Language } from '../applications/application.ts';
@@ -12,13 +11,14 @@ import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
 import { ADMIN_TOKEN } from '../cluster/http.ts';
 import { connectTo } from '../cluster/nats-group.ts';
 import { untilNewestLevel } from '../cluster/upgrade.ts';
-import { STALL_MS_MAX } from '../cluster/wait.ts';
+import { until } from '../cluster/wait.ts';
 import { Api, untilAccepted } from './api.ts';
 import { Coverage } from './coverage.ts';
 import { drawJobs, QUEUES, WORKER_JOBS } from './jobs.ts';
 import { LONG_DELAY } from './resources.ts';
 import { drawSizes } from './steps/producers.ts';
 import { untilFinished } from './steps/repairs.ts';
+import { addStreams, consumerOf } from './streams.ts';
 import { submit } from './submit.ts';
 import { Team, type World } from './team.ts';
 import { PAYLOAD_BYTES_MAX } from './texts.ts';
@@ -47,7 +47,13 @@ export async function createWorld(
   return { ...fields, admin, outsiders, jetStream, ledger, coverage, submissions: [], witness };
 }
 
-export async function createTeam(world: World, name: Language, urls: readonly string[], random: Random): Promise<Team> {
+export async function createTeam(
+  world: World,
+  name: Language,
+  urls: readonly string[],
+  random: Random,
+  turn: number,
+): Promise<Team> {
   const { admin, witness, build, directory } = world;
   const scope = { labels: { team: name }, subjects: [`${name}.>`] };
   const operator = await createToken(admin, { role: 'operator', ...scope });
@@ -59,9 +65,7 @@ export async function createTeam(world: World, name: Language, urls: readonly st
   await admin.require(
     `PUT /v1/limits/${name}?units=${pick(random, [1, 3])}&rate=${pick(random, ['none', '20/second'])}`,
   );
-  const { streams } = await jetstreamManager(world.jetStream, { timeout: STALL_MS_MAX });
-  const retention = pick(random, ['limits', 'workqueue'] as const);
-  await streams.add({ name, subjects: [`${name}.stream.>`], retention, max_msgs: chance(random, 0.15) ? 8 : -1 });
+  await addStreams(world, name, turn, random);
   const jobs = drawJobs(random, name, witness.command);
   for (const [role, fields] of Object.entries(jobs)) await operator.require(`PUT /v1/queues/${name}-${role}`, fields);
   const application = await Application.start({
@@ -78,6 +82,8 @@ export async function createTeam(world: World, name: Language, urls: readonly st
   watchAcknowledgements(team);
   if (name === 'typescript') await addLargestRun(team);
   await addBystanders(team);
+  // Until then, a stream with interest retention keeps nothing.
+  await until(`the stream ${name} has a consumer`, async () => (await consumerOf(team)) !== undefined);
   await team.observe();
   return team;
 }

@@ -1,10 +1,7 @@
 /** Deals the steps to the teams, and takes them through the phases of a seed. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { jetstreamManager } from '@nats-io/jetstream';
 import { chance, streamFor } from '../../sim/draw.ts';
-import { isDiscardedUnread } from '../checks/expected-failures.ts';
 import { type Finding, findingFor } from '../checks/ledger.ts';
-import { STALL_MS_MAX, until } from '../cluster/wait.ts';
 import { shuffle } from '../faults/plan.ts';
 import { untilIdle } from './drain.ts';
 import { QUEUES } from './jobs.ts';
@@ -13,6 +10,7 @@ import { edit } from './steps/administration.ts';
 import { STEPS } from './steps/all-steps.ts';
 import { drawSizes, PRODUCER_STEPS } from './steps/producers.ts';
 import { times } from './steps/step.ts';
+import { accountForStream, recordsRanges } from './streams.ts';
 import { submit, submitByLibrary } from './submit.ts';
 import type { Team, World } from './team.ts';
 
@@ -71,6 +69,7 @@ export class TeamLoad {
     const { coverage, ledger } = this.#world;
     const accepted = new Set(ledger.items.filter(({ outcome }) => outcome === 'accepted').map(({ route }) => route));
     return Object.entries(STEPS).flatMap(([name, { operations = [], routes = [], commands = [] }]) => {
+      if (operations.some((operation) => operation.startsWith('ranges-')) && !recordsRanges(this.#world)) return [];
       const missing = [
         ...coverage.missing('steps', [name]),
         ...coverage.missing('operations', operations),
@@ -115,18 +114,7 @@ export class TeamLoad {
   }
 
   async #untilIdle(): Promise<void> {
-    const { consumers, streams } = await jetstreamManager(this.#world.jetStream, { timeout: STALL_MS_MAX });
-    await this.#forEachTeam(async ({ options: { name }, published, acknowledged }) => {
-      await until(`the stream ${name} has been read`, async () => {
-        const [consumer] = await consumers.list(name).next();
-        const unread = consumer && consumer.num_pending + consumer.num_ack_pending;
-        return unread === 0 || `(${unread} messages)`;
-      });
-      const { config, state } = await streams.info(name);
-      const stream = { maxMessages: config.max_msgs, lastSequence: state.last_seq, acknowledged };
-      for (const [sequence, item] of published)
-        if (isDiscardedUnread(sequence, stream)) item.circumstances.push('discarded-by-stream');
-    });
+    await this.#forEachTeam(accountForStream);
     await untilIdle(this.#world.admin, this.#teams);
   }
 

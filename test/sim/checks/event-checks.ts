@@ -23,7 +23,9 @@ export class EventChecks {
   record(run: RunView, loggedMs: number, overrides?: RunOverrides): void {
     // A list of gathered payloads is stored apart from its run, so read the request.
     const part = overrides?.storedPayload?.upload?.last;
-    const payload = part === undefined ? payloadOf(run.change) : String(JSON.parse(unpackPayload([part], false)));
+    const text = part === undefined ? payloadOf(run.change) : String(JSON.parse(unpackPayload([part], false)));
+    // With `nats_encoding: base64`.
+    const payload = text.startsWith(btoa(EVENT_PREFIX)) ? atob(text) : text;
     if (!payload.startsWith(EVENT_PREFIX) || this.runsOf(run.job, payload).includes(run.id)) return;
     const key = `${run.job} ${payload}`;
     const earlier = this.#runs.get(key) ?? [];

@@ -2,6 +2,7 @@
  * The production code that turns webhook calls and NATS messages into runs, on the backend of a simulated server. HTTP and the NATS
  * connection are not simulated: calls and messages are handed over directly.
  */
+
 import { type Msg, type NatsConnection, headers as natsHeaders, type SubscriptionOptions } from 'nats';
 import type { Backend } from '../../../src/api/backend.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../../../src/api/request.ts';
@@ -10,6 +11,7 @@ import { JobSubjects } from '../../../src/api/transports/nats-subjects.ts';
 import { DeliveryRecorder } from '../../../src/api/webhooks/delivery-recorder.ts';
 import { WEBHOOK_HANDLERS } from '../../../src/api/webhooks/handlers.ts';
 import { pauseOn } from '../../../src/base/clock.ts';
+import { runningRanges } from '../../../src/jobs/runs/stream-ledger.ts';
 
 export type EventSourceOptions = Pick<ApiContext, 'backend' | 'clock' | 'log' | 'metrics' | 'makeRequestId'>;
 
@@ -43,7 +45,8 @@ export class SimEventSources {
 
   async feed(view: FedJob, messages: readonly StreamMessage[], signal: AbortSignal): Promise<void> {
     await pauseOn(this.#context.clock, 0);
-    await new StreamFeed(this.#context, view, signal).add(messages);
+    const feed = new StreamFeed(this.#context, view, signal);
+    await (runningRanges(view.streamLedger ?? null).length > 0 ? feed.runRequested(messages) : feed.add(messages));
   }
 
   /** Submits the messages that are still buffered. */

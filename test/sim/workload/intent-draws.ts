@@ -33,6 +33,7 @@ import type { JobDrawContext } from './job-draw-types.ts';
 import { drawClosure, drawJob, drawName, drawTags, drawZone, JOB_NAMES, LIMITS, TEAMS } from './job-draws.ts';
 import { RUN_KEYS } from './job-field-draws.ts';
 import { drawPromotion } from './promotion-draws.ts';
+import { RANGE_DRAWS } from './range-draws.ts';
 import { drawWorkflow } from './recent-workflow.ts';
 import { drawSchedules, drawUnschedule } from './schedule-draws.ts';
 import { UPLOAD_DRAWS } from './upload-draws.ts';
@@ -321,6 +322,7 @@ const INTENTS: IntentDraws = {
   },
   /** Uploads that are abandoned. */
   ...UPLOAD_DRAWS,
+  ...RANGE_DRAWS,
   /** Imports counters from another scheduler. */
   'note-results': {
     weight: 3,

@@ -2,9 +2,11 @@
  * Feeds a simulated JetStream stream to the jobs with `nats_stream`. Unlike in production, any server reads at any time, so
  * feeds compete with outdated cursors. `EventChecks` catches a second run for a message.
  */
+
 import type { StreamMessage } from '../../../src/api/streams/stream-feed.ts';
 import { CodedError } from '../../../src/base/errors.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
+import { runningRanges } from '../../../src/jobs/runs/stream-ledger.ts';
 import { jobView } from '../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { EVENT_PREFIX } from '../checks/event-checks.ts';
@@ -24,7 +26,12 @@ export function readStreams(world: World, random: Random, server: SimNode, event
     if (state === null || row === undefined || row.job.natsStream === '') continue;
     const view = jobView(state, row);
     const storedMs = Math.max(view.streamCursor?.storedMs ?? 0, row.job.startsAtMs ?? 0);
-    const first = Math.max(1, (view.streamCursor?.sequence ?? 0) + 1 - randomInteger(random, 0, 2));
+    const [range] = runningRanges(view.streamLedger ?? null);
+    // Only messages that had a run are redelivered.
+    const afterRanges = (view.streamLedger?.ranges ?? []).map(({ last }) => last + 1);
+    const first =
+      range?.first ??
+      Math.max(1, ...afterRanges, (view.streamCursor?.sequence ?? 0) + 1 - randomInteger(random, 0, 2));
     const messages = Array.from({ length: randomInteger(random, 1, 5) }, (_, index): StreamMessage => {
       const sequence = first + index;
       const payload = `${EVENT_PREFIX}${uid}-${sequence}`;
@@ -36,7 +43,7 @@ export function readStreams(world: World, random: Random, server: SimNode, event
         });
       const isRedelivered = sequence <= (view.streamCursor?.sequence ?? 0);
       return {
-        ...{ sequence, storedMs: isRedelivered ? (view.streamCursor?.storedMs ?? 0) : storedMs },
+        ...{ sequence, storedMs: isRedelivered ? ((range ?? view.streamCursor)?.storedMs ?? 0) : storedMs },
         ...{ subject: 'orders.paid', headers: { Tenant: 'acme' }, body: Buffer.from(payload) },
         ...{ acknowledge: settle, terminate: settle },
       };

@@ -1,9 +1,10 @@
 /** Steps that submit work. */
-import { type ConsumerInfo, jetstreamManager } from '@nats-io/jetstream';
+
 import { chance, pick } from '../../../sim/draw.ts';
-import { STALL_MS_MAX, until } from '../../cluster/wait.ts';
+import { until } from '../../cluster/wait.ts';
 import { QUEUES } from '../jobs.ts';
 import { LONG_DELAY } from '../resources.ts';
+import { consumerOf, rangesOf, recordsRanges, sourceOf } from '../streams.ts';
 import { type Order, publish, submit, submitByCli, submitByLibrary } from '../submit.ts';
 import type { Team } from '../team.ts';
 import { drawNear, FILLS, INLINE_BYTES, PAYLOAD_BYTES_MAX } from '../texts.ts';
@@ -122,16 +123,39 @@ export const PRODUCER_STEPS: Steps = {
       for (const order of times(12, () => drawSizes(team, 0.1))) await publish(team, order);
     },
   },
-  'mistyped-filter': {
+  'edited-filter': {
+    operations: ['ranges-run'],
     async run(team) {
-      // The typo does not explain the loss of a message that the cluster had already acknowledged.
-      const acknowledged = (await consumerOf(team))?.ack_floor.stream_seq ?? 0;
-      const delivered = new Set(team.world.ledger.deliveries.map(({ tag }) => tag));
-      await setFilter(team, 'order');
+      if (!recordsRanges(team.world)) return;
+      await setSource(team, sourceOf(team, 'order'));
+      await until('the consumer has the mistyped filter', async () =>
+        Boolean((await consumerOf(team))?.config.filter_subject?.endsWith('.order')),
+      );
       await publish(team, {});
-      await setFilter(team, 'orders');
-      for (const [sequence, item] of team.published)
-        if (sequence > acknowledged && !delivered.has(item.tag)) item.circumstances.push('mistyped-filter');
+      await setSource(team, sourceOf(team));
+      await publish(team, {});
+      // An unknown range may repeat messages.
+      const ranges = await rangesOf(team.options.operator, team);
+      const range = ranges.some(({ state, reason }) => state === 'gone' || reason === 'unknown') ? 0 : 'all';
+      await team.write(`POST /v1/jobs/${team.job('stream')}/ranges/run?range=${range}`, []);
+    },
+  },
+  'edited-stream': {
+    operations: ['ranges-dismiss'],
+    async run(team) {
+      if (!recordsRanges(team.world)) return;
+      const { name } = team.options;
+      const spare = { nats_stream: `${name}-spare`, nats_subjects: [`${name}.spare.>`] };
+      await setSource(team, { nats_stream: `${name}-typo` });
+      await publish(team, {});
+      await setSource(team, spare);
+      await until('the other stream is read', async () => (await consumerOf(team, spare.nats_stream)) !== undefined);
+      await publish(team, {});
+      // Dismissing an unread message does not skip it.
+      const sequence = Math.max(...team.published.keys());
+      await team.write(`POST /v1/jobs/${team.job('stream')}/ranges/dismiss?range=${sequence}`, []);
+      await setSource(team, sourceOf(team));
+      await publish(team, {});
     },
   },
 };
@@ -149,17 +173,7 @@ function drawOrder(team: Team): Order {
   return { ...drawSizes(team, 0.08), options: pick(team.random, [{}, { delay: '1s' }, ordered, ordered]) };
 }
 
-async function setFilter(team: Team, word: string): Promise<void> {
+async function setSource(team: Team, fields: object): Promise<void> {
   const job = team.job('stream');
-  const subject = `${team.options.name}.stream.${word}`;
-  await team.require(`PUT /v1/queues/${job}`, [{ effect: 'edit', job }], { nats_subjects: [subject] });
-  await until(`the consumer of ${job} has the filter ${subject}`, async () => {
-    const config = (await consumerOf(team))?.config;
-    return (config?.filter_subject ?? config?.filter_subjects?.[0]) === subject;
-  });
-}
-
-async function consumerOf({ world, options }: Team): Promise<ConsumerInfo | undefined> {
-  const { consumers } = await jetstreamManager(world.jetStream, { timeout: STALL_MS_MAX });
-  return (await consumers.list(options.name).next())[0];
+  await team.require(`PUT /v1/queues/${job}`, [{ effect: 'edit', job }], fields);
 }

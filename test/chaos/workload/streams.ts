@@ -1,0 +1,105 @@
+/** Each team's JetStream streams, and the account of their messages: each ran once, or is in a recorded range. */
+
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { type ConsumerInfo, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+import type { StreamRanges } from '../../../src/api/streams/definitions.ts';
+import type { Random } from '../../../src/base/random.ts';
+import { chance } from '../../sim/draw.ts';
+import type { Ledger } from '../checks/ledger.ts';
+import { STALL_MS_MAX, until } from '../cluster/wait.ts';
+import type { Api } from './api.ts';
+import { publish } from './submit.ts';
+import type { Team, World } from './team.ts';
+
+const RETENTIONS = ['limits', 'interest', 'workqueue'] as const;
+
+/** Below feature level 13, edits and limits lose messages without a record. */
+export function recordsRanges({ hasOldNodes, rollbackBuild, build }: World): boolean {
+  return !hasOldNodes && rollbackBuild === null && existsSync(join(build, 'src/jobs/runs/stream-ranges.ts'));
+}
+
+/** Consecutive values of `turn` give all retention policies. */
+export async function addStreams(world: World, name: string, turn: number, random: Random): Promise<void> {
+  const { streams } = await managerOf(world);
+  const retention = RETENTIONS[turn % RETENTIONS.length] ?? 'limits';
+  const isSmall = chance(random, 0.3) && recordsRanges(world);
+  await streams.add({ name, subjects: [`${name}.stream.>`], retention, max_msgs: isSmall ? 8 : -1 });
+  await streams.add({ name: `${name}-spare`, subjects: [`${name}.spare.>`] });
+  world.coverage.add('retentions', retention);
+}
+
+export function sourceOf({ options: { name } }: Team, word = 'orders'): object {
+  return { nats_stream: name, nats_subjects: [`${name}.stream.${word}`] };
+}
+
+export async function consumerOf(
+  { world, options }: Team,
+  stream: string = options.name,
+): Promise<ConsumerInfo | undefined> {
+  return (await (await managerOf(world)).consumers.list(stream).next())[0];
+}
+
+/** Waits until the stream has been read, runs its ranges, and marks the messages that cannot be brought back. */
+export async function accountForStream(team: Team): Promise<void> {
+  const { world, options, published, acknowledged } = team;
+  const path = `/v1/jobs/${team.job('stream')}/ranges`;
+  await until(
+    `the filter of ${options.name} is correct`,
+    async () => (await consumerOf(team))?.config.filter_subject === `${options.name}.stream.orders`,
+  );
+  // Once this message is acknowledged, all earlier ones have an outcome.
+  await publish(team, {});
+  await until(`the stream ${options.name} has been read`, async () => {
+    const consumer = await consumerOf(team);
+    const unread = consumer && consumer.num_pending + consumer.num_ack_pending;
+    return unread === 0 || `(${unread} messages)`;
+  });
+  if (!recordsRanges(world)) return;
+  let ranges = await rangesOf(world.admin, team);
+  // An unknown range may repeat messages.
+  for (const { first, last, state, reason } of ranges)
+    if (state === 'open' && reason !== 'unknown') await team.write(`POST ${path}/run?range=${first}-${last}`, []);
+  await until(`the ranges of ${options.name} have run`, async () => {
+    ranges = await rangesOf(world.admin, team);
+    return ranges.every(({ state }) => state !== 'running');
+  });
+  const { config } = await (await managerOf(world)).streams.info(options.name);
+  const isLossy = config.retention === 'interest' || config.max_msgs > 0;
+  const lost = ranges.filter(({ reason }) => isLossy || reason === 'unknown');
+  for (const [sequence, item] of published)
+    if (!acknowledged.has(sequence) && includes(lost, sequence)) item.isInRange = true;
+  for (const { first, last, state, reason } of lost) {
+    if (state !== 'gone') continue;
+    world.coverage.add('ranges', reason);
+    await team.write(`POST ${path}/dismiss?range=${first}-${last}`, []);
+  }
+}
+
+/** A restored cluster must run or record every message that was published after its backup. */
+export async function accountForRestore(admin: Api, team: Team, ledger: Ledger, backupMs: number): Promise<void> {
+  if (!recordsRanges(team.world)) return;
+  const later = [...team.published].filter(([, { sentMs }]) => sentMs > backupMs);
+  assert(later.length > 0, 'no message is newer than the backup');
+  await until(`the restored cluster has accounted for the stream ${team.options.name}`, async () => {
+    const ranges = await rangesOf(admin, team);
+    const delivered = new Set(ledger.deliveries.map(({ tag }) => tag));
+    const missing = later.filter(([sequence, { tag }]) => !delivered.has(tag) && !includes(ranges, sequence));
+    return missing.length === 0 || `(messages ${missing.map(([sequence]) => sequence)})`;
+  });
+  team.world.coverage.add('checked', 'restored-messages', later.length);
+}
+
+export async function rangesOf(api: Api, team: Team): Promise<StreamRanges['items']> {
+  const { items } = await api.read<StreamRanges>(`/v1/jobs/${team.job('stream')}/ranges`);
+  return items.filter(({ stream }) => stream === team.options.name);
+}
+
+function includes(ranges: StreamRanges['items'], sequence: number): boolean {
+  return ranges.some(({ first, last }) => first <= sequence && sequence <= last);
+}
+
+function managerOf(world: World): Promise<JetStreamManager> {
+  return jetstreamManager(world.jetStream, { timeout: STALL_MS_MAX });
+}

@@ -1,0 +1,307 @@
+/** JetStream messages that start no run, on real nodes. The tests run concurrently, each with its own stream. */
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
+import { connect, nanos } from 'nats';
+import type { StreamRanges } from '../../src/api/streams/definitions.ts';
+import { startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { freePort } from '../helpers/free-port.ts';
+import { startNatsServer } from '../helpers/nats-server.ts';
+
+const directory = await temporaryDirectory();
+const leafAddress = `127.0.0.1:${await freePort()}`;
+const limits = 'limits { max_ack_pending: 1000, max_request_batch: 256 }';
+const nats = await startNatsServer({
+  config: `jetstream { store_dir: "${directory}", domain: hub, ${limits} }
+    leafnodes { listen: "${leafAddress}", authorization { user: leaf, password: leaf } }`,
+});
+nats.unref();
+const args = ['--nats-url', nats.url];
+const node = await startDevNode({ args });
+const client = await connect({ port: nats.port, token: nats.token });
+const manager = await jetstreamManager(client, { timeout: 60_000 });
+after(async () => {
+  await Promise.all([client.close(), node.stop()]);
+  await nats.stop();
+});
+
+const numbers = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, at) => `${first + at}`);
+
+async function eventually(expected: unknown, read: () => Promise<unknown>): Promise<void> {
+  let actual: unknown;
+  const matches = async (): Promise<true | undefined> => {
+    actual = await read();
+    return (expected instanceof RegExp ? expected.test(String(actual)) : `${actual}` === `${expected}`) || undefined;
+  };
+  await until(`${expected}`, matches, 90_000).catch((error: Error) => assert.fail(`${error.message}; got ${actual}`));
+}
+
+/** A stream and a job of the same name. Each run appends its payload to a file. */
+async function setUp(name: string, config: Partial<StreamConfig> = {}, server = node) {
+  await manager.streams.add({ name, subjects: [`${name}.>`], ...config });
+  const file = join(directory, `${name}.out`);
+  const job = {
+    server,
+    get: async (path: string) => (await job.server.call('GET', path)).text,
+    post: (path: string) => job.server.call('POST', `/v1/jobs/${name}/${path}`, { body: {} }),
+    why: () => job.get(`/v1/jobs/${name}/why`),
+    attention: () => job.get(`/v1/attention?job=${name}`),
+    consumer: async () => (await manager.consumers.list(name).next())[0],
+    deleteConsumer: async () => manager.consumers.delete(name, (await job.consumer())?.name ?? ''),
+    lines: async () => (await readFile(file, 'utf8').catch(() => '')).split('\n').slice(0, -1),
+    ran: (...lines: string[]) => eventually(lines, job.lines),
+    acknowledged: (sequence: number) => eventually(sequence, async () => (await job.consumer())?.ack_floor.stream_seq),
+    isPulling: () => eventually(1, async () => (await job.consumer())?.num_waiting),
+    ranges: async () => (JSON.parse(await job.get(`/v1/jobs/${name}/ranges`)) as StreamRanges).items,
+    hasRanges: (...expected: string[]) =>
+      eventually(expected, async () =>
+        (await job.ranges()).map(({ first, last, reason, state }) => `${first}-${last} ${reason} ${state}`),
+      ),
+    async put(fields: object = {}) {
+      const body = { name, nats_stream: name, concurrency: 'queue', command: `echo "$(cat)" >> ${file}`, ...fields };
+      const { status, text } = await job.server.call('POST', '/v1/jobs', { body });
+      assert.ok(status < 300, text);
+    },
+    filter: (word: string) => job.put({ nats_subjects: [`${name}.${word}`] }),
+    async publish(word: string, ...payloads: readonly (string | Uint8Array)[]) {
+      for (const payload of payloads) await manager.jetstream().publish(`${name}.${word}`, payload);
+    },
+  };
+  return job;
+}
+
+describe('stream ranges', { concurrency: true }, () => {
+  test('messages since a backup are unknown after a restore, and deleting the consumer runs those that are stored', async (t) => {
+    const [own, file] = [[...args, '--cluster', 'lost'], join(directory, 'lost.gz')];
+    const old = await startDevNode({ args: own });
+    t.after(() => old.stop());
+    const jobs = [await setUp('kept', {}, old), await setUp('taken', { retention: 'workqueue' }, old)] as const;
+    const [kept, taken] = jobs;
+    for (const job of jobs) await job.filter('eu');
+    assert.equal((await old.cli('backup', file)).code, 0);
+    for (const job of jobs) {
+      await job.post('pause');
+      await job.publish('eu', ...numbers(1, 25));
+      await job.acknowledged(25);
+    }
+    await old.stop();
+
+    const restored = await startDevNode({ args: own });
+    t.after(() => restored.stop());
+    for (const job of jobs) job.server = restored;
+    assert.equal((await restored.cli('restore', file)).code, 0);
+    await kept.publish('eu', 'new');
+
+    await kept.ran('new');
+    await kept.hasRanges('1-25 unknown open');
+    await taken.hasRanges('1-25 unknown gone');
+    assert.match((await restored.cli('run', 'failures')).out, /up to 25 stream messages.*carillon job ranges kept/);
+    await kept.deleteConsumer();
+    await kept.ran('new', ...numbers(1, 25));
+    await kept.hasRanges();
+  });
+
+  test("widening a work queue's filter replays nothing, and deleting the consumer then runs the older messages", async () => {
+    const job = await setUp('widen', { retention: 'workqueue' });
+    await job.publish('us', '1', '2', '3');
+    await job.publish('eu', '4');
+    await job.filter('eu');
+    await job.ran('4');
+
+    await job.filter('*');
+    await job.hasRanges('1-4 filter-changed open');
+    await job.publish('us', '5');
+    await job.ran('4', '5');
+    await job.deleteConsumer();
+
+    await job.ran('4', '5', '1', '2', '3');
+    await job.hasRanges();
+    await eventually(0, async () => (await manager.streams.info('widen')).state.messages);
+  });
+
+  test('a range runs each message once, across a crash, a repeated command and a further filter', async (t) => {
+    const own = [...args, '--cluster', 'crash'];
+    const job = await setUp('once', {}, await startDevNode({ args: own }));
+    t.after(() => job.server.stop());
+    await job.publish('asia', 'asia');
+    await job.publish('us', ...numbers(1, 6));
+    await job.publish('eu', 'eu');
+    await job.filter('eu');
+    await eventually(/"success_count":1/, () => job.get('/v1/jobs/once'));
+    await job.put({ nats_subjects: ['once.us'], max_backlog: 2 });
+    await job.post('pause');
+    await job.hasRanges('1-8 filter-changed open');
+
+    assert.match((await job.server.cli('job', 'ranges', 'once', '--run', '1-8')).out, /once +1-8 +running/);
+    await job.hasRanges('4-8 filter-changed running');
+    await job.server.stop('SIGKILL');
+    job.server = await startDevNode({ args: own, directory: job.server.directory });
+    assert.equal((await job.post('ranges/run?range=1-8')).status, 202);
+    await job.post('resume');
+    await job.hasRanges();
+    await job.filter('>');
+    await job.hasRanges('1-8 filter-changed open');
+    await job.post('ranges/run?range=all');
+
+    await job.hasRanges();
+    await job.ran('eu', ...numbers(1, 6), 'asia');
+    assert.doesNotMatch(await job.attention(), /missed-messages/);
+  });
+
+  for (const retention of ['limits', 'interest', 'workqueue'] as const)
+    test(`with ${retention} retention, the gaps that a filter leaves are not recorded`, async () => {
+      const job = await setUp(`gaps-${retention}`, { retention });
+      await job.filter('eu');
+      await job.isPulling();
+
+      for (const number of numbers(1, 5)) for (const word of ['us', 'eu']) await job.publish(word, number);
+
+      await job.ran(...numbers(1, 5));
+      assert.deepEqual(await job.ranges(), []);
+    });
+
+  test('a filter that can match nothing is reported, and costs no message', async () => {
+    const job = await setUp('orders');
+    await job.publish('eu', '1', '2');
+
+    await job.put({ nats_subjects: ['order.eu'] });
+    await eventually(/has order.eu, but stream orders stores only orders.>/, job.attention);
+    await job.filter('eu');
+
+    await job.ran('1', '2');
+  });
+
+  test("a mistyped stream keeps an interest stream's backlog", async () => {
+    const job = await setUp('typo', { retention: 'interest' });
+    await job.put();
+    await job.isPulling();
+
+    await job.put({ nats_stream: 'tpyo' });
+    await eventually(/stream not found/, job.why);
+    await job.publish('eu', '1', '2');
+    await eventually(/lag_messages\{job_name="typo",stream="typo"\} 2\n/, () => job.get('/metrics'));
+    await job.put();
+
+    await job.ran('1', '2');
+  });
+
+  for (const [name, fields] of Object.entries({ full: { max_backlog: 2 }, disabled: { disabled: true } }))
+    test(`the consumer of a ${name} queue outlasts its inactive_threshold`, async () => {
+      const job = await setUp(name, { retention: 'interest' });
+      await job.put();
+      await job.isPulling();
+      const consumer = (await job.consumer()) ?? assert.fail();
+      await manager.consumers.update(name, consumer.name, { inactive_threshold: nanos(12_000) });
+      await job.put(fields);
+      await job.post('pause');
+      await job.publish('eu', ...numbers(1, 50));
+
+      await manager.streams.add({ name: `${name}-timer` });
+      await manager.consumers.add(`${name}-timer`, { ack_policy: 'explicit', inactive_threshold: nanos(30_000) });
+      await eventually(0, async () => (await manager.streams.info(`${name}-timer`)).state.consumer_count);
+      await job.put({ disabled: false });
+      await job.post('resume');
+
+      await job.ran(...numbers(1, 50));
+    });
+
+  for (const [retention, word] of [
+    ['limits', '>'],
+    ['limits', 'eu'],
+    ['workqueue', 'eu'],
+    ['interest', 'eu'],
+  ] as const)
+    test(`messages that max_msgs discards need attention until dismissed (${retention}, filter ${word})`, async () => {
+      const name = `max-${retention}-${word.length}`;
+      const job = await setUp(name, { retention, max_msgs: 5 });
+      await job.put({ max_backlog: 2, nats_subjects: [`${name}.${word}`] });
+      await job.post('pause');
+      await job.isPulling();
+
+      await job.publish('eu', ...numbers(1, 40));
+      await job.post('resume');
+      await eventually(/,40$/, job.lines);
+
+      const lost = (await job.ranges()).flatMap(({ first, last }) => numbers(first, last));
+      assert.deepEqual([...(await job.lines()), ...lost].sort(), numbers(1, 40).sort());
+      assert.match(await job.why(), /discarded by the stream/);
+      await eventually(new RegExp(`"${name}",kind="missed-messages"} ${lost.length}\n`), () => job.get('/metrics'));
+      assert.match((await job.post('ranges/run?range=all')).text, /no longer has messages/);
+      await job.post('ranges/dismiss?range=all');
+      assert.doesNotMatch(await job.attention(), /missed-messages/);
+    });
+
+  test('a job that returns to a stream continues where it left, and its unread messages are recorded meanwhile', async () => {
+    const [job, other] = [await setUp('first'), await setUp('second')];
+    await job.publish('eu', 'a1');
+    await other.publish('eu', 'b1');
+    await job.put();
+    await job.ran('a1');
+    await job.put({ disabled: true });
+    await job.publish('eu', 'a2');
+
+    await job.put({ nats_stream: 'second', disabled: false });
+    await job.hasRanges('2-2 stream-changed open');
+    await job.ran('a1', 'b1');
+    await eventually(undefined, job.consumer);
+    await job.put();
+
+    await job.ran('a1', 'b1', 'a2');
+    await job.hasRanges();
+  });
+
+  test('binary messages need attention, and run once the job asks for base64', async () => {
+    const job = await setUp('binary');
+    await job.publish('eu', Uint8Array.of(8, 0x96, 1), Uint8Array.of(8, 0x97, 1), 'text');
+    await job.put();
+    await job.ran('text');
+    assert.match(await job.attention(), /binary 1-2: .*nats_encoding: base64/);
+    await job.post('ranges/run?range=all');
+    await job.hasRanges('1-2 binary open');
+
+    await job.put({ nats_encoding: 'base64' });
+    await job.post('ranges/run?range=all');
+    await job.hasRanges();
+    await job.publish('eu', Uint8Array.of(8, 0x64));
+
+    await job.ran('text', 'CJYB', 'CJcB', 'CGQ=');
+  });
+
+  test("pulls stay within the server's max_request_batch", async () => {
+    const job = await setUp('batch');
+    const sizes = new Set<number>();
+    client.subscribe('$JS.API.CONSUMER.MSG.NEXT.batch.*', {
+      callback: (_, pull) => void sizes.add(pull.json<{ batch: number }>().batch),
+    });
+    await job.publish('eu', ...numbers(1, 30));
+
+    await job.put({ command: undefined, executor: 'worker' });
+
+    await job.acknowledged(30);
+    assert.deepEqual([...sizes], [8, 256]);
+  });
+
+  test("a leaf node reads the hub's domain, and `restore --jobs-only` warns that messages run again", async (t) => {
+    const leaf = await startNatsServer({
+      config: `jetstream { store_dir: "${await temporaryDirectory()}", domain: edge }
+        leafnodes { remotes [{ url: "nats://leaf:leaf@${leafAddress}" }] }`,
+    });
+    const edge = await startDevNode({
+      args: ['--nats-url', leaf.url, '--cluster', 'edge', '--jetstream-domain', 'hub'],
+    });
+    t.after(() => edge.stop().then(() => leaf.stop()));
+    const [job, file] = [await setUp('remote', {}, edge), join(directory, 'edge.gz')];
+    await job.publish('eu', '1');
+    await job.put();
+    await job.ran('1');
+    await job.acknowledged(1);
+    await edge.cli('backup', file);
+    await edge.call('DELETE', '/v1/jobs/remote');
+
+    const { error } = await edge.cli('restore', '--jobs-only', file);
+
+    assert.match(error, /job remote in stream remote, so stored messages run again.*starts_at/);
+  });
+});
