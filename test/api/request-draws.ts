@@ -321,7 +321,6 @@ export class RequestDraws {
       on_closed: () => this.#one('next', 'previous'),
       blackout: () => [this.#name()],
       jitter: duration,
-      nats_encoding: () => this.#one('text', 'base64'),
       gather: duration,
       max_runs: () => this.#one(1, 3),
       delay: duration,

@@ -162,6 +162,22 @@ describe('stream ranges', { concurrency: true }, () => {
       assert.deepEqual(await job.ranges(), []);
     });
 
+  test('what an interest stream has dropped from the middle of a range stays recorded', async () => {
+    const job = await setUp('holes', { retention: 'interest' });
+    await manager.consumers.add('holes', { durable_name: 'other', ack_policy: 'explicit', filter_subject: 'holes.us' });
+    await job.filter('eu');
+    await eventually(/job_name="holes",stream/, () => job.get('/metrics'));
+    for (const word of ['us', 'asia', 'us', 'eu']) await job.publish(word, word);
+    await job.ran('eu');
+    await job.filter('*');
+    await job.hasRanges('1-4 filter-changed open');
+
+    await job.post('ranges/run?range=1-3');
+
+    await job.ran('eu', 'us', 'us');
+    await job.hasRanges('2-2 filter-changed gone', '4-4 filter-changed open');
+  });
+
   test('a filter that can match nothing is reported, and costs no message', async () => {
     const job = await setUp('orders');
     await job.publish('eu', '1', '2');

@@ -118,31 +118,34 @@ export class StreamReader {
     const { feed } = this;
     const advance = (sequence: number, outcome: 'read' | 'gone'): Promise<void> =>
       feed.update(({ cursor, ledger }) => ({ cursor, ledger: advanceRanges(ledger, sequence, outcome) }));
+    const waiting: StreamMessage[] = [];
     let next = range.first;
     const recordGone = async (last: number): Promise<void> => {
       const gone = last < next ? 0 : Math.min(last, await this.#lastGone(range, next));
-      if (gone >= next) await advance(gone, 'gone');
+      if (gone < next) return;
+      await feed.runRequested(waiting.splice(0));
+      await advance(gone, 'gone');
     };
     for await (const batch of this.#stored(range.first, range.last, subjects)) {
-      const messages = feed.requested(batch.map((message) => streamMessageOf(this.reading, message)));
-      const [first, last] = [messages[0], messages.at(-1)];
-      if (first === undefined || last === undefined) continue;
-      await recordGone(first.sequence - 1);
-      await feed.runRequested(messages);
-      next = last.sequence + 1;
+      for (const message of feed.requested(batch.map((stored) => streamMessageOf(this.reading, stored)))) {
+        await recordGone(message.sequence - 1);
+        waiting.push(message);
+        next = message.sequence + 1;
+      }
+      await feed.runRequested(waiting.splice(0));
     }
     await recordGone(range.last);
     await advance(range.last, 'read');
   }
 
   /** Up to which sequence number a gap from `next` on may have held messages of the range. */
-  async #lastGone({ first, last, except }: StreamRange, next: number): Promise<number> {
+  async #lastGone({ last, except }: StreamRange, next: number): Promise<number> {
     const evidence = { ...this.#evidence(await this.stream.info()), idleMs: 0 };
     const { config, state } = evidence.info;
     // A work queue keeps what no filter has selected.
     if (config.retention === 'workqueue' && except.length > 0)
       return mayHaveDiscarded({ sequence: next - 1, storedMs: 0 }, evidence) ? state.first_seq - 1 : 0;
-    return config.retention !== 'limits' && next === first ? last : state.first_seq - 1;
+    return config.retention === 'limits' ? state.first_seq - 1 : last;
   }
 
   /** A delivered message in a range is no duplicate, so the range runs from there on before it is acknowledged. */

@@ -86,7 +86,7 @@ export function remainderOf(range: StreamRange, filter: readonly string[]): read
 /** Sorts and joins ranges. Beyond the bound, dismissed ones are forgotten first, and then the closest ones are merged. */
 export function boundRanges(ranges: readonly StreamRange[]): readonly StreamRange[] {
   const joined: StreamRange[] = [];
-  for (const range of ranges.toSorted(bySequence)) {
+  for (const range of inSequence(ranges)) {
     const previous = joined.find((other) => other.last + 1 === range.first && kindOf(other) === kindOf(range));
     if (previous === undefined) joined.push(range);
     else joined[joined.indexOf(previous)] = span(previous, range);
@@ -94,11 +94,14 @@ export function boundRanges(ranges: readonly StreamRange[]): readonly StreamRang
   let idle = joined.filter(({ state }) => state !== 'running');
   while (idle.length > RANGES_MAX || (idle.length > 2 && JSON.stringify(idle).length > RANGES_LENGTH_MAX))
     idle = withOneLess(idle);
-  return [...idle, ...joined.filter(({ state }) => state === 'running')].sort(bySequence);
+  return inSequence([...idle, ...joined.filter(({ state }) => state === 'running')]);
 }
 
-function bySequence(left: StreamRange, right: StreamRange): number {
-  return left.first - right.first;
+/** A stable insertion, because `apply` must not depend on the runtime's algorithm. */
+function inSequence(ranges: readonly StreamRange[]): readonly StreamRange[] {
+  const ordered: StreamRange[] = [];
+  for (const range of ranges) ordered.splice(ordered.findLastIndex(({ first }) => first <= range.first) + 1, 0, range);
+  return ordered;
 }
 
 function kindOf({ stream, reason, state, subjects, except }: StreamRange): string {
@@ -123,11 +126,9 @@ function withOneLess(ranges: readonly StreamRange[]): StreamRange[] {
       .filter((right) => right.stream === left.stream)
       .map((right) => ({ left, right, isMixed: kindOf(left) !== kindOf(right), distance: right.first - left.last })),
   );
-  const [best] = pairs.sort(
-    (one, other) => Number(one.isMixed) - Number(other.isMixed) || one.distance - other.distance,
-  );
-  if (best === undefined) return ranges.slice(1);
-  const { left, right } = best;
+  if (pairs.length === 0) return ranges.slice(1);
+  const candidates = pairs.every(({ isMixed }) => isMixed) ? pairs : pairs.filter(({ isMixed }) => !isMixed);
+  const { left, right } = candidates.reduce((best, pair) => (pair.distance < best.distance ? pair : best));
   const merged: StreamRange = {
     ...span(left, right),
     subjects: right.subjects.every((subject) => isCovered(subject, left.subjects)) ? left.subjects : ['>'],

@@ -30,8 +30,7 @@ export function readStreams(world: World, random: Random, server: SimNode, event
     // Only messages that had a run are redelivered.
     const afterRanges = (view.streamLedger?.ranges ?? []).map(({ last }) => last + 1);
     const first =
-      range?.first ??
-      Math.max(1, ...afterRanges, (view.streamCursor?.sequence ?? 0) + 1 - randomInteger(random, 0, 2));
+      range?.first ?? Math.max(1, ...afterRanges, (view.streamCursor?.sequence ?? 0) + 1 - randomInteger(random, 0, 2));
     const messages = Array.from({ length: randomInteger(random, 1, 5) }, (_, index): StreamMessage => {
       const sequence = first + index;
       const payload = `${EVENT_PREFIX}${uid}-${sequence}`;
