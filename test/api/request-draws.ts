@@ -6,15 +6,14 @@ import { hashKey, partsOfRun } from '../../src/jobs/ids.ts';
 import { STEP_MARKS } from '../../src/jobs/workflows/workflow.ts';
 import { pick } from '../helpers/seed.ts';
 import { chance } from '../sim/draw.ts';
+import { type FieldGenerators, jobFields, MINUTE_MS, NODES, type Pools, runOptions } from './field-draws.ts';
 import { at } from './http-transport.ts';
 import { drawScheduleRequest } from './schedule-draws.ts';
 import { AGENT_ID, type ApiRequest, type VirtualCluster } from './virtual-cluster.ts';
 
-type FieldGenerators = Readonly<Record<string, (job: string) => unknown>>;
 type WeightedGenerator = readonly [weight: number, draw: () => ApiRequest];
 
 const NAMES = ['x', 'x-0', '__proto__', 'constructor', '_exec', '0-5', 'valueof'];
-const NODES = ['s1', 'a1', 'a1', 'constructor'];
 const DURATIONS = ['1s', '2s', '30s', '11m', '2h'];
 /** At or beyond the bounds of some fields. */
 const EXTREME_DURATIONS = ['0s', '1ms', '24h', '3650d', '2500000h', '2500000000h'];
@@ -40,7 +39,6 @@ const CLOSED_PERIODS = [
 ];
 const WORKER_ID = 'f'.repeat(32);
 const SECRET = 'webhook-secret';
-const MINUTE_MS = 60_000;
 
 export class RequestDraws {
   /** Shared by jobs, limits and calendars. */
@@ -67,10 +65,10 @@ export class RequestDraws {
     const subset = (choices: FieldGenerators, probability: number) =>
       Object.fromEntries(Object.entries(choices).filter(() => chance(random, probability)));
     this.#jobFields = {
-      ...subset(this.#allJobFields(), this.#one(0.1, 0.25, 0.4)),
+      ...subset(jobFields(this.#pools()), this.#one(0.1, 0.25, 0.4)),
       ...subset(this.#parentFields(), 0.45),
     };
-    this.#runOptions = subset(this.#allRunOptions(), 0.6);
+    this.#runOptions = subset(runOptions(this.#pools()), 0.6);
     const draws = [...this.#commonDraws(), ...this.#rareDraws().filter(() => chance(random, 0.6))];
     this.#draws = draws.flatMap(([weight, draw]) => Array.from({ length: weight }, () => draw));
   }
@@ -143,12 +141,24 @@ export class RequestDraws {
       [3, () => post(scope().replace('%', 'resume'))],
       [1, () => post(`${this.#jobUrl()}/unquarantine`)],
       [
+        1,
+        () =>
+          post(`${this.#jobUrl()}/ranges/${this.#one('run', 'dismiss')}?range=${this.#one('all', '0', '2-9', '9-2')}`),
+      ],
+      [
         2,
         () =>
           post(`/v1/queues/${this.#name()}/purge${this.#one('', '?only=waiting', '?only=delayed', '?only=retrying')}`),
       ],
       [3, () => ({ method: 'PUT', url: `/v1/queues/${this.#name()}`, body: this.#someFields(this.#jobFields) })],
-      [9, () => drawScheduleRequest(this.#random, this.#name(), { ...this.#allJobFields(), ...this.#allRunOptions() })],
+      [
+        9,
+        () =>
+          drawScheduleRequest(this.#random, this.#name(), {
+            ...jobFields(this.#pools()),
+            ...runOptions(this.#pools()),
+          }),
+      ],
       [1, () => post(`${this.#jobUrl()}/take?release=${this.#one(true, false)}`)],
       [1, () => post(`${this.#jobUrl()}/versions/${this.#index(-20)}/restore`)],
       [6, () => post(`/v1/runs/${this.#runId()}/stop?${this.#waitParameter()}`)],
@@ -275,7 +285,7 @@ export class RequestDraws {
 
   #read(): ApiRequest {
     const url = this.#one(
-      `${this.#jobUrl()}${this.#one('', '/runs', '/executions', '/fires', '/missed?times=5', '/why', '/score', '/versions')}`,
+      `${this.#jobUrl()}${this.#one('', '/runs', '/executions', '/fires', '/missed?times=5', '/why', '/score', '/versions', '/ranges')}`,
       `/v1/${this.#one('jobs', 'jobs?root=true', 'runs', 'runs?group=job', 'runs?state=delayed', 'failures', 'busy', 'members', 'audit', 'limits', 'calendars', 'starts', 'starts?queues=true')}`,
       `/v1/runs?key=${encodeURIComponent(this.#id())}`,
       `/v1/queues${this.#one('', '?_sort=oldest', `/${this.#name()}`)}`,
@@ -290,47 +300,13 @@ export class RequestDraws {
     return { method: 'GET', url };
   }
 
-  #allJobFields(): FieldGenerators {
-    const duration = () => this.#duration();
+  #pools(): Pools {
     return {
-      executor: () => 'worker',
-      timezone: () => this.#one('Europe/Berlin', 'America/New_York'),
-      disabled: () => chance(this.#random, 0.2),
-      tags: () => ({ role: this.#one(...NODES) }),
-      metadata: () => ({ team: this.#name() }),
-      retries: () => this.#one(1, 3),
-      retry: () => ({ delay: this.#one('0s', '1s', '11m'), node: this.#one('same', 'other', 'any') }),
-      on_lost: () => 'retry',
-      ephemeral: () => true,
-      starts_at: () => this.#time(this.#one(-1, 1) * MINUTE_MS),
-      expires_at: () => this.#time(this.#one(1, 20) * MINUTE_MS),
-      targets: () => this.#one(1, 2, 'all'),
-      start_within: duration,
-      keep_runs_for: duration,
-      keep_failures_for: duration,
-      keep_results_for: duration,
-      catch_up: () => this.#one('none', 'all'),
-      pause_after: () => this.#one(1, 2),
-      limits: () => Object.fromEntries([[this.#name(), this.#one(1, 2)]]),
-      nats_subjects: () => [this.#one('x.y', 'x.*', 'x.>')],
-      notify: () => ({ to: ['ops'], slower_than: duration() }),
-      processors: () => ({ log: {} }),
-      must_start_within: duration,
-      must_succeed_by: duration,
-      calendars: () => [this.#name()],
-      on_closed: () => this.#one('next', 'previous'),
-      blackout: () => [this.#name()],
-      jitter: duration,
-      gather: duration,
-      max_runs: () => this.#one(1, 3),
-      delay: duration,
-      key: () => this.#id(),
-      priority: () => 3,
-      timeout: duration,
-      after_match: () => 'date',
-      after_window: duration,
-      after_timeout: duration,
-      approve_within: duration,
+      random: this.#random,
+      name: () => this.#name(),
+      id: () => this.#id(),
+      duration: () => this.#duration(),
+      time: (offsetMs) => this.#time(offsetMs),
     };
   }
 
@@ -339,22 +315,6 @@ export class RequestDraws {
     return {
       parent_job: (job) => this.#otherName(job),
       after: (job) => [...new Set([this.#otherName(job), this.#otherName(job)])].map(parent),
-    };
-  }
-
-  #allRunOptions(): FieldGenerators {
-    return {
-      delay: () => this.#one('0s', this.#duration()),
-      at: () => this.#time(this.#one(-5_000, 2_000, 11 * MINUTE_MS)),
-      key: () => this.#id(),
-      key_for: () => this.#one('0s', this.#duration()),
-      on_same_key: () => this.#one('keep', 'update', 'postpone', 'replace'),
-      concurrency_key: () => this.#one('x', 'x', this.#id()),
-      priority: () => this.#one(0, 5),
-      payload: () => this.#one('a', 'b'),
-      attempt_timeout: () => this.#duration(),
-      retries: () => this.#one(0, 2),
-      headers: () => ({ [this.#one('tenant', 'constructor', 'traceparent')]: this.#id() }),
     };
   }
 
