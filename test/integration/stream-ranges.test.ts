@@ -152,7 +152,7 @@ describe('stream ranges', { concurrency: true }, () => {
 
   for (const retention of ['limits', 'interest', 'workqueue'] as const)
     test(`with ${retention} retention, the gaps that a filter leaves are not recorded`, async () => {
-      const job = await setUp(`gaps-${retention}`, { retention });
+      const job = await setUp(`gaps-${retention}`, { retention, max_age: nanos(3_600_000) });
       await job.filter('eu');
       await job.isPulling();
 
@@ -160,6 +160,25 @@ describe('stream ranges', { concurrency: true }, () => {
 
       await job.ran(...numbers(1, 5));
       assert.deepEqual(await job.ranges(), []);
+    });
+
+  for (const retention of ['limits', 'interest', 'workqueue'] as const)
+    test(`with ${retention} retention and a filter, a purged backlog is recorded`, async () => {
+      const name = `purged-${retention}`;
+      const job = await setUp(name, { retention });
+      await job.filter('eu');
+      await job.isPulling();
+      await job.post('disable');
+      await eventually(0, async () => (await job.consumer())?.num_waiting);
+      await job.publish('eu', '1', '2', '3');
+      await eventually(new RegExp(`stream="${name}"} 3\n`), () => job.get('/metrics'));
+
+      await manager.streams.purge(name);
+      await job.publish('eu', '4');
+      await job.post('enable');
+
+      await job.ran('4');
+      await job.hasRanges('1-3 discarded gone');
     });
 
   test('what an interest stream has dropped from the middle of a range stays recorded', async () => {

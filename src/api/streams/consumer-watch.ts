@@ -1,6 +1,11 @@
-/** Polls the leader's consumers for their lag, and keeps those that nobody pulls from expiring (`inactive_threshold`). */
+/**
+ * Polls the leader's consumers for their lag, samples their backlogs, and keeps those that nobody pulls from expiring
+ * (`inactive_threshold`).
+ */
+import type { ConsumerInfo } from '@nats-io/jetstream';
 import type { Clock } from '../../base/clock.ts';
 import type { NatsJob } from '../state/job-entry.ts';
+import type { BacklogSample } from './nats-gaps.ts';
 import type { NatsStream } from './nats-requests.ts';
 
 const POLL_MS = 5_000;
@@ -8,11 +13,14 @@ const POLL_MS = 5_000;
 const POLLS_PER_THRESHOLD = 8;
 /** Further consumers wait for a later call. */
 const POLLS_MAX = 200;
+/** Older samples of a consumer are forgotten. */
+const SAMPLES_MAX = 16;
 
 interface Watched {
   dueMs: number;
   deliveries?: number;
   lag?: number | undefined;
+  samples?: readonly BacklogSample[];
 }
 
 export class ConsumerWatch {
@@ -28,6 +36,11 @@ export class ConsumerWatch {
   /** Unread and unacknowledged messages, if the last poll succeeded. */
   lagOf(job: NatsJob): number | undefined {
     return this.#watched.get(consumerKey(job))?.lag;
+  }
+
+  /** If the reader finds one of these messages missing, it was purged or deleted. */
+  samplesOf(job: NatsJob): readonly BacklogSample[] {
+    return this.#watched.get(consumerKey(job))?.samples ?? [];
   }
 
   /** Starts the polls that are due, and forgets all other jobs. */
@@ -49,6 +62,7 @@ export class ConsumerWatch {
     watched.dueMs = nowMs + POLL_MS;
     const stream = await this.#open(job);
     const info = await stream.consumer();
+    if (info !== undefined) await sampleBacklog(stream, info, watched);
     watched.lag = info && info.num_pending + info.num_ack_pending;
     // The reader may be creating it.
     if (info === undefined && isFirst) watched.dueMs = nowMs;
@@ -59,6 +73,18 @@ export class ConsumerWatch {
     watched.deliveries = deliveries;
     if (isInactive) await stream.keepAlive(info);
   }
+}
+
+async function sampleBacklog(stream: NatsStream, info: ConsumerInfo, watched: Watched): Promise<void> {
+  const { samples = [] } = watched;
+  const last = samples.at(-1);
+  const isSampled = last !== undefined && last.sequence > info.delivered.stream_seq && watched.lag;
+  if (info.num_pending === 0 || isSampled) return;
+  // A failure must not prevent the keep-alive.
+  const message = await stream.nextUndelivered(info).catch(() => undefined);
+  if (message === undefined) return;
+  const sample = { sequence: message.seq, storedMs: message.time.getTime(), subject: message.subject };
+  watched.samples = [...samples, sample].slice(-SAMPLES_MAX);
 }
 
 export function consumerKey({ uid, stream }: NatsJob): string {

@@ -9,7 +9,14 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { ApiContext } from '../request.ts';
 import type { Drops } from '../transports/nats-buffer.ts';
 import { headersOf } from '../transports/nats-message.ts';
-import { type GapEvidence, mayHaveDiscarded, positionAt, recordGap } from './nats-gaps.ts';
+import {
+  type BacklogSample,
+  type GapEvidence,
+  mayHaveDiscarded,
+  positionAt,
+  recordGap,
+  unreadSince,
+} from './nats-gaps.ts';
 import type { NatsStream } from './nats-requests.ts';
 import { StreamFeed, type StreamMessage } from './stream-feed.ts';
 
@@ -18,6 +25,7 @@ export interface Reading {
   readonly view: JobView;
   readonly drops: Drops;
   readonly signal: AbortSignal;
+  samples(): readonly BacklogSample[];
   /** Called whenever NATS has answered a pull, with any problem that does not stop the reader. */
   onReading(problem: string | null): void;
 }
@@ -33,12 +41,17 @@ export class StreamReader {
   readonly stream: NatsStream;
   readonly reading: Reading;
   readonly feed: StreamFeed;
-  #idleMs = 0;
+  #unreadSinceMs = 0;
 
   constructor(stream: NatsStream, reading: Reading) {
     this.stream = stream;
     this.reading = reading;
     this.feed = new StreamFeed(reading.context, reading.view, reading.signal);
+  }
+
+  /** The cursor of a new or quiet job is old, which must not be taken for a backlog that has reached `max_age`. */
+  startAt(cursor: StreamPosition, info: StreamInfo): void {
+    this.#unreadSinceMs = unreadSince(info, cursor, this.reading.context.clock.now());
   }
 
   /** Between the cursor and the last message, the stream must have no other messages for the job. */
@@ -101,7 +114,7 @@ export class StreamReader {
       const isDue = nowMs - cursor.storedMs > IDLE_PASS_MS || cursor.sequence < (state.first_seq + state.last_seq) / 2;
       if (isDue) await this.passTo(state.last_seq);
     }
-    this.#idleMs = nowMs;
+    this.#unreadSinceMs = nowMs;
   }
 
   /** Runs the requested ranges in order. Each run shortens them, so another reader continues where this one stopped. */
@@ -140,7 +153,7 @@ export class StreamReader {
 
   /** Up to which sequence number a gap from `next` on may have held messages of the range. */
   async #lastGone({ last, except }: StreamRange, next: number): Promise<number> {
-    const evidence = { ...this.#evidence(await this.stream.info()), idleMs: 0 };
+    const evidence = { ...this.#evidence(await this.stream.info()), unreadSinceMs: 0 };
     const { config, state } = evidence.info;
     // A work queue keeps what no filter has selected.
     if (config.retention === 'workqueue' && except.length > 0)
@@ -176,7 +189,8 @@ export class StreamReader {
   }
 
   #evidence(info: StreamInfo): GapEvidence {
-    return { info, nowMs: this.reading.context.clock.now(), idleMs: this.#idleMs };
+    const { context, samples } = this.reading;
+    return { info, nowMs: context.clock.now(), unreadSinceMs: this.#unreadSinceMs, samples: samples() };
   }
 }
 

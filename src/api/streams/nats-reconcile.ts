@@ -40,6 +40,7 @@ export async function openConsumer(reader: StreamReader): Promise<OpenConsumer> 
   const problem = await checkFilter(stream, before, subjects);
   const hasLedger = context.backend.cluster.facts().level >= levelOf('stream-ranges');
   const progress = hasLedger ? await startingPoint(reader, before, known) : undefined;
+  if (progress !== undefined) reader.startAt(progress.cursor, before);
   // The next reader could not tell that the consumer was missing. Another stream is recorded only once it is readable.
   if (progress !== undefined && feed.cursor?.stream === stream.name) await feed.write(progress);
 

@@ -50,6 +50,10 @@ export class NatsStream {
     return found.filter((message) => message !== null).sort((left, right) => left.seq - right.seq)[0];
   }
 
+  nextUndelivered(info: ConsumerInfo): Promise<StoredMsg | undefined> {
+    return this.next(info.delivered.stream_seq + 1, filterOf(info));
+  }
+
   consumer(): Promise<ConsumerInfo | undefined> {
     return this.manager.consumers.info(this.name, this.#consumer).catch(ignoreMissing);
   }

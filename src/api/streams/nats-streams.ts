@@ -170,7 +170,8 @@ export class JobStreams {
         if (!signal.aborted) this.#readable.add(uid);
         report(problem && shorten(problem, PROBLEM_LENGTH_MAX));
       };
-      await readStream(source, { context, view, drops: this.#drops, signal, onReading });
+      const samples = () => this.#watch.samplesOf(job);
+      await readStream(source, { context, view, drops: this.#drops, signal, samples, onReading });
     } catch (error) {
       // An election or an edit of the job interrupts a reader, which is no cause for a report.
       const isRoutine =

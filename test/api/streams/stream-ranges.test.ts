@@ -4,6 +4,7 @@ import { problemsOf } from '../../../src/api/attention/rule.ts';
 import { StreamFeed } from '../../../src/api/streams/stream-feed.ts';
 import { addRange, changeFilter, pass, visibleRanges } from '../../../src/jobs/runs/stream-ledger.ts';
 import { contains, RANGE_ATTENTION_MS, RANGES_MAX } from '../../../src/jobs/runs/stream-ranges.ts';
+import { FalseFuture } from '../../../src/scheduler/rewind/false-future.ts';
 import { newProgress } from '../../helpers/stream-progress.ts';
 import { HeldAttempts } from '../held-attempts.ts';
 
@@ -77,6 +78,13 @@ test('narrowing a filter shows no range, and widening it shows only what was lef
     visibleRanges(widened.ledger).map(({ first, last, except }) => [first, last, except]),
     [[6, 8, ['orders.eu']]],
   );
+});
+
+test('a clock reset moves the time when a range was recorded, but not the times of NATS', () => {
+  const { cursor, ledger } = new FalseFuture(0, 5).rewound(LOST);
+
+  assert.deepEqual(cursor, LOST.cursor);
+  assert.deepEqual(ledger.ranges, [{ ...LOST.ledger.ranges[0], recordedMs: 0 }]);
 });
 
 test('a range needs attention for a week', () => {
