@@ -12,7 +12,7 @@ import { workflowFixture } from './workflow-fixture.ts';
 const VALUES =
   `runoncreate reason release wait timeout again cursor all command env payload inputs tags scheduled_at runs then
   units rate default_zone default_targets keep_fires keep_audit learner role expires description any_tags uses ephemeral
-  max_offline return_to flow response value closed parallel wait_workflow as pause.until take.until hook.key sign-in-start.group`
+  delete_payloads max_offline return_to flow response value closed parallel wait_workflow as pause.until take.until hook.key sign-in-start.group`
     .split(/\s+/)
     .concat(Object.keys(ENQUEUE_PARAMS).map((field) => `run.${field}`));
 

@@ -25,7 +25,7 @@ export const COMMAND_HEADINGS: Readonly<Record<string, Headings>> = {
     Schedules: ['schedule', 'schedules', 'unschedule', 'fires', 'why'],
   },
   cluster: {
-    'Status and settings': ['status', 'members', 'leader', 'set'],
+    'Status and settings': ['status', 'members', 'disk', 'leader', 'set'],
     Servers: ['add', 'promote', 'replace', 'remove', 'transfer', 'recover'],
     Credentials: ['key', 'token', 'ca', 'publisher', 'revoke-credentials'],
   },
@@ -81,7 +81,7 @@ const NODE: Headings = {
     'min-free-mib',
     'threads',
   ],
-  Cluster: ['cluster', 'join*', 'bootstrap-expect', 'lease*', 'remove-gone-after'],
+  Cluster: ['cluster', 'join*', 'bootstrap-expect', 'lease*', 'remove-gone-after', 'hold-feature-level'],
   Encryption: ['encryption', 'cluster-key-file', 'other-cluster-key-file', 'tls-names', 'http-tls-*'],
   Access: ['api-token-file', 'sso-file', 'literal-payloads', 'insecure-no-auth'],
   Jobs: ['tag', 'slots', 'functions-dir', 'executors-dir', 'default-*', 'keep-fires'],
