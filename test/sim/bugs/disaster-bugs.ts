@@ -27,8 +27,8 @@ export const DISASTER_BUGS: readonly PlantedBug[] = [
   {
     name: 'a second recovery within seconds reports success and does nothing',
     file: 'node/recover-server.js',
-    find: 'const { restoring } = state.meta;',
-    replace: `const { jobs, loggedMs, restoring } = state.meta;
+    find: 'const { restoring, restored, ledTerm, appliedTerm } = state.meta;',
+    replace: `const { jobs, loggedMs, restoring, restored, ledTerm, appliedTerm } = state.meta;
       if (savedMarker === undefined && restoring?.backup === found.clusterUuid)
         return { identity: found, jobs, loggedMs, woundText: null };`,
     // Only one seed in fourteen runs a recovery, and the bug shows only if a voter was added before the second one.
