@@ -70,7 +70,7 @@ check_same_files() {
   files+=",{{index .Config.Labels \"$LABEL.project.environment_file\"}}"
   current=$(inspect "$files" $(containers secrets))
   while read -r file; do
-    [[ ! -e $file || ,$current, == *"${file##*[/\\]},"* || $file == */.env ]] ||
+    [[ ! -e $file || ,$current, == *[,/\\]"${file##*[/\\]},"* || $file == */.env ]] ||
       fail "the cluster was started with $file: pass the same --file and --env-file options, or delete the file"
   done < <(inspect "$files" $(containers $servers $agents) | tr , '\n')
 }
@@ -105,6 +105,8 @@ roll_agents() {
 start_agents() {
   local service=$1 scale revision id current='' old='' new
   scale=$(scale_of "$service")
+  [ "$scale" = "$(configured_scale "$service")" ] ||
+    say "$service keeps its $scale containers, more than configured: \`docker compose up --detach --no-recreate\` removes the others afterwards"
   # `up` would start the stopped ones again.
   remove $(containers --status created --status exited --status restarting --status dead "$service")
 
@@ -131,11 +133,15 @@ start_agents() {
 scale_of() {
   local id
   {
-    { setting "$1" scale && setting "$1" '  replicas'; } | awk '{ print $2 } END { if (!NR) print 1 }'
+    configured_scale "$1"
     for id in $(containers --status running --status restarting "$1"); do
       is_retiring "$id" || inspect "$REVISION" "$id"
     done | sort | uniq -c | awk '{ print $1 }'
   } | sort -n | tail -n 1
+}
+
+configured_scale() {
+  { setting "$1" scale && setting "$1" '  replicas'; } | awk '{ scale = $2 } END { print NR ? scale : 1 }'
 }
 
 # create_agents SERVICE NUMBER: prints the IDs of the new containers, which are not started.
