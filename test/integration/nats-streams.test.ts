@@ -15,7 +15,7 @@ const nats = await startNatsServer({ config: `jetstream { store_dir: "${director
 nats.unref();
 const node = await startDevNode({ args: ['--nats-url', nats.url] });
 const client = await connect({ port: nats.port, token: nats.token });
-const manager = await jetstreamManager(client);
+const manager = await jetstreamManager(client, { timeout: 30_000 });
 after(async () => {
   await Promise.all([client.close(), node.stop()]);
   await nats.stop();

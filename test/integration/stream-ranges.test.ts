@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
 import { connect, nanos } from 'nats';
-import type { StreamRanges } from '../../src/api/streams/definitions.ts';
+import type { StreamRanges } from '../../src/api/streams/schemas.ts';
 import { startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';

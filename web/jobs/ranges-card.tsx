@@ -1,6 +1,6 @@
 /** The ranges of a job's JetStream messages that started no run. Hidden if none needs attention. */
 import type { ReactNode } from 'react';
-import type { StreamRanges } from '../../src/api/streams/definitions.ts';
+import type { StreamRanges } from '../../src/api/streams/schemas.ts';
 import { describeSequences } from '../../src/jobs/runs/describe-ranges.ts';
 import { encodeSegment } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';

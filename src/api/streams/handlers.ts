@@ -8,7 +8,8 @@ import { unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
-import { RANGE_OPERATIONS, type StreamRanges } from './definitions.ts';
+import { RANGE_OPERATIONS } from './definitions.ts';
+import type { StreamRanges } from './schemas.ts';
 
 export const RANGE_HANDLERS = {
   ranges: listRanges,

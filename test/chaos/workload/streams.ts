@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ConsumerInfo, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
-import type { StreamRanges } from '../../../src/api/streams/definitions.ts';
+import type { StreamRanges } from '../../../src/api/streams/schemas.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { chance } from '../../sim/draw.ts';
 import type { Ledger } from '../checks/ledger.ts';

@@ -1,6 +1,6 @@
 /** `carillon job ranges`: lists, runs or dismisses the JetStream messages that started no run. */
 import { type Command, Option } from 'commander';
-import type { StreamRanges } from '../../../api/streams/definitions.ts';
+import type { StreamRanges } from '../../../api/streams/schemas.ts';
 import { parseReply } from '../../../client/client.ts';
 import { describeSequences } from '../../../jobs/runs/describe-ranges.ts';
 import { table } from '../common/output.ts';
