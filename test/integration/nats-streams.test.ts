@@ -199,6 +199,7 @@ describe('NATS triggers', { concurrency: true }, () => {
 
     await assertRuns('missing', '1');
     await eventually('the job has recovered', async () => !(await why('missing')).includes('JetStream'));
+    assert.match(await why('missing'), /runs for each message in stream missing/);
     assert.match(node.log(), /stream not found/);
   });
 

@@ -181,6 +181,13 @@ function formatInJobZone({ clock: { zone } }: Pick<ExplainContext, 'clock'>, ins
   return zone.zone === 'UTC' ? writeInstant(instantMs) : writeInstantIn(instantMs, zone);
 }
 
+/** Shows the filter, because a typo within the stream's wildcards cannot be detected. */
+function streamText({ natsStream, natsSubjects }: ExplainContext['view']['job']): string {
+  if (!natsStream) return '';
+  const filter = natsSubjects?.length ? ` whose subject matches ${natsSubjects.join(' or ')}` : '';
+  return `; it runs for each message in stream ${natsStream}${filter}`;
+}
+
 function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: WaitContext): string {
   const { atMs, outcome, reason, run } = time;
   const { job, createdMs, paused } = subject.view;
@@ -191,7 +198,7 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: 
     return `${rule}${arrivedText(subject)}${whyNoChild(subject)}${triggersWithoutRun(subject)}${joins}${newestText(subject, run, lacking)}`;
   }
   if (UNTIMED_SCHEDULES.has(job.schedule))
-    return `it has no scheduled times: its schedule is ${job.schedule}${newestText(subject, run, lacking)}`;
+    return `it has no scheduled times: its schedule is ${job.schedule}${streamText(job)}${newestText(subject, run, lacking)}`;
   if (atMs === null && time.nextMs === null && wasCreatedTooLate(subject.view))
     return `it will not run: its time (${job.schedule}) had already passed when the job was created`;
   if (atMs === null) return `it has not been due yet${blockedText(subject)}${nearest(subject, time)}`;

@@ -17,7 +17,7 @@ export const PURGE_HANDLERS = { 'queue-purge': purgeQueue, 'queue-purge-get': ge
 
 const QUERY = PURGE_OPERATIONS['queue-purge'].query;
 const KEPT_PAYLOADS =
-  'disk space is low, and cancelled runs keep their payloads: repeat the purge with --delete-payloads (delete_payloads=true) if it is not done yet, and lower keep_runs';
+  'disk space is low, and cancelled runs keep their payloads: lower keep_runs to free them. A purge with --delete-payloads (delete_payloads=true) deletes them instead';
 
 async function purgeQueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   rejectIgnoredFilters(request);

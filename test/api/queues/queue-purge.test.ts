@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { checkState } from '../../scheduler/invariants.ts';
 import { at } from '../http-transport.ts';
 import { overrides } from '../run-overrides.ts';
 
@@ -41,6 +42,19 @@ test('a purge on low disk space warns that it keeps payloads, and its runs can b
 
   assert.match(JSON.stringify(response.headers), /--delete-payloads/);
   assert.doesNotMatch(repeated, /refused|conflict/);
+});
+
+test('delete_payloads also deletes payloads that are stored outside their runs', async () => {
+  const { ask, put, run, machine } = overrides();
+  await put({ executor: 'worker' });
+  await run('admin', { payload: 'x'.repeat(300_000) });
+  const hasPayloads = () => [...machine.rows().values()].some(({ type }) => type === 'payload');
+  assert.equal(hasPayloads(), true);
+
+  await ask('admin', 'POST', `${PURGE_URL}?delete_payloads=true`);
+
+  assert.equal(hasPayloads(), false);
+  checkState(machine);
 });
 
 test('with delete_payloads, the runs of a purge cannot be repeated', async () => {

@@ -128,11 +128,12 @@ export function releasePayload(applying: ApplyContext, { id, change }: Owner): v
   if (change?.storedPayload !== undefined) release(applying, ...partsOfRun(id), change.storedPayload);
 }
 
-/** For a run that is about to end: replaces the payload in its row with a reference to one that is gone. */
-export function withEvictedPayload(run: RunRow): RunRow {
+/** For a run that is about to end: releases its payload, and returns the run with a reference to one that is gone. */
+export function evictPayload(applying: ApplyContext, run: RunRow): RunRow {
   const { payload = '', hasReferences: _flag, ...others } = run.change ?? {};
-  const bytes = Buffer.byteLength(payload);
+  const bytes = others.storedPayload?.bytes ?? Buffer.byteLength(payload);
   if (bytes <= SPARED_BYTES_MAX || run.phase === 'running') return run;
+  releasePayload(applying, run);
   return { ...run, change: { ...others, storedPayload: { id: PURGED_ID, bytes } } };
 }
 

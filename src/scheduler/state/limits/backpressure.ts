@@ -37,8 +37,9 @@ export function refusalFor(state: State, { request, intent }: WriteCall): string
   // A repeated request gets its stored response.
   if (storedResponse(state, request) !== undefined) return null;
   return (
-    'nothing was done: no job is added, enabled or run while the servers have so little room on their disks ' +
-    `(free: ${shortageText(shortage)}). Make room there, delete jobs, or let them keep fewer runs`
+    'nothing was done: no job is added, enabled or run while the servers have less disk space than min-free-mib ' +
+    `(free: ${shortageText(shortage)}). Free space, delete jobs, lower keep_runs, or purge with --delete-payloads; ` +
+    '`carillon cluster disk` lists the largest jobs'
   );
 }
 

@@ -21,7 +21,7 @@ import {
 } from '../core/apply-context.ts';
 import { isPurged, listAsPurging, PURGES_MAX, unlistIfDone } from '../core/purged-runs.ts';
 import { containUnlessSuspended, refusedByQuarantine } from '../core/quarantine.ts';
-import { withEvictedPayload } from '../events/stored-payloads.ts';
+import { evictPayload } from '../events/stored-payloads.ts';
 import { isFreeingSpace } from '../limits/backpressure.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Intent } from '../model/intent.ts';
@@ -89,7 +89,7 @@ export function cancelIfPurged(applying: ApplyContext, run: RunRow): boolean {
   const [uid] = partsOfRun(run.id);
   const purge = statusRow(state, uid).purge as QueuePurge;
   patchStatus(state, uid, { purge: { ...purge, cancelled: purge.cancelled + 1 } });
-  const kept = purge.evictsPayloads ? withEvictedPayload(run) : run;
+  const kept = purge.evictsPayloads ? evictPayload(applying, run) : run;
   cancelActiveRun(applying, purge.by === undefined ? kept : { ...kept, stoppedBy: purge.by });
   return true;
 }
@@ -110,6 +110,9 @@ function cancelSome(applying: ApplyContext, uid: string): void {
     patchStatus(state, uid, { purge: { ...purge, cursor: entry === undefined ? following : `${index} ${entry}\0` } });
     const id = entry && (index === 'runs' ? waitIdOfEntry(uid, entry).run : partsOfTimer(entry)[0]);
     const run = id === undefined ? undefined : findRun(state, id);
-    if (run !== undefined && cancelIfPurged(applying, run)) cancelled += 1;
+    if (run === undefined || !cancelIfPurged(applying, run)) continue;
+    // Deleting a large payload is enough work for one entry.
+    if (purge.evictsPayloads && run.change?.storedPayload !== undefined) return;
+    cancelled += 1;
   }
 }

@@ -67,7 +67,7 @@ test('a low-disk error lists servers and free space, but a repeat of a completed
 
   const [refused] = server.submit({ type: 'run-job', name: createJob.job.name }, 'again');
 
-  assert.match(refused?.type === 'failed' ? refused.message : '', /^nothing was done: .*s1: 90 MiB.* Make room there/);
+  assert.match(refused?.type === 'failed' ? refused.message : '', /^nothing was done: .*s1: 90 MiB.* Free space/);
   assert.equal(errorCode(server, createJob, 'once'), 'done');
 });
 
