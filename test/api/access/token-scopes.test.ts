@@ -51,6 +51,7 @@ function store(backend: FakeBackend, job: ShortJob): void {
 const OUT_OF_SCOPE = ['report', 'backup-web', 'backup-all'];
 
 const BULK_ROUTES = ['POST /v1/jobs/:job/runs', 'POST /v1/queues/:job/runs'];
+const REQUIRED_QUERIES = { '/workflows/retry': '?date=2026-12-01', '/schedules': '?key=a', '/ranges/': '?range=all' };
 
 test('every operation on an out-of-scope job or run is rejected and changes nothing', async () => {
   const { send, backend } = setupScoped(DB_SCOPE);
@@ -61,11 +62,7 @@ test('every operation on an out-of-scope job or run is rejected and changes noth
   for (const route of routes) {
     const [method = '', path = ''] = route.split(' ');
     for (const name of OUT_OF_SCOPE) {
-      const query = path.endsWith('/workflows/retry')
-        ? '?date=2026-12-01'
-        : path.includes('/schedules')
-          ? '?key=a'
-          : '';
+      const [, query = ''] = Object.entries(REQUIRED_QUERIES).find(([part]) => path.includes(part)) ?? [];
       const url = path.replace(':job', name).replace(':id', `${name}-r`) + query;
       const body = method === 'PUT' ? { ...IN_SCOPE, name } : BULK_ROUTES.includes(route) ? { runs: [{}] } : undefined;
       const reply = await send(method, url, body);
