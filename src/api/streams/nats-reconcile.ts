@@ -49,7 +49,7 @@ export async function openConsumer(reader: StreamReader): Promise<OpenConsumer> 
   let consumer =
     known ?? (await stream.addConsumer(subjects, { description: `Carillon job ${view.job.name}`, ...start }));
   if (!isSameFilter(filterOf(consumer), subjects)) consumer = await stream.setFilter(subjects);
-  if (progress !== undefined) await catchUp(reader, progress, known, consumer);
+  if (progress !== undefined) await catchUp(reader, progress, { known, consumer, before });
   else if (consumer.num_ack_pending > 0)
     await reader.readStored(consumer.ack_floor.stream_seq, consumer.delivered.stream_seq, subjects);
   return { consumer, problem };
@@ -175,12 +175,18 @@ function startOf(job: Job, info: StreamInfo, given: StreamCursor | null, hasLedg
     : { deliver_policy: DeliverPolicy.StartTime, opt_start_time: new Date(fromMs).toISOString() };
 }
 
+interface ConsumerChange {
+  readonly known: ConsumerInfo | undefined;
+  readonly consumer: ConsumerInfo;
+  /** The stream before the consumer's filter was set. Later messages belong to the new filter. */
+  readonly before: StreamInfo;
+}
+
 /** Brings the cursor to the consumer's position under the recorded filter, and then records the consumer's filter. */
 async function catchUp(
   reader: StreamReader,
   start: StreamProgress,
-  known: ConsumerInfo | undefined,
-  consumer: ConsumerInfo,
+  { known, consumer, before }: ConsumerChange,
 ): Promise<void> {
   const { stream, feed } = reader;
   const { context, view } = reader.reading;
@@ -203,7 +209,7 @@ async function catchUp(
   }
   const isChanged = !isSameFilter(source.subjects, filterOf(consumer));
   // An idle consumer has passed all other subjects, although not every version of NATS reports it.
-  const last = isChanged && known?.num_pending === 0 ? info.state.last_seq : delivered.stream_seq;
+  const last = Math.max(delivered.stream_seq, isChanged && known?.num_pending === 0 ? before.state.last_seq : 0);
   const wasMissing = known === undefined && source.unprotected !== undefined;
   const wasReverted = known !== undefined && !isChanged && !isSameFilter(filterOf(known), source.subjects);
   await feed.write(withUnprotected(progress, info, { isRestored, isExposed: wasMissing || wasReverted }));
