@@ -1,9 +1,6 @@
 /**
- * The phases of a run. Only this module gives a run a phase. A new run starts in one of the first three.
- *
- *   delayed ◄──► waiting ◄──► running ──► succeeded · partially-failed · failed
- *                   ▲            │
- *                   └─ retrying ◄┘        any of the four ──► cancelled · missed
+ * The phases of a run. Only this module gives a run a phase. `docs/concepts.md` draws the usual transitions, and
+ * `SUCCESSORS` lists all of them. A new run starts as delayed, waiting or running.
  *
  * Each function stores `run` in its new phase, together with any other fields that the caller has changed.
  */
