@@ -1,4 +1,4 @@
-/** Entry point of `npm run bench`. See `--help` and README.md for the options. */
+/** Entry point of `npm run bench`. See `--help` and METHODS.md for the options. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { readArguments } from '../test/helpers/arguments.ts';
@@ -7,7 +7,6 @@ import { backlog } from './backlog/backlog.ts';
 import { RECLAIM_TARGETS, reclaim } from './backlog/reclaim.ts';
 import { bulk } from './bulk.ts';
 import { startCluster } from './cluster.ts';
-import { codePath } from './code-path.ts';
 import { cost } from './cost.ts';
 import { DISTANCE_LOADS, distance } from './distance/distance.ts';
 import { DKRON_LOADS, DKRON_SIDES, dkron } from './dkron/dkron.ts';
@@ -86,7 +85,6 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['agents', agents],
   ['delayed', delayed],
   ['encryption', encryption],
-  ['way', codePath],
 ]);
 
 const SYNC_MS = 500;

@@ -53,7 +53,7 @@ median latency under overload.`,
 - The machine was otherwise idle, except during the container tests. The nodes ran from a checkout; the throughput and latency figures have [their own method](README.md#figures).${singleRepetition}
 - Dkron was built from its main branch at 3e5ce60, after 4.0.9.
 - [The full results](study/results/README.md) have every table, the Carillon commits and the commands to reproduce them.
-  [The benchmark suite](README.md#figures) lists the performance targets that Carillon meets and misses.`,
+  [The benchmark suite](README.md#figures) has the other comparisons.`,
   ]);
 }
 
