@@ -75,7 +75,7 @@ test('an admin creates a scoped token, copies it once, and revokes it', async (t
   await tab.getByLabel('Expires').press('Enter');
 
   await tab.locator('.shown-once:focus').waitFor();
-  await tab.locator('.shown-once .warning').filter({ hasText: "other teams' machines" }).waitFor();
+  await tab.locator('.write-warnings').filter({ hasText: "other teams' machines" }).waitFor();
   const token = await copyAndPaste(tab, 'token');
   const headers = { Authorization: `Bearer ${token}` };
   const { body } = await cluster.call('GET', '/v1/whoami', { headers });

@@ -69,7 +69,7 @@ test('the form parses common ways of typing each value', async () => {
     ['Number of nodes', 'ALL', { targets: 'all' }],
     ['Memory', '512 MiB', { memory: '512MB' }],
     ['Keep output', '64,000', { keep_output: 64_000 }],
-    ['Shared limits', 'db-prod: 2', { limits: { 'db-prod': 2 } }],
+    ['Shared limits: units per run', 'db-prod: 2', { limits: { 'db-prod': 2 } }],
     ['Calendars', 'holidays, inventory', { calendars: ['holidays', 'inventory'] }],
     ['NATS subjects', 'orders.created stock.*', { nats_subjects: ['orders.created', 'stock.*'] }],
     ['Name', ' report ', { name: 'report' }],

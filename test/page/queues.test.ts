@@ -208,7 +208,7 @@ test('the limits of a queue are edited in place, and an invalid value is explain
   await createQueueWithRuns('sync', [{ payload: 1 }], { limits: { crm: 1 }, max_backlog: 50, retries: 7 });
   const tab = await openTab('queues/sync');
 
-  await tab.getByRole('button', { name: 'Edit limits' }).click();
+  await tab.getByRole('button', { name: 'Edit backlog and key limits' }).click();
   await tab.getByLabel('Max backlog').fill('');
   await tab.getByLabel('Concurrency per key').fill('many');
   await confirm(tab, 'Limits of sync', 'Save');
@@ -220,7 +220,7 @@ test('the limits of a queue are edited in place, and an invalid value is explain
   await tab.getByLabel('Rate per key').fill('10/minute');
   await confirm(tab, 'Limits of sync', 'Save');
   await tab.getByText('The limits of sync were saved.').waitFor();
-  await tab.getByRole('button', { name: 'Edit the shared limit crm' }).click();
+  await tab.getByRole('button', { name: 'Change limit crm' }).click();
   await tab.getByLabel(/^Concurrency/).fill('9');
   await tab.getByLabel(/^Rate/).fill('');
   await confirm(tab, 'Shared limit crm', 'Save');
@@ -245,6 +245,40 @@ test('a queue can be paused and resumed, and its page shows the pause as the rea
 
   await tab.getByText('held was resumed.').waitFor();
   assert.equal((await call('GET', '/v1/jobs/held'))['paused'], null);
+});
+
+test("a write shows the server's warning until it is corrected, and the Limits card says why no run can start", async () => {
+  await call('PUT', '/v1/limits/erp?units=5');
+  await createQueueWithRuns('frozen', [{ payload: 1 }], { limits: { erp: 20 } });
+  const tab = await openTab('queues/frozen');
+  const warning = tab.locator('.write-warnings p').filter({ hasText: /frozen.*erp/ });
+  const saveBacklog = async (runs: string): Promise<void> => {
+    await tab.getByRole('button', { name: 'Edit backlog and key limits' }).click();
+    await tab.getByLabel('Max backlog').fill(runs);
+    await confirm(tab, 'Backlog and key limits of frozen', 'Save');
+  };
+  await tab.getByText('No run can start: each needs 20 units.').waitFor();
+
+  await saveBacklog('70');
+  await warning.waitFor();
+  await call('PUT', '/v1/queues/frozen', { limits: { erp: 1 } });
+  await saveBacklog('80');
+
+  await warning.waitFor({ state: 'detached' });
+});
+
+test('pausing a job that would keep starting enqueued runs offers to hold them', async () => {
+  await call('POST', '/v1/jobs', { name: 'plain', schedule: '@manually', command: 'true' });
+  const tab = await openTab('queues/plain');
+
+  await tab.getByRole('button', { name: 'Pause …' }).click();
+  assert.ok(await tab.getByLabel(/^Hold manual and enqueued runs/).isChecked());
+  await tab.getByLabel('Reason').fill('provider outage');
+  await confirm(tab, 'Pause plain?', 'Pause');
+  await tab.getByText('plain is paused.').waitFor();
+  await call('POST', '/v1/jobs/plain/run?wait=false');
+
+  await untilQueue('plain', { waiting: 1, blocked_by: 'paused' });
 });
 
 test('deleting a job says how many waiting and delayed runs will be deleted with it', async () => {
@@ -287,7 +321,7 @@ for (const isPhone of [false, true]) {
     await tab.getByRole('figure', { name: 'Error' }).waitFor();
     await tab.getByRole('img', { name: /^Peak depth/ }).waitFor();
     await check();
-    await tab.getByRole('button', { name: 'Edit limits' }).click();
+    await tab.getByRole('button', { name: 'Edit backlog and key limits' }).click();
     await check();
   });
 }

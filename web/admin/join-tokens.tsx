@@ -102,14 +102,13 @@ function JoinTokenDialog(props: {
       title="New join token"
       yes="Create"
       request={fault === undefined ? { method: 'POST', path: '/v1/join-tokens', body } : undefined}
-      onDone={({ body: made, warning }) => {
+      onDone={({ body: made }) => {
         const { advice, command } = joinInstructions(made);
         const texts = Object.entries({ command, token: made.token });
         props.onCreated({
           title: `Join token ${made.id} was created`,
           texts,
           advice: `${advice} the command.`,
-          warning,
         });
       }}
       onClose={props.onClose}

@@ -13,7 +13,6 @@ export function SecretsSection(): ReactNode {
   // The name of the secret to update, or '' for a new one.
   const [setting, setSetting] = useState<string>();
   const [deleting, setDeleting] = useState<string>();
-  const [warning, setWarning] = useState<string>();
   const create = (
     <button type="button" className="main" onClick={() => setSetting('')}>
       New secret
@@ -25,7 +24,6 @@ export function SecretsSection(): ReactNode {
         <p>
           Jobs refer to a secret as <code>secret:NAME</code>. Values are stored encrypted and are never shown.
         </p>
-        {warning !== undefined && <p className="warning">{warning}</p>}
       </PageHeader>
       <ListCard
         noun="secret"
@@ -46,15 +44,7 @@ export function SecretsSection(): ReactNode {
         )}
       />
       {setting !== undefined && (
-        <SecretDialog
-          updated={setting}
-          known={data?.body ?? []}
-          onSaved={(name, text) => {
-            showToast(`Secret ${name} was saved.`);
-            setWarning(text === null ? undefined : `Secret ${name}: ${text}.`);
-          }}
-          onClose={() => setSetting(undefined)}
-        />
+        <SecretDialog updated={setting} known={data?.body ?? []} onClose={() => setSetting(undefined)} />
       )}
       {deleting !== undefined && (
         <RemoveDialog
@@ -82,11 +72,10 @@ function Name({ secret }: { readonly secret: Secret }): ReactNode {
 interface SecretDialogProps {
   readonly updated: string;
   readonly known: readonly Secret[];
-  readonly onSaved: (name: string, warning: string | null) => void;
   readonly onClose: () => void;
 }
 
-function SecretDialog({ updated, known, onSaved, onClose }: SecretDialogProps): ReactNode {
+function SecretDialog({ updated, known, onClose }: SecretDialogProps): ReactNode {
   const [name, setName] = useState(updated);
   const [value, setValue] = useState('');
   const isReplacing = known.some((secret) => secret.name === name);
@@ -96,7 +85,7 @@ function SecretDialog({ updated, known, onSaved, onClose }: SecretDialogProps): 
       title={updated === '' ? 'New secret' : `Update secret ${updated}`}
       yes={isReplacing ? 'Replace' : 'Save'}
       request={isValid ? { method: 'PUT', path: `/v1/secrets/${encodeSegment(name)}`, body: { value } } : undefined}
-      onDone={({ warning }) => onSaved(name, warning)}
+      onDone={() => showToast(`Secret ${name} was saved.`)}
       onClose={onClose}
     >
       {(faultOf) => (

@@ -1,14 +1,12 @@
 /** Shows a new token. It is a card instead of a dialog, so that a stray Escape does not discard the token. */
 import { type ReactNode, useEffect, useRef } from 'react';
 import { showToast } from '../components/toast.ts';
-import { capitalize } from '../format/text.ts';
 
 export interface NewSecret {
   readonly title: string;
   /** Each text to copy, and what it is called. */
   readonly texts: readonly (readonly [name: string, text: string])[];
   readonly advice: string;
-  readonly warning: string | null;
 }
 
 export function ShownOnce({ made, onDone }: { readonly made: NewSecret; readonly onDone: () => void }): ReactNode {
@@ -23,7 +21,7 @@ export function ShownOnce({ made, onDone }: { readonly made: NewSecret; readonly
       {made.texts.map(([name, text]) => (
         <Copyable key={name} name={name} text={text} />
       ))}
-      {made.warning !== null && <p className="warning">{capitalize(made.warning)}.</p>}
+
       <button type="button" onClick={onDone}>
         Done
       </button>

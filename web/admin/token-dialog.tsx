@@ -41,9 +41,9 @@ export function TokenDialog(props: {
       title="New token"
       yes="Create"
       request={isValid ? { method: 'POST', path: `/v1/tokens/${encodeSegment(name)}`, body } : undefined}
-      onDone={({ body: { token }, warning }) => {
+      onDone={({ body: { token } }) => {
         const advice = 'Clients read it from CARILLON_TOKEN.';
-        props.onCreated({ title: `Token ${name} was created`, texts: [['token', token]], advice, warning });
+        props.onCreated({ title: `Token ${name} was created`, texts: [['token', token]], advice });
       }}
       onClose={props.onClose}
     >

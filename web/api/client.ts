@@ -1,9 +1,11 @@
 /** HTTP client for the public API of the server that served the UI. Sends the signed-in user's token. */
+
 import type { Problem } from '../../src/api/common-schemas.ts';
 import { readStaleness, type Staleness } from '../../src/jobs/staleness.ts';
 import { isUnexpired, keyOf, markAnswered } from './idempotency-keys.ts';
 import { ROOT } from './root.ts';
 import { storedToken } from './token-store.ts';
+import { recordWarning } from './write-warnings.ts';
 
 export class ApiError extends Error {
   readonly status: number;
@@ -26,7 +28,6 @@ export interface Reply<Body> {
   readonly body: Body;
   /** The total number of items across all pages. */
   readonly total: number;
-  readonly warning: string | null;
   readonly node: string | null;
   /** The applied log index that the response reflects, or 0 if the server sent none. */
   readonly index: number;
@@ -47,11 +48,9 @@ export async function fetchJson<Body>(path: string, request: Request = {}): Prom
   const response = await fetchResponse(path, request);
   const text = await response.text();
   const { headers } = response;
-  const warning = headers.get('Carillon-Warning');
   return {
     body: (request.parse ?? JSON.parse)(text) as Body,
     total: Number(headers.get('X-Total-Count') ?? 0),
-    warning: warning === null ? null : decodeWarning(warning),
     node: headers.get('X-Whom'),
     index: Number(headers.get('X-Carillon-Index') ?? 0),
     staleness: readStaleness((name) => headers.get(name)),
@@ -69,6 +68,7 @@ export async function fetchResponse(path: string, request: Request): Promise<Res
     try {
       const response = await send(path, { ...request, headers: { ...headers, 'Idempotency-Key': key.key } });
       markAnswered(key);
+      recordWarning(path, warningOf(response));
       return response;
     } catch (error) {
       const isDefinitive = !isOutcomeUnknown(error);
@@ -116,7 +116,9 @@ export function selection(fields: QueryFields): string {
   return text === '' ? '' : `?${text}`;
 }
 
-function decodeWarning(text: string): string {
+function warningOf({ headers }: Response): string | null {
+  const text = headers.get('Carillon-Warning');
+  if (text === null) return null;
   try {
     return decodeURIComponent(text);
   } catch {

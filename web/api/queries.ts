@@ -2,6 +2,7 @@
  * Query and mutation hooks. Previous data stays visible while it is refetched. Change events trigger refetches; without
  * the event stream the UI polls, less often if the server is slow.
  */
+
 import {
   keepPreviousData,
   MutationCache,
@@ -21,6 +22,7 @@ import { followEvents, hasEvents } from './change-events.ts';
 import { ApiError, encodeSegment, fetchJson, type Reply } from './client.ts';
 import { useOriginError } from './origin-check.ts';
 import { authEvents, storedToken } from './token-store.ts';
+import { dismissWarnings } from './write-warnings.ts';
 
 const INTERVAL_MS_MIN = 1_000;
 /** A slow query waits this multiple of its response time before it is refetched. */
@@ -132,6 +134,7 @@ export function startEvents(): void {
   // Do not leave one user's data for the next.
   authEvents.addEventListener('changed', () => {
     if (storedToken() === null) dropDrafts();
+    dismissWarnings();
     void client.resetQueries();
   });
 }

@@ -1,4 +1,5 @@
 /** The layout around every page: navigation, search, time zone selector and connection banners. */
+
 import { Component, type ReactNode, useState, useSyncExternalStore } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
@@ -7,6 +8,7 @@ import { ApiError } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { usePermissions } from '../api/permissions.ts';
 import { FAST_POLL_MS, needsSignIn, PROBE_PATH, useApi, useStaleness } from '../api/queries.ts';
+import { dismissWarnings, useWriteWarnings } from '../api/write-warnings.ts';
 import { EmptyState } from '../components/card.tsx';
 import { useToast } from '../components/toast.ts';
 import { capitalize } from '../format/text.ts';
@@ -84,6 +86,7 @@ export function Layout({ children }: { readonly children: ReactNode }) {
       )}
       {!isUnreachable && staleness !== null && <StaleBanner staleness={staleness} />}
       <OriginBanner />
+      <WarningsBanner />
       <main id="content" tabIndex={-1}>
         <ErrorBoundary key={path}>
           {authError !== undefined ? (
@@ -100,6 +103,28 @@ export function Layout({ children }: { readonly children: ReactNode }) {
         {toast.href !== undefined && <Link href={toast.href}>View</Link>}
       </p>
     </ZoneContext>
+  );
+}
+
+function WarningsBanner(): ReactNode {
+  const warnings = useWriteWarnings();
+  return (
+    <div className="write-warnings" aria-live="assertive">
+      {warnings.length > 0 && (
+        <>
+          <div>
+            {warnings.map(({ route, text }) => (
+              <p key={route}>
+                <b>Warning:</b> {text}
+              </p>
+            ))}
+          </div>
+          <button type="button" className="small" onClick={dismissWarnings}>
+            Got it
+          </button>
+        </>
+      )}
+    </div>
   );
 }
 

@@ -1,10 +1,11 @@
 /** The job form: the fields that every job needs, followed by collapsible sections with the rest. */
+
 import { type ReactNode, useContext } from 'react';
 import { parentsIn } from '../../src/jobs/dependencies.ts';
 import type { ExecutorKind } from '../../src/jobs/executor-kinds/executor-kind.ts';
 import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { Choice } from '../components/choice.tsx';
-import { capitalize, skippedTimes } from '../format/text.ts';
+import { skippedTimes, triggersText } from '../format/text.ts';
 import { formatTime, precisionOf } from '../format/time.ts';
 import { FormContext, TextField } from './fields.tsx';
 import { optionFields } from './form-fields.ts';
@@ -88,7 +89,7 @@ function NextTimes() {
   const isCounted = /^\s*@every/i.test(timing.schedule) && !timing.exists;
   return (
     <p className="next-times" role="status">
-      <b>{capitalize(timing.meaning).slice(0, 200)}.</b>{' '}
+      <b>{triggersText(timing.meaning.slice(0, 200), document)}.</b>{' '}
       {times.length === 0
         ? 'No scheduled runs.'
         : isCounted

@@ -102,7 +102,7 @@ const LABELS: Readonly<Record<string, string>> = {
   key: 'Deduplication key',
   key_concurrency: 'Concurrency per key',
   key_rate: 'Rate per key',
-  limits: 'Shared limits',
+  limits: 'Shared limits: units per run',
   metadata: 'Labels',
   nats_subjects: 'NATS subjects',
   nats_stream: 'JetStream stream',

@@ -49,3 +49,15 @@ export function withLocalTimes(text: string, zone: string): string {
 }
 
 const INSTANTS = /\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)/g;
+
+/** Completes the server's description of a schedule with the events that also start the job. */
+export function triggersText(meaning: string, job: Readonly<Record<string, unknown>>): string {
+  const { schedule, nats_stream: stream, nats_subjects: subjects } = job;
+  const hasSubjects = Array.isArray(subjects) && subjects.length > 0;
+  const events = [
+    stream ? `on messages in the stream ${stream}` : hasSubjects && `on NATS messages to ${subjects.join(', ')}`,
+    (job['webhook'] || job['webhook_secret']) && 'on webhook deliveries',
+  ].filter(Boolean);
+  const isOnlyEvents = events.length > 0 && (!schedule || schedule === '@manually');
+  return capitalize((isOnlyEvents ? events : [meaning, ...events]).join(', and '));
+}

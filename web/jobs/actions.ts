@@ -1,4 +1,5 @@
 /** Actions on jobs, such as run, pause and delete. */
+
 import { useMutation } from '@tanstack/react-query';
 import type { Job } from '../../src/api/job-schemas.ts';
 import type { ListedRun } from '../../src/api/runs/schemas.ts';
@@ -6,6 +7,7 @@ import { isPaused, needsPayload } from '../api/api-types.ts';
 import { ApiError, encodeSegment, fetchJson, isOutcomeUnknown, query, type Reply, selection } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { client } from '../api/queries.ts';
+import { recordWarning } from '../api/write-warnings.ts';
 import { count } from '../format/text.ts';
 
 /** Resolves to a phrase that follows the job's name in the result message. */
@@ -79,9 +81,21 @@ export function deleteVersion(job: Job): JobAction {
   };
 }
 
-export function pauseJob(fields: { readonly reason: string; readonly until: string }): JobAction {
+export interface Pause {
+  readonly reason: string;
+  readonly until: string;
+}
+
+/** `shouldHold` also sets `on_pause: hold`. */
+export function pauseJob({ reason, until }: Pause, shouldHold: boolean): JobAction {
   return async (job) => {
-    await post(job, `pause${query(fields)}`);
+    const { body } = await post(job, `pause${query({ reason, until })}`);
+    if (!shouldHold || body.on_pause === 'hold') return 'is paused';
+    const path = `/v1/queues/${encodeSegment(job)}`;
+    // The pause has taken effect, so a failure here must not be reported as "not changed".
+    await fetchJson(path, { method: 'PUT', body: { on_pause: 'hold' } }).catch((error: unknown) =>
+      recordWarning(path, `it is paused, but new runs may still start: ${textOf(error)}`),
+    );
     return 'is paused';
   };
 }

@@ -102,7 +102,12 @@ export function BulkActions({ names, shown, onChoose }: BulkActionsProps) {
         />
       )}
       {dialog === 'pause' && (
-        <PauseDialog what={what} onNo={() => setDialog(undefined)} onPause={(fields) => perform(pauseJob(fields))}>
+        <PauseDialog
+          policy="run"
+          what={what}
+          onNo={() => setDialog(undefined)}
+          onPause={(pause, shouldHold) => perform(pauseJob(pause, shouldHold))}
+        >
           {list}
         </PauseDialog>
       )}

@@ -2,13 +2,36 @@
 import { type CSSProperties, type ReactNode, useEffect, useRef, useState } from 'react';
 import type { Edge } from './dependency-graph.ts';
 import type { GraphLayout, Position } from './graph-layout.ts';
-import { useZoom } from './graph-zoom.tsx';
+import { HEIGHT_SHARE, type Size, useZoom } from './graph-zoom.tsx';
 
 /** The size of a node in px. Must match styles/chain.css. */
 const WIDTH = 176;
 const HEIGHT = 52;
-const COLUMN = WIDTH + 70;
-const ROW = HEIGHT + 14;
+const PHONE_WIDTH_MAX = 600;
+
+/** The size of a node and the distance between nodes, along the arrows and across them. */
+interface Direction {
+  readonly length: number;
+  readonly breadth: number;
+  readonly column: number;
+  readonly row: number;
+  readonly point: (along: number, across: number) => readonly [x: number, y: number];
+}
+
+const RIGHT: Direction = {
+  length: WIDTH,
+  breadth: HEIGHT,
+  column: WIDTH + 70,
+  row: HEIGHT + 14,
+  point: (x, y) => [x, y],
+};
+const DOWN: Direction = {
+  length: HEIGHT,
+  breadth: WIDTH,
+  column: HEIGHT + 40,
+  row: WIDTH + 10,
+  point: (y, x) => [x, y],
+};
 
 /** Below this scale, a step of a workflow run shows only the colour of its state. */
 const TEXT_SCALE_MIN = 0.35;
@@ -26,8 +49,10 @@ export function GraphView({ layout, focus, current, children }: GraphViewProps):
   const box = useRef<HTMLDivElement>(null);
   const own = useRef<HTMLLIElement>(null);
   const [isListed, setIsListed] = useState(current !== undefined);
-  const [width, height] = [layout.columns * COLUMN - COLUMN + WIDTH, layout.rows * ROW - ROW + HEIGHT];
-  const { scale, fit, controls, onKeyDown } = useZoom(box, { width, height });
+  const isPhone = innerWidth <= PHONE_WIDTH_MAX;
+  const direction = isPhone && screensOf(sizeOf(layout, DOWN)) < screensOf(sizeOf(layout, RIGHT)) ? DOWN : RIGHT;
+  const { width, height } = sizeOf(layout, direction);
+  const { scale, fit, controls, onKeyDown } = useZoom(box, { width, height }, isPhone);
   // biome-ignore lint/correctness/useExhaustiveDependencies: re-centre as more jobs are loaded.
   useEffect(() => {
     if (box.current === null || own.current === null) return;
@@ -58,15 +83,15 @@ export function GraphView({ layout, focus, current, children }: GraphViewProps):
       >
         <svg width={width * scale} height={height * scale} viewBox={`0 0 ${width} ${height}`} aria-hidden="true">
           {layout.arrows.map(([arrow, way]) => (
-            <EdgePath key={`${arrow.from} ${arrow.to}`} arrow={arrow} way={way} />
+            <EdgePath key={`${arrow.from} ${arrow.to}`} arrow={arrow} way={way} direction={direction} />
           ))}
         </svg>
         <ol style={{ '--scale': scale } as CSSProperties}>
-          {layout.jobs.map(([job, { column, row }]) => (
+          {layout.jobs.map(([job, position]) => (
             <li
               key={job}
               ref={job === focus ? own : null}
-              style={{ left: column * COLUMN, top: row * ROW }}
+              style={cornerOf(position, direction)}
               {...(job === current ? { 'aria-current': 'true' } : {})}
             >
               {children(job)}
@@ -81,27 +106,52 @@ export function GraphView({ layout, focus, current, children }: GraphViewProps):
   );
 }
 
-const HEAD = 5;
-const BEND = 35;
+function sizeOf({ columns, rows }: GraphLayout, direction: Direction): Size {
+  const { left, top } = cornerOf({ column: columns - 1, row: rows - 1 }, direction);
+  return { width: left + WIDTH, height: top + HEIGHT };
+}
 
-function EdgePath({ arrow, way }: { readonly arrow: Edge; readonly way: readonly Position[] }) {
-  const [first, ...others] = way.map(({ column, row }) => ({ x: column * COLUMN, y: row * ROW + HEIGHT / 2 }));
+function screensOf({ width, height }: Size): number {
+  return Math.max(width / innerWidth, height / (HEIGHT_SHARE * innerHeight));
+}
+
+function cornerOf({ column, row }: Position, direction: Direction): Readonly<{ left: number; top: number }> {
+  const [left, top] = direction.point(column * direction.column, row * direction.row);
+  return { left, top };
+}
+
+const HEAD = 5;
+
+function EdgePath(props: { readonly arrow: Edge; readonly way: readonly Position[]; readonly direction: Direction }) {
+  const { arrow, way, direction } = props;
+  const { length, breadth, point } = direction;
+  const bend = (direction.column - length) / 2;
+  const [first, ...others] = way.map(({ column, row }) => ({
+    along: column * direction.column,
+    across: row * direction.row + breadth / 2,
+  }));
   if (first === undefined) return null;
-  let { x, y } = { x: first.x + WIDTH, y: first.y };
-  const steps = others.map((next, at) => {
-    const isLast = at === others.length - 1;
-    const curve = `C${x + BEND} ${y} ${next.x - BEND} ${next.y} ${next.x - (isLast ? HEAD : 0)} ${next.y}`;
-    [x, y] = [next.x + WIDTH, next.y];
-    return isLast ? curve : `${curve}H${x}`;
+  const steps = others.map(({ along, across }, at) => {
+    const from = others[at - 1] ?? first;
+    const curve = `C${point(from.along + length + bend, from.across)} ${point(along - bend, across)}`;
+    return at === others.length - 1
+      ? `${curve} ${point(along - HEAD, across)}`
+      : `${curve} ${point(along, across)}L${point(along + length, across)}`;
   });
-  const [next = first] = others;
-  const color = arrow.end === 'failed' ? 'arrow failed' : 'arrow';
+  const [next = first, last = first] = [others[0], others.at(-1)];
+  const [x, y] = point(first.along + length + bend, (first.across + next.across) / 2);
   return (
-    <g className={color}>
-      <path className={arrow.isOneEnough ? 'any' : ''} d={`M${first.x + WIDTH} ${first.y}${steps.join('')}`} />
-      <path className="head" d={`M${x - WIDTH} ${y}l${-HEAD - 2} ${-HEAD + 1}v${2 * HEAD - 2}Z`} />
+    <g className={arrow.end === 'failed' ? 'arrow failed' : 'arrow'}>
+      <path
+        className={arrow.isOneEnough ? 'any' : ''}
+        d={`M${point(first.along + length, first.across)}${steps.join('')}`}
+      />
+      <path
+        className="head"
+        d={`M${point(last.along, last.across)}l${point(-HEAD - 2, -HEAD + 1)} ${point(0, 2 * HEAD - 2)}Z`}
+      />
       {arrow.end !== 'succeeded' && (
-        <text x={first.x + (WIDTH + COLUMN) / 2} y={(first.y + next.y) / 2 + 4}>
+        <text x={x} y={y + 4}>
           {arrow.end}
         </text>
       )}

@@ -6,7 +6,7 @@ import { flushSync } from 'react-dom';
 const LEGIBLE_SCALE = 0.7;
 const STEP = 1.5;
 /** Must match styles/chain.css. */
-const HEIGHT_SHARE = 0.7;
+export const HEIGHT_SHARE = 0.7;
 const PADDING = 8;
 
 export interface Size {
@@ -23,9 +23,9 @@ interface Zoom {
   readonly onKeyDown: (event: KeyboardEvent) => void;
 }
 
-export function useZoom(box: RefObject<HTMLElement | null>, graph: Size): Zoom {
+export function useZoom(box: RefObject<HTMLElement | null>, graph: Size, opensFitted: boolean): Zoom {
   const [room, setRoom] = useState<Size>();
-  const [chosen, setChosen] = useState(LEGIBLE_SCALE);
+  const [chosen, setChosen] = useState(opensFitted ? 0 : LEGIBLE_SCALE);
   useEffect(() => {
     const element = box.current;
     if (element === null) return;

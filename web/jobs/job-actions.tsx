@@ -101,10 +101,11 @@ export function JobActions({ job }: { readonly job: Job }) {
       {dialog === 'pause' && (
         <PauseDialog
           what={job.name}
-          isHolding={job.on_pause === 'hold'}
+          isQueue={job.schedule === '@manually'}
+          policy={job.on_pause ?? 'run'}
           zone={job.zone}
           onNo={() => setDialog(undefined)}
-          onPause={(fields) => perform(pauseJob(fields))}
+          onPause={(pause, shouldHold) => perform(pauseJob(pause, shouldHold))}
         />
       )}
       {typeof dialog === 'object' && (

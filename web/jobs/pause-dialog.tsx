@@ -1,17 +1,21 @@
 /** The dialog for pausing jobs, with an end time and a reason. */
+
 import { type ReactNode, useState } from 'react';
 import { useApi } from '../api/queries.ts';
 import { Dialog } from '../components/dialog.tsx';
 import { formatTime, useNow } from '../format/time.ts';
+import type { Pause } from './actions.ts';
 import { readUntil, UNTIL_HINT } from './pause-until.ts';
 
 interface PauseDialogProps {
   readonly what: string;
   /** The job's time zone, when pausing a single job. Defaults to the cluster's. */
   readonly zone?: string;
-  /** The job has `on_pause: hold`. */
-  readonly isHolding?: boolean;
-  readonly onPause: (fields: { readonly reason: string; readonly until: string }) => void;
+  /** The job's `on_pause`. With `run`, the dialog offers to change it. */
+  readonly policy?: string;
+  /** Its runs are enqueued, so a pause that does not hold them would have little effect. */
+  readonly isQueue?: boolean;
+  readonly onPause: (pause: Pause, shouldHold: boolean) => void;
   readonly onNo: () => void;
   readonly children?: ReactNode;
 }
@@ -23,7 +27,9 @@ const ENDS = [
   ['', 'until resumed'],
 ] as const;
 
-export function PauseDialog({ what, zone: ofJob, isHolding = false, onPause, onNo, children }: PauseDialogProps) {
+export function PauseDialog(props: PauseDialogProps) {
+  const { what, zone: ofJob, policy, isQueue = false, onPause, onNo, children } = props;
+  const [shouldHold, setShouldHold] = useState(isQueue);
   const [reason, setReason] = useState('');
   const [until, setUntil] = useState('1h');
   const settings = useApi<{ readonly default_zone: string }>('/v1/settings').data?.body;
@@ -35,15 +41,23 @@ export function PauseDialog({ what, zone: ofJob, isHolding = false, onPause, onN
       title={`Pause ${what}?`}
       yes="Pause"
       isReady={end !== undefined && !isLong}
-      onYes={() => end !== undefined && onPause({ reason, until: end.text })}
+      onYes={() => end !== undefined && onPause({ reason, until: end.text }, shouldHold)}
       onNo={onNo}
     >
       {children}
       <p>
-        {isHolding
-          ? 'During the pause, new runs are accepted but do not start. Running attempts continue.'
+        {policy === 'hold' || shouldHold
+          ? 'During the pause, scheduled runs are skipped, and other new runs are accepted but do not start. Running attempts continue.'
           : 'During the pause, scheduled runs are skipped and queued runs stay queued. Running attempts continue, and manual and enqueued runs still start.'}
       </p>
+      {policy === 'run' && (
+        <label className="check">
+          <input type="checkbox" checked={shouldHold} onChange={({ target }) => setShouldHold(target.checked)} />
+          <span>
+            Hold manual and enqueued runs too. Saves <code>on_pause: hold</code>, which also applies to later pauses.
+          </span>
+        </label>
+      )}
       <label>
         Until
         <input

@@ -89,8 +89,8 @@ function Editor({ page, first, name }: EditorProps) {
         onSuccess: (result) => {
           if (result.type === 'changed') return setStored(result.stored);
           job.drop();
-          const { body, warning } = result;
-          showToast(warning === null ? `${body.name} was saved.` : `Saved. ${warning}`);
+          const { body } = result;
+          showToast(`${body.name} was saved.`);
           navigate(`/jobs/${encodeSegment(body.name)}`);
         },
       },

@@ -15,7 +15,7 @@ import { Card, PageHeader } from '../components/card.tsx';
 import { Shape } from '../components/status-icon.tsx';
 import { definitionOf, writeDraft } from '../format/job-document.ts';
 import { statusOfRun } from '../format/status.ts';
-import { capitalize, count, endOfPause, pairsOf, skippedTimes } from '../format/text.ts';
+import { count, endOfPause, pairsOf, skippedTimes, triggersText } from '../format/text.ts';
 import { duration, formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
 import { BackfillsCard } from '../jobs/backfills-card.tsx';
 import { DeliveriesCard } from '../jobs/deliveries-card.tsx';
@@ -121,10 +121,10 @@ function ScheduleSummary({ job, preview, delayed }: ScheduleSummaryProps) {
   const own =
     next === undefined || isSameOffset(first, zone, preview.zone) ? '' : ` (${formatTime(first, zone)} ${zone})`;
   // Some cron expressions have descriptions that are too long to show.
-  const meaning = preview.meaning.length > MEANING_MAX ? `Schedule: ${preview.schedule}` : capitalize(preview.meaning);
+  const meaning = preview.meaning.length > MEANING_MAX ? `Schedule: ${preview.schedule}` : preview.meaning;
   return (
     <p>
-      {meaning}, {preview.zone}.{' '}
+      {triggersText(`${meaning}, ${preview.zone}`, job)}.{' '}
       {job.quarantine !== undefined ? null : job.disabled ? (
         <b>This job is disabled.</b>
       ) : isPaused(job) && job.paused !== null ? (

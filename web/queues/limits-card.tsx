@@ -1,5 +1,7 @@
 /** Shows and edits what limits a queue: its own fields, and the shared limits that it uses. */
+
 import { type ReactNode, useState } from 'react';
+import { Link } from 'wouter';
 import type { Limit } from '../../src/api/cluster/schemas.ts';
 import type { Job } from '../../src/api/job-schemas.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
@@ -14,10 +16,12 @@ import { defaultTextOf } from '../editor/form-fields.ts';
 import { JobField } from '../editor/job-field.tsx';
 import { labelOf } from '../editor/sections.ts';
 import { type Document, definitionOf, isSame, patchOf, withValue } from '../format/job-document.ts';
+import { count } from '../format/text.ts';
 import { figure } from './queue-text.ts';
 
 const OWN_LIMITS = DOCUMENT_FIELDS.filter(({ json }) => ['max_backlog', 'key_concurrency', 'key_rate'].includes(json));
-const EDITED = [...OWN_LIMITS.map(({ json }) => json), 'limits'];
+/** The units that a run takes of a shared limit are easily mistaken for the limit, so only the job editor has them. */
+const EDITED = OWN_LIMITS.map(({ json }) => json);
 
 export function LimitsCard({ job }: { readonly job: Job }): ReactNode {
   const { may, isLimited } = usePermissions();
@@ -26,13 +30,51 @@ export function LimitsCard({ job }: { readonly job: Job }): ReactNode {
   const all = useApi<readonly Limit[]>(names.length === 0 ? null : '/v1/limits', QUEUE_POLL_MS).data?.body;
   const stated = definitionOf(job);
   const close = (): void => setDialog(undefined);
-  const edit = (label: string, what: 'own' | Limit): ReactNode => (
-    <button type="button" className="small" aria-label={label} onClick={() => setDialog(what)}>
-      Edit
+  const button = (text: string, what: 'own' | Limit): ReactNode => (
+    <button
+      type="button"
+      className="small"
+      aria-label={what === 'own' ? 'Edit backlog and key limits' : `${text} ${what.name}`}
+      onClick={() => setDialog(what)}
+    >
+      {text} …
     </button>
   );
   return (
-    <Card title="Limits" note={may('put') ? edit('Edit limits', 'own') : undefined}>
+    <Card title="Limits">
+      {names.map((name) => {
+        const limit = all?.find((one) => one.name === name);
+        const needed = job.limits?.[name] ?? 1;
+        return (
+          <div key={name} className="shared-limit">
+            <div>
+              <b>{name}</b>
+              <p className="soft">{limit === undefined ? all && 'This limit does not exist.' : usageOf(limit)}</p>
+              {limit !== undefined && needed > limit.units && (
+                <p className="fault">No run can start: each needs {count(needed, 'unit')}.</p>
+              )}
+              {limit !== undefined && needed > 1 && needed <= limit.units && (
+                <p className="soft">Each run takes {figure(needed)} units.</p>
+              )}
+            </div>
+            {all !== undefined &&
+              may('limit-set') &&
+              !isLimited &&
+              button('Change limit', limit ?? { name, units: needed, used: 0 })}
+          </div>
+        );
+      })}
+      {names.length === 0 && <p className="soft">No shared limit caps this queue’s total concurrency or rate.</p>}
+      {may('put') && (
+        <p className="soft source">
+          To choose shared limits, or the units per run,{' '}
+          <Link href={`/jobs/${encodeSegment(job.name)}/edit`}>open the job editor</Link>.
+        </p>
+      )}
+      <div className="shared-limit own-limits">
+        <b>Backlog and keys</b>
+        {may('put') && button('Edit', 'own')}
+      </div>
       <table className="facts limits">
         <tbody>
           {OWN_LIMITS.map((field) => (
@@ -45,23 +87,6 @@ export function LimitsCard({ job }: { readonly job: Job }): ReactNode {
           ))}
         </tbody>
       </table>
-      <h3>Shared limits</h3>
-      {names.length === 0 && <p className="soft">None. A shared limit caps concurrency and rate across jobs.</p>}
-      {names.map((name) => {
-        const limit = all?.find((one) => one.name === name);
-        return (
-          <div key={name} className="shared-limit">
-            <div>
-              <b>{name}</b>
-              <p className="soft">{limit === undefined ? all && 'This limit does not exist.' : usageOf(limit)}</p>
-            </div>
-            {all !== undefined &&
-              may('limit-set') &&
-              !isLimited &&
-              edit(`Edit the shared limit ${name}`, limit ?? { name, units: 1, used: 0 })}
-          </div>
-        );
-      })}
       {dialog === 'own' && <OwnLimitsDialog name={job.name} stated={stated} onClose={close} />}
       {typeof dialog === 'object' && <SharedLimitDialog limit={dialog} onClose={close} />}
     </Card>
@@ -103,7 +128,7 @@ function OwnLimitsDialog(props: {
   };
   return (
     <Dialog
-      title={`Limits of ${name}`}
+      title={`Backlog and key limits of ${name}`}
       yes="Save"
       isReady={changed.length > 0 && !writes.isDisabled}
       onYes={save}

@@ -84,9 +84,10 @@ export function QueueActions({ queue, job }: { readonly queue: Queue; readonly j
         <PauseDialog
           what={name}
           zone={job.zone}
-          isHolding={job.on_pause === 'hold'}
+          isQueue={job.schedule === '@manually'}
+          policy={job.on_pause ?? 'run'}
           onNo={close}
-          onPause={(fields) => perform(pauseJob(fields))}
+          onPause={(pause, shouldHold) => perform(pauseJob(pause, shouldHold))}
         />
       )}
       {dialog === 'purge' && <PurgeDialog queue={queue} onPurge={purge} onNo={close} />}

@@ -7,7 +7,6 @@ import { ErrorMessage } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { showToast } from '../components/toast.ts';
 import { parseExactly } from '../format/exact-json.ts';
-import { capitalize } from '../format/text.ts';
 import { useDebounced } from '../format/time.ts';
 
 interface ScheduleDialogProps {
@@ -30,8 +29,8 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
   const save = (): void => {
     const body = { schedules: [{ ...stored, key, schedule, timezone: timezone.trim(), ...payload }] };
     writes.mutate([{ method: 'PUT', path, body }], {
-      onSuccess: ([reply]) => {
-        showToast(`The schedule ${key} was saved.${reply?.warning ? ` ${capitalize(reply.warning)}.` : ''}`);
+      onSuccess: () => {
+        showToast(`The schedule ${key} was saved.`);
         onClose();
       },
     });

@@ -93,7 +93,7 @@ test('a graph of 60 jobs fits a phone, and zooms by keyboard', async () => {
     );
   await tab.locator('.chain li').filter({ hasText: 'step-59' }).waitFor();
 
-  await tab.getByRole('button', { name: 'Fit' }).click();
+  await tab.getByRole('button', { name: 'Fit' }).waitFor();
   assert.equal(await fits(), true);
   await tab.locator('.chain').press('+');
   assert.equal(await fits(), false);

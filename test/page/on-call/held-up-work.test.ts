@@ -43,7 +43,7 @@ test('the web UI shows why a queue has a backlog, and can raise the limit that c
     .click();
   await tab.getByText(/The oldest run is waiting .*rate.* crm-api/).waitFor();
 
-  await tab.getByRole('button', { name: 'Edit the shared limit crm-api' }).click();
+  await tab.getByRole('button', { name: 'Change limit crm-api' }).click();
   await tab.locator('dialog').getByRole('textbox', { name: /^Rate/ }).fill('600/minute');
   await tab.getByRole('button', { name: 'Save' }).click();
 

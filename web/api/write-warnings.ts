@@ -1,0 +1,40 @@
+/** The server's warnings about writes. The HTTP client records them, so that no form can drop one. */
+import { useSyncExternalStore } from 'react';
+
+interface WriteWarning {
+  /** The request's path, without its query. */
+  readonly route: string;
+  readonly text: string;
+}
+
+/** Beyond this, the oldest warning is dropped. */
+const WARNINGS_MAX = 100;
+let warnings: readonly WriteWarning[] = [];
+const listeners = new Set<() => void>();
+
+/** Replaces the warning about the previous write to this route, so that a correction clears it. */
+export function recordWarning(path: string, warning: string | null): void {
+  const [route = ''] = path.split('?');
+  const others = warnings.filter((earlier) => earlier.route !== route);
+  const name = /^\/v1\/(?:jobs|queues|limits|secrets|tokens|calendars)\/([^/]+)/.exec(route)?.[1];
+  const subject = name === undefined ? '' : `${decodeURIComponent(name)}: `;
+  publish(warning === null ? others : [{ route, text: subject + warning }, ...others].slice(0, WARNINGS_MAX));
+}
+
+export function dismissWarnings(): void {
+  publish([]);
+}
+
+export function useWriteWarnings(): readonly WriteWarning[] {
+  return useSyncExternalStore(subscribe, () => warnings);
+}
+
+function publish(next: readonly WriteWarning[]): void {
+  warnings = next;
+  for (const listener of listeners) listener();
+}
+
+function subscribe(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
