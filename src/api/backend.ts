@@ -27,8 +27,8 @@ import type { queueScheduleReads } from './queue-schedules/reads.ts';
 import type { queueReads } from './queues/reads.ts';
 import type { executionReads } from './runs/execution-reads.ts';
 import type { runReads } from './runs/reads.ts';
-import type { searchReads } from './search/reads.ts';
 import type { secretReads } from './secrets/reads.ts';
+import type { selectionReads } from './selection/reads.ts';
 import type { ChangeListener } from './state/change-feed.ts';
 import type { WorkflowReads } from './workflows/reads.ts';
 
@@ -61,7 +61,7 @@ export interface Backend {
   readonly failures: ReturnType<typeof failureReads>;
   readonly queues: ReturnType<typeof queueReads>;
   readonly queueSchedules: ReturnType<typeof queueScheduleReads>;
-  readonly search: ReturnType<typeof searchReads>;
+  readonly selection: ReturnType<typeof selectionReads>;
   readonly audit: ReturnType<typeof auditReads>;
   readonly notifications: ReturnType<typeof notificationReads>;
   readonly tokens: ReturnType<typeof tokenReads>;

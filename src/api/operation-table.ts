@@ -26,6 +26,7 @@ import { REPAIR_OPERATIONS } from './repairs/definitions.ts';
 import { RUN_OPERATIONS } from './runs/definitions.ts';
 import { SEARCH_OPERATIONS } from './search/definitions.ts';
 import { SECRET_OPERATIONS } from './secrets/definitions.ts';
+import { SELECTION_OPERATIONS } from './selection/definitions.ts';
 import { SIGN_IN_OPERATIONS } from './sign-in/definitions.ts';
 import { RANGE_OPERATIONS } from './streams/definitions.ts';
 import { WORKER_OPERATIONS } from './workers/definitions.ts';
@@ -35,6 +36,7 @@ export const OPERATIONS = {
   ...JOB_OPERATIONS,
   ...RUN_OPERATIONS,
   ...SEARCH_OPERATIONS,
+  ...SELECTION_OPERATIONS,
   ...CLUSTER_OPERATIONS,
   ...DOCTOR_OPERATIONS,
   ...DISK_OPERATIONS,

@@ -30,9 +30,8 @@ import { queueReads } from './queues/reads.ts';
 import { executionReads, type OutputSources } from './runs/execution-reads.ts';
 import { runReads } from './runs/reads.ts';
 import { WaitingRuns } from './runs/waiting-runs.ts';
-import { searchReads } from './search/reads.ts';
-import { RunSearch } from './search/search-runs.ts';
 import { secretReads } from './secrets/reads.ts';
+import { selectionReads } from './selection/reads.ts';
 import { readJob } from './state/await-stored.ts';
 import type { ChangeFeed, ChangeListener, JobNames } from './state/change-feed.ts';
 import { Freshness } from './state/freshness.ts';
@@ -99,7 +98,7 @@ export function serverBackend(options: ServerBackendOptions) {
     failures: failureReads(state),
     queues: queueReads(state, queues),
     queueSchedules: queueScheduleReads(state, schedules),
-    search: searchReads(state, new RunSearch({ reader, clock, readOutput })),
+    selection: selectionReads(state, { reader, clock, readOutput }),
     audit: auditReads(state),
     notifications: notificationReads(state),
     tokens: tokenReads(state),

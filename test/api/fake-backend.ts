@@ -317,7 +317,7 @@ export class FakeBackend implements Backend {
 
   readonly queueSchedules: Backend['queueSchedules'] = { of: async () => undefined };
 
-  readonly search: Backend['search'] = { runs: async () => undefined };
+  readonly selection: Backend['selection'] = { scan: async () => undefined };
 
   readonly audit: Backend['audit'] = {
     list: async () => ({

@@ -27,6 +27,15 @@ export function redactPayload(rights: Pick<CallerPermissions, 'role'> | undefine
   return maySeeSecrets(rights) ? json : writeJson(redactRaw('payload', new RawJson(json)));
 }
 
+/** Redacts a part of a response, such as a run's result. */
+export function redactValue(rights: Pick<CallerPermissions, 'role'> | undefined, value: JsonOut): JsonOut {
+  return maySeeSecrets(rights) ? value : redactIn(value);
+}
+
+export function redactHeader(rights: Pick<CallerPermissions, 'role'> | undefined, name: string, value: string): string {
+  return maySeeSecrets(rights) ? value : String(withoutPlainSecrets(`headers.${name}`, value));
+}
+
 function maySeeSecrets(rights: Pick<CallerPermissions, 'role'> | undefined): boolean {
   return rights === undefined || isAtLeast(rights.role, 'operator');
 }

@@ -143,10 +143,10 @@ export function scopedBackend(
       get: scopedRead(unscoped.queues.get),
     },
     queueSchedules: { of: scopedRead(unscoped.queueSchedules.of) },
-    search: {
-      async runs(query) {
-        if (query.job !== null) await job(query.job);
-        return unscoped.search.runs({ ...query, ...own });
+    selection: {
+      async scan(query) {
+        if (query.selector.job !== undefined) await job(query.selector.job);
+        return unscoped.selection.scan({ ...query, ...own });
       },
     },
     audit: {

@@ -11,7 +11,7 @@ import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
 import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { hasEnded, stateOf } from '../../scheduler/state/model/run-row.ts';
+import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -194,7 +194,10 @@ interface ReadRun {
 export function readListedRun(reader: DiskReader, run: string): ReadRun | undefined {
   const [uid, key] = partsOfRun(run);
   const row = reader.get(keys.run(uid, key));
-  if (row === undefined || reader.get(keys.status(uid)) === undefined) return undefined;
+  return row && reader.get(keys.status(uid)) && listedRunOf(reader, row);
+}
+
+export function listedRunOf(reader: DiskReader, row: RunRow): ReadRun {
   const executions = executionsOf(reader, row);
   const starts = executions.map(({ startedMs, assignedMs }) => startedMs ?? assignedMs);
   const startedMs = starts.length === 0 ? null : Math.min(...starts);

@@ -7,7 +7,6 @@ import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
-import { redactPayload } from '../access/redact.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { quotedName, unknownJob } from '../problem.ts';
@@ -23,15 +22,9 @@ import {
   warningHeader,
   whileWaiting,
 } from '../request.ts';
-import {
-  writeExecution,
-  writeInstantOrNull,
-  writeListedRun,
-  writeOverrides,
-  writeRun,
-  writeRunOptions,
-} from '../view-json.ts';
+import { writeExecution, writeInstantOrNull, writeOverrides, writeRun, writeRunOptions } from '../view-json.ts';
 import type { RunFilter } from './list-runs.ts';
+import { writeListedRuns } from './listed-json.ts';
 import { runAsSupplied } from './payload-policy.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
 import type { RunCursor } from './run-cursor.ts';
@@ -85,13 +78,7 @@ async function listAllRuns(context: ApiContext, request: ApiRequest): Promise<Ap
       ? [`the list ends after ${pluralize(page.items.length, 'job')}: more jobs may have matching runs`]
       : [];
   const headers = { ...indexHeader(page.index), ...warningHeader(warnings) };
-  const words = new RunExplainer(context);
-  const redact = (payload: string): string => redactPayload(request.rights, payload);
-  const items = await Promise.all(
-    page.items.map(async (item) =>
-      writeListedRun({ ...item, run: runAsSupplied(context, item.run) }, await words.fields(item), redact),
-    ),
-  );
+  const items = await writeListedRuns(context, request, page.items);
   return { status: 200, headers, body: { items, next } };
 }
 

@@ -1,47 +1,40 @@
-import { textMatcher } from '../../base/text/text-matcher.ts';
-import type { RunView } from '../../scheduler/state/model/views.ts';
-import { redactPayload } from '../access/redact.ts';
-import { unknownJob } from '../problem.ts';
+/** A search is a scan by selector that also shows where the text matched. Its period includes every overlapping run. */
+
+import { runView } from '../../scheduler/state/model/reader.ts';
+import { stateOf } from '../../scheduler/state/model/run-row.ts';
+import type { JsonOut } from '../json.ts';
 import { invalidField, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, jobWallClock } from '../request.ts';
-import { endingLine } from '../runs/output-text.ts';
-import { runAsSupplied } from '../runs/payload-policy.ts';
-import { shownPayload, writeRun } from '../view-json.ts';
-import { SEARCH_OPERATIONS, writeSearchCursor } from './definitions.ts';
+import { writeScanCursor } from '../selection/cursor.ts';
+import { readSelector, STEP_MS, scanRuns } from '../selection/scan.ts';
+import { visibilityFor } from '../selection/visibility.ts';
+import { writeRun } from '../view-json.ts';
+import { SEARCH_OPERATIONS } from './definitions.ts';
 
 export const SEARCH_HANDLERS = { 'run-search': searchRuns };
 
 const HITS_DEFAULT = 100;
 
-async function searchRuns(context: ApiContext, { query, rights }: ApiRequest): Promise<ApiResponse> {
-  const fields = readFields(SEARCH_OPERATIONS['run-search'].query, query);
-  const { text, job = null, state: states = null, limit = HITS_DEFAULT, cursor = null } = fields;
+async function searchRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const fields = readFields(SEARCH_OPERATIONS['run-search'].query, request.query);
+  const { text, job, state: states, limit = HITS_DEFAULT, cursor = null } = fields;
   if (text === undefined) throw invalidField('text', '', 'the text to find', 'is required');
   const clock = await jobWallClock(context, job);
-  const [sinceMs, untilMs] = [fields.since?.(clock) ?? 0, fields.until?.(clock) ?? Number.POSITIVE_INFINITY];
-  if (sinceMs > untilMs) throw invalidField('since', query['since'], "a time before 'until'", "is later than 'until'");
-  // Redact before matching, or a caller could guess a secret letter by letter.
-  const payloadOf = (run: RunView): string | undefined => {
-    const { change } = runAsSupplied(context, run);
-    const payload = change && shownPayload(change);
-    return payload && redactPayload(rights, payload);
-  };
-  const page = await context.backend.search.runs({
-    match: textMatcher(text),
-    payloadOf,
-    // Responses show an error in both forms, which differ for a timeout.
-    errorOf: ({ state, reason }) => endingLine({ outcome: state, reason }) + reason,
-    job,
-    states,
-    sinceMs,
-    untilMs,
-    limit,
+  const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY, ...selector } = readSelector(request.query, clock);
+  const items: JsonOut[] = [];
+  const page = await scanRuns(context, {
+    selector,
+    visible: visibilityFor(context, request),
     cursor,
+    nowMs: clock.nowMs,
+    timeoutMs: STEP_MS,
+    where: (row) =>
+      row.createdMs <= untilMs && (row.finishedMs ?? sinceMs) >= sinceMs && states?.includes(stateOf(row)) !== false,
+    visit: ({ row, hit }) => items.push({ run: writeRun(runView(row)), ...hit }) < limit,
   });
-  if (page === undefined) throw unknownJob(job ?? '');
   const body = {
-    items: page.hits.map((hit) => ({ ...hit, run: writeRun(hit.run) })),
-    next: page.next && writeSearchCursor(page.next),
+    items,
+    next: page.next && writeScanCursor({ ...page.next, start: undefined }),
     scanned: page.scanned,
     total: page.total,
     skipped_payloads: page.skippedPayloads,

@@ -13,8 +13,11 @@ const EXCERPT = object(
 const SEARCH_HIT = object(
   {
     run: RUN,
-    field: word(['key', 'concurrency_key', 'payload', 'error', 'output'], 'the first field that matched'),
-    attempt: optional(integer('for `error` and `output`: the number of the attempt')),
+    field: word(
+      ['key', 'concurrency_key', 'payload', 'error', 'output', 'schedule_key', 'header', 'result'],
+      'the first field that matched',
+    ),
+    attempt: optional(integer('for `error`, `result` and `output`: the number of the attempt')),
     excerpt: EXCERPT,
   },
   'SearchHit',

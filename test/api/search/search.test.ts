@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SearchPage } from '../../../src/api/search/schemas.ts';
-import { RunSearch, SCANS_MAX, type SearchCursor, type SearchQuery } from '../../../src/api/search/search-runs.ts';
+import type { ScanCursor } from '../../../src/api/selection/cursor.ts';
+import { CONCURRENT_MAX, selectionReads } from '../../../src/api/selection/reads.ts';
+import type { TextHit } from '../../../src/api/selection/text-search.ts';
+import type { StoredState } from '../../../src/api/state/stored-state.ts';
 import { textMatcher } from '../../../src/base/text/text-matcher.ts';
 import { joinPages } from '../../../src/jobs/runs/search-progress.ts';
 import { Machine, makeFinish } from '../../scheduler/machine.ts';
@@ -122,7 +125,7 @@ test('a search with blank text, an invalid cursor, a reversed period or an unkno
 function unreachableOutputs() {
   const machine = new Machine();
   for (const node of 'abcdef') machine.node(node);
-  const job = { name: 'job', uid: machine.put({ targets: 'all' }, true) };
+  machine.put({ name: 'job', targets: 'all' }, true);
   const finishes = machine.events
     .flatMap((event) => (event.type === 'assigned' ? event.execution : []))
     .map((id, index) =>
@@ -133,18 +136,24 @@ function unreachableOutputs() {
   const readOutput = async (_execution: string, forMs: number): Promise<undefined> => {
     clock.nowMs += forMs;
   };
-  const search = new RunSearch({ reader: diskOf(machine), clock, readOutput });
-  const query: Omit<SearchQuery, 'cursor'> = {
-    match: textMatcher('status 505'),
-    payloadOf: () => undefined,
-    errorOf: ({ reason }) => reason,
-    job: 'job',
-    states: null,
-    sinceMs: 0,
-    untilMs: machine.nowMs,
-    limit: 10,
+  const { scan } = selectionReads({ stored: async () => 0 } as StoredState, {
+    reader: diskOf(machine),
+    clock,
+    readOutput,
+  });
+  return async (cursor: ScanCursor | null) => {
+    const hits: TextHit[] = [];
+    const progress = await scan({
+      selector: { job: 'job', text: 'status 505' },
+      visible: { payload: () => undefined, header: () => '', result: () => '' },
+      cursor,
+      nowMs: machine.nowMs,
+      timeoutMs: 250,
+      visit: ({ hit }) => hits.push(hit as TextHit) < 10,
+    });
+    assert.ok(progress !== undefined);
+    return { ...progress, hits };
   };
-  return (cursor: SearchCursor | null) => search.ofJob(job, { ...query, cursor });
 }
 
 test('a search gives up on unreachable output, counts it as partial, and resumes within the same run on the next page', async () => {
@@ -165,7 +174,7 @@ test('a search gives up on unreachable output, counts it as partial, and resumes
 
 test('a server at its limit of concurrent searches rejects a new search until a running search finishes', async () => {
   const pageFrom = unreachableOutputs();
-  const running = Array.from({ length: SCANS_MAX }, () => pageFrom(null));
+  const running = Array.from({ length: CONCURRENT_MAX.searches }, () => pageFrom(null));
 
   await assert.rejects(pageFrom(null), { code: 'overloaded' });
 

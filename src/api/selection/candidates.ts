@@ -1,0 +1,98 @@
+/**
+ * Uses a job's counters and indexes to avoid reading all its runs. An index only supplies candidates: the scan still
+ * visits them by row key and tests each, so its result does not depend on which way a step was read.
+ */
+
+import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
+import type { RunPhase } from '../../jobs/run.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { type RunCounts, runCounts } from '../../scheduler/state/model/run-counts.ts';
+import { parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
+import { idsIn, partsOfTimer, SECTION } from '../../scheduler/state/model/run-index.ts';
+import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
+import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { hashesOf, runsWithKey } from '../runs/delayed-runs.ts';
+import type { DiskReader } from '../state/disk-reader.ts';
+import { ALL_FAILURES, failureRows } from '../state/failure-rows.ts';
+import { ACTIVE_PHASES, FINISHED_PHASES, type RunSelector } from './selector.ts';
+
+type ActivePhase = keyof RunCounts;
+
+/** Each step reads and sorts the candidates again, so more than this are found by a range scan. */
+const CANDIDATES_MAX = 12_000;
+/** Reading a row by its key costs about as much as this many rows of a range. */
+const LOOKUP_COST = 3;
+
+const SECTIONS: Readonly<Record<ActivePhase, readonly string[]>> = {
+  delayed: [],
+  waiting: [SECTION.behind, SECTION.pending, SECTION.lanes],
+  running: [SECTION.running],
+  retrying: [SECTION.started, SECTION.pending],
+};
+
+interface ScanPlan {
+  readonly active: readonly ActivePhase[];
+  readonly hasFinished: boolean;
+  readonly isIndexed: boolean;
+  /** An estimate: the counters do not say how many kept failures are also in the job's history. */
+  readonly rows: number;
+}
+
+export function planScan(status: StatusRow, { phases, key }: RunSelector): ScanPlan {
+  const isWanted = (phase: RunPhase): boolean => phases?.includes(phase) !== false;
+  const [active, hasFinished] = [ACTIVE_PHASES.filter(isWanted) as ActivePhase[], FINISHED_PHASES.some(isWanted)];
+  const counts = runCounts(status);
+  const listed = status.finishedNext - status.finishedFirst + status.failedNext - status.failedFirst;
+  const finished = Math.max(listed, status.failedRuns);
+  const all = status.openRuns + status.delayedRuns + finished;
+  const inPhases = active.reduce((sum, phase) => sum + counts[phase], 0);
+  const wanted = (key === undefined ? inPhases : Math.min(inPhases, 1)) + (hasFinished ? finished : 0);
+  const isIndexed = wanted <= CANDIDATES_MAX && wanted * LOOKUP_COST < all;
+  return { active, hasFinished, isIndexed, rows: isIndexed ? wanted : all };
+}
+
+/** Returns the sorted keys (`<cause><key>`) of all runs that may match, or undefined if a range scan is needed. */
+export async function candidatesOf(
+  reader: DiskReader,
+  uid: string,
+  status: StatusRow,
+  selector: RunSelector,
+): Promise<string[] | undefined> {
+  const { active, hasFinished, isIndexed } = planScan(status, selector);
+  if (!isIndexed) return undefined;
+  const found = new Set<string>();
+  const appliedIndex = (): number | undefined => reader.get(keys.meta)?.appliedIndex;
+  if (active.length > 0) {
+    const before = appliedIndex();
+    let entries = 0;
+    for (const id of activeIds(reader, uid, active, selector.key)) {
+      if (++entries > CANDIDATES_MAX) return undefined;
+      if (parseRunId(id) !== undefined) found.add(partsOfRun(id)[1]);
+    }
+    // Another thread writes the state, and may have moved a run into a section that was already read.
+    if (appliedIndex() !== before) return undefined;
+  }
+  if (hasFinished) await addFinished(reader, uid, found);
+  return [...found].sort();
+}
+
+/** Also yields the IDs of timers that belong to no run. */
+function* activeIds(reader: DiskReader, uid: string, phases: readonly ActivePhase[], key?: string): Iterable<string> {
+  if (key !== undefined) yield* runsWithKey(reader, uid, hashesOf(key)).map(({ id }) => id);
+  // A running run that is being replaced has passed its key on.
+  const listed = key === undefined ? phases : phases.filter((phase) => phase === 'running');
+  if (listed.includes('delayed')) for (const entry of entriesOf(reader, keys.timers(uid))) yield partsOfTimer(entry)[0];
+  for (const prefix of new Set(listed.flatMap((phase) => SECTIONS[phase])))
+    for (const { run } of idsIn(reader, uid, { prefix })) yield run;
+}
+
+/** Reads the lists in the order in which a run passes through them, so that none is overlooked. */
+async function addFinished(reader: DiskReader, uid: string, found: Set<string>): Promise<void> {
+  for (const entry of entriesOf(reader, keys.history(uid))) found.add(parseHistoryEntry(entry).run);
+  const status = reader.get(keys.status(uid)) ?? NEW_STATUS;
+  for (let number = status.failedFirst; number < status.failedNext; number += 1) {
+    const row = reader.get(keys.failed(uid, number));
+    if (row !== undefined) found.add(row.run);
+  }
+  for await (const { row } of failureRows(reader, uid, status, ALL_FAILURES, false)) found.add(row.run);
+}

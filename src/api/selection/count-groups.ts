@@ -1,0 +1,84 @@
+/** Groups the matching runs of one step by a field. */
+
+import { cacheLast } from '../../base/cache-last.ts';
+import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
+import { errorGroupOf, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
+import type { CountBy } from './definitions.ts';
+import { attemptsOf, errorGroupIdOf, headerOf, isFailedAttempt, keyOf, timeOf } from './run-fields.ts';
+import type { Selection } from './scan.ts';
+import type { Match } from './scan-step.ts';
+import type { CountGroup } from './schemas.ts';
+
+type Group = { -readonly [Field in keyof CountGroup]: CountGroup[Field] };
+
+/** A step ends at this size rather than drop groups, so that sums are exact and the response fits a NATS message. */
+const BYTES_MAX = 400_000;
+const MINUTE_MS = 60_000;
+
+export class CountGroups {
+  readonly #field: CountBy['field'];
+  readonly #valueOf: (match: Match) => string | undefined;
+  readonly #groups = new Map<string | null, Group>();
+  #bytes = 0;
+
+  constructor({ field, name }: CountBy, { visible, zone }: Selection) {
+    const writeMinute = cacheLast((minute: number) => writeInstantIn(minute * MINUTE_MS, zone));
+    const localTime = ({ row }: Match): string => writeMinute(Math.floor(timeOf(row) / MINUTE_MS));
+    const readers: Record<CountBy['field'], (match: Match) => string | undefined> = {
+      job: ({ job }) => job.name,
+      label: ({ job: { metadata } }) =>
+        metadata !== null && Object.hasOwn(metadata, name) ? metadata[name] : undefined,
+      phase: ({ row }) => row.phase,
+      hour: (match) => localTime(match).replace(/:\d\d/, ':00'),
+      day: (match) => localTime(match).slice(0, 10),
+      key: ({ row }) => keyOf(row),
+      concurrency_key: ({ row }) => row.line,
+      schedule_key: ({ row }) => row.schedule,
+      header: ({ row }) => headerOf(row, name, visible),
+      batch: ({ row }) => row.batch,
+      node: ({ row }) => row.attempt?.nodeName,
+      group: ({ reader, row }) => errorGroupIdOf(reader, row),
+    };
+    this.#field = field;
+    this.#valueOf = readers[field];
+  }
+
+  /** Returns whether there is room for more. */
+  add(match: Match): boolean {
+    const attempts = attemptsOf(match.reader, match.row);
+    if (this.#field === 'node' && attempts.length > 1)
+      for (const [name, own] of byNode(attempts)) this.#count(name, match, own);
+    else this.#count(this.#valueOf(match) || null, match, attempts);
+    return this.#bytes < BYTES_MAX;
+  }
+
+  largestFirst(): readonly CountGroup[] {
+    return [...this.#groups.values()].sort((left, right) => right.count - left.count);
+  }
+
+  #count(value: string | null, match: Match, attempts: readonly ExecutionRow[]): void {
+    let group = this.#groups.get(value);
+    if (group === undefined) {
+      const description = value && this.#describe(value, match, attempts.at(-1));
+      group = { value, count: 0, failed_attempts: 0, ...(description ? { description } : {}) };
+      this.#groups.set(value, group);
+      this.#bytes += Buffer.byteLength(JSON.stringify(group));
+    }
+    group.count += 1;
+    group.failed_attempts += attempts.filter(isFailedAttempt).length;
+  }
+
+  #describe(value: string, { reader, job, row }: Match, attempt: ExecutionRow | undefined): string | undefined {
+    if (this.#field === 'node') return attempt && reader.get(keys.node(attempt.node))?.version;
+    if (this.#field !== 'group') return undefined;
+    return groupsOf(reader, job.uid).find(({ id }) => id === value)?.error ?? errorGroupOf(reader, row).pattern;
+  }
+}
+
+function byNode(attempts: readonly ExecutionRow[]): ReadonlyMap<string, readonly ExecutionRow[]> {
+  const nodes = new Map(attempts.map(({ nodeName }): [string, ExecutionRow[]] => [nodeName, []]));
+  for (const attempt of attempts) nodes.get(attempt.nodeName)?.push(attempt);
+  return nodes;
+}

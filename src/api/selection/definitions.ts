@@ -1,0 +1,53 @@
+import { levelOf } from '../../base/features.ts';
+import { type OperationDefinition, param } from '../operation-definition.ts';
+import { numberUpTo, type QueryParser, shortWait } from '../query-parsers.ts';
+import { scanCursor } from './cursor.ts';
+import { COUNT_FIELDS, COUNTED_RUNS, FOUND_RUNS } from './schemas.ts';
+import { SELECTOR_PARAMS } from './selector.ts';
+
+export interface CountBy {
+  readonly field: (typeof COUNT_FIELDS)[number] | 'label' | 'header';
+  /** The name of the label or header. */
+  readonly name: string;
+}
+
+const countBy: QueryParser<CountBy> = {
+  allowed: `${COUNT_FIELDS.join(', ')}, label:NAME or header:NAME`,
+  read(text) {
+    const [, kind, name = ''] = /^(label|header):(.+)$/s.exec(text) ?? [];
+    if (kind === 'label') return { field: kind, name };
+    if (kind === 'header') return { field: kind, name: name.toLowerCase() };
+    const field = COUNT_FIELDS.find((known) => known === text);
+    return field && { field, name };
+  },
+};
+
+/** The query fields of every operation that scans by selector. */
+export const SCAN_PARAMS = {
+  ...SELECTOR_PARAMS,
+  timeout: param(shortWait, 'how long to scan before responding with `next`, at most 50s; default: `250ms`'),
+  cursor: param(scanCursor, 'the `next` of the previous response'),
+};
+
+export const SELECTION_OPERATIONS = {
+  'run-find': {
+    does: 'lists the runs that match a selector, job by job, newest first within each cause. Follow `next` until it is null',
+    role: 'viewer',
+    http: ['GET /v1/runs/find'],
+    nats: 'run.find',
+    query: { ...SCAN_PARAMS, limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100') },
+    answer: FOUND_RUNS,
+    level: levelOf('run-search'),
+    isRead: true,
+  },
+  'run-count': {
+    does: 'counts the runs that match a selector, optionally by a field. Follow `next` until it is null, and add up the responses',
+    role: 'viewer',
+    http: ['GET /v1/runs/count'],
+    nats: 'run.count',
+    query: { ...SCAN_PARAMS, by: param(countBy, `the field to group by: ${countBy.allowed}`) },
+    answer: COUNTED_RUNS,
+    level: levelOf('run-search'),
+    isRead: true,
+  },
+} as const satisfies Record<string, OperationDefinition>;

@@ -1,0 +1,51 @@
+/** Handlers that list and count runs by selector. */
+
+import type { ListedRun } from '../../scheduler/state/model/views.ts';
+import { readFields } from '../query.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader } from '../request.ts';
+import { listedRunOf } from '../runs/list-runs.ts';
+import { writeListedRuns } from '../runs/listed-json.ts';
+import { CountGroups } from './count-groups.ts';
+import { SELECTION_OPERATIONS } from './definitions.ts';
+import { readSelection, scanRuns, writeProgress } from './scan.ts';
+import type { Match } from './scan-step.ts';
+
+export const SELECTION_HANDLERS = { 'run-find': findRuns, 'run-count': countRuns };
+
+const FOUND_DEFAULT = 100;
+
+async function findRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { query: params } = SELECTION_OPERATIONS['run-find'];
+  const selection = await readSelection(context, request, params);
+  const { limit = FOUND_DEFAULT } = readFields(params, request.query);
+  const found: ListedRun[] = [];
+  const visit = (match: Match): boolean => found.push(listedMatch(match, context.clock.now())) < limit;
+  const progress = await scanRuns(context, { ...selection, visit });
+  const body = { items: await writeListedRuns(context, request, found), ...writeProgress(progress) };
+  return { status: 200, headers: indexHeader(progress.index), body };
+}
+
+/** Describes the row that matched. Reading the run again could show a phase that was not selected. */
+export function listedMatch({ reader, row }: Match, nowMs: number): ListedRun {
+  const { item } = listedRunOf(reader, row);
+  const fromMs = row.wait?.fromMs;
+  if (fromMs === undefined) return item;
+  const run = { ...item.run, waitingSinceMs: fromMs > 0 && fromMs <= nowMs ? fromMs : null };
+  return { ...item, run, ...(run.state === 'running' && { nextTryMs: fromMs }) };
+}
+
+async function countRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { query: params } = SELECTION_OPERATIONS['run-count'];
+  const selection = await readSelection(context, request, params);
+  const { by } = readFields(params, request.query);
+  const groups = by && new CountGroups(by, selection);
+  let count = 0;
+  const visit = (match: Match): boolean => {
+    count += 1;
+    return groups?.add(match) ?? true;
+  };
+  // The store reads faster forwards.
+  const progress = await scanRuns(context, { ...selection, isOldestFirst: true, visit });
+  const body = { count, groups: groups?.largestFirst() ?? [], ...writeProgress(progress) };
+  return { status: 200, headers: indexHeader(progress.index), body };
+}

@@ -1,0 +1,82 @@
+/** The values of a run that selectors compare and counts group by, so that the two always agree. */
+
+import { SNOOZED } from '../../jobs/execution.ts';
+import { partsOfRun } from '../../jobs/ids.ts';
+import { isProblem } from '../../jobs/run.ts';
+import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
+import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
+import type { FailureRow } from '../../scheduler/state/model/failure-rows.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
+import { attemptOf } from '../../scheduler/state/model/run-lookup.ts';
+import { hasEnded, type RunRow } from '../../scheduler/state/model/run-row.ts';
+import type { RowLookup } from '../../scheduler/state/model/state-row.ts';
+import type { RunSelector } from './selector.ts';
+
+/** Masks the secrets that the caller may not read. */
+export interface Visibility {
+  readonly payload: (row: RunRow) => string | undefined;
+  readonly header: (name: string, value: string) => string;
+  readonly result: (json: string) => string;
+}
+
+/** Tests all fields but the job, its labels and the text. Those that read further rows come last. */
+export function matchesRun(source: RowLookup, row: RunRow, selector: RunSelector, visible: Visibility): boolean {
+  const { phases, sinceMs, untilMs, key, concurrencyKey, scheduleKey, batch, header, node, group } = selector;
+  return (
+    (phases === undefined || phases.includes(row.phase)) &&
+    (sinceMs === undefined || timeOf(row) >= sinceMs) &&
+    (untilMs === undefined || timeOf(row) <= untilMs) &&
+    (concurrencyKey === undefined || row.line === concurrencyKey) &&
+    (scheduleKey === undefined || row.schedule === scheduleKey) &&
+    (batch === undefined || row.batch === batch) &&
+    (key === undefined || keyOf(row) === key) &&
+    (header === undefined || headerOf(row, header[0], visible) === header[1]) &&
+    (node === undefined || attemptsOf(source, row).some(({ nodeName }) => nodeName === node)) &&
+    (group === undefined || errorGroupIdOf(source, row) === group)
+  );
+}
+
+export function timeOf({ finishedMs, createdMs }: RunRow): number {
+  return finishedMs ?? createdMs;
+}
+
+export function keyOf({ key }: RunRow): string | undefined {
+  return key && unescapeKey(key);
+}
+
+/** `name` must be in lower case. */
+export function headerOf({ options }: RunRow, name: string, visible: Visibility): string | undefined {
+  const headers = options?.headers;
+  for (const own in headers) if (own.toLowerCase() === name) return visible.header(own, headers[own] as string);
+  return undefined;
+}
+
+export function attemptsOf(source: RowLookup, row: RunRow): readonly ExecutionRow[] {
+  const attempts: ExecutionRow[] = [];
+  for (let ordinal = 0; ordinal < row.targets; ordinal += 1)
+    for (let number = 1; number <= row.attempts; number += 1) {
+      const attempt = attemptOf(source, row, ordinal, number);
+      if (attempt === undefined) break;
+      attempts.push(attempt);
+    }
+  return attempts;
+}
+
+export function isFailedAttempt({ state, reason }: ExecutionRow): boolean {
+  return (state === 'failed' && reason !== SNOOZED) || state === 'timed-out' || state === 'lost';
+}
+
+/** Undefined unless the run waits to be retried or discarded. */
+export function keptFailureOf(source: RowLookup, { id, failure }: RunRow): FailureRow | undefined {
+  const row = failure === undefined ? undefined : source.get(keys.failure(partsOfRun(id)[0], failure));
+  return row?.isPurged === true ? undefined : row;
+}
+
+/** Failed and missed runs have an error group, and so do runs between attempts. */
+export function errorGroupIdOf(source: RowLookup, row: RunRow): string | undefined {
+  const isBetweenAttempts = row.phase === 'retrying' || (row.phase === 'waiting' && row.hasStarted === true);
+  if (!(hasEnded(row) ? isProblem(row.phase) : isBetweenAttempts)) return undefined;
+  // The stored group is coarser if the job has very many.
+  return keptFailureOf(source, row)?.group ?? errorGroupOf(source, row).group;
+}

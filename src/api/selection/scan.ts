@@ -1,0 +1,79 @@
+/** The handlers' side of a scan: reads the selector from a request, runs one step, and writes its progress. */
+
+import type { WallClock } from '../../jobs/schedule/time/instant.ts';
+import { rejectUnknownFilters } from '../failures/replay-runs.ts';
+import type { JsonOut } from '../json.ts';
+import type { Params } from '../operation-definition.ts';
+import { unknownJob } from '../problem.ts';
+import { invalidField, readFields, readMetadata } from '../query.ts';
+import { type ApiContext, type ApiRequest, jobWallClock, type Query } from '../request.ts';
+import type { Indexed } from '../state/stored-state.ts';
+import { writeScanCursor } from './cursor.ts';
+import { SCAN_PARAMS } from './definitions.ts';
+import type { ScanProgress, ScanQuery } from './scan-step.ts';
+import { type RunSelector, SELECTOR_FIELDS, SELECTOR_PARAMS } from './selector.ts';
+import { visibilityFor } from './visibility.ts';
+
+export type Selection = Pick<ScanQuery, 'selector' | 'visible' | 'cursor' | 'timeoutMs'> & WallClock;
+
+export const STEP_MS = 250;
+
+/** Passes the matching runs of one bounded step to `visit`, within the token's scope. */
+export async function scanRuns({ backend }: ApiContext, query: ScanQuery): Promise<ScanProgress & Indexed> {
+  const progress = await backend.selection.scan(query);
+  if (progress === undefined) throw unknownJob(query.selector.job ?? '');
+  return progress;
+}
+
+/** `params` are all fields of the operation. Refuses whatever would silently select other runs than intended. */
+export async function readSelection(context: ApiContext, request: ApiRequest, params: Params): Promise<Selection> {
+  const { query } = request;
+  rejectUnknownFilters(request, params);
+  for (const [field, value] of Object.entries(query)) {
+    const isLabel = /^metadata\[.+\]$/s.test(field);
+    if (!isLabel && field.includes('['))
+      throw invalidField(field, value, 'metadata[name]=value or header=name=value', 'is not a field');
+    if (!isLabel && !SELECTOR_FIELDS.includes(field)) continue;
+    if (value === '' || JSON.stringify(value) === '{}')
+      throw invalidField(field, '', 'a value, or omit the field', 'is empty');
+    if (Array.isArray(value)) throw invalidField(field, value, 'one value', 'is repeated');
+  }
+  const { cursor = null, timeout: timeoutMs = STEP_MS, job } = readFields(SCAN_PARAMS, query);
+  const { zone, nowMs } = await jobWallClock(context, job);
+  const clock = { zone, nowMs: cursor?.start?.nowMs ?? Math.floor(nowMs) };
+  return {
+    selector: readSelector(query, clock),
+    visible: visibilityFor(context, request),
+    cursor,
+    timeoutMs,
+    ...clock,
+  };
+}
+
+export function readSelector(query: Query, clock: WallClock): RunSelector {
+  const { since, until, phase, concurrency_key, schedule_key, ...fields } = readFields(SELECTOR_PARAMS, query);
+  const [sinceMs, untilMs] = [since?.(clock), until?.(clock)];
+  if (sinceMs !== undefined && untilMs !== undefined && sinceMs > untilMs)
+    throw invalidField('since', query['since'], "a time before 'until'", "is later than 'until'");
+  const labels = readMetadata(query);
+  return {
+    ...fields,
+    labels: Object.keys(labels).length === 0 ? undefined : labels,
+    phases: phase,
+    sinceMs,
+    untilMs,
+    concurrencyKey: concurrency_key,
+    scheduleKey: schedule_key,
+  };
+}
+
+/** Returns the `STEP_FIELDS` of a response. */
+export function writeProgress(progress: ScanProgress): Readonly<Record<string, JsonOut | undefined>> {
+  return {
+    scanned: progress.scanned,
+    total: progress.total,
+    skipped_payloads: progress.skippedPayloads || undefined,
+    partial_outputs: progress.partialOutputs || undefined,
+    next: progress.next && writeScanCursor(progress.next),
+  };
+}

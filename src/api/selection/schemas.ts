@@ -1,0 +1,44 @@
+import { integer, listOf, object, optional, orNull, text, type ValueOf } from '../../base/json/shape.ts';
+import { LISTED_RUN } from '../runs/schemas.ts';
+
+/** The values of `by`, apart from `label:NAME` and `header:NAME`. */
+export const COUNT_FIELDS = [
+  ...(['job', 'phase', 'hour', 'day', 'key', 'concurrency_key', 'schedule_key'] as const),
+  ...(['batch', 'node', 'group'] as const),
+];
+
+/** The progress of a scan, in each of its responses. */
+export const STEP_FIELDS = {
+  scanned: integer('the runs that this request examined, whether or not they match'),
+  total: orNull(integer('an estimate of the runs to examine; only in the first response, and for up to 1,000 jobs')),
+  skipped_payloads: optional(integer('with `text`: large or gathered payloads, which were not searched')),
+  partial_outputs: optional(integer('with `text`: outputs of which only the end was searched')),
+  next: orNull(text('the cursor that continues the scan; null when it is complete')),
+};
+
+export const FOUND_RUNS = object(
+  { items: listOf(LISTED_RUN, 'the matching runs; may be empty although there is a `next`'), ...STEP_FIELDS },
+  'FoundRuns',
+);
+export type FoundRuns = ValueOf<typeof FOUND_RUNS>;
+
+const COUNT_GROUP = object(
+  {
+    value: orNull(text('the value of the field; null for the runs without one')),
+    count: integer('the matching runs with this value. By `node`, a run counts for each node that attempted it'),
+    failed_attempts: integer('their failed, timed-out and lost attempts; by `node`, only those on that node'),
+    description: optional(text('the error of an error group, or the version of a node or worker')),
+  },
+  'CountGroup',
+);
+export type CountGroup = ValueOf<typeof COUNT_GROUP>;
+
+export const COUNTED_RUNS = object(
+  {
+    count: integer('the matching runs that this request found; add up all responses'),
+    groups: listOf(COUNT_GROUP, 'the same runs grouped by the field `by`, largest first; empty without `by`'),
+    ...STEP_FIELDS,
+  },
+  'CountedRuns',
+);
+export type CountedRuns = ValueOf<typeof COUNTED_RUNS>;
