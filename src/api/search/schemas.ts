@@ -1,5 +1,6 @@
 import { integer, listOf, object, optional, orNull, text, type ValueOf, word } from '../../base/json/shape.ts';
 import { RUN } from '../runs/schemas.ts';
+import { TEXT_FIELDS } from '../selection/schemas.ts';
 
 const EXCERPT = object(
   {
@@ -13,10 +14,7 @@ const EXCERPT = object(
 const SEARCH_HIT = object(
   {
     run: RUN,
-    field: word(
-      ['key', 'concurrency_key', 'payload', 'error', 'output', 'schedule_key', 'header', 'result'],
-      'the first field that matched',
-    ),
+    field: word(TEXT_FIELDS, 'the first field that matched'),
     attempt: optional(integer('for `error`, `result` and `output`: the number of the attempt')),
     excerpt: EXCERPT,
   },

@@ -7,6 +7,18 @@ export const COUNT_FIELDS = [
   ...(['batch', 'node', 'group'] as const),
 ];
 
+/** The fields in which `text` is searched. */
+export const TEXT_FIELDS = [
+  'key',
+  'concurrency_key',
+  'payload',
+  'error',
+  'output',
+  'schedule_key',
+  'header',
+  'result',
+] as const;
+
 /** The progress of a scan, in each of its responses. */
 export const STEP_FIELDS = {
   scanned: integer('the runs that this request examined, whether or not they match'),

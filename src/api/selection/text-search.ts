@@ -9,9 +9,9 @@ import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { withStoredResult } from '../../scheduler/state/model/stored-result.ts';
 import { endingLine } from '../runs/output-text.ts';
-import type { SearchHit } from '../search/schemas.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { keyOf, type Visibility } from './run-fields.ts';
+import type { TEXT_FIELDS } from './schemas.ts';
 
 export interface ScanSources {
   readonly reader: DiskReader;
@@ -21,7 +21,7 @@ export interface ScanSources {
 }
 
 export interface TextHit {
-  readonly field: SearchHit['field'];
+  readonly field: (typeof TEXT_FIELDS)[number];
   readonly attempt?: number;
   readonly excerpt: Excerpt;
 }
