@@ -54,6 +54,7 @@ export const READ_ONLY_FIELDS: readonly string[] = [
   'webhook',
   'cancelled_runs',
   'deleted_failures',
+  'contents',
 ];
 
 const FIELDS = Object.entries(JOB_FIELDS) as [keyof typeof JOB_FIELDS, Field<unknown>][];
@@ -82,6 +83,7 @@ for (const name of [
   'webhook',
   'cancelled_runs',
   'deleted_failures',
+  'contents',
 ])
   NAMES.delete(name);
 const BLANK = JSON.parse(`{${[...NAMES].map((name) => `"${name}":null`).join()}}`) as JobJson;

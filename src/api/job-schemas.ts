@@ -22,6 +22,17 @@ import { DOCUMENT_FIELDS, JOB_FIELDS, type JobDocument } from '../jobs/job-field
 import { CHANGE, PAUSE, PROBLEM, QUARANTINE, TAKEN } from './common-schemas.ts';
 import { ARRIVAL, RUN, RUN_STATES, STARTED_RUN } from './runs/schemas.ts';
 
+export const JOB_CONTENTS = object(
+  {
+    active_runs: integer('its delayed, waiting, retrying and running runs'),
+    finished_runs: integer('the runs in its history'),
+    kept_failures: integer('its kept failures, whether or not they are still in the history'),
+    schedules: integer('its queue schedules'),
+  },
+  'JobContents',
+);
+export type JobContents = ValueOf<typeof JOB_CONTENTS>;
+
 const MISS = object(
   {
     first: time('the first scheduled time in the range'),
@@ -71,6 +82,7 @@ const OWN_FIELDS = {
   deleted_failures: optional(
     integer('only in the response to a deletion: the kept failures that were deleted with the job, if any'),
   ),
+  contents: optional(as(JOB_CONTENTS, 'only in the response to a deletion: everything that went with the job')),
   waiting_since: optional(
     orNull(time('when its oldest active run started waiting for a slot; absent in responses to writes')),
   ),

@@ -221,6 +221,8 @@ export class FakeBackend implements Backend {
       const job = this.stored.get(name);
       return job === undefined ? undefined : { job, index: this.index };
     },
+    contents: async (name) =>
+      this.stored.get(name) && { activeRuns: 0, finishedRuns: 0, keptFailures: 0, schedules: 0, index: this.index },
     toRun: async (name, isNewest) => {
       if (isNewest) await this.catchUp();
       return (await this.jobs.get(name))?.job;

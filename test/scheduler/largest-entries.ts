@@ -177,6 +177,14 @@ export const LARGEST: Entries = {
     });
     return commandFor(machine, { type: 'settle-failures', name: 'job', action: 'retry', runs });
   },
+  'act-on-runs': (machine) => {
+    addNodes(machine, 1);
+    machine.put({ name: 'job', keepRuns: 1 });
+    const runs = generate(COMMAND_ITEMS_MAX, (index) =>
+      startRun(machine, 'job', { delayMs: MINUTE_MS, key: String(index), concurrencyKey: String(index) }),
+    );
+    return commandFor(machine, { type: 'act-on-runs', name: 'job', action: 'cancel', runs, selector: 'all=true' });
+  },
   'promote-runs': (machine) => {
     machine.put({ name: 'job' });
     const runs = generate(2 * COMMAND_ITEMS_MAX, (index) => ({

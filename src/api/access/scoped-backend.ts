@@ -66,6 +66,7 @@ export function scopedBackend(
         const found = await job(name);
         return found && { ...found, job: await view(found.job) };
       },
+      contents: scopedRead(unscoped.jobs.contents),
       async toRun(name, isNewest) {
         requireNameInScope(name);
         const found = await unscoped.jobs.toRun(name, isNewest);

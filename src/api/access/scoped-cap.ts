@@ -28,6 +28,8 @@ function requestedRuns(intent: Intent): number {
       return (intent.events ?? intent.runs).length + (intent.followUp === undefined ? 0 : 1);
     case 'settle-failures':
       return intent.action === 'discard' ? 0 : intent.runs.length;
+    case 'act-on-runs':
+      return intent.action === 'retry' ? intent.runs.length : 0;
     case 'start-backfill':
       return Math.min(intent.parallel, intent.times.length);
     case 'put-job':

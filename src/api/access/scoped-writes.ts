@@ -66,12 +66,13 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       if (stored !== undefined) for (const { change } of intent.schedules) authorizeRun(check, stored.job, change);
       return intent;
     }
+    case 'act-on-runs':
     case 'settle-failures': {
       const stored = await ownJob(check, intent.name);
-      if (stored === undefined || intent.action === 'discard') return intent;
+      if (stored === undefined || (intent.action !== 'retry' && intent.action !== 'replay')) return intent;
       const found = await Promise.all(intent.runs.map((run) => backend.runs.get(run)));
       for (const one of found) authorizeRun(check, stored.job, one?.run.change);
-      if (intent.edit !== undefined) authorizeRun(check, stored.job, intent.edit);
+      if (intent.type === 'settle-failures' && intent.edit !== undefined) authorizeRun(check, stored.job, intent.edit);
       return intent;
     }
     case 'stop-run':

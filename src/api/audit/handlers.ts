@@ -5,6 +5,7 @@ import { type Attributed, formatCaller } from '../../jobs/caller.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { AuditedFields } from '../../scheduler/state/model/audit-rows.ts';
+import { BULK_ACTIONS } from '../../scheduler/state/model/bulk-action.ts';
 import { type ChangeJson, jobChanges, nameOfField, shownFields, writeDocument } from '../jobs/job-diff.ts';
 import { putJob } from '../jobs/put-job.ts';
 import { type JsonOut, shorten, writeJson } from '../json.ts';
@@ -51,6 +52,7 @@ const JOB_OPERATION_NAMES: ReadonlySet<string> = new Set([
   ...OPERATION_ENTRIES.flatMap(([name, { http }]) => (http.some((route) => route.includes('/:job')) ? [name] : [])),
   'run-now',
   'run-retry',
+  ...BULK_ACTIONS.map((action) => `runs-${action}`),
   'backfill-cancel',
   'run-stop',
   'workflow-cancel',

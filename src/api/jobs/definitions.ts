@@ -4,6 +4,7 @@ import {
   CHECK,
   FIRE,
   JOB,
+  JOB_CONTENTS,
   JOB_DOCUMENT,
   JOB_TIMELINES,
   JOB_WITH_RUN,
@@ -112,6 +113,14 @@ export const JOB_OPERATIONS = {
     nats: 'job.delete',
     answer: JOB,
     changes: 'jobs',
+  },
+  'job-contents': {
+    does: 'counts the runs, kept failures and queue schedules that deleting a job would remove',
+    role: 'viewer',
+    http: ['GET /v1/jobs/:job/contents'],
+    nats: 'job.contents',
+    answer: JOB_CONTENTS,
+    isRead: true,
   },
   enable: {
     does: 'enables a job',

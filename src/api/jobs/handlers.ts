@@ -6,9 +6,10 @@ import { hasPauseEnded, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
 import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';
-import type { JobView } from '../../scheduler/state/model/views.ts';
+import type { JobContents, JobView } from '../../scheduler/state/model/views.ts';
 import { jsonOf } from '../ignored-input.ts';
 import { isPlainJob, jobPath, jobResponse, writeBriefJob, writeJob, writePause, zoneWarning } from '../job-json.ts';
+import type { JsonOut } from '../json.ts';
 import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readFiresQuery, readFutureTime, readJobsQuery, readMetadata } from '../query.ts';
@@ -31,6 +32,7 @@ export const JOB_HANDLERS = {
   list: listJobs,
   fires: listFires,
   delete: deleteJob,
+  'job-contents': getContents,
   toggle: toggleJob,
   enable: (context: ApiContext, request: ApiRequest) => setDisabled(context, request, false),
   disable: (context: ApiContext, request: ApiRequest) => setDisabled(context, request, true),
@@ -47,19 +49,31 @@ function deleteJob(context: ApiContext, request: ApiRequest): Promise<ApiRespons
     const expected = await readExpected(context, request, name);
     const intent = { type: 'delete-job', name, ...expected } as const;
     const { job } = expectResult(await submit(context, request, intent, { body: bodyOf(expected) }), 'job');
-    const { cancelledRuns: runs, deletedFailures: failures } = job;
+    const { cancelledRuns: runs, deletedFailures: failures, contents } = job;
     const body = {
       ...writeJob(job, context.clock.now()),
       ...(runs === undefined ? {} : { cancelled_runs: runs }),
       ...(failures === undefined ? {} : { deleted_failures: failures }),
+      ...(contents && { contents: writeContents(contents) }),
     };
     const losses = [
       ...(runs === undefined ? [] : [`cancelled ${describeBacklog(runs)}`]),
       ...(failures === undefined ? [] : [`discarded ${pluralize(failures, 'failed run')}`]),
+      ...(contents?.schedules ? [`removed ${pluralize(contents.schedules, 'schedule')}`] : []),
     ];
     const warnings = losses.length === 0 ? [] : [`deleting job ${name} has ${losses.join(', and ')}`];
     return withWarnings({ status: 200, headers: {}, body, isPlain: isPlainJob(job) }, warnings);
   });
+}
+
+async function getContents({ backend }: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
+  const found = await backend.jobs.contents(name);
+  if (found === undefined) throw unknownJob(name);
+  return { status: 200, headers: indexHeader(found.index), body: writeContents(found) };
+}
+
+function writeContents({ activeRuns, finishedRuns, keptFailures, schedules }: JobContents): JsonOut {
+  return { active_runs: activeRuns, finished_runs: finishedRuns, kept_failures: keptFailures, schedules };
 }
 
 function toggleJob(context: ApiContext, request: ApiRequest, disabled?: boolean): Promise<ApiResponse> {

@@ -1,6 +1,8 @@
 /** Reads jobs. */
 
 import { lruSet } from '../../base/lru-map.ts';
+import { findStatus } from '../../scheduler/state/core/apply-context.ts';
+import { jobContents } from '../../scheduler/state/model/job-contents.ts';
 import { jobView } from '../../scheduler/state/model/reader.ts';
 import type { WaitingRuns } from '../runs/waiting-runs.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -23,6 +25,11 @@ export function jobReads(
       ofJob(name, async (row) => {
         const [job] = await waiting.withJobs([jobView(reader, row)]);
         return job && { job };
+      }),
+    contents: (name: string) =>
+      ofJob(name, ({ uid }) => {
+        const status = findStatus(reader, uid);
+        return status && jobContents(reader, uid, status);
       }),
     /** Fast path for starting runs, which waits for no flush. `isNewest` makes the read linearizable. */
     async toRun(name: string, isNewest: boolean): Promise<JobToRun | undefined> {

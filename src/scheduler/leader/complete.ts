@@ -106,6 +106,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'forget-runs':
     case 'settle-failures':
     case 'promote-runs':
+    case 'act-on-runs':
     case 'purge-queue':
     case 'cancel-workflow':
     case 'retry-workflow':

@@ -38,6 +38,7 @@ import { settleNotifications } from './notifications/notification-queue.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
 import { setPause } from './queue/pauses.ts';
 import { promoteRuns } from './queue/promote-runs.ts';
+import { actOnRuns } from './runs/act-on-runs.ts';
 import { cancelBackfill, startBackfill } from './runs/apply-backfills.ts';
 import { applyChecks } from './runs/apply-checks.ts';
 import { stopRun } from './runs/apply-ends.ts';
@@ -129,6 +130,7 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
     case 'unquarantine-job':
     case 'settle-failures':
     case 'promote-runs':
+    case 'act-on-runs':
     case 'remove-schedule':
     case 'purge-queue':
     case 'stage-payload':
@@ -169,10 +171,12 @@ const STALE: Result = { type: 'refused', code: 'conflict', message: 'the job cha
 
 function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
   if (isRestoring(applying.state) && command.type !== 'restore') return refused('conflict', RESTORING_MESSAGE);
-  const isRetry = command.type === 'settle-failures' && command.action !== 'discard';
+  const isRepair =
+    (command.type === 'settle-failures' || command.type === 'act-on-runs') &&
+    !['discard', 'cancel'].includes(command.action);
   const { type } = command;
   const isRun =
-    type === 'run-job' || type === 'run-jobs' || type === 'promote-runs' || type === 'start-backfill' || isRetry;
+    type === 'run-job' || type === 'run-jobs' || type === 'promote-runs' || type === 'start-backfill' || isRepair;
   const refusal = isRun ? refusedByQuarantine(applying.state, command.name) : undefined;
   if (refusal !== undefined) return { result: refusal, answer: refusal };
   switch (command.type) {
@@ -234,6 +238,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return settleFailures(applying, command);
     case 'promote-runs':
       return promoteRuns(applying, command);
+    case 'act-on-runs':
+      return actOnRuns(applying, command);
     case 'purge-queue':
       return purgeQueue(applying, command);
     case 'cancel-workflow':

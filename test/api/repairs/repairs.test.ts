@@ -1,52 +1,12 @@
 /** Operator actions on runs: starting delayed runs early (`run-now`), and retrying a failed run with edits. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Task } from '../../../src/executors/executor.ts';
 import { PROMOTED_PER_ENTRY } from '../../../src/scheduler/state/queue/promote-runs.ts';
-import { at, type Reply } from '../http-transport.ts';
-import { VirtualCluster } from '../virtual-cluster.ts';
+import { at } from '../http-transport.ts';
+import { makeRuns, setup } from './failing-queue.ts';
 
 const RUN_NOW_URL = '/v1/queues/mail/run-now';
 const IDEMPOTENT = { 'idempotency-key': 'once' };
-
-/** Every attempt fails. */
-async function setup(fields: object = {}) {
-  const cluster = new VirtualCluster(1);
-  const tasks: Task[] = [];
-  cluster.fateOf = (task) => {
-    tasks.push(task);
-    return { runMs: 0, outcome: 'failed', outputBytes: 0 };
-  };
-  await cluster.start();
-  const call = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) =>
-    (await cluster.send([{ method, url, body, headers }]))[0] as Reply;
-  const post = (url: string, body?: unknown, headers?: Record<string, string>) => call('POST', url, body, headers);
-  const get = async (url: string, path: string) => at((await call('GET', url)).json, path);
-  const settle = () => cluster.runFor(10_000);
-  const enqueue = async (...runs: readonly object[]): Promise<readonly string[]> => {
-    const { json } = await post('/v1/jobs/mail/runs', { runs });
-    await settle();
-    return (at(json, 'runs') as readonly { id: string }[]).map(({ id }) => id);
-  };
-  const token = async (name: string, permissions: object) => ({
-    authorization: `Bearer ${at((await post(`/v1/tokens/${name}`, permissions)).json, 'token')}`,
-  });
-  const executor = 'executor' in fields ? {} : { command: 'send' };
-  const put = await call('PUT', '/v1/queues/mail', {
-    ...executor,
-    timezone: 'Asia/Tokyo',
-    retries: 0,
-    retry: { delay: '1h' },
-    ...fields,
-  });
-  assert.equal(put.status, 200, put.text);
-  const started = () => tasks.map(({ execution }) => execution.replace(/-\d+-\d+$/, ''));
-  return { cluster, post, get, settle, enqueue, token, started };
-}
-
-function makeRuns(count: number, run: (index: number) => object): readonly object[] {
-  return Array.from({ length: count }, (_, index) => run(index));
-}
 
 test('`run-now` starts delayed runs that share a concurrency key in due order, even across several log entries', async () => {
   const { cluster, post, settle, enqueue, started } = await setup();
@@ -64,6 +24,33 @@ test('`run-now` starts delayed runs that share a concurrency key in due order, e
     ids.toSorted((left, right) => hours(ids.indexOf(left)) - hours(ids.indexOf(right))),
   );
   assert.ok(cluster.replica.check());
+});
+
+test('`run-now` starts delayed runs without a concurrency key in due order', async () => {
+  const { call, post, settle, enqueue, started } = await setup();
+  await call('PUT', '/v1/limits/one?units=1');
+  await call('PUT', '/v1/queues/mail', { command: 'send', retries: 0, limits: { one: 1 } });
+  const ids = await enqueue({ delay: '3h' }, { delay: '1h' }, { delay: '2h' });
+
+  await post(`${RUN_NOW_URL}?all=true`);
+  await settle();
+
+  assert.deepEqual(started(), [ids[1], ids[2], ids[0]]);
+});
+
+test('`run-now` starts retrying runs in due order', async () => {
+  const { call, post, settle, enqueue, started } = await setup();
+  await call('PUT', '/v1/limits/one?units=1');
+  const ids: string[] = [];
+  for (const delay of ['50m', '2m', '10m']) {
+    await call('PUT', '/v1/queues/mail', { command: 'send', retries: 1, retry: { delay }, limits: { one: 1 } });
+    ids.push(...(await enqueue({})));
+  }
+
+  await post(`${RUN_NOW_URL}?all=true`);
+  await settle();
+
+  assert.deepEqual(started().slice(3), [ids[1], ids[2], ids[0]]);
 });
 
 test('`run-now` uses up only one retry per run, even if the runs fail again and the request is resumed or repeated', async () => {

@@ -212,7 +212,8 @@ export class Invariants {
     for (const [subcommand, commandEvents] of commands) this.#checkRequestedRuns(state, subcommand, commandEvents);
     for (const event of events) {
       this.payloads.record(event);
-      if (event.type === 'later' && command?.type === 'promote-runs') this.promotedRuns.add(event.id);
+      if (event.type === 'later' && (command?.type === 'promote-runs' || command?.type === 'act-on-runs'))
+        this.promotedRuns.add(event.id);
       const isSelfDeletion = event.type === 'job-deleted' && command?.type !== 'delete-job';
       if (isSelfDeletion) this.payloads.deletedItself(event.uid);
     }

@@ -29,6 +29,7 @@ import { findWorkflow, stepsOf } from '../../../src/scheduler/state/model/workfl
 import { openRunsOf } from '../checks/active-runs.ts';
 import { chance, pick } from '../draw.ts';
 import { drawAgentChange } from './agent-draws.ts';
+import { drawBulkAction } from './bulk-action-draws.ts';
 import type { JobDrawContext } from './job-draw-types.ts';
 import { drawClosure, drawJob, drawName, drawTags, drawZone, JOB_NAMES, LIMITS, TEAMS } from './job-draws.ts';
 import { RUN_KEYS } from './job-field-draws.ts';
@@ -181,6 +182,7 @@ const INTENTS: IntentDraws = {
     },
   },
   'promote-runs': { weight: 5, level: 12, draw: drawPromotion },
+  'act-on-runs': { weight: 8, level: 13, draw: drawBulkAction },
   'put-schedules': { weight: 6, level: 12, draw: drawSchedules },
   'remove-schedule': { weight: 2, level: 12, draw: drawUnschedule },
   'drain-node': { weight: 1, draw: ({ random, nodes }) => ({ type: 'drain-node', name: pick(random, nodes) }) },

@@ -318,6 +318,7 @@ function resultText(result: ClientResult): string {
     case 'workflow':
     case 'settled':
     case 'promoted':
+    case 'acted':
     case 'restore':
       return result.type;
     case 'schedules':

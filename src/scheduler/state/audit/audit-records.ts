@@ -87,6 +87,10 @@ export function changesOf(
     const isRefused = result.type === 'runs' && result.runs.every(({ type }) => type === 'refused');
     return command.events !== undefined && isRefused ? [] : [{ operation: operationOf(command), about: command.name }];
   }
+  if (command.type === 'act-on-runs' && result.type === 'acted') {
+    const after = { selector: command.selector, runs: result.changed };
+    return result.changed === 0 ? [] : [{ operation: operationOf(command), about: command.name, after }];
+  }
   if (command.type === 'promote-runs' && result.type === 'promoted') {
     const { name: about, run, only, group } = command;
     const what = run === undefined ? { after: { ...definedFields({ only, group }), runs: result.runs } } : { run };
@@ -269,6 +273,8 @@ function operationOf(command: ClientCommand): string {
       return command.action === 'discard' ? 'queue-discard' : 'queue-retry';
     case 'promote-runs':
       return command.run === undefined ? 'queue-run-now' : 'run-now';
+    case 'act-on-runs':
+      return `runs-${command.action}`;
     case 'put-schedules':
       return 'queue-schedule';
     case 'remove-schedule':

@@ -36,6 +36,7 @@ const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['
   'run-jobs',
   'stop-run',
   'promote-runs',
+  'act-on-runs',
   'put-schedules',
   'remove-schedule',
   'settle-failures',

@@ -135,7 +135,7 @@ function rebuild(state: State, row: RequestRow, { callId }: RequestKey): Result 
   if (answer.type === 'refused' || answer.type === 'node' || answer.type === 'record' || answer.type === 'noted')
     return answer;
   if (answer.type === 'restore' || answer.type === 'settled' || answer.type === 'workflow') return answer;
-  if (answer.type === 'promoted' || answer.type === 'schedules') return answer;
+  if (answer.type === 'promoted' || answer.type === 'acted' || answer.type === 'schedules') return answer;
   if (answer.type === 'deleted') return { type: 'job', job: answer.job, isNew: false };
   if (answer.type === 'backfill') return answer;
   if (answer.type === 'settings') return { type: 'settings', settings: state.meta.settings };

@@ -37,7 +37,9 @@ import { backlogRefusal } from '../limits/backlog-caps.ts';
 import { hasReachedMaxRuns } from '../limits/max-runs.ts';
 import { capRefusal } from '../limits/waiting-cap.ts';
 import type { Closing, Command, JobPut, Opening, Replan } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { JobResult, Refusal } from '../model/intent.ts';
+import { jobContents } from '../model/job-contents.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -214,6 +216,7 @@ export function deleteJob(applying: ApplyContext, command: Extract<Command, { ty
     ...deletedView(jobView(state, row)),
     ...(hasBacklog ? { cancelledRuns } : {}),
     ...(status.failedRuns > 0 ? { deletedFailures: status.failedRuns } : {}),
+    ...(hasFeature(state, 'job-contents') && { contents: jobContents(state, row.uid, status) }),
   };
   keepDeleted(applying, row);
   removeJob(applying, row);

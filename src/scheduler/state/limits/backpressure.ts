@@ -65,6 +65,8 @@ function addsRows(state: State, intent: Intent): boolean {
       return intent.as !== 'rejected';
     case 'settle-failures':
       return intent.action !== 'discard';
+    case 'act-on-runs':
+      return intent.action === 'retry';
     case 'delete-job':
     case 'stop-run':
     case 'cancel-backfill':

@@ -17,6 +17,7 @@ import type { StreamCursor, StreamPosition } from '../../../jobs/runs/stream-cur
 import type { MarkKind } from '../../../jobs/workflows/workflow.ts';
 import type { AgentChange } from './agent-rows.ts';
 import type { AuditNote } from './audit-rows.ts';
+import type { Acted, ActOnRuns } from './bulk-action.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { AttentionNote } from './notification-rows.ts';
 import type { Promoted, PromoteRuns } from './promotion.ts';
@@ -94,6 +95,7 @@ export type DirectIntent =
   | { readonly type: 'note-attention'; readonly notes: readonly AttentionNote[] }
   /** From feature level 12. */
   | ({ readonly type: 'promote-runs' } & PromoteRuns)
+  | ({ readonly type: 'act-on-runs' } & ActOnRuns)
   /** From feature level 12. */
   | { readonly type: 'remove-schedule'; readonly name: string; readonly key: string }
   /** Records webhook deliveries that started no run. */
@@ -364,6 +366,7 @@ export type Result =
   | WorkflowChange
   | Settled
   | Promoted
+  | Acted
   | SchedulesChanged
   | { readonly type: 'restore'; readonly progress: RestoreProgress }
   | Refusal;
@@ -446,6 +449,7 @@ export interface RequestRow {
     | WorkflowChange
     | Settled
     | Promoted
+    | Acted
     | SchedulesChanged
     | { readonly type: 'restore'; readonly progress: RestoreProgress }
     | Refusal;

@@ -18,7 +18,7 @@ export interface PromoteRuns {
 export interface PromotionCursor {
   /** When the first entry was applied. Later runs and attempts are not selected, so no run is promoted twice. */
   readonly sinceMs: number;
-  /** The earliest due time that keeps a run behind those of its concurrency key that were already promoted. */
+  /** The earliest due time that keeps a run behind those that were already promoted. */
   readonly floorMs: number;
   /** The last entry visited in the job's timers. */
   readonly after: string;

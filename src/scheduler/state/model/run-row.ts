@@ -166,7 +166,7 @@ export interface Wait {
   readonly lacksUnits?: true;
   /** See `lanes.ts`. Absent during a backoff, and behind a key. */
   readonly lane?: string;
-  /** After a change of lane: the `group` that a new run would have got, which orders it within that millisecond. */
+  /** After a change of lane or a promotion: the `group` that a new run would have got, which orders it within that millisecond. */
   readonly position?: string;
 }
 

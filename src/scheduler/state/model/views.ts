@@ -53,11 +53,15 @@ export interface JobView extends Attributed, ResultSummary {
   readonly cancelledRuns?: Backlog;
   /** For a deleted job: the number of kept failures that were deleted with it, if any. */
   readonly deletedFailures?: number;
+  /** For a deleted job. From feature level 13. */
+  readonly contents?: JobContents;
   /** For a child: the outcome of its latest triggers, if any are recorded. */
   readonly triggered?: TriggerView;
   /** When its oldest active run started waiting for a slot, or null. Absent in the response to a change. */
   readonly waitingSinceMs?: number | null;
 }
+
+export type JobContents = Readonly<Record<'activeRuns' | 'finishedRuns' | 'keptFailures' | 'schedules', number>>;
 
 /** Without `label`, the pause is the job's own. */
 export type PauseView = Pause & { readonly label?: Label | null };

@@ -6,11 +6,12 @@
 import { noSuch } from '../../../base/errors.ts';
 import { parseRunId } from '../../../jobs/ids.ts';
 import { unescapeKey } from '../../../jobs/runs/repeat-key.ts';
-import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
+import { type Applied, type ApplyContext, groupOf, jobNamed, nextRunOrder, refused } from '../core/apply-context.ts';
 import { isPurged } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';
 import { markDelayed } from '../core/transitions.ts';
 import { errorGroupOf } from '../failures/error-groups.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { PromoteRuns, PromotionCursor } from '../model/promotion.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -46,7 +47,7 @@ function promoteOne(applying: ApplyContext, row: JobRow, id: string): Applied {
 function promoteSome(applying: ApplyContext, row: JobRow, request: PromoteRuns): Applied {
   const { state, loggedMs } = applying;
   const { sinceMs = loggedMs, floorMs = 0, after = timerEntry('', loggedMs + 1) } = request.cursor ?? {};
-  const order = new KeyOrder(earliestMs(applying), floorMs);
+  const promoter = new Promoter(applying, row, floorMs);
   const runs = new Set<string>();
   let [visited, payloadBytes] = [0, 0];
   for (const entry of entriesOf(state, keys.timers(row.uid), { after })) {
@@ -54,13 +55,11 @@ function promoteSome(applying: ApplyContext, row: JobRow, request: PromoteRuns):
     // Other timers belong to keys, retention and workflow runs.
     const run = parseRunId(id) && findRun(state, id);
     const wait = waitOf(state, run, ordinal);
-    if (run !== undefined && isSelected(state, run, wait, { ...request, sinceMs })) {
-      const isMoved = wait ? endBackoff(applying, row, run, wait) : shortenDelay(applying, run, order.place(run));
-      if (isMoved) runs.add(id);
-    }
+    if (run !== undefined && isSelected(state, run, wait, { ...request, sinceMs }) && promoter.promote(run, wait))
+      runs.add(id);
     payloadBytes += JSON.stringify(run?.change ?? '').length;
     if (++visited === VISITED_PER_ENTRY || runs.size === PROMOTED_PER_ENTRY || payloadBytes > PAYLOAD_BYTES_MAX)
-      return promoted(runs.size, { sinceMs, floorMs: order.nextFloorMs, after: entry });
+      return promoted(runs.size, { sinceMs, floorMs: promoter.nextFloorMs, after: entry });
   }
   return promoted(runs.size, null);
 }
@@ -80,27 +79,41 @@ function isSelected(
   return group === undefined || errorGroupOf(state, run).group === group;
 }
 
-/** Runs of a key that fall due together go by age, so an older run that was due later falls due a millisecond later. */
-class KeyOrder {
+/** Promotes runs so that they keep the order of the calls. Below `bulk-actions`, only delayed runs of one key do. */
+export class Promoter {
   readonly #last = new Map<string, { readonly dueMs: number; readonly run: RunRow }>();
-  readonly #nowMs: number;
+  readonly #applying: ApplyContext;
+  readonly #row: JobRow;
   readonly #floorMs: number;
+  readonly #ordersAll: boolean;
 
-  constructor(nowMs: number, floorMs: number) {
-    this.#nowMs = nowMs;
+  constructor(applying: ApplyContext, row: JobRow, floorMs: number) {
+    this.#applying = applying;
+    this.#row = row;
     this.#floorMs = floorMs;
+    this.#ordersAll = hasFeature(applying.state, 'bulk-actions');
   }
 
   get nextFloorMs(): number {
     return Math.max(this.#floorMs, ...[...this.#last.values()].map(({ dueMs }) => dueMs + 1));
   }
 
-  /** Returns the run's new due time. Call in the order of the old ones. */
-  place(run: RunRow): number {
-    if (run.line === undefined) return this.#nowMs;
-    const last = this.#last.get(run.line) ?? { dueMs: Math.max(this.#nowMs, this.#floorMs), run };
+  /** `wait` is undefined for a delayed run. Returns false if there is nothing to change. */
+  promote(run: RunRow, wait: Wait | undefined): boolean {
+    const applying = this.#applying;
+    if (wait === undefined) return shortenDelay(applying, run, this.#dueMs(run));
+    const placed = this.#ordersAll ? { ...wait, position: groupOf(nextRunOrder(applying, this.#row.uid)) } : wait;
+    return endBackoff(applying, this.#row, run, placed);
+  }
+
+  /** Runs that fall due together go by age, so an older run that was due later falls due a millisecond later. */
+  #dueMs(run: RunRow): number {
+    const nowMs = earliestMs(this.#applying);
+    const sequence = this.#ordersAll ? '' : run.line;
+    if (sequence === undefined) return nowMs;
+    const last = this.#last.get(sequence) ?? { dueMs: Math.max(nowMs, this.#floorMs), run };
     const dueMs = last.dueMs + (run.id < last.run.id || BigInt(run.group) < BigInt(last.run.group) ? 1 : 0);
-    this.#last.set(run.line, { dueMs, run });
+    this.#last.set(sequence, { dueMs, run });
     return dueMs;
   }
 }

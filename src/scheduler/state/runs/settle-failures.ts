@@ -10,6 +10,7 @@ import { type Applied, type ApplyContext, jobNamed, refused, runRow, statusRow }
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { keptFailure, keysOfRun } from '../failures/kept-failures.ts';
+import type { BulkAction } from '../model/bulk-action.ts';
 import { COMMAND_ITEMS_MAX } from '../model/command.ts';
 import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
@@ -30,8 +31,12 @@ const RETRIES_MAX = 75;
 const STEPS_MAX = 300;
 
 /** A retry touches about three times as many rows as a discard. */
-export function runsPerEntry(action: FailureAction): number {
-  return action === 'discard' ? COMMAND_ITEMS_MAX : RETRIES_MAX;
+export function runsPerEntry(action: FailureAction | BulkAction): number {
+  return action === 'retry' || action === 'replay' ? RETRIES_MAX : COMMAND_ITEMS_MAX;
+}
+
+export function isEntryFull(applying: ApplyContext, payloadBytes: number): boolean {
+  return payloadBytes > PAYLOAD_BYTES_MAX || !hasDropBudget(applying) || applying.work.steps > STEPS_MAX;
 }
 
 /** Handles at least the first run. The outcomes end where the entry's budget or the job's backlog is full. */
@@ -45,7 +50,7 @@ export function settleFailures(applying: ApplyContext, request: SettleFailures):
   const outcomes: SettleOutcome[] = [];
   let payloadBytes = 0;
   for (const id of runs.slice(0, runsPerEntry(action))) {
-    if (payloadBytes > PAYLOAD_BYTES_MAX || !hasDropBudget(applying) || applying.work.steps > STEPS_MAX) break;
+    if (isEntryFull(applying, payloadBytes)) break;
     const run = parseRunId(id)?.uid === row.uid ? state.get(keys.run(...partsOfRun(id))) : undefined;
     payloadBytes += JSON.stringify(run?.change ?? '').length;
     const outcome = run === undefined ? GONE : settle(applying, row, run, request);
@@ -65,7 +70,12 @@ export function settleFailures(applying: ApplyContext, request: SettleFailures):
 
 const GONE: SettleOutcome = { type: 'gone' };
 
-function settle(applying: ApplyContext, row: JobRow, run: RunRow, { action, edit }: SettleFailures): SettleOutcome {
+export function settle(
+  applying: ApplyContext,
+  row: JobRow,
+  run: RunRow,
+  { action, edit }: Pick<SettleFailures, 'action' | 'edit'>,
+): SettleOutcome {
   const { state } = applying;
   if (edit && (!hasEnded(run) || run.phase === 'succeeded')) return editRetrying(applying, row, run, edit);
   const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;

@@ -1,0 +1,48 @@
+/** The request and the result of a bulk action on runs that a server has selected. From feature level 13. */
+
+import { isProblem, type RunPhase } from '../../../jobs/run.ts';
+import { hasEnded, type RunRow, stateOf } from './run-row.ts';
+
+export const BULK_ACTIONS = ['cancel', 'retry', 'now', 'discard'] as const;
+export type BulkAction = (typeof BULK_ACTIONS)[number];
+
+export interface ActOnRuns {
+  /** The job's name. */
+  readonly name: string;
+  readonly action: BulkAction;
+  /** For `now` and `retry`, in the order in which they are to start. */
+  readonly runs: readonly string[];
+  /** A run that has left these phases since it was selected is skipped. */
+  readonly phases?: readonly RunPhase[];
+  /** The `floorMs` of the job's previous result. */
+  readonly floorMs?: number;
+  /** For the audit log. */
+  readonly selector: string;
+}
+
+export interface Acted {
+  readonly type: 'acted';
+  /** How many of the runs fitted into the entry. */
+  readonly handled: number;
+  readonly changed: number;
+  /** The other handled runs, by reason: `phase-changed`, `gone`, `already-done` or an error code. */
+  readonly skipped: Readonly<Record<string, number>>;
+  /** The message of the first refusal. */
+  readonly skippedBecause?: string;
+  /** See `PromotionCursor`. */
+  readonly floorMs: number;
+}
+
+/** Whether the action would change the run. `isKept`: it is a kept failure. */
+export function appliesTo(action: BulkAction, run: RunRow, isKept: boolean): boolean {
+  switch (action) {
+    case 'cancel':
+      return !hasEnded(run) && run.isStopped !== true;
+    case 'now':
+      return run.phase === 'delayed' || run.phase === 'retrying';
+    case 'discard':
+      return isKept;
+    case 'retry':
+      return (isProblem(stateOf(run)) || run.phase === 'cancelled') && (run.retriedAs ?? run.isDiscarded) === undefined;
+  }
+}

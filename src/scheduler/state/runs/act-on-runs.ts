@@ -1,0 +1,86 @@
+/** Cancels, promotes, retries or discards a list of runs. Each is checked again, since it may have changed after the scan. */
+
+import { definedFields } from '../../../base/defined-fields.ts';
+import { noSuch } from '../../../base/errors.ts';
+import { parseRunId } from '../../../jobs/ids.ts';
+import { type Applied, type ApplyContext, jobNamed, refused, statusRow } from '../core/apply-context.ts';
+import { isPurged } from '../core/purged-runs.ts';
+import { keptFailure } from '../failures/kept-failures.ts';
+import { type ActOnRuns, appliesTo } from '../model/bulk-action.ts';
+import type { Refusal } from '../model/intent.ts';
+import type { JobRow } from '../model/rows.ts';
+import { findRun } from '../model/run-lookup.ts';
+import type { RunRow } from '../model/run-row.ts';
+import { Promoter } from '../queue/promote-runs.ts';
+import { cancelActiveRun } from './apply-ends.ts';
+import { jobToRun } from './apply-enqueue.ts';
+import { cancelIfPurged } from './apply-queue-purge.ts';
+import { scheduleRemoval } from './ephemeral-jobs.ts';
+import { scheduleRetention } from './retention.ts';
+import { isEntryFull, runsPerEntry, settle } from './settle-failures.ts';
+
+type Outcome = 'changed' | 'phase-changed' | 'gone' | 'already-done' | Refusal;
+
+/** Handles at least the first run, and stops where the entry's budget or the job's backlog is full. */
+export function actOnRuns(applying: ApplyContext, request: ActOnRuns): Applied {
+  const { state } = applying;
+  const { name, action, runs, floorMs = 0 } = request;
+  const row = jobNamed(state, name);
+  if (row === undefined) return refused('not-found', noSuch('job', name));
+  const runnable = action === 'retry' ? jobToRun(applying, { name, uid: row.uid }) : row;
+  if ('result' in runnable) return runnable;
+  const promoter = new Promoter(applying, row, floorMs);
+  const counts: Record<string, number> = {};
+  let skippedBecause: string | undefined;
+  let [handled, weight, payloadBytes] = [0, 0, 0];
+  for (const id of runs) {
+    if (handled > 0 && (weight >= runsPerEntry(action) || isEntryFull(applying, payloadBytes))) break;
+    const run = parseRunId(id)?.uid === row.uid ? findRun(state, id) : undefined;
+    const outcome = run === undefined ? 'gone' : actOnRun(applying, { row, run, promoter }, request);
+    if (typeof outcome !== 'string') {
+      if (outcome.code === 'overloaded' && handled === 0) return { result: outcome, answer: outcome };
+      if (outcome.code === 'overloaded') break;
+      skippedBecause ??= outcome.message;
+    }
+    const reason = typeof outcome === 'string' ? outcome : outcome.code;
+    counts[reason] = (counts[reason] ?? 0) + 1;
+    handled += 1;
+    weight += action === 'cancel' && run !== undefined ? weightOfCancellation(run) : 1;
+    payloadBytes += JSON.stringify(run?.change ?? '').length;
+  }
+  scheduleRetention(applying, row);
+  scheduleRemoval(state, row);
+  const { changed = 0, ...skipped } = counts;
+  const because = definedFields({ skippedBecause });
+  const result = { type: 'acted', handled, changed, skipped, ...because, floorMs: promoter.nextFloorMs } as const;
+  return { result, answer: result };
+}
+
+/** Each target and each key has rows of its own. */
+function weightOfCancellation({ targets, key, line }: RunRow): number {
+  return Math.max(1, targets) + (key === undefined ? 0 : 0.5) + (line === undefined ? 0 : 1);
+}
+
+function actOnRun(
+  applying: ApplyContext,
+  { row, run, promoter }: { readonly row: JobRow; readonly run: RunRow; readonly promoter: Promoter },
+  { action, phases }: ActOnRuns,
+): Outcome {
+  const { state, signature } = applying;
+  if (phases?.includes(run.phase) === false) return 'phase-changed';
+  const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;
+  if (!appliesTo(action, run, isKept)) return 'already-done';
+  if (action === 'cancel') {
+    const signed = signature.by === undefined ? run : { ...run, stoppedBy: signature.by };
+    if (!cancelIfPurged(applying, run)) cancelActiveRun(applying, signed);
+    return 'changed';
+  }
+  if (action === 'now') {
+    if (isPurged(state, run)) return 'phase-changed';
+    return promoter.promote(run, run.wait) ? 'changed' : 'already-done';
+  }
+  const outcome = settle(applying, row, run, { action: action === 'retry' ? 'replay' : action });
+  if (outcome.type === 'refused') return outcome;
+  if (outcome.type === 'gone') return 'gone';
+  return outcome.type === 'retried' && outcome.isRepeated ? 'already-done' : 'changed';
+}

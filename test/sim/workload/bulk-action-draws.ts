@@ -1,0 +1,30 @@
+/** Generates a bulk action on runs in any phase, as if they had changed since the scan. */
+import { parseRunId } from '../../../src/jobs/ids.ts';
+import { RUN_PHASES } from '../../../src/jobs/run.ts';
+import { jobNamed, statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
+import { type ActOnRuns, BULK_ACTIONS } from '../../../src/scheduler/state/model/bulk-action.ts';
+import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { retainedRuns } from '../../../src/scheduler/state/model/run-history.ts';
+import { idsIn, partsOfTimer } from '../../../src/scheduler/state/model/run-index.ts';
+import { entriesOf } from '../../../src/scheduler/state/model/sorted-index.ts';
+import { chance, pick } from '../draw.ts';
+import type { JobDrawContext } from './job-draw-types.ts';
+import { JOB_NAMES } from './job-draws.ts';
+
+export function drawBulkAction({ random, state, nowMs }: JobDrawContext): { readonly type: 'act-on-runs' } & ActOnRuns {
+  const name = pick(random, JOB_NAMES);
+  const uid = jobNamed(state, name)?.uid;
+  const runs =
+    uid === undefined
+      ? []
+      : [
+          [...entriesOf(state, keys.timers(uid))].map((entry) => partsOfTimer(entry)[0]).filter((id) => parseRunId(id)),
+          [...idsIn(state, uid, {})].map(({ run }) => run),
+          [...retainedRuns(state, uid, statusRow(state, uid))].flatMap(({ run }) => run?.id ?? []),
+        ].flatMap((ids) => ids.slice(0, 4).filter(() => chance(random, 0.7)));
+  return {
+    ...{ type: 'act-on-runs', name, action: pick(random, BULK_ACTIONS), runs, selector: `job=${name}` },
+    ...(chance(random, 0.5) && { phases: RUN_PHASES.filter(() => chance(random, 0.7)) }),
+    ...(chance(random, 0.3) && { floorMs: nowMs + 50 }),
+  };
+}
