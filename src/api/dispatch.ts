@@ -68,6 +68,7 @@ import { RUN_START_HANDLERS } from './runs/start-handlers.ts';
 import { withUploads } from './runs/unused-uploads.ts';
 import { SEARCH_HANDLERS } from './search/handlers.ts';
 import { SECRET_HANDLERS } from './secrets/handlers.ts';
+import { ACTION_HANDLERS } from './selection/actions/handlers.ts';
 import { SELECTION_HANDLERS } from './selection/handlers.ts';
 import { rejectEmptySelectors, SELECTORS } from './selectors.ts';
 import { SIGN_IN_HANDLERS } from './sign-in/handlers.ts';
@@ -111,6 +112,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...BATCH_HANDLERS,
   ...SEARCH_HANDLERS,
   ...SELECTION_HANDLERS,
+  ...ACTION_HANDLERS,
   ...FAILURE_HANDLERS,
   ...WEBHOOK_HANDLERS,
   ...MEMBERSHIP_HANDLERS,

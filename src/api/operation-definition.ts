@@ -82,6 +82,9 @@ export function param<Value>(kind: QueryParser<Value>, meaning: string): Param<V
 
 export const LABELS: MapParam = { isMap: true, meaning: 'job labels to match' };
 
+/** Only for operations that have always refused unknown fields, so that an older server cannot take it for the write. */
+export const PREVIEW = param(yesOrNo, '`true`: change nothing, and show what the request would affect');
+
 export const PAGE = {
   _order: param(plain, '`ASC` or `DESC`'),
   _start: param(wholeNumber, 'index of the first item, from 0'),

@@ -26,6 +26,7 @@ import { REPAIR_OPERATIONS } from './repairs/definitions.ts';
 import { RUN_OPERATIONS } from './runs/definitions.ts';
 import { SEARCH_OPERATIONS } from './search/definitions.ts';
 import { SECRET_OPERATIONS } from './secrets/definitions.ts';
+import { ACTION_OPERATIONS } from './selection/actions/definitions.ts';
 import { SELECTION_OPERATIONS } from './selection/definitions.ts';
 import { SIGN_IN_OPERATIONS } from './sign-in/definitions.ts';
 import { RANGE_OPERATIONS } from './streams/definitions.ts';
@@ -37,6 +38,7 @@ export const OPERATIONS = {
   ...RUN_OPERATIONS,
   ...SEARCH_OPERATIONS,
   ...SELECTION_OPERATIONS,
+  ...ACTION_OPERATIONS,
   ...CLUSTER_OPERATIONS,
   ...DOCTOR_OPERATIONS,
   ...DISK_OPERATIONS,

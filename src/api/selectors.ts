@@ -7,6 +7,9 @@ import { CodedError } from '../base/errors.ts';
 import type { OperationName } from './operation-table.ts';
 
 const FAILURES = ['group', 'since', 'until', 'key', 'run'];
+/** Spelled out, so that the client need not load the parsers of `SELECTOR_PARAMS`. */
+const RUNS =
+  'job metadata phase since until key concurrency_key schedule_key header batch node group text preview'.split(' ');
 
 /** By operation, or by command line. A command's arguments are in angle brackets. */
 export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
@@ -19,7 +22,12 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'carillon queue discard': FAILURES.map((name) => `--${name}`),
   'queue-run-now': ['only', 'group', 'key'],
   'carillon run now': ['<run>', '--job', '--group', '--key'],
-  'queue-purge': ['only'],
+  'queue-purge': ['only', 'preview'],
+  'workflow-retry-many': ['preview'],
+  'runs-cancel': RUNS,
+  'runs-retry': RUNS,
+  'runs-now': RUNS,
+  'runs-discard': RUNS,
   'ranges-run': ['range'],
   'ranges-dismiss': ['range'],
   'carillon job ranges': ['--run', '--dismiss'],

@@ -40,6 +40,19 @@ export async function submit(
   return result;
 }
 
+/** Submits one log entry of a bulk write. `part` identifies it within the request, also when that is repeated. */
+export async function submitPart(
+  context: ApiContext,
+  request: ApiRequest,
+  intent: Intent,
+  { part, body = '' }: { readonly part: readonly unknown[]; readonly body?: string },
+): Promise<Submitted> {
+  const requestId = sha256Hex(JSON.stringify([requestIdOf(context, request), ...part]));
+  // Check the token before each entry. A check after it would withhold the outcome of what is already stored.
+  await context.unlessRevoked?.(Promise.resolve());
+  return submit(context, { ...request, requestId }, intent, { body });
+}
+
 /** Narrows a result to the expected type. Throws if the state machine refused the intent. */
 export function expectResult<Type extends Result['type']>(result: Submitted, type: Type) {
   if (result.type === 'refused') throw new RefusalError(result.code, result.message);

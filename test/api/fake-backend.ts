@@ -222,7 +222,14 @@ export class FakeBackend implements Backend {
       return job === undefined ? undefined : { job, index: this.index };
     },
     contents: async (name) =>
-      this.stored.get(name) && { activeRuns: 0, finishedRuns: 0, keptFailures: 0, schedules: 0, index: this.index },
+      this.stored.get(name) && {
+        activeRuns: 0,
+        finishedRuns: 0,
+        keptFailures: 0,
+        schedules: 0,
+        backlog: { waiting: 0, delayed: 0, retrying: 0, running: 0 },
+        index: this.index,
+      },
     toRun: async (name, isNewest) => {
       if (isNewest) await this.catchUp();
       return (await this.jobs.get(name))?.job;

@@ -171,6 +171,13 @@ export class RequestDraws {
             `/v1/queues/${this.#name()}/run-now?${this.#one('all=true', 'only=delayed', 'only=retrying', 'key=x', 'group=x')}`,
           ),
       ],
+      [
+        4,
+        () =>
+          post(
+            `/v1/runs/${this.#one('cancel', 'retry', 'now', 'discard')}?${this.#one('all=true', `job=${this.#name()}`, 'key=x', 'phase=waiting,cancelled', 'all=true&preview=true')}`,
+          ),
+      ],
       [4, () => post(`/v1/runs/${this.#runId()}/retry`, this.#one(undefined, { payload: 'c' }, { inputs: {} }))],
       [2, () => ({ method: 'GET', url: this.#failuresUrl('') })],
       [1, () => ({ method: 'GET', url: this.#failuresUrl('').replace('/failures?', '/retrying?') })],

@@ -68,6 +68,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     }
     case 'act-on-runs':
     case 'settle-failures': {
+      if (intent.type === 'act-on-runs' && intent.runs.length === 0) return intent;
       const stored = await ownJob(check, intent.name);
       if (stored === undefined || (intent.action !== 'retry' && intent.action !== 'replay')) return intent;
       const found = await Promise.all(intent.runs.map((run) => backend.runs.get(run)));

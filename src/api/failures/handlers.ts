@@ -13,9 +13,11 @@ import { invalidField, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
+import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
 import type { FoundFailure, KeptFailureFilter } from './kept-failures.ts';
-import { missingParentsError, rejectUnknownFilters, replayRuns } from './replay-runs.ts';
+import { missingParentsError } from './missing-parents.ts';
+import { replayRuns } from './replay-runs.ts';
 import { settleSome } from './settle.ts';
 
 export const FAILURE_HANDLERS = {
@@ -124,9 +126,6 @@ async function readSelection(
 ): Promise<Selection> {
   const { query: params } = FAILURE_OPERATIONS[operation];
   rejectUnknownFilters({ ...request, name: '' }, params, { name: request.name });
-  // An empty value, as from an unset shell variable, would otherwise select more than intended.
-  const empty = Object.keys(FAILURE_FILTERS).find((field) => request.query[field] === '');
-  if (empty !== undefined) throw invalidField(empty, '', 'a value, or omit the field', 'is empty');
   const { all, cursor, timeout: timeoutMs = TIMEOUT_DEFAULT_MS } = readFields(params, request.query);
   await context.backend.catchUp();
   const view = await jobOf(context, request.name);

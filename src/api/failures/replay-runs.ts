@@ -1,22 +1,20 @@
 /** `run again`: retries a page of finished runs, of any jobs. */
 import { CodedError } from '../../base/errors.ts';
-import { withNearestName } from '../../base/text/nearest-name.ts';
 import { isFinished } from '../../jobs/run.ts';
 import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';
-import { missingParents } from '../../jobs/triggers.ts';
-import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { SettleOutcome } from '../../scheduler/state/model/intent.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
-import { type JsonOut, parseJson, shorten } from '../json.ts';
-import type { Params } from '../operation-definition.ts';
-import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
+import type { JsonOut } from '../json.ts';
+import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, type Query } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock } from '../request.ts';
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import type { RunFilter } from '../runs/list-runs.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
+import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeInstantOrNull } from '../view-json.ts';
+import { missingParentsError } from './missing-parents.ts';
 import { settleSome } from './settle.ts';
 
 const FAILED = 'failed,partially-failed,missed';
@@ -61,33 +59,10 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   return { status: 202, headers: {}, body: { items, next, ...(dropped.length === 0 ? {} : { dropped }) } };
 }
 
-/** Rejects a filter that would be ignored, which would select more runs than intended. `route`: its parameters. */
-export function rejectUnknownFilters({ query, body, name, id }: ApiRequest, params: Params, route: Query = {}): void {
-  const known = Object.keys({ ...params, ...COMMON_QUERY });
-  const given = [...Object.keys(query), ...(name === '' ? [] : ['name']), ...(id === '' ? [] : ['id'])];
-  const unknown = given.find((field) => !known.includes(field.replace(/\[.*$/s, '')));
-  if (unknown !== undefined)
-    throw new CodedError('invalid', `unknown field: ${withNearestName(shorten(unknown, 60), known)}`);
-  // Over NATS, the body holds the route's parameters and the query fields.
-  const sent = body.byteLength === 0 ? {} : parseJson(body);
-  const isIgnored = ([field, value]: [string, unknown]): boolean =>
-    value !== '' && !Object.hasOwn(query, field) && route[field] !== value;
-  if (!isJsonMap(sent) || Object.entries(sent).some(isIgnored))
-    throw new CodedError('invalid', 'the request has a body: filters belong in the query string, such as ?since=1h');
-}
-
 /** Reports failures that a count limit has dropped in the requested period, or else in the job's retention period. */
 function droppedFailures({ job, dropped }: JobView, { sinceMs }: RunFilter, nowMs: number): readonly JsonOut[] {
   if (dropped === undefined || dropped.untilMs < (sinceMs ?? nowMs - retentionPolicy(job).failuresForMs)) return [];
   return [{ job: job.name, count: dropped.count, until: writeInstantOrNull(dropped.untilMs) }];
-}
-
-/** A replay is a manual run, which waits for no parents, so it would bypass `after`. */
-export function missingParentsError({ needsSinceMs }: RunView, { job, arrived = [] }: JobView): CodedError | undefined {
-  const missing = needsSinceMs === undefined ? [] : missingParents(job, arrived, needsSinceMs);
-  if (missing.length === 0) return undefined;
-  const reason = `the run waited for ${missing.join(' and ')}, which ${missing.length === 1 ? 'has' : 'have'} not ended as the job needs (after)`;
-  return new CodedError('conflict', `${reason}; to run the job anyway: carillon job run ${job.name}`);
 }
 
 interface RunsOfJob {

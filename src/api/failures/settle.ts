@@ -1,9 +1,7 @@
-/** Submits retries and discards to the log, an entry at a time, so that other work can interleave. */
-import { sha256Hex } from '../../base/hash.ts';
 import type { FailureAction, Settled } from '../../scheduler/state/model/intent.ts';
 import { runsPerEntry } from '../../scheduler/state/runs/settle-failures.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
-import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { expectResult, submitPart } from '../submit.ts';
 
 /** Settles the first of `runs`, as many as fit into one entry. The outcomes are in the order of `runs`. */
 export async function settleSome(
@@ -17,9 +15,7 @@ export async function settleSome(
 ): Promise<Settled> {
   const runs = all.slice(0, runsPerEntry(action));
   // A repeated request finds other failures than the first one, so each part's id depends on its runs.
-  const requestId = sha256Hex(JSON.stringify([requestIdOf(context, request), action === 'discard', runs]));
-  // Check the token before each entry. A check after it would withhold the outcome of what is already stored.
-  await context.unlessRevoked?.(Promise.resolve());
+  const part = [action === 'discard', runs];
   const intent = { type: 'settle-failures', name, action, runs } as const;
-  return expectResult(await submit(context, { ...request, requestId }, intent), 'settled');
+  return expectResult(await submitPart(context, request, intent, { part }), 'settled');
 }

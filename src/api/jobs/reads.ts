@@ -4,6 +4,7 @@ import { lruSet } from '../../base/lru-map.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { jobContents } from '../../scheduler/state/model/job-contents.ts';
 import { jobView } from '../../scheduler/state/model/reader.ts';
+import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import type { WaitingRuns } from '../runs/waiting-runs.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import type { JobToRun, ReadableState } from '../state/readable-state.ts';
@@ -29,7 +30,7 @@ export function jobReads(
     contents: (name: string) =>
       ofJob(name, ({ uid }) => {
         const status = findStatus(reader, uid);
-        return status && jobContents(reader, uid, status);
+        return status && { ...jobContents(reader, uid, status), backlog: runCounts(status) };
       }),
     /** Fast path for starting runs, which waits for no flush. `isNewest` makes the read linearizable. */
     async toRun(name: string, isNewest: boolean): Promise<JobToRun | undefined> {

@@ -1,7 +1,19 @@
-import { bool, integer, object, optional, orNull, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import {
+  bool,
+  integer,
+  listOf,
+  object,
+  optional,
+  orNull,
+  text,
+  time,
+  type ValueOf,
+  word,
+} from '../../base/json/shape.ts';
 import { PURGED_KINDS } from '../../jobs/runs/queue-purge.ts';
-import { type OperationDefinition, param } from '../operation-definition.ts';
+import { type OperationDefinition, PREVIEW, param } from '../operation-definition.ts';
 import { oneOf, yesOrNo } from '../query-parsers.ts';
+import { LISTED_RUN } from '../runs/schemas.ts';
 
 const PURGE = object(
   {
@@ -17,6 +29,16 @@ const PURGE = object(
 );
 export type Purge = ValueOf<typeof PURGE>;
 
+const PURGE_PREVIEW = object(
+  {
+    name: text('the name of the job'),
+    runs: integer('how many runs a purge would select'),
+    sample: listOf(LISTED_RUN, 'up to 10 of them'),
+  },
+  'PurgePreview',
+);
+export type PurgePreview = ValueOf<typeof PURGE_PREVIEW>;
+
 export const PURGE_OPERATIONS = {
   'queue-purge': {
     does: "cancels a job's waiting, delayed and retrying runs, however many; running attempts and later runs are not affected",
@@ -26,9 +48,11 @@ export const PURGE_OPERATIONS = {
     query: {
       only: param(oneOf(...PURGED_KINDS), 'cancel only the runs of this kind'),
       delete_payloads: param(yesOrNo, '`true`: also delete their payloads, to free disk space'),
+      preview: PREVIEW,
     },
     answer: PURGE,
     status: 202,
+    otherAnswer: { status: 200, meaning: 'with `preview`: the runs that it would cancel', shape: PURGE_PREVIEW },
     changes: 'runs',
     level: 10,
   },

@@ -1,27 +1,33 @@
 /** Handlers that purge a job's backlog and report the progress. */
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
-import { withNearestName } from '../../base/text/nearest-name.ts';
+import { PURGED_KINDS, type PurgedKind, sizeOfBacklog } from '../../jobs/runs/queue-purge.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
-import { isJsonMap } from '../../jobs/values/field-types.ts';
-import type { JobView } from '../../scheduler/state/model/views.ts';
-import { parseJson, shorten } from '../json.ts';
-import { COMMON_QUERY } from '../operation-table.ts';
+import type { JobView, ListedRun } from '../../scheduler/state/model/views.ts';
 import { unknownJob } from '../problem.ts';
-import { invalidField, readFields } from '../query.ts';
+import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, withWarnings } from '../request.ts';
+import { writeListedRuns } from '../runs/listed-json.ts';
+import { SAMPLE_MAX } from '../selection/actions/handlers.ts';
+import { listedMatch } from '../selection/handlers.ts';
+import { scanRuns } from '../selection/scan.ts';
+import { visibilityFor } from '../selection/visibility.ts';
 import { expectResult, submit } from '../submit.ts';
+import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { PURGE_OPERATIONS, type Purge } from './purge-definitions.ts';
 
 export const PURGE_HANDLERS = { 'queue-purge': purgeQueue, 'queue-purge-get': getPurge };
 
 const QUERY = PURGE_OPERATIONS['queue-purge'].query;
+/** A preview's sample is shorter if the search for it takes longer. */
+const SAMPLE_MS = 2_000;
 const KEPT_PAYLOADS =
   'disk space is low, and cancelled runs keep their payloads: lower keep_runs to free them. A purge with --delete-payloads (delete_payloads=true) deletes them instead';
 
 async function purgeQueue(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  rejectIgnoredFilters(request);
-  const { only = null, delete_payloads } = readFields(QUERY, request.query);
+  rejectUnknownFilters({ ...request, name: '' }, QUERY, { name: request.name }, 'only=delayed');
+  const { only = null, delete_payloads, preview } = readFields(QUERY, request.query);
+  if (preview === 'true') return previewPurge(context, request, only);
   const evictsPayloads = delete_payloads === 'true';
   if (evictsPayloads) await requireFeatureLevel(context, 'delete_payloads', levelOf('freeing-space'));
   const intent = { type: 'purge-queue', name: request.name, only, ...(evictsPayloads && { evictsPayloads }) } as const;
@@ -37,20 +43,20 @@ async function getPurge({ backend }: ApiContext, { name }: ApiRequest): Promise<
   return { status: 200, headers: {}, body: writePurge(found.job) };
 }
 
-/** A filter that is ignored would cancel more runs than intended. */
-function rejectIgnoredFilters({ query, body }: ApiRequest): void {
-  const known = Object.keys({ ...QUERY, ...COMMON_QUERY });
-  const unknown = Object.keys(query).find((field) => !known.includes(field));
-  if (unknown !== undefined)
-    throw new CodedError('invalid', `unknown field: ${withNearestName(shorten(unknown, 60), known)}`);
-  if (query['only'] === '') throw invalidField('only', '', QUERY.only.allowed, 'is empty');
-  // Over NATS, the body holds the name and the query fields.
-  const sent = body.byteLength === 0 ? {} : parseJson(body);
-  if (!isJsonMap(sent) || Object.keys(sent).some((field) => field !== 'name' && !Object.hasOwn(query, field)))
-    throw new CodedError(
-      'invalid',
-      'the request has a body: the filter belongs in the query string, as in ?only=delayed',
-    );
+async function previewPurge(context: ApiContext, request: ApiRequest, only: PurgedKind | null): Promise<ApiResponse> {
+  const { name } = request;
+  await context.backend.catchUp();
+  const counts = await context.backend.jobs.contents(name);
+  if (counts === undefined) throw unknownJob(name);
+  const nowMs = context.clock.now();
+  const found: ListedRun[] = [];
+  await scanRuns(context, {
+    selector: { job: name, phases: only === null ? PURGED_KINDS : [only] },
+    ...{ visible: visibilityFor(context, request), cursor: null, nowMs, timeoutMs: SAMPLE_MS },
+    visit: (match) => found.push(listedMatch(match, nowMs)) < SAMPLE_MAX,
+  });
+  const sample = await writeListedRuns(context, request, found);
+  return { status: 200, headers: {}, body: { name, runs: sizeOfBacklog(counts.backlog, only), sample } };
 }
 
 function writePurge({ job: { name }, purge }: JobView): Purge {

@@ -10,7 +10,7 @@ import { variablesOfRun } from '../../jobs/runs/run-executor.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { InputValues } from '../../jobs/values/inputs.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
-import { missingParentsError } from '../failures/replay-runs.ts';
+import { missingParentsError } from '../failures/missing-parents.ts';
 import { parseJson, shorten } from '../json.ts';
 import { COMMON_QUERY } from '../operation-table.ts';
 import { RefusalError, unknownJob } from '../problem.ts';

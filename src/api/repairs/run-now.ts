@@ -1,15 +1,14 @@
 /** Handlers that end the delay or backoff of one run, or of a job's matching runs. */
 import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
-import { sha256Hex } from '../../base/hash.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import type { Promoted, PromoteRuns } from '../../scheduler/state/model/promotion.ts';
-import { rejectUnknownFilters } from '../failures/replay-runs.ts';
 import { afterWrite } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
-import { invalidField, readFields } from '../query.ts';
+import { readFields } from '../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
-import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { expectResult, submitPart } from '../submit.ts';
+import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { REPAIR_OPERATIONS, writePromotionCursor } from './definitions.ts';
 import { runToRepair } from './run-to-repair.ts';
 
@@ -26,9 +25,6 @@ export async function runMatchingNow(context: ApiContext, request: ApiRequest): 
   const { clock } = context;
   const { name, query } = request;
   rejectUnknownFilters({ ...request, name: '' }, QUERY, { name });
-  // An empty value, as from an unset shell variable, would otherwise select more than intended.
-  const empty = ['only', 'group', 'key'].find((field) => query[field] === '');
-  if (empty !== undefined) throw invalidField(empty, '', 'a value, or omit the field', 'is empty');
   const { all, only, group, key, cursor: first, timeout: timeoutMs = TIMEOUT_DEFAULT_MS } = readFields(QUERY, query);
   await context.backend.catchUp();
   if ((await context.backend.jobs.get(name)) === undefined) throw unknownJob(name);
@@ -51,11 +47,6 @@ export async function runMatchingNow(context: ApiContext, request: ApiRequest): 
 
 /** A repeated request gets each entry's stored result, and so follows the same cursors. */
 async function promote(context: ApiContext, request: ApiRequest, wanted: PromoteRuns): Promise<Promoted> {
-  const requestId = sha256Hex(JSON.stringify([requestIdOf(context, request), wanted.run, wanted.cursor]));
-  await context.unlessRevoked?.(Promise.resolve());
-  const intent = { type: 'promote-runs', ...wanted } as const;
-  return expectResult(
-    await submit(context, { ...request, requestId }, intent, { body: JSON.stringify(wanted) }),
-    'promoted',
-  );
+  const identity = { part: [wanted.run, wanted.cursor], body: JSON.stringify(wanted) };
+  return expectResult(await submitPart(context, request, { type: 'promote-runs', ...wanted }, identity), 'promoted');
 }

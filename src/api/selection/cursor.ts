@@ -5,7 +5,7 @@ import type { QueryParser } from '../query-parsers.ts';
 /** The next run to examine. */
 export interface ScanCursor {
   readonly job: string;
-  /** As `<cause><key>`; '' for the start of the job. */
+  /** As `<cause><key>`, after its due time in a scan by due time; '' for the start of the job. */
   readonly run: string;
   /** The target and attempt at which a text search continues. Attempt 0 is the run's own fields. */
   readonly ordinal: number;
@@ -14,6 +14,8 @@ export interface ScanCursor {
   readonly timeouts: number;
   /** Absent in the cursor of a search, which servers of earlier releases must be able to read. */
   readonly start?: ScanStart | undefined;
+  /** For "run now": see `PromotionCursor`. */
+  readonly floorMs?: number | undefined;
 }
 
 export interface ScanStart {
@@ -26,12 +28,12 @@ export interface ScanStart {
 }
 
 const CURSOR =
-  /^([\w-]{1,340})\.([a-z0-9]{0,27})\.(\d{1,9})\.(\d{1,9})\.(\d)(?:\.(\d{1,14})\.(\d{1,15})\.(\d{0,22}))?$/;
+  /^([\w-]{1,340})\.([a-z0-9]{0,37})\.(\d{1,9})\.(\d{1,9})\.(\d)(?:\.(\d{1,14})\.(\d{1,15})\.(\d{0,22}))?(?:_(\d{1,15}))?$/;
 
 export const scanCursor: QueryParser<ScanCursor> = {
   allowed: 'the `next` of an earlier response',
   read(text) {
-    const [, name, run = '', ordinal, attempt, timeouts, nowMs, loggedMs, group] = CURSOR.exec(text) ?? [];
+    const [, name, run = '', ordinal, attempt, timeouts, nowMs, loggedMs, group, floorMs] = CURSOR.exec(text) ?? [];
     if (name === undefined) return undefined;
     return {
       job: Buffer.from(name, 'base64url').toString(),
@@ -39,12 +41,16 @@ export const scanCursor: QueryParser<ScanCursor> = {
       ordinal: Number(ordinal),
       attempt: Number(attempt),
       timeouts: Number(timeouts),
+      floorMs: floorMs === undefined ? undefined : Number(floorMs),
       start: group === undefined ? undefined : { nowMs: Number(nowMs), loggedMs: Number(loggedMs), group },
     };
   },
 };
 
-export function writeScanCursor({ job, run, ordinal, attempt, timeouts, start }: ScanCursor): string {
+export function writeScanCursor({ job, run, ordinal, attempt, timeouts, start, floorMs }: ScanCursor): string {
   const fixed = start === undefined ? [] : [start.nowMs, start.loggedMs, start.group];
-  return [Buffer.from(job).toString('base64url'), run, ordinal, attempt, timeouts, ...fixed].join('.');
+  return (
+    [Buffer.from(job).toString('base64url'), run, ordinal, attempt, timeouts, ...fixed].join('.') +
+    (floorMs ? `_${floorMs}` : '')
+  );
 }

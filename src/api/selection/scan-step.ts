@@ -16,6 +16,7 @@ import type { JobEntry } from '../state/job-entry.ts';
 import type { JobScope } from '../state/job-filters.ts';
 import { candidatesOf, planScan } from './candidates.ts';
 import type { ScanCursor, ScanStart } from './cursor.ts';
+import { duePosition, runOfTimer, timerPages } from './due-order.ts';
 import { matchesRun, type Visibility } from './run-fields.ts';
 import type { RunSelector } from './selector.ts';
 import { type ScanSources, type TextHit, TextSearch } from './text-search.ts';
@@ -29,6 +30,8 @@ export interface ScanQuery extends JobScope {
   readonly timeoutMs: number;
   /** Must be the same in all steps of a scan. */
   readonly isOldestFirst?: boolean;
+  /** Visits only delayed and retrying runs, the earliest first. Takes precedence over `isOldestFirst`. */
+  readonly isByDueTime?: boolean;
   /** A further condition, which is tested before the text. */
   readonly where?: (row: RunRow) => boolean;
   /** Receives each matching run. Returns false to end the step after it. */
@@ -91,8 +94,7 @@ export class ScanStep {
     const { cursor, selector } = this.#query;
     const rowsOf = ({ uid }: ScannedJob): number =>
       planScan(this.#sources.reader.get(keys.status(uid)) ?? NEW_STATUS, selector).rows;
-    const total =
-      cursor === null && jobs.length <= JOBS_PER_STEP ? jobs.reduce((sum, job) => sum + rowsOf(job), 0) : null;
+    const total = !cursor?.job && jobs.length <= JOBS_PER_STEP ? jobs.reduce((sum, job) => sum + rowsOf(job), 0) : null;
     let next: ScanCursor | null = null;
     for (const [at, job] of jobs.entries()) {
       const from =
@@ -111,9 +113,9 @@ export class ScanStep {
     const status = reader.get(keys.status(job.uid));
     if (status === undefined) return null;
     const start = { ...this.#start, group: from.start?.group || `${status.groupMs}${padded(status.groupOrdinal, 6)}` };
-    const resumedId = `${job.uid}-${from.run}`;
-    const cursorAt = ({ id }: RunRow, position = RUN_START): ScanCursor => ({
-      ...{ job: job.name, run: partsOfRun(id)[1], ordinal: position.ordinal, attempt: position.attempt },
+    const keyOf = this.#query.isByDueTime ? duePosition : ({ id }: RunRow): string => partsOfRun(id)[1];
+    const cursorAt = (row: RunRow, position = RUN_START): ScanCursor => ({
+      ...{ job: job.name, run: keyOf(row), ordinal: position.ordinal, attempt: position.attempt },
       ...{ timeouts: search?.timeouts ?? 0, start },
     });
     if (search !== undefined) search.timeouts = from.timeouts;
@@ -121,7 +123,7 @@ export class ScanStep {
       for (const row of rows) {
         if (this.#isOver) return cursorAt(row);
         if (!this.#isNew(row, start) && where?.(row) !== false && matchesRun(reader, row, selector, visible)) {
-          const hit = search && (await this.#findText(search, row, row.id === resumedId ? from : RUN_START));
+          const hit = search && (await this.#findText(search, row, keyOf(row) === from.run ? from : RUN_START));
           if (hit !== undefined && 'ordinal' in hit) return cursorAt(row, hit);
           const isMatch = search === undefined || hit !== undefined;
           if (isMatch && !visit({ row, job, hit, reader, cursor: () => cursorAt(row) })) this.#isOver = true;
@@ -135,6 +137,14 @@ export class ScanStep {
   /** Yields the rows from the key `first` on. They are decoded one by one, so that the caller can pause between them. */
   async *#pages(uid: string, status: StatusRow, first: string): AsyncIterable<Iterable<RunRow>> {
     const [{ reader }, { selector, isOldestFirst = false }] = [this.#sources, this.#query];
+    if (this.#query.isByDueTime) {
+      for (const entries of timerPages(reader, uid, first)) {
+        yield readEach(entries, (entry) => runOfTimer(reader, entry, this.#start.loggedMs));
+        // A page may hold only the timers of keys.
+        await this.#pause();
+      }
+      return;
+    }
     const [low, high] = isOldestFirst ? [first, '~'] : ['', first || '~'];
     const candidates = (await candidatesOf(reader, uid, status, selector))?.filter((key) => key >= low && key <= high);
     if (candidates !== undefined)

@@ -1,13 +1,13 @@
 /** The handlers' side of a scan: reads the selector from a request, runs one step, and writes its progress. */
 
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
-import { rejectUnknownFilters } from '../failures/replay-runs.ts';
 import type { JsonOut } from '../json.ts';
 import type { Params } from '../operation-definition.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readMetadata } from '../query.ts';
 import { type ApiContext, type ApiRequest, jobWallClock, type Query } from '../request.ts';
 import type { Indexed } from '../state/stored-state.ts';
+import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeScanCursor } from './cursor.ts';
 import { SCAN_PARAMS } from './definitions.ts';
 import type { ScanProgress, ScanQuery } from './scan-step.ts';

@@ -8,7 +8,7 @@ import {
   type WorkflowState,
 } from '../../jobs/workflows/workflow.ts';
 import { pageOf } from '../common-schemas.ts';
-import { type OperationDefinition, param } from '../operation-definition.ts';
+import { type OperationDefinition, PREVIEW, param } from '../operation-definition.ts';
 import { numberUpTo, oneOf, past, plain, type QueryParser, shortWait, wholeNumber, yesOrNo } from '../query-parsers.ts';
 import type { DateRange, WorkflowCursor } from './reads.ts';
 import { RETRIED_WORKFLOW, WHOLE_WORKFLOW_RUN, WORKFLOW_RUN } from './schemas.ts';
@@ -131,6 +131,7 @@ export const WORKFLOW_OPERATIONS = {
     nats: 'workflow.retry-many',
     query: {
       date: param(dates, 'a logical date, or an inclusive period; required'),
+      preview: PREVIEW,
       cursor: param(workflowCursor, 'the `next` of the previous response'),
     },
     answer: pageOf(RETRIED_WORKFLOW),

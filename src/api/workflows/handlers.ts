@@ -6,7 +6,6 @@ import { levelOf } from '../../base/features.ts';
 import { isJobName, parseRunId, parseWorkflowId } from '../../jobs/ids.ts';
 import { isWorkflowFinished } from '../../jobs/workflows/workflow.ts';
 import type { Intent } from '../../scheduler/state/model/intent.ts';
-import { rejectUnknownFilters } from '../failures/replay-runs.ts';
 import type { JsonOut } from '../json.ts';
 import { readAfterWrite } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
@@ -22,6 +21,7 @@ import {
 } from '../request.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { expectResult, submit } from '../submit.ts';
+import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { WORKFLOW_OPERATIONS, writeWorkflowCursor } from './definitions.ts';
 import type { ReadWorkflow, StepsWanted } from './reads.ts';
 import { retryWorkflows } from './retry-many.ts';

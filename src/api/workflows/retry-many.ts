@@ -2,12 +2,12 @@
 import { sha256Hex } from '../../base/hash.ts';
 import { isSameJson } from '../../base/json/same-json.ts';
 import { logicalDateOf } from '../../jobs/workflows/workflow.ts';
-import { rejectUnknownFilters } from '../failures/replay-runs.ts';
 import { afterWrite, isItemRefusal } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
+import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { WORKFLOW_OPERATIONS, writeWorkflowCursor } from './definitions.ts';
 import type { DateRange, ReadWorkflow } from './reads.ts';
 import type { RetriedWorkflow } from './schemas.ts';
@@ -20,7 +20,7 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
   const { query } = WORKFLOW_OPERATIONS['workflow-retry-many'];
   const { name: job } = request;
   rejectUnknownFilters({ ...request, name: '' }, query, { name: job });
-  const { date, cursor = null } = readFields(query, request.query);
+  const { date, preview, cursor = null } = readFields(query, request.query);
   if (date === undefined) throw invalidField('date', '', query.date.allowed, 'is required');
   const requestId = requestIdOf(context, request);
   await context.backend.catchUp();
@@ -38,6 +38,10 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
     const later = backfills.find((backfill) => supersedes(backfill, workflow));
     if (later !== undefined) {
       items.push({ ...item, refused: `superseded by backfill ${later.id} (${later.state})`, superseded_by: later.id });
+      continue;
+    }
+    if (preview === 'true') {
+      items.push(item);
       continue;
     }
     const intent = { type: 'retry-workflow', workflow: id, queuesSteps: true } as const;

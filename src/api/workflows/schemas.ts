@@ -120,7 +120,7 @@ export const RETRIED_WORKFLOW = object(
   {
     id: WORKFLOW_FIELDS.id,
     logical_date: WORKFLOW_FIELDS.logical_date,
-    changed_steps: integer('how many steps are retried'),
+    changed_steps: integer('how many steps are retried; 0 in a preview'),
     refused: orNull(text('why it was not retried')),
     superseded_by: orNull(text('the later backfill of the same logical time and inputs, if that is the reason')),
   },

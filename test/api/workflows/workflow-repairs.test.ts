@@ -91,8 +91,14 @@ test('retrying a date range retries only the failed workflow runs in that range,
     return counts;
   };
 
+  const preview = await call('POST', '/v1/jobs/a/workflows/retry?date=2025-1-2..2025-01-03&preview=true');
+  assert.deepEqual(await retries(), [0, 0, 0, 0]);
   const items = at((await retry('a')).json, 'items') as RetriedWorkflow[];
 
+  assert.deepEqual(
+    at(preview.json, 'items'),
+    items.map((item) => ({ ...item, changed_steps: 0 })),
+  );
   assert.deepEqual(
     items.map((item) => item.logical_date),
     ['2025-01-02', '2025-01-03'],

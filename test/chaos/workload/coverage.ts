@@ -78,7 +78,7 @@ export class Coverage {
 
   addRequest(route: string, status: number): void {
     const operation = ROUTES.find(({ pattern }) => pattern.test(route));
-    if (operation === undefined) return;
+    if (operation === undefined || route.includes('preview=true')) return;
     if (status < 300) this.add('operations', operation.name);
     else this.add('refusals', String(status));
   }

@@ -9,6 +9,7 @@ import { addBystanders } from './set-up.ts';
 import { edit } from './steps/administration.ts';
 import { STEPS } from './steps/all-steps.ts';
 import { drawSizes, PRODUCER_STEPS } from './steps/producers.ts';
+import { hasBulkActions } from './steps/repairs.ts';
 import { times } from './steps/step.ts';
 import { accountForStream, recordsRanges } from './streams.ts';
 import { submit, submitByLibrary } from './submit.ts';
@@ -70,6 +71,7 @@ export class TeamLoad {
     const accepted = new Set(ledger.items.filter(({ outcome }) => outcome === 'accepted').map(({ route }) => route));
     return Object.entries(STEPS).flatMap(([name, { operations = [], routes = [], commands = [] }]) => {
       if (operations.some((operation) => operation.startsWith('ranges-')) && !recordsRanges(this.#world)) return [];
+      if (name.endsWith('-by-selector') && !hasBulkActions(this.#world)) return [];
       const missing = [
         ...coverage.missing('steps', [name]),
         ...coverage.missing('operations', operations),

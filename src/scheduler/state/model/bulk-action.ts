@@ -10,7 +10,7 @@ export interface ActOnRuns {
   /** The job's name. */
   readonly name: string;
   readonly action: BulkAction;
-  /** For `now` and `retry`, in the order in which they are to start. */
+  /** For `now` and `retry`, in the order in which they are to start. Without runs, only `atMs` is recorded. */
   readonly runs: readonly string[];
   /** A run that has left these phases since it was selected is skipped. */
   readonly phases?: readonly RunPhase[];
@@ -22,6 +22,7 @@ export interface ActOnRuns {
 
 export interface Acted {
   readonly type: 'acted';
+  readonly atMs: number;
   /** How many of the runs fitted into the entry. */
   readonly handled: number;
   readonly changed: number;

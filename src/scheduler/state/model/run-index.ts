@@ -155,7 +155,7 @@ export function ownerOfTimer(id: string): string {
   return kindOfTimer(id) === 'batch' ? 'batches' : partsOfRun(id)[0];
 }
 
-const TIME_LENGTH = 10;
+export const TIME_LENGTH = 10;
 const HALF = Number.parseInt('100000', 36);
 
 /** Converts two halves, because `toString` is slow beyond 32 bits. */

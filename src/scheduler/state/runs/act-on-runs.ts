@@ -25,6 +25,8 @@ type Outcome = 'changed' | 'phase-changed' | 'gone' | 'already-done' | Refusal;
 export function actOnRuns(applying: ApplyContext, request: ActOnRuns): Applied {
   const { state } = applying;
   const { name, action, runs, floorMs = 0 } = request;
+  const none = { type: 'acted', atMs: applying.loggedMs, handled: 0, changed: 0, skipped: {}, floorMs } as const;
+  if (runs.length === 0) return { result: none, answer: none };
   const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const runnable = action === 'retry' ? jobToRun(applying, { name, uid: row.uid }) : row;
@@ -52,7 +54,7 @@ export function actOnRuns(applying: ApplyContext, request: ActOnRuns): Applied {
   scheduleRemoval(state, row);
   const { changed = 0, ...skipped } = counts;
   const because = definedFields({ skippedBecause });
-  const result = { type: 'acted', handled, changed, skipped, ...because, floorMs: promoter.nextFloorMs } as const;
+  const result = { ...none, handled, changed, skipped, ...because, floorMs: promoter.nextFloorMs } as const;
   return { result, answer: result };
 }
 

@@ -35,6 +35,11 @@ export function runsPerEntry(action: FailureAction | BulkAction): number {
   return action === 'retry' || action === 'replay' ? RETRIES_MAX : COMMAND_ITEMS_MAX;
 }
 
+/** Estimates the fraction of a log entry that the run takes. */
+export function shareOfEntry(action: BulkAction, { change }: RunRow): number {
+  return Math.max(1 / runsPerEntry(action), JSON.stringify(change ?? '').length / PAYLOAD_BYTES_MAX);
+}
+
 export function isEntryFull(applying: ApplyContext, payloadBytes: number): boolean {
   return payloadBytes > PAYLOAD_BYTES_MAX || !hasDropBudget(applying) || applying.work.steps > STEPS_MAX;
 }

@@ -1,0 +1,121 @@
+/** Submits the matches of a bulk action to the log, and counts the outcomes. */
+
+import type { CodedError } from '../../../base/errors.ts';
+import type { Acted, ActOnRuns, BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
+import { runView } from '../../../scheduler/state/model/reader.ts';
+import { runsPerEntry } from '../../../scheduler/state/runs/settle-failures.ts';
+import { missingParentsError } from '../../failures/missing-parents.ts';
+import { shorten } from '../../json.ts';
+import { isItemRefusal, isRefusal } from '../../partial-write.ts';
+import type { ApiContext, ApiRequest, Query } from '../../request.ts';
+import { expectResult, submitPart } from '../../submit.ts';
+import type { ScanCursor } from '../cursor.ts';
+import type { Match } from '../scan-step.ts';
+import { SELECTOR_FIELDS } from '../selector.ts';
+
+const SELECTOR_LENGTH_MAX = 1_000;
+
+export class BulkWriter {
+  changed = 0;
+  readonly skipped: Record<string, number> = {};
+  skippedBecause: string | undefined;
+  /** The step has ended early, as at a full backlog. The next request gets the error if it persists. */
+  isBlocked = false;
+  readonly #context: ApiContext;
+  readonly #request: ApiRequest;
+  readonly #shared: Pick<ActOnRuns, 'action' | 'phases' | 'selector'>;
+
+  constructor(context: ApiContext, request: ApiRequest, shared: Pick<ActOnRuns, 'action' | 'phases'>) {
+    this.#context = context;
+    this.#request = request;
+    this.#shared = { ...shared, selector: describeSelector(request.query) };
+  }
+
+  get action(): BulkAction {
+    return this.#shared.action;
+  }
+
+  get matched(): number {
+    return Object.values(this.skipped).reduce((sum, count) => sum + count, this.changed);
+  }
+
+  /** Stores the start under the request ID, so that a repeated request spares later runs, such as its failed retries. */
+  async fixStart(nowMs: number): Promise<ScanCursor | null> {
+    if (this.#request.requestId === undefined) return null;
+    const { atMs: loggedMs } = await this.#submit({ name: '', runs: [] });
+    return { job: '', run: '', ordinal: 0, attempt: 0, timeouts: 0, start: { nowMs, loggedMs, group: '' } };
+  }
+
+  /** Writes the matches between two cursors, and returns where to continue. */
+  async write(
+    byJob: ReadonlyMap<string, readonly Match[]>,
+    from: ScanCursor | null,
+    to: ScanCursor | null,
+  ): Promise<ScanCursor | null> {
+    const floors = new Map([[from?.job, from?.floorMs]]);
+    const withFloor = (cursor: ScanCursor): ScanCursor => ({ ...cursor, floorMs: floors.get(cursor.job) });
+    for (const [name, matches] of byJob) {
+      const refusals = await this.#refusalsOf(name, matches);
+      let left = matches.filter((match) => !refusals.has(match));
+      try {
+        while (left.length > 0) {
+          const runs = left.slice(0, runsPerEntry(this.action)).map(({ row }) => row.id);
+          const acted = await this.#submit({ name, runs, floorMs: floors.get(name) ?? 0 });
+          this.changed += acted.changed;
+          for (const [reason, count] of Object.entries(acted.skipped)) this.#skip(reason, count, acted.skippedBecause);
+          floors.set(name, acted.floorMs);
+          left = left.slice(acted.handled);
+        }
+      } catch (error) {
+        if (!isItemRefusal(error)) throw error;
+        // A disabled or deleted job must not block the others. Skipping at a full backlog would let later runs overtake.
+        if (error.code === 'conflict' || error.code === 'not-found')
+          this.#skip('job-unavailable', left.length, error.message);
+        else if (this.matched === 0) throw error;
+        else this.isBlocked = true;
+      }
+      for (const match of matches) {
+        if (this.isBlocked && match === left[0]) return withFloor(match.cursor());
+        const refusal = refusals.get(match);
+        if (refusal !== undefined) this.#skip(refusal.code, 1, refusal.message);
+      }
+    }
+    return to && withFloor(to);
+  }
+
+  /** Finds the retries that would bypass `after`, or the token's scope. */
+  async #refusalsOf(name: string, matches: readonly Match[]): Promise<ReadonlyMap<Match, CodedError>> {
+    const { backend, mayRun } = this.#context;
+    const refusals = new Map<Match, CodedError>();
+    const view = this.action === 'retry' ? (await backend.jobs.get(name))?.job : undefined;
+    if (view === undefined) return refusals;
+    for (const match of matches)
+      try {
+        mayRun?.(view.job, match.row.change ?? {});
+        const missing = missingParentsError(runView(match.row), view);
+        if (missing !== undefined) refusals.set(match, missing);
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+        refusals.set(match, error);
+      }
+    return refusals;
+  }
+
+  async #submit(part: Pick<ActOnRuns, 'name' | 'runs' | 'floorMs'>): Promise<Acted> {
+    const intent = { type: 'act-on-runs', ...this.#shared, ...part } as const;
+    const identity = { part: [this.action, part.runs], body: intent.selector };
+    return expectResult(await submitPart(this.#context, this.#request, intent, identity), 'acted');
+  }
+
+  #skip(reason: string, count: number, message: string | undefined): void {
+    this.skipped[reason] = (this.skipped[reason] ?? 0) + count;
+    this.skippedBecause ??= message;
+  }
+}
+
+function describeSelector(query: Query): string {
+  const fields = Object.entries(query)
+    .filter(([field]) => SELECTOR_FIELDS.includes(field.replace(/\[.*$/s, '')))
+    .map(([field, value]) => `${field}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
+  return shorten(fields.sort().join(' ') || 'all=true', SELECTOR_LENGTH_MAX);
+}

@@ -1,0 +1,46 @@
+import { levelOf } from '../../../base/features.ts';
+import { type OperationDefinition, PREVIEW, param } from '../../operation-definition.ts';
+import { yesOrNo } from '../../query-parsers.ts';
+import { SCAN_PARAMS } from '../definitions.ts';
+import { CHANGED_RUNS } from './schemas.ts';
+
+export const ACTION_PARAMS = {
+  ...SCAN_PARAMS,
+  all: param(yesOrNo, '`true`: the runs of all jobs. Required if there is no filter'),
+  preview: PREVIEW,
+};
+
+const ACTION = {
+  role: 'operator',
+  query: ACTION_PARAMS,
+  answer: CHANGED_RUNS,
+  changes: 'runs',
+  level: levelOf('bulk-actions'),
+} as const;
+
+export const ACTION_OPERATIONS = {
+  'runs-cancel': {
+    does: 'cancels the active runs that match a selector, and kills their running attempts. Follow `next` until it is null',
+    http: ['POST /v1/runs/cancel'],
+    nats: 'runs.cancel',
+    ...ACTION,
+  },
+  'runs-retry': {
+    does: 'retries the failed and missed runs that match a selector, oldest first, each at most once; cancelled runs only if `phase` includes them. Follow `next` until it is null',
+    http: ['POST /v1/runs/retry'],
+    nats: 'runs.retry',
+    ...ACTION,
+  },
+  'runs-now': {
+    does: 'ends the delay or backoff of the runs that match a selector, in the order in which they were due. Follow `next` until it is null',
+    http: ['POST /v1/runs/now'],
+    nats: 'runs.now',
+    ...ACTION,
+  },
+  'runs-discard': {
+    does: 'discards the kept failures that match a selector. Follow `next` until it is null',
+    http: ['POST /v1/runs/discard'],
+    nats: 'runs.discard',
+    ...ACTION,
+  },
+} as const satisfies Record<string, OperationDefinition>;

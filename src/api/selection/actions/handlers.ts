@@ -1,0 +1,106 @@
+/**
+ * One step of a bulk action. It alternates between scanning and writing until its time is up. Only one log entry is in
+ * flight at a time, so due jobs wait for at most one.
+ */
+
+import { CodedError } from '../../../base/errors.ts';
+import type { RunPhase } from '../../../jobs/run.ts';
+import { appliesTo, type BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
+import type { ListedRun } from '../../../scheduler/state/model/views.ts';
+import { shareOfEntry } from '../../../scheduler/state/runs/settle-failures.ts';
+import { afterWrite, readAfterWrite } from '../../partial-write.ts';
+import { readFields } from '../../query.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from '../../request.ts';
+import { writeListedRuns } from '../../runs/listed-json.ts';
+import { listedMatch } from '../handlers.ts';
+import { keptFailureOf } from '../run-fields.ts';
+import { readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
+import type { Match, ScanProgress } from '../scan-step.ts';
+import { ACTIVE_PHASES, FINISHED_PHASES, selectsAll } from '../selector.ts';
+import { BulkWriter } from './bulk-writer.ts';
+import { ACTION_PARAMS } from './definitions.ts';
+
+export const ACTION_HANDLERS = {
+  'runs-cancel': (context: ApiContext, request: ApiRequest) => act(context, request, 'cancel'),
+  'runs-retry': (context: ApiContext, request: ApiRequest) => act(context, request, 'retry'),
+  'runs-now': (context: ApiContext, request: ApiRequest) => act(context, request, 'now'),
+  'runs-discard': (context: ApiContext, request: ApiRequest) => act(context, request, 'discard'),
+};
+
+export const SAMPLE_MAX = 10;
+/** A scan ends once its matches fill this many log entries. */
+const ENTRIES_PER_SCAN = 5;
+
+const DEFAULT_PHASES: Readonly<Record<BulkAction, readonly RunPhase[]>> = {
+  cancel: ACTIVE_PHASES,
+  // Retrying a tenant's failures must not bring back the flood that was just cancelled.
+  retry: ['failed', 'partially-failed', 'missed'],
+  now: ['delayed', 'retrying'],
+  discard: FINISHED_PHASES,
+};
+
+async function act(context: ApiContext, request: ApiRequest, action: BulkAction): Promise<ApiResponse> {
+  await context.backend.catchUp();
+  const given = await readSelection(context, request, ACTION_PARAMS);
+  const { all, preview } = readFields(ACTION_PARAMS, request.query);
+  if (all !== 'true' && selectsAll(given.selector))
+    throw new CodedError('invalid', 'select runs with a filter such as job, phase or header, or set all to true');
+  const { phases = DEFAULT_PHASES[action] } = given.selector;
+  const selection = { ...given, selector: { ...given.selector, phases } };
+  const sample: ListedRun[] = [];
+  const scan: Scan = (step, visit) =>
+    scanRuns(context, {
+      ...step,
+      isOldestFirst: true,
+      isByDueTime: action === 'now',
+      visit(match) {
+        const { reader, row } = match;
+        if (!appliesTo(action, row, action === 'discard' && keptFailureOf(reader, row) !== undefined)) return true;
+        if (sample.length < SAMPLE_MAX) sample.push(listedMatch(match, context.clock.now()));
+        return visit(match);
+      },
+    });
+  if (preview === 'true') {
+    let matched = 0;
+    const progress = await scan(selection, () => ++matched > 0);
+    const own = { matched, changed: 0, skipped: {}, sample: await writeListedRuns(context, request, sample) };
+    return { status: 200, headers: {}, body: { ...own, ...writeProgress(progress) } };
+  }
+  const writer = new BulkWriter(context, request, { action, phases });
+  const progress = await scanAndWrite(context, selection, scan, writer).catch((error: unknown) => {
+    throw writer.changed === 0 ? error : afterWrite(error, `the request has changed ${writer.changed} of the runs`);
+  });
+  const { matched, changed, skipped, skippedBecause } = writer;
+  const shown = await readAfterWrite(writeListedRuns(context, request, sample.slice(0, matched)));
+  const own = { matched, changed, skipped, skipped_because: skippedBecause, sample: shown };
+  return { status: 200, headers: {}, body: { ...own, ...writeProgress(progress) } };
+}
+
+type Scan = (step: Selection, visit: (match: Match) => boolean) => Promise<ScanProgress>;
+
+async function scanAndWrite(
+  { clock }: ApiContext,
+  selection: Selection,
+  scan: Scan,
+  writer: BulkWriter,
+): Promise<ScanProgress> {
+  let cursor = selection.cursor ?? (await writer.fixStart(selection.nowMs));
+  const untilMs = clock.monotonic() + selection.timeoutMs;
+  const sum = { scanned: 0, skippedPayloads: 0, partialOutputs: 0 };
+  let total: number | null = null;
+  do {
+    const byJob = new Map<string, Match[]>();
+    let entries = 0;
+    const progress = await scan({ ...selection, cursor, timeoutMs: untilMs - clock.monotonic() }, (match) => {
+      const matches = byJob.get(match.job.name) ?? [];
+      if (matches.push(match) === 1) byJob.set(match.job.name, matches);
+      entries += shareOfEntry(writer.action, match.row);
+      // Jobs do not share entries.
+      return entries + byJob.size - 1 < ENTRIES_PER_SCAN;
+    });
+    total ??= progress.total;
+    for (const field of ['scanned', 'skippedPayloads', 'partialOutputs'] as const) sum[field] += progress[field];
+    cursor = await writer.write(byJob, cursor, progress.next);
+  } while (cursor !== null && !writer.isBlocked && clock.monotonic() < untilMs);
+  return { ...sum, total, next: cursor };
+}

@@ -1,0 +1,19 @@
+import { integer, listOf, mapOf, object, optional, text, type ValueOf } from '../../../base/json/shape.ts';
+import { LISTED_RUN } from '../../runs/schemas.ts';
+import { STEP_FIELDS } from '../schemas.ts';
+
+export const CHANGED_RUNS = object(
+  {
+    matched: integer('the selected runs to which the action applies; add up all responses'),
+    changed: integer('those that were changed; 0 in a preview'),
+    skipped: mapOf(
+      integer(),
+      'the others, by reason: `phase-changed`, `already-done`, `gone`, `job-unavailable`, or an error code',
+    ),
+    skipped_because: optional(text('the message of the first refusal')),
+    sample: listOf(LISTED_RUN, 'up to 10 of the matched runs, as they were before the change'),
+    ...STEP_FIELDS,
+  },
+  'ChangedRuns',
+);
+export type ChangedRuns = ValueOf<typeof CHANGED_RUNS>;

@@ -1,0 +1,40 @@
+/** Reads a job's delayed and retrying runs in the order in which they fall due. */
+
+import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { parseWaitId, partsOfTimer, TIME_LENGTH, timerEntry } from '../../scheduler/state/model/run-index.ts';
+import { findRun } from '../../scheduler/state/model/run-lookup.ts';
+import type { RunRow } from '../../scheduler/state/model/run-row.ts';
+import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
+import type { DiskReader } from '../state/disk-reader.ts';
+
+const ENTRIES_PER_READ = 500;
+
+/** Yields pages of timer entries from the position `first` on. Each is read in one turn, since the index changes. */
+export function* timerPages(reader: DiskReader, uid: string, first: string): Iterable<readonly string[]> {
+  const from = first && `${first.slice(0, TIME_LENGTH)}/${uid}-${first.slice(TIME_LENGTH)}`;
+  // `after` is exclusive, so start a little earlier.
+  for (let after: string | undefined = from.slice(0, -1); after !== undefined; ) {
+    const page: string[] = [];
+    for (const entry of entriesOf(reader, keys.timers(uid), { after }))
+      if (entry >= from && page.push(entry) === ENTRIES_PER_READ) break;
+    yield page;
+    after = page[ENTRIES_PER_READ - 1];
+  }
+}
+
+/** Omits a run with an attempt after `startMs`, which has a new timer and would be visited twice. */
+export function runOfTimer(reader: DiskReader, entry: string, startMs: number): RunRow | undefined {
+  const { run: id } = parseWaitId(partsOfTimer(entry)[0]);
+  const row = parseRunId(id) && findRun(reader, id);
+  if (row?.phase !== 'delayed' && row?.phase !== 'retrying') return undefined;
+  return entry.startsWith(dueTimeOf(row)) && (row.attempt?.assignedMs ?? 0) <= startMs ? row : undefined;
+}
+
+export function duePosition(row: RunRow): string {
+  return `${dueTimeOf(row)}${partsOfRun(row.id)[1]}`;
+}
+
+function dueTimeOf({ wait, beginsMs = 0 }: RunRow): string {
+  return timerEntry('', wait?.fromMs ?? beginsMs).slice(0, TIME_LENGTH);
+}
