@@ -67,13 +67,16 @@ function preview(value: unknown): string {
 export function responseMismatches(method: string, url: string, text: string, status?: number): readonly string[] {
   const path = url.replace(/\?.*$/s, '').replace(/\/$/, '');
   const parts = path.split('/').length;
-  const operation = API.find(({ http }) =>
-    http.some((route) => {
-      const [routeMethod, template = ''] = route.split(' ');
-      const pattern = template.replace(/:\w+/g, '[^/]+');
-      return routeMethod === method && template.split('/').length === parts && new RegExp(`^${pattern}$`).test(path);
-    }),
-  );
+  // As in the router, a fixed path takes precedence over one with a parameter.
+  const operation =
+    API.find(({ http }) => http.includes(`${method} ${path}`)) ??
+    API.find(({ http }) =>
+      http.some((route) => {
+        const [routeMethod, template = ''] = route.split(' ');
+        const pattern = template.replace(/:\w+/g, '[^/]+');
+        return routeMethod === method && template.split('/').length === parts && new RegExp(`^${pattern}$`).test(path);
+      }),
+    );
   if (operation === undefined || operation.isStream === true) return [];
   const { otherAnswer } = operation;
   const shape = otherAnswer !== undefined && otherAnswer.status === status ? otherAnswer.shape : operation.answer;

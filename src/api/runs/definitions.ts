@@ -29,7 +29,6 @@ import {
   ENQUEUED_RUNS,
   EXECUTION,
   FAILURES,
-  LISTED_RUN,
   LOG_EVENT,
   MANY_RUNS,
   REPEATED_RUNS,
@@ -43,7 +42,7 @@ const OUTPUT_SIZE = {
   output_size_limit: param(wholeNumber, 'return only this many bytes from the end of each output'),
 };
 
-const RUN_FILTERS = {
+export const RUN_FILTERS = {
   state: param(runStates, 'comma-separated run states'),
   since: param(past, 'active runs, and runs that finished since this time'),
   until: param(past, 'runs that finished by this time'),
@@ -72,16 +71,6 @@ export const RUN_OPERATIONS = {
     nats: 'job.runs',
     query: { _start: PAGE._start, _end: PAGE._end },
     answer: listOf(RUN),
-    isRead: true,
-  },
-  'run-list': {
-    does: 'lists the runs of all jobs: active, then finished, newest first, with long backlogs after the other active runs; delayed runs, soonest first, only if `state` selects them',
-    role: 'viewer',
-    http: ['GET /v1/runs'],
-    nats: 'run.list',
-    query: RUN_FILTERS,
-    answer: pageOf(LISTED_RUN),
-    level: 4,
     isRead: true,
   },
   'run-again': {

@@ -39,6 +39,8 @@ export interface RunFilter extends JobScope {
   readonly node: string | null;
   readonly key?: string;
   readonly metadata: Readonly<Record<string, string>>;
+  /** A further condition. */
+  readonly where?: (row: RunRow, reader: DiskReader) => boolean;
   readonly limit: number;
   readonly cursor: RunCursor | null;
 }
@@ -87,7 +89,7 @@ export async function listRuns(
     for await (const { place, state, skipped = 0, isPassed } of runs) {
       rows += 1 + skipped;
       if (isPassed !== true && isWanted(state, filter.states) && isOfWantedJob(place.run)) {
-        const found = readListedRun(reader, place.run);
+        const found = readListedRun(reader, place.run, filter.where);
         rows += found?.rows ?? 1;
         if (found !== undefined && matches(found, filter)) items.push(await withNextTry(reader, found));
       }
@@ -190,11 +192,12 @@ interface ReadRun {
   readonly isIdle: boolean;
 }
 
-/** Undefined if the run was pruned or its job was deleted. */
-export function readListedRun(reader: DiskReader, run: string): ReadRun | undefined {
+/** Undefined if the run was pruned, fails the condition, or belongs to a deleted job. */
+export function readListedRun(reader: DiskReader, run: string, where?: RunFilter['where']): ReadRun | undefined {
   const [uid, key] = partsOfRun(run);
   const row = reader.get(keys.run(uid, key));
-  return row && reader.get(keys.status(uid)) && listedRunOf(reader, row);
+  if (row === undefined || where?.(row, reader) === false) return undefined;
+  return reader.get(keys.status(uid)) && listedRunOf(reader, row);
 }
 
 export function listedRunOf(reader: DiskReader, row: RunRow): ReadRun {

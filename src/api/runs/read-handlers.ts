@@ -1,7 +1,6 @@
 /** Handlers that read runs and their executions. An execution is one attempt of a run on one node. */
 
 import { CodedError } from '../../base/errors.ts';
-import { pluralize } from '../../base/text/pluralize.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
@@ -16,15 +15,14 @@ import {
   type ApiRequest,
   type ApiResponse,
   indexHeader,
-  jobWallClock,
   pageHeaders,
   type Query,
   warningHeader,
   whileWaiting,
 } from '../request.ts';
 import { writeExecution, writeInstantOrNull, writeOverrides, writeRun, writeRunOptions } from '../view-json.ts';
+import { RUN_FILTERS } from './definitions.ts';
 import type { RunFilter } from './list-runs.ts';
-import { writeListedRuns } from './listed-json.ts';
 import { runAsSupplied } from './payload-policy.ts';
 import { ARRIVAL_MS, readActiveOutputs, readOutputs } from './read-output.ts';
 import type { RunCursor } from './run-cursor.ts';
@@ -34,7 +32,6 @@ import { unknownRun } from './unknown-run.ts';
 export const RUN_READ_HANDLERS = {
   'run-get': getRun,
   runs: listRuns,
-  'run-list': listAllRuns,
   executions: listExecutions,
   execution: getExecution,
   busy: listBusy,
@@ -66,20 +63,6 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
       executions,
     },
   };
-}
-
-async function listAllRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const filter = readRunsQuery(request.query, await jobWallClock(context, request.query['job']));
-  const page = await context.backend.runs.list(filter);
-  if (page === undefined) throw unknownJob(filter.job ?? '');
-  const next = page.next === null ? null : writeRunCursor(page.next);
-  const warnings =
-    page.isCut === true
-      ? [`the list ends after ${pluralize(page.items.length, 'job')}: more jobs may have matching runs`]
-      : [];
-  const headers = { ...indexHeader(page.index), ...warningHeader(warnings) };
-  const items = await writeListedRuns(context, request, page.items);
-  return { status: 200, headers, body: { items, next } };
 }
 
 async function listRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -142,7 +125,7 @@ function truncationWarning(
 const RUNS_DEFAULT = 100;
 
 export function readRunsQuery(query: Query, clock: WallClock): RunFilter {
-  const { since, until, group, key, ...fields } = readFields(OPERATIONS['run-list'].query, query);
+  const { since, until, group, key, ...fields } = readFields(RUN_FILTERS, query);
   const { state: states = null, job = null, q: text = '', node = null, limit = RUNS_DEFAULT, cursor = null } = fields;
   const [sinceMs, untilMs] = [since?.(clock) ?? null, until?.(clock) ?? null];
   if (sinceMs !== null && untilMs !== null && sinceMs > untilMs)

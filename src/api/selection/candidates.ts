@@ -1,6 +1,7 @@
 /**
  * Uses a job's counters and indexes to avoid reading all its runs. An index only supplies candidates: the scan still
- * visits them by row key and tests each, so its result does not depend on which way a step was read.
+ * visits them by row key and tests each, so its result does not depend on which way a step was read. The index of
+ * deduplication keys cannot be used: it has only the newest run with each key.
  */
 
 import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
@@ -11,7 +12,6 @@ import { parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
 import { idsIn, partsOfTimer, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
-import { hashesOf, runsWithKey } from '../runs/delayed-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { ALL_FAILURES, failureRows } from '../state/failure-rows.ts';
 import { ACTIVE_PHASES, FINISHED_PHASES, type RunSelector } from './selector.ts';
@@ -38,15 +38,14 @@ interface ScanPlan {
   readonly rows: number;
 }
 
-export function planScan(status: StatusRow, { phases, key }: RunSelector): ScanPlan {
+export function planScan(status: StatusRow, { phases }: RunSelector): ScanPlan {
   const isWanted = (phase: RunPhase): boolean => phases?.includes(phase) !== false;
   const [active, hasFinished] = [ACTIVE_PHASES.filter(isWanted) as ActivePhase[], FINISHED_PHASES.some(isWanted)];
   const counts = runCounts(status);
   const listed = status.finishedNext - status.finishedFirst + status.failedNext - status.failedFirst;
   const finished = Math.max(listed, status.failedRuns);
   const all = status.openRuns + status.delayedRuns + finished;
-  const inPhases = active.reduce((sum, phase) => sum + counts[phase], 0);
-  const wanted = (key === undefined ? inPhases : Math.min(inPhases, 1)) + (hasFinished ? finished : 0);
+  const wanted = active.reduce((sum, phase) => sum + counts[phase], hasFinished ? finished : 0);
   const isIndexed = wanted <= CANDIDATES_MAX && wanted * LOOKUP_COST < all;
   return { active, hasFinished, isIndexed, rows: isIndexed ? wanted : all };
 }
@@ -65,7 +64,7 @@ export async function candidatesOf(
   if (active.length > 0) {
     const before = appliedIndex();
     let entries = 0;
-    for (const id of activeIds(reader, uid, active, selector.key)) {
+    for (const id of activeIds(reader, uid, active)) {
       if (++entries > CANDIDATES_MAX) return undefined;
       if (parseRunId(id) !== undefined) found.add(partsOfRun(id)[1]);
     }
@@ -77,12 +76,9 @@ export async function candidatesOf(
 }
 
 /** Also yields the IDs of timers that belong to no run. */
-function* activeIds(reader: DiskReader, uid: string, phases: readonly ActivePhase[], key?: string): Iterable<string> {
-  if (key !== undefined) yield* runsWithKey(reader, uid, hashesOf(key)).map(({ id }) => id);
-  // A running run that is being replaced has passed its key on.
-  const listed = key === undefined ? phases : phases.filter((phase) => phase === 'running');
-  if (listed.includes('delayed')) for (const entry of entriesOf(reader, keys.timers(uid))) yield partsOfTimer(entry)[0];
-  for (const prefix of new Set(listed.flatMap((phase) => SECTIONS[phase])))
+function* activeIds(reader: DiskReader, uid: string, phases: readonly ActivePhase[]): Iterable<string> {
+  if (phases.includes('delayed')) for (const entry of entriesOf(reader, keys.timers(uid))) yield partsOfTimer(entry)[0];
+  for (const prefix of new Set(phases.flatMap((phase) => SECTIONS[phase])))
     for (const { run } of idsIn(reader, uid, { prefix })) yield run;
 }
 

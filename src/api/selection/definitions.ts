@@ -1,6 +1,9 @@
 import { levelOf } from '../../base/features.ts';
+import { pageOf } from '../common-schemas.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, type QueryParser, shortWait } from '../query-parsers.ts';
+import { RUN_FILTERS } from '../runs/definitions.ts';
+import { LISTED_RUN } from '../runs/schemas.ts';
 import { scanCursor } from './cursor.ts';
 import { COUNT_FIELDS, COUNTED_RUNS, FOUND_RUNS } from './schemas.ts';
 import { SELECTOR_PARAMS } from './selector.ts';
@@ -29,7 +32,21 @@ export const SCAN_PARAMS = {
   cursor: param(scanCursor, 'the `next` of the previous response'),
 };
 
+const { phase, concurrency_key, schedule_key, header, batch } = SELECTOR_PARAMS;
+/** The fields that the run list takes from the selector. Its own period and `group` have other meanings. */
+export const LIST_SELECTOR = { phase, concurrency_key, schedule_key, header, batch };
+
 export const SELECTION_OPERATIONS = {
+  'run-list': {
+    does: 'lists the runs of all jobs: active, then finished, newest first, with long backlogs after the other active runs; delayed runs, soonest first, only if a filter selects them',
+    role: 'viewer',
+    http: ['GET /v1/runs'],
+    nats: 'run.list',
+    query: { ...RUN_FILTERS, ...LIST_SELECTOR },
+    answer: pageOf(LISTED_RUN),
+    level: 4,
+    isRead: true,
+  },
   'run-find': {
     does: 'lists the runs that match a selector, job by job, newest first within each cause. Follow `next` until it is null',
     role: 'viewer',

@@ -7,10 +7,11 @@ import { listedRunOf } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { CountGroups } from './count-groups.ts';
 import { SELECTION_OPERATIONS } from './definitions.ts';
+import { listRunsByTime } from './list-by-time.ts';
 import { readSelection, scanRuns, writeProgress } from './scan.ts';
 import type { Match } from './scan-step.ts';
 
-export const SELECTION_HANDLERS = { 'run-find': findRuns, 'run-count': countRuns };
+export const SELECTION_HANDLERS = { 'run-list': listRunsByTime, 'run-find': findRuns, 'run-count': countRuns };
 
 const FOUND_DEFAULT = 100;
 

@@ -1,6 +1,5 @@
 /** The values of a run that selectors compare and counts group by, so that the two always agree. */
 
-import { SNOOZED } from '../../jobs/execution.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isProblem } from '../../jobs/run.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
@@ -63,8 +62,8 @@ export function attemptsOf(source: RowLookup, row: RunRow): readonly ExecutionRo
   return attempts;
 }
 
-export function isFailedAttempt({ state, reason }: ExecutionRow): boolean {
-  return (state === 'failed' && reason !== SNOOZED) || state === 'timed-out' || state === 'lost';
+export function isFailedAttempt({ state }: ExecutionRow): boolean {
+  return state === 'failed' || state === 'timed-out' || state === 'lost';
 }
 
 /** Undefined unless the run waits to be retried or discarded. */

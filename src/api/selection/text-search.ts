@@ -26,6 +26,8 @@ export interface TextHit {
   readonly excerpt: Excerpt;
 }
 
+/** A shorter text, such as an order number, would match the random digits of trace contexts by chance. */
+const SPAN_ID_LENGTH = 16;
 const OUTPUT_WAIT_MS = 500;
 /** While a server is down, each expired output costs a full wait. After this many, only local output of the job is read. */
 const TIMEOUTS_MAX = 3;
@@ -38,11 +40,13 @@ export class TextSearch {
   readonly #sources: ScanSources;
   readonly #match: TextMatcher;
   readonly #visible: Visibility;
+  readonly #searchesTraces: boolean;
 
   constructor(sources: ScanSources, text: string, visible: Visibility) {
     this.#sources = sources;
     this.#match = textMatcher(text);
     this.#visible = visible;
+    this.#searchesTraces = text.length >= SPAN_ID_LENGTH;
   }
 
   inRequest(row: RunRow): TextHit | undefined {
@@ -52,7 +56,8 @@ export class TextSearch {
       this.#find('payload', this.#visible.payload(row)) ??
       this.#find('schedule_key', row.schedule);
     for (const [name, value] of Object.entries(row.options?.headers ?? {}))
-      hit ??= this.#find('header', `${name}: ${this.#visible.header(name, value)}`);
+      if (this.#searchesTraces || name.toLowerCase() !== 'traceparent')
+        hit ??= this.#find('header', `${name}: ${this.#visible.header(name, value)}`);
     if (hit === undefined && row.change?.storedPayload !== undefined) this.skippedPayloads += 1;
     return hit;
   }

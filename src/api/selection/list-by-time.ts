@@ -1,0 +1,57 @@
+/** The run list, ordered by time across jobs. It reads the indexes in that order, and shares the selector's conditions. */
+
+import { pluralize } from '../../base/text/pluralize.ts';
+import { RUN_PHASES, type RunPhase, type RunState } from '../../jobs/run.ts';
+import { unknownJob } from '../problem.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  jobWallClock,
+  warningHeader,
+} from '../request.ts';
+import type { RunFilter } from '../runs/list-runs.ts';
+import { writeListedRuns } from '../runs/listed-json.ts';
+import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
+import { LIST_SELECTOR } from './definitions.ts';
+import { matchesRun } from './run-fields.ts';
+import { readSelector } from './scan.ts';
+import { selectsAll } from './selector.ts';
+import { visibilityFor } from './visibility.ts';
+
+export async function listRunsByTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const filter = await readFilter(context, request);
+  const page = await context.backend.runs.list(filter);
+  if (page === undefined) throw unknownJob(filter.job ?? '');
+  const warnings =
+    page.isCut === true
+      ? [`the list ends after ${pluralize(page.items.length, 'job')}: more jobs may have matching runs`]
+      : [];
+  const headers = { ...indexHeader(page.index), ...warningHeader(warnings) };
+  const items = await writeListedRuns(context, request, page.items);
+  return { status: 200, headers, body: { items, next: page.next && writeRunCursor(page.next) } };
+}
+
+async function readFilter(context: ApiContext, request: ApiRequest): Promise<RunFilter> {
+  const { query } = request;
+  const clock = await jobWallClock(context, query['job']);
+  const filter = readRunsQuery(query, clock);
+  const selector = readSelector(
+    Object.fromEntries(Object.keys(LIST_SELECTOR).map((name) => [name, query[name]])),
+    clock,
+  );
+  if (selectsAll(selector)) return filter;
+  const visible = visibilityFor(context, request);
+  return {
+    ...filter,
+    states: filter.states ?? (selector.phases ?? RUN_PHASES).flatMap(statesOf),
+    where: (row, reader) => matchesRun(reader, row, selector, visible),
+  };
+}
+
+/** The inverse of `stateOf`. */
+function statesOf(phase: RunPhase): readonly RunState[] {
+  if (phase === 'waiting') return ['delayed', 'pending', 'running'];
+  return phase === 'retrying' ? ['pending', 'running'] : [phase];
+}
