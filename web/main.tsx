@@ -16,7 +16,7 @@ import './styles/terminal.css';
 import './styles/changes.css';
 import './styles/queues.css';
 import './styles/queue-runs.css';
-import './styles/search.css';
+import './styles/finder.css';
 import './styles/workflows.css';
 import './styles/admin.css';
 import './styles/overview.css';
@@ -41,7 +41,6 @@ import { QueuePage } from './pages/queue.tsx';
 import { QueuesPage } from './pages/queues.tsx';
 import { RunPage } from './pages/run.tsx';
 import { RunsPage } from './pages/runs.tsx';
-import { SearchPage } from './pages/search.tsx';
 import { UpcomingPage } from './pages/upcoming.tsx';
 import { WorkflowPage } from './pages/workflow.tsx';
 import { WorkflowGridPage } from './pages/workflow-grid.tsx';
@@ -95,7 +94,7 @@ if (root !== null) {
               <Route path="/queues" component={QueuesPage} />
               <Route path="/queues/:job">{({ job }) => <QueuePage key={job} name={job} />}</Route>
               <Route path="/runs" component={RunsPage} />
-              <Route path="/search" component={SearchPage} />
+              <Route path="/search" component={RunsPage} />
               <Route path="/upcoming" component={UpcomingPage} />
               <Route path="/calendars" component={CalendarsPage} />
               <Route path="/nodes" component={NodesPage} />

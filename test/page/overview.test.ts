@@ -117,15 +117,22 @@ test('the menu keeps working when a page fails to render', async () => {
   await tab.getByRole('link', { name: 'backup', exact: true }).waitFor();
 });
 
-test('runs are filtered by a case-insensitive part of the job name, and grouping by job reveals rare jobs', async () => {
+test('the run finder suggests jobs for a case-insensitive part of the name, and counting by job reveals rare jobs', async () => {
   const tab = await openTab('runs?group=job');
-  await tab.locator('.history .key').filter({ hasText: 'backup' }).waitFor();
+  await tab.locator('.counts a').filter({ hasText: 'backup' }).waitFor();
 
-  await tab.getByLabel('Job name').fill('MEND');
+  await tab.getByLabel('Filter value').fill('MEND');
+  const suggested = await until('a job is suggested', () =>
+    tab.evaluate("document.querySelector('#job-names option')?.value"),
+  );
+  await tab.getByLabel('Filter value').fill(String(suggested));
+  await tab.getByLabel('Filter value').press('Enter');
 
   const jobs = async () =>
     String(
-      await tab.evaluate("[...document.querySelectorAll('.history .key')].map((cell) => cell.textContent).join()"),
+      await tab.evaluate(
+        "[...new Set([...document.querySelectorAll('.history .key')].map((cell) => cell.textContent))].join()",
+      ),
     );
   await until('only that job is listed', async () => ((await jobs()) === 'mended' ? true : undefined));
 });

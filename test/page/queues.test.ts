@@ -281,14 +281,26 @@ test('pausing a job that would keep starting enqueued runs offers to hold them',
   await untilQueue('plain', { waiting: 1, blocked_by: 'paused' });
 });
 
-test('deleting a job says how many waiting and delayed runs will be deleted with it', async () => {
+test('deleting a job says how many runs will be deleted with it', async () => {
   await createQueueWithRuns('doomed', [{ payload: 1 }, { payload: 2 }, { payload: 3, delay: '1h' }]);
   const tab = await openTab('jobs/doomed');
 
   await tab.getByRole('button', { name: 'More' }).click();
   await tab.getByRole('button', { name: 'Delete …' }).click();
 
-  await tab.getByText('2 waiting and 1 delayed runs will be deleted without running.').waitFor();
+  await tab.getByText('3 active runs will be deleted.').waitFor();
+});
+
+test("a runner can cancel a job's active runs", async () => {
+  await createQueueWithRuns('unwanted', [{ payload: 1 }, { payload: 2 }, { payload: 3, delay: '1h' }]);
+  const token = String((await call('POST', '/v1/tokens/starter', { role: 'runner' }))['token']);
+  const tab = await openTab('jobs/unwanted', { token });
+
+  await tab.getByRole('button', { name: 'More' }).click();
+  await tab.getByRole('button', { name: 'Cancel active runs …' }).click();
+  await confirm(tab, 'Cancel 2 runs?', 'Cancel runs');
+
+  await untilQueue('unwanted', { waiting: 0, delayed: 1 });
 });
 
 test('a viewer sees failures and limits, but no control that changes them', async () => {

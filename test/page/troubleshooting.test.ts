@@ -173,7 +173,9 @@ test('the list of runs finds a delayed run by its key', async () => {
   const [matching, other] = [tab.getByText(/^long$/).first(), tab.getByText(/^short$/).first()];
   await other.waitFor();
 
-  await tab.getByLabel('Run key').fill('customer-7');
+  await tab.getByLabel('Filter by').selectOption('key');
+  await tab.getByLabel('Filter value').fill('customer-7');
+  await tab.getByLabel('Filter value').press('Enter');
 
   await until('the other run has gone', async () => ((await other.isVisible()) ? undefined : true));
   await matching.waitFor();

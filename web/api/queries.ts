@@ -206,20 +206,16 @@ export interface Page<Item> {
 
 /**
  * The server scans a limited number of rows per request, so a page may be short. The returned loader follows the cursor
- * until it has `limit` wanted items or has made `requestsMax` requests.
+ * until it has `limit` items or has made `requestsMax` requests.
  */
-export function pagedLoader<Item>(
-  limit: number,
-  requestsMax: number,
-  isWanted: (item: Item) => boolean = () => true,
-): typeof fetchJson<Page<Item>> {
+export function pagedLoader<Item>(limit: number, requestsMax: number): typeof fetchJson<Page<Item>> {
   return async (path, request) => {
     const reply = await fetchJson<Page<Item>>(path, request);
     let { next } = reply.body;
-    let items = reply.body.items.filter(isWanted).slice(0, limit);
+    let items = reply.body.items.slice(0, limit);
     for (let requests = 1; next !== null && items.length < limit && requests < requestsMax; requests += 1) {
       const { body } = await fetchJson<Page<Item>>(`${path}&cursor=${encodeSegment(next)}`, request);
-      items = [...items, ...body.items.filter(isWanted)].slice(0, limit);
+      items = [...items, ...body.items].slice(0, limit);
       next = body.next;
     }
     return { ...reply, body: { items, next } };

@@ -105,9 +105,9 @@ export function GlobalSearch() {
 
 function runSearch(text: string): Hit {
   return {
-    href: `/search${query({ text })}`,
+    href: `/runs${query({ text })}`,
     text: 'Search runs',
-    what: 'payloads, errors, output',
+    what: 'keys, headers, payloads, output',
   };
 }
 

@@ -11,6 +11,7 @@ import { FAST_POLL_MS, needsSignIn, PROBE_PATH, useApi, useStaleness } from '../
 import { dismissWarnings, useWriteWarnings } from '../api/write-warnings.ts';
 import { EmptyState } from '../components/card.tsx';
 import { useToast } from '../components/toast.ts';
+import { BulkDialogHost } from '../finder/bulk-dialog.tsx';
 import { capitalize } from '../format/text.ts';
 import { formatTimeWithZone, useZone, type ZoneChoice, ZoneContext } from '../format/time.ts';
 import { describeOutage } from '../monitoring/health.ts';
@@ -30,7 +31,11 @@ const MENU = [
 ] as const;
 
 /** Maps pages without a menu item to the item to highlight. */
-const MENU_PARENTS: Readonly<Record<string, string>> = { '/new': '/jobs', '/calendars': '/upcoming' };
+const MENU_PARENTS: Readonly<Record<string, string>> = {
+  '/new': '/jobs',
+  '/search': '/runs',
+  '/calendars': '/upcoming',
+};
 
 const ZONES: readonly (readonly [ZoneChoice, string])[] = [
   ['job', 'Job time'],
@@ -94,7 +99,7 @@ export function Layout({ children }: { readonly children: ReactNode }) {
           ) : isUnreachable && server.data === undefined ? (
             <Unreachable isOnline={isOnline} />
           ) : (
-            children
+            <BulkDialogHost>{children}</BulkDialogHost>
           )}
         </ErrorBoundary>
       </main>

@@ -1,14 +1,13 @@
 /** Actions on jobs, such as run, pause and delete. */
 
 import { useMutation } from '@tanstack/react-query';
+import { useState } from 'react';
 import type { Job } from '../../src/api/job-schemas.ts';
-import type { ListedRun } from '../../src/api/runs/schemas.ts';
 import { isPaused, needsPayload } from '../api/api-types.ts';
 import { ApiError, encodeSegment, fetchJson, isOutcomeUnknown, query, type Reply, selection } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { client } from '../api/queries.ts';
 import { recordWarning } from '../api/write-warnings.ts';
-import { count } from '../format/text.ts';
 
 /** Resolves to a phrase that follows the job's name in the result message. */
 export type JobAction = (job: string) => Promise<string>;
@@ -59,13 +58,6 @@ export function undoOf(outcomes: readonly ActionResult[]): {
 } {
   return { jobs: outcomes.filter(({ text }) => text === DISABLED).map(({ job }) => job), order: enableJob };
 }
-
-export const stopRuns: JobAction = async (job) => {
-  const fields = { job, state: 'pending,running', limit: 1_000 };
-  const { body } = await fetchJson<{ readonly items: readonly ListedRun[] }>(`/v1/runs${query(fields)}`);
-  for (const { id } of body.items) await fetchJson(`/v1/runs/${encodeSegment(id)}/stop?wait=false`, { method: 'POST' });
-  return body.items.length === 0 ? 'has no active runs' : `is cancelling ${count(body.items.length, 'run')}`;
-};
 
 export const deleteJob: JobAction = async (job) => {
   await fetchJson(`/v1/jobs/${encodeSegment(job)}`, { method: 'DELETE' });
@@ -120,6 +112,7 @@ function post(job: string, rest: string): Promise<Reply<Job>> {
 /** Applies an action to jobs in sequence. Continues after a rejection, but stops if an outcome is unknown. */
 export function useJobActions() {
   const isCrossOrigin = useOriginError() !== undefined;
+  const [done, setDone] = useState(0);
   const mutation = useMutation({
     mutationFn: async ({ jobs, order }: { readonly jobs: readonly string[]; readonly order: JobAction }) => {
       const outcomes = new Map<string, ActionResult>();
@@ -136,7 +129,10 @@ export function useJobActions() {
       };
       // Retry rejected deletions: a parent can be deleted once its children are gone.
       for (let left = jobs; left.length > 0; ) {
-        for (const job of left) outcomes.set(job, await applyTo(job));
+        for (const job of left) {
+          setDone(outcomes.size);
+          outcomes.set(job, await applyTo(job));
+        }
         const refused = left.filter((job) => outcomes.get(job)?.hasFailed);
         left = order === deleteJob && !isUnknown && refused.length < left.length ? refused : [];
       }
@@ -145,7 +141,7 @@ export function useJobActions() {
     // Not awaited, or the page of a deleted job would unmount before it could navigate away.
     onSettled: () => void client.invalidateQueries(),
   });
-  return { ...mutation, isDisabled: mutation.isPending || isCrossOrigin };
+  return { ...mutation, done, isDisabled: mutation.isPending || isCrossOrigin };
 }
 
 function textOf(error: unknown): string {

@@ -1,4 +1,5 @@
 /** Bulk actions on selected jobs, with confirmation and per-job results. */
+
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import { encodeSegment } from '../api/client.ts';
@@ -6,6 +7,7 @@ import { Allowed, usePermissions } from '../api/permissions.ts';
 import type { UiOperation } from '../api/required-roles.ts';
 import { Dialog } from '../components/dialog.tsx';
 import { showToast } from '../components/toast.ts';
+import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { count } from '../format/text.ts';
 import {
   type ActionResult,
@@ -16,7 +18,6 @@ import {
   pauseJob,
   resumeJob,
   runJob,
-  stopRuns,
   undoOf,
   useJobActions,
 } from './actions.ts';
@@ -28,7 +29,6 @@ const SIMPLE: readonly (readonly [text: string, order: JobAction, question: stri
   ['Resume', resumeJob, 'Resume', 'resume'],
   ['Enable', enableJob, 'Enable', 'enable'],
   ['Disable', disableJob, 'Disable', 'disable'],
-  ['Cancel runs', stopRuns, 'Cancel the runs of', 'run-stop'],
 ];
 
 interface BulkActionsProps {
@@ -64,7 +64,7 @@ export function BulkActions({ names, shown, onChoose }: BulkActionsProps) {
     <>
       {names.length > 0 && (
         <div className="orders" role="toolbar" aria-label="Selected jobs" aria-busy={actions.isPending}>
-          <b>{what}</b>
+          <b>{actions.isPending ? `${actions.done} of ${what} done` : what}</b>
           {SIMPLE.filter(([, , , act]) => may(act)).map(([text, order, question]) => (
             <button
               key={text}
@@ -78,6 +78,7 @@ export function BulkActions({ names, shown, onChoose }: BulkActionsProps) {
               {text}
             </button>
           ))}
+          <BulkButton verb="cancel" selectors={names.map((job) => ({ job, phase: 'waiting,running,retrying' }))} />
           <Allowed to="pause">
             <button type="button" disabled={actions.isDisabled} onClick={() => setDialog('pause')}>
               Pause …
@@ -128,7 +129,6 @@ export function BulkActions({ names, shown, onChoose }: BulkActionsProps) {
         <Dialog
           title={`${dialog.question} ${what}?`}
           yes={dialog.text}
-          no={dialog.order === stopRuns ? 'Keep running' : 'Cancel'}
           onNo={() => setDialog(undefined)}
           onYes={() => perform(dialog.order)}
         >

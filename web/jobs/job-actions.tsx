@@ -1,4 +1,5 @@
 /** The action buttons of the job page: Run, Edit, and a menu with the rest. */
+
 import { useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { Job } from '../../src/api/job-schemas.ts';
@@ -9,6 +10,7 @@ import { Allowed, usePermissions } from '../api/permissions.ts';
 import { Dialog } from '../components/dialog.tsx';
 import { DropdownMenu } from '../components/dropdown-menu.tsx';
 import { showToast } from '../components/toast.ts';
+import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { EnqueueButton } from '../runs/enqueue-button.tsx';
 import {
   deleteVersion,
@@ -18,7 +20,6 @@ import {
   pauseJob,
   resumeJob,
   resumeLabel,
-  stopRuns,
   useJobActions,
 } from './actions.ts';
 import { BackfillDialog } from './backfill-dialog.tsx';
@@ -67,9 +68,11 @@ export function JobActions({ job }: { readonly job: Job }) {
               Pause …
             </button>
           )}
-          <button type="button" disabled={isBusy} onClick={() => perform(stopRuns)}>
-            Cancel active runs
-          </button>
+          <BulkButton
+            verb="cancel"
+            text="Cancel active runs"
+            selectors={[{ job: job.name, phase: 'waiting,running,retrying' }]}
+          />
           <Allowed to="enable">
             <button type="button" disabled={isBusy} onClick={() => perform(job.disabled ? enableJob : disableJob)}>
               {job.disabled ? 'Enable' : 'Disable'}

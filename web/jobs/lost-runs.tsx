@@ -1,27 +1,31 @@
-/** Warns about the runs that are deleted with their jobs. */
+/** Says what is deleted with jobs. */
 import type { ReactNode } from 'react';
-import type { WholeQueue } from '../../src/api/queues/schemas.ts';
+import type { JobContents } from '../../src/api/job-schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApiEach } from '../api/queries.ts';
 import { count } from '../format/text.ts';
-import { backlogText } from '../queues/queue-text.ts';
+
+const NOUNS = [
+  ['active_runs', 'active run'],
+  ['finished_runs', 'finished run'],
+  ['kept_failures', 'kept failure'],
+  ['schedules', 'schedule'],
+] as const;
 
 export function LostRuns({ jobs }: { readonly jobs: readonly string[] }): ReactNode {
-  const found = useApiEach<WholeQueue>(jobs.map((job) => `/v1/queues/${encodeSegment(job)}`));
-  if (found.some(({ isPending }) => isPending)) return <p role="status">Counting waiting runs …</p>;
-  const queues = found.flatMap(({ data }) => (data === undefined ? [] : [data.body]));
-  const backlog = backlogText(queues);
-  const failed = queues.reduce((sum, queue) => sum + queue.failed, 0);
-  const schedules = queues.reduce((sum, queue) => sum + (queue.schedules ?? 0), 0);
+  const found = useApiEach<JobContents>(jobs.map((job) => `/v1/jobs/${encodeSegment(job)}/contents`));
+  if (found.some(({ isPending }) => isPending)) return <p role="status">Counting runs …</p>;
+  const parts = NOUNS.flatMap(([field, noun]) => {
+    const total = found.reduce((sum, { data }) => sum + (data?.body[field] ?? 0), 0);
+    return total === 0 ? [] : [count(total, noun)];
+  });
   const sentences = [
-    schedules > 0 && `${count(schedules, 'schedule')} will be removed.`,
-    backlog !== undefined && `${backlog} will be deleted without running.`,
-    failed > 0 && `${count(failed, 'failed run')} can no longer be retried.`,
-    queues.length < jobs.length && 'Some waiting runs could not be counted.',
+    parts.length > 0 && `${new Intl.ListFormat('en-GB').format(parts)} will be deleted.`,
+    found.some(({ data }) => data === undefined) && 'Some runs could not be counted.',
   ].filter(Boolean);
   return (
     <p role="status" className={sentences.length === 0 ? '' : 'loss'}>
-      {sentences.join(' ') || 'No runs are waiting or delayed.'}
+      {sentences.join(' ') || 'There are no runs, kept failures or schedules.'}
     </p>
   );
 }

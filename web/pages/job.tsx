@@ -132,7 +132,7 @@ function ScheduleSummary({ job, preview, delayed }: ScheduleSummaryProps) {
       ) : next === undefined && delayed?.begins_at != null ? (
         <>
           Next: <b>{formatTime(delayed.begins_at, zone)}</b>, a{' '}
-          <Link href={`/runs${query({ job: job.name, state: 'delayed' })}`}>delayed run</Link>.
+          <Link href={`/runs${query({ job: job.name, phase: 'delayed' })}`}>delayed run</Link>.
         </>
       ) : next === undefined ? (
         !TIMELESS.has(job.schedule) && 'No future runs.'

@@ -240,7 +240,7 @@ function Row(props: {
             'paused'
           )
         ) : waits !== undefined ? (
-          <Link href={`/runs${query({ job: job.name, state: 'pending,running' })}`}>{waits}</Link>
+          <Link href={`/runs${query({ job: job.name, phase: 'active' })}`}>{waits}</Link>
         ) : job.parent_status !== null && job.parent_status in PARENT_STATUS_SUFFIXES ? (
           (PARENTS[job.parent_status] ?? 'parent failed')
         ) : isTime(job.next) ? (

@@ -1,4 +1,5 @@
 /** The queue page: backlog, failures, history, runs, workers and limits of one job. */
+
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { Job } from '../../src/api/job-schemas.ts';
@@ -13,6 +14,7 @@ import { FailuresCard } from '../queues/failures-card.tsx';
 import { HistoryCharts } from '../queues/history-charts.tsx';
 import { LimitsCard } from '../queues/limits-card.tsx';
 import { QueueActions } from '../queues/queue-actions.tsx';
+import { QueueSearch } from '../queues/queue-search.tsx';
 import { ageText, drainText, figure, isBehind, NO_FIGURE, queueReasonOf, stateOf } from '../queues/queue-text.ts';
 import { RetryingCard } from '../queues/retrying-card.tsx';
 import { RunsCard } from '../queues/runs-card.tsx';
@@ -42,6 +44,7 @@ export function QueuePage({ name }: { readonly name: string }): ReactNode {
         <Summary queue={queue} />
         <ErrorMessage error={found.error} />
       </PageHeader>
+      <QueueSearch job={name} />
       <Figures queue={queue} />
       {queue.retrying > 0 && <RetryingCard queue={queue} />}
       <FailuresCard queue={queue} />

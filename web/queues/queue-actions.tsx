@@ -1,17 +1,21 @@
 /** The action buttons of the queue page: enqueue, pause or resume, and a menu with the rest. */
+
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Job } from '../../src/api/job-schemas.ts';
 import type { Queue } from '../../src/api/queues/schemas.ts';
+import type { FoundRuns } from '../../src/api/selection/schemas.ts';
 import { isPaused } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
-import { useWrites } from '../api/queries.ts';
+import { useApi, useWrites } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { DropdownMenu } from '../components/dropdown-menu.tsx';
 import { showToast } from '../components/toast.ts';
+import { SAMPLE_MAX } from '../finder/bulk-write.ts';
+import { RunSample } from '../finder/run-sample.tsx';
 import { count } from '../format/text.ts';
 import { enableJob, type JobAction, pauseJob, resumeJob, useJobActions } from '../jobs/actions.ts';
 import { PauseDialog } from '../jobs/pause-dialog.tsx';
@@ -107,6 +111,8 @@ function PurgeDialog(props: {
   const [only, setOnly] = useState<'' | (typeof KINDS)[number]>('');
   const chosen = only === '' ? queue : { waiting: 0, retrying: 0, delayed: 0, [only]: queue[only] };
   const runs = chosen.waiting + chosen.retrying + chosen.delayed;
+  const path = `/v1/runs/find${query({ job: queue.name, phase: only || KINDS.join(), limit: SAMPLE_MAX })}`;
+  const sample = useApi<FoundRuns>(path).data;
   const backlog = backlogText([chosen]);
   return (
     <Dialog
@@ -124,6 +130,7 @@ function PurgeDialog(props: {
         value={only}
         onChange={setOnly}
       />
+      <RunSample runs={sample?.body.items ?? []} total={runs} />
       <p className={backlog === undefined ? '' : 'loss'}>
         {backlog === undefined ? 'There is nothing to purge.' : `${backlog} will be cancelled. This cannot be undone.`}
       </p>

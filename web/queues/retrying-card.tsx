@@ -5,9 +5,9 @@ import type { Queue } from '../../src/api/queues/schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { Card } from '../components/card.tsx';
+import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { CauseList, EXAMPLES_MAX } from './cause-list.tsx';
 import { figure } from './queue-text.ts';
-import { RunNowButton } from './run-now-button.tsx';
 
 export function RetryingCard({ queue }: { readonly queue: Queue }): ReactNode {
   const found = useApi<RetryingRuns>(`/v1/queues/${encodeSegment(queue.name)}/retrying?limit=${EXAMPLES_MAX}`);
@@ -22,7 +22,13 @@ export function RetryingCard({ queue }: { readonly queue: Queue }): ReactNode {
         total={count}
         actions={(group) => (
           <div className="act">
-            <RunNowButton queue={queue} only="retrying" group={group} isCut={isCut} />
+            <BulkButton
+              verb="now"
+              noun="retrying run"
+              isSmall
+              cause={group.error}
+              selectors={[{ job: queue.name, phase: 'retrying', group: group.id }]}
+            />
           </div>
         )}
       />

@@ -70,7 +70,7 @@ export function RunDetails({ job, id, isKept, onDone }: RunDetailsProps): ReactN
                 type="button"
                 className="small"
                 disabled={failures.isDisabled}
-                onClick={() => failures.mutate({ verb, filter: { run: id } }, { onSuccess: onDone })}
+                onClick={() => failures.mutate({ verb, run: id }, { onSuccess: onDone })}
               >
                 {capitalize(verb)} this run
               </button>

@@ -10,22 +10,19 @@ import { ErrorMessage } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
 import { useUrlState } from '../components/url-state.ts';
-import { labelOfRun } from '../format/status.ts';
+import { BulkButton } from '../finder/bulk-dialog.tsx';
+import { SearchResults } from '../finder/search-results.tsx';
 import { count } from '../format/text.ts';
 import { formatTime, useDebounced, useZone } from '../format/time.ts';
 import { isFailure } from '../runs/run-again.ts';
 import { errorParts } from '../runs/run-data.tsx';
-import { RunStatus } from '../runs/run-status.tsx';
-import { SearchResults } from '../search/search-results.tsx';
+import { phaseText, RunStatus } from '../runs/run-status.tsx';
 import { RunDetails } from './run-details.tsx';
-import { RunNowButton } from './run-now-button.tsx';
 
 export const RUNS_ID = 'runs';
 const PER_PAGE = 15;
 const PAGES_MAX = 64;
 const REQUESTS_MAX = 5;
-/** The API's state `running` includes retrying runs, so that list is read in larger pages and filtered here. */
-const RUNNING_PER_REQUEST = 500;
 
 const STATES = [
   ['', 'All'],
@@ -54,7 +51,7 @@ const BY_CAUSE: ReadonlyMap<string, string> = new Map([
 
 type Item = ListedRun | KeptFailure | RetryingRun;
 
-interface Row extends Pick<ListedRun, 'id' | 'state' | 'blocked_by'> {
+interface Row extends Pick<ListedRun, 'id' | 'state' | 'phase' | 'blocked_by'> {
   readonly key: string | undefined;
   /** The start of the payload, or else the run's ID. */
   readonly preview: string;
@@ -73,16 +70,16 @@ export function RunsCard({ queue }: { readonly queue: Queue }): ReactNode {
   const pages = Math.min(PAGES_MAX, Math.max(1, Math.floor(Number(read('page'))) || 1));
   const limit = pages * PER_PAGE;
   const isRunning = state === 'running';
+  const phase = state === 'pending' ? 'waiting' : state;
   const path = BY_CAUSE.has(state)
     ? `/v1/queues/${encodeSegment(name)}/${BY_CAUSE.get(state)}${query({ group, key, limit })}`
-    : `/v1/runs${query({ job: name, state, key, limit: isRunning ? Math.min(1_000, RUNNING_PER_REQUEST + limit) : limit })}`;
-  const load =
-    state === 'retrying'
-      ? undefined
-      : pagedLoader<Item>(limit, REQUESTS_MAX, (item) => !isRunning || labelOf(rowOf(item)) !== 'retrying');
+    : state === '' || state === 'succeeded'
+      ? `/v1/runs${query({ job: name, state, key, limit })}`
+      : `/v1/runs/find${query({ job: name, phase, key, limit })}`;
+  const load = state === 'retrying' ? undefined : pagedLoader<Item>(limit, REQUESTS_MAX);
   const found = useApi<Page<Item>>(path, FAST_POLL_MS, load);
   const { items = [], next = null } = found.data?.body ?? {};
-  const hasMore = state === 'retrying' || isRunning ? items.length === limit : next !== null;
+  const hasMore = state === 'retrying' ? items.length === limit : next !== null;
   /** Counts the actions on rows, each of which updates a frozen list. */
   const [actions, setActions] = useState(0);
   const [live, hold] = useFrozenOnHover(items.map(rowOf), `${found.data?.path} ${actions}`);
@@ -103,7 +100,7 @@ export function RunsCard({ queue }: { readonly queue: Queue }): ReactNode {
         </h2>
         <small>
           {open !== undefined && 'not updated while a run is open · '}
-          <Link href={`/runs${query({ job: name })}`}>Full history</Link>
+          <Link href={`/runs${query({ job: name, phase, group })}`}>Filter, count and repair</Link>
         </small>
       </div>
       <div className="filters">
@@ -116,7 +113,13 @@ export function RunsCard({ queue }: { readonly queue: Queue }): ReactNode {
           onChange={({ target }) => choose('key', target.value)}
         />
         {(state === 'delayed' || state === 'retrying') && queue[state] > 0 && key + group === '' && (
-          <RunNowButton queue={queue} only={state} />
+          <BulkButton
+            verb="now"
+            text="Run all now"
+            noun={`${state} run`}
+            isSmall
+            selectors={[{ job: name, phase: state }]}
+          />
         )}
         {group !== '' && (
           <button type="button" onClick={() => write('group', '')}>
@@ -137,7 +140,7 @@ export function RunsCard({ queue }: { readonly queue: Queue }): ReactNode {
               }
             >
               <summary>
-                <RunStatus run={row} text={labelOf(row)} />{' '}
+                <RunStatus run={row} text={phaseText(row)} />{' '}
                 <span className="preview">
                   {row.key !== undefined && <b>{row.key}</b>} <code>{row.preview}</code>
                   {isRunning && row.where && <small>on {row.where}</small>}
@@ -167,7 +170,15 @@ export function RunsCard({ queue }: { readonly queue: Queue }): ReactNode {
       </ul>
       {found.data !== undefined &&
         rows.length === 0 &&
-        (key === '' ? <p className="soft none">{emptyText(queue, state)}</p> : <SearchResults text={key} job={name} />)}
+        (key === '' ? (
+          <p className="soft none">
+            {next === null
+              ? emptyText(queue, state)
+              : 'None among the first runs. Choose “Filter, count and repair” to search them all.'}
+          </p>
+        ) : (
+          <SearchResults selector={{ job: name, text: key }} />
+        ))}
       {hasMore && pages < PAGES_MAX && (
         <button type="button" className="older" onClick={() => write('page', String(Math.min(PAGES_MAX, pages * 4)))}>
           Show more
@@ -177,10 +188,7 @@ export function RunsCard({ queue }: { readonly queue: Queue }): ReactNode {
   );
 }
 
-function emptyText({ name, waiting, running, retrying }: Queue, state: string): ReactNode {
-  if (state === 'running' && running > 0 && retrying > 0)
-    return 'None of the newest active runs is running. The overview lists the longest-running attempts.';
-  if (state === 'pending' && waiting > 0) return 'Runs that wait for their concurrency key are listed under Delayed.';
+function emptyText({ name }: Queue, state: string): ReactNode {
   return (
     EMPTY_TEXTS[state] ?? (
       <>
@@ -190,18 +198,13 @@ function emptyText({ name, waiting, running, retrying }: Queue, state: string): 
   );
 }
 
-/** Uses the names of the queue's counts. */
-function labelOf({ state, blocked_by: blocker }: Row): string {
-  if (blocker === undefined || blocker === 'time') return state === 'pending' ? 'waiting' : labelOfRun(state);
-  return state === 'running' ? 'retrying' : 'waiting';
-}
-
 function rowOf(item: Item): Row {
   const key = item.key ?? item.concurrency_key ?? ('schedule' in item ? item.schedule : undefined);
   if ('retry_at' in item)
     return {
       id: item.run,
       state: 'running',
+      phase: 'retrying',
       blocked_by: 'backoff',
       key,
       preview: count(item.attempts, 'attempt'),

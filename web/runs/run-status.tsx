@@ -22,3 +22,8 @@ export function RunStatus({ run, text = labelOfRun(run.state) }: RunStatusProps)
     </StatusLabel>
   );
 }
+
+/** Uses the names of the selector's phases and of a queue's counts. */
+export function phaseText({ phase, state }: Pick<ListedRun, 'phase' | 'state'>): string {
+  return phase === 'waiting' || phase === 'retrying' ? phase : labelOfRun(state);
+}

@@ -47,7 +47,8 @@ function PeriodDialog({ root, dates, onClose }: PeriodDialogProps): ReactNode {
   const path = first === '' || first > last ? null : `/v1/workflows${query({ job: root, state: 'failed', date })}`;
   const { data, error } = useApi<Page<WorkflowRun>>(path);
   const preview = data?.path === path ? data.body : undefined;
-  const failed = preview?.items.filter(({ job }) => job === root).length ?? 0;
+  const days = preview?.items.filter(({ job }) => job === root).map(({ logical_date: day }) => day) ?? [];
+  const failed = days.length;
   const refusals = writes.data?.[0]?.body.items.filter(({ refused }) => refused !== null) ?? [];
   const send = (): void =>
     writes.mutate([{ method: 'POST', path: `/v1/jobs/${encodeSegment(root)}/workflows/retry${query({ date })}` }], {
@@ -80,6 +81,8 @@ function PeriodDialog({ root, dates, onClose }: PeriodDialogProps): ReactNode {
           <input type="date" value={last} onChange={({ target }) => setLast(target.value)} />
         </label>
       </div>
+      {failed > 0 && <p>Failed on {[...new Set(days)].sort().join(', ')}.</p>}
+      {writes.isPending && <progress aria-label="Progress" />}
       {preview?.next && <p>There may be more. Repeat this for the older ones.</p>}
       {refusals.length > 0 && (
         <div role="alert">

@@ -44,7 +44,6 @@ test('the web UI finds a run without a key by the customer ID in its payload', a
 test('the web UI searches the output of many runs for an error text', async () => {
   await tab.goto(`${node.url}/ui/runs`);
 
-  await tab.getByRole('link', { name: 'Search payloads and output' }).click();
   await tab.getByLabel('Text', { exact: true }).fill('connection refused');
 
   await tab.getByText('3 matches in 103 runs').waitFor();

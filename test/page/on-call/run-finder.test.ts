@@ -1,0 +1,140 @@
+/** Finding, counting and changing runs by selector, in a real browser. */
+
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { connect } from '../../../src/client/connect.ts';
+import { startDevNode, until } from '../../helpers/dev-node.ts';
+import { failingQueue, REJECTED, TIMEOUT } from '../../helpers/failing-queue.ts';
+import { accessibilityViolations } from '../accessibility.ts';
+import { type Locator, startBrowser } from '../browser.ts';
+
+const [browser, node] = await Promise.all([startBrowser(), startDevNode()]);
+const tab = await (await browser.newContext({ viewport: { width: 390, height: 844 }, colorScheme: 'dark' })).newPage();
+after(() => browser.close().then(() => node.stop()));
+
+async function enqueue(queue: string, length: number, run: object): Promise<void> {
+  await node.call('PUT', `/v1/queues/${queue}`, { body: { retries: 0 } });
+  const { status, text } = await node.call('POST', `/v1/jobs/${queue}/runs`, {
+    body: { runs: Array.from({ length }, (_, payload) => ({ payload, ...run })) },
+  });
+  assert.equal(status, 202, text);
+}
+
+async function waitingRuns(queue: string): Promise<unknown> {
+  return (await node.call('GET', `/v1/queues/${queue}`)).body['waiting'];
+}
+
+function button(name: string): Locator {
+  return tab.getByRole('button', { name, exact: true });
+}
+
+test('the web UI shows which customer floods a queue, and cancels only their runs after a preview', async () => {
+  await enqueue('export', 3, { concurrency_key: 'globex' });
+  await enqueue('export', 2_500, { concurrency_key: 'acme' });
+  await tab.goto(`${node.url}/ui/queues/export`);
+
+  await tab.getByRole('link', { name: 'concurrency key', exact: true }).click();
+  await tab.getByRole('row', { name: 'acme 2,500 0' }).getByRole('link').click();
+  await button('All').click();
+  await tab.reload();
+  await tab.getByRole('row', { name: 'acme 2,500 0' }).waitFor();
+  assert.deepEqual(await accessibilityViolations(tab), []);
+  assert.equal(await tab.evaluate('document.documentElement.scrollWidth - innerWidth'), 0);
+  await button('Active').click();
+  await button('Cancel runs …').click();
+  await tab.getByRole('dialog', { name: 'Cancel 2,500 runs?' }).getByText('export waiting acme').first().waitFor();
+  assert.equal(await waitingRuns('export'), 2_503);
+  await button('Cancel runs').click();
+
+  await tab.getByText('Cancelled 2,500 runs.').waitFor();
+  await tab.getByText('No matching runs').waitFor();
+  assert.equal(await waitingRuns('export'), 3);
+});
+
+test('the web UI shows which worker fails', async (context) => {
+  const carillon = await connect(node.url);
+  context.after(() => carillon.close());
+  for (const [name, runs] of [
+    ['pdf-v1', 5],
+    ['pdf-v2', 2],
+  ] as const) {
+    await enqueue('render', runs, {});
+    let handled = 0;
+    const worker = carillon.work(
+      'render',
+      async () => {
+        handled += 1;
+        if (name === 'pdf-v2') throw new Error('no such font');
+      },
+      { name },
+    );
+    await until(`${name} has handled its runs`, async () => handled === runs || undefined);
+    await worker.close();
+  }
+  await tab.goto(`${node.url}/ui/queues/render`);
+
+  await tab.getByRole('link', { name: 'worker', exact: true }).click();
+
+  await tab.getByRole('row', { name: /^pdf-v2.* 2 2$/ }).waitFor();
+  assert.match(String(await tab.locator('.counts tbody tr').first().textContent()), /^pdf-v2/);
+});
+
+test("the web UI finds a run by its request-ID header, from the first screen of the queue's page", async () => {
+  await enqueue('orders', 1, { key: 'wanted', headers: { 'X-Request-Id': 'req-7f3a' } });
+  await enqueue('orders', 3, { headers: { 'X-Request-Id': 'req-0000' } });
+  await tab.goto(`${node.url}/ui/queues/orders`);
+
+  await tab.getByLabel('Search this queue').fill('req-7f3a');
+  assert.equal(await tab.evaluate('scrollY'), 0);
+  await button('Find runs').click();
+  await tab.getByRole('link', { name: /header .*req-7f3a/ }).waitFor();
+  await tab.getByLabel('Filter by').selectOption('header');
+  await tab.getByLabel('Filter value').fill('x-request-id=req-7f3a');
+  await button('Add filter').click();
+  await tab.getByLabel('Text', { exact: true }).fill('');
+
+  await tab.locator('.history tbody tr:only-child').filter({ hasText: 'wanted' }).waitFor();
+});
+
+test('runs that wait for their key are listed under Waiting, not Delayed', async () => {
+  await enqueue('ordered', 3, { concurrency_key: 'acme' });
+  await tab.goto(`${node.url}/ui/queues/ordered?state=delayed`);
+  await tab.getByText('No runs are delayed.').waitFor();
+
+  await button('Waiting').click();
+
+  await tab
+    .locator('.queue-runs li:nth-child(3)')
+    .filter({ hasText: /^waiting/ })
+    .waitFor();
+});
+
+test('bulk actions work while an upgrade is incomplete', async (context) => {
+  const held = await startDevNode({ args: ['--hold-feature-level', '12'] });
+  context.after(() => held.stop());
+  const runs = [
+    { payload: TIMEOUT },
+    { payload: REJECTED },
+    { payload: 1, delay: '3d', key: 'soon' },
+    { payload: 2, delay: '3d' },
+  ];
+  await context.test('each action changes only the selected run', async (inner) => {
+    const { handled, untilCounts } = await failingQueue(inner, held, { name: 'mail', runs });
+    assert.equal((await held.call('POST', '/v1/runs/cancel?job=mail&preview=true')).status, 409);
+
+    for (const [filter, action] of [
+      ['text=504', 'Retry'],
+      ['', 'Discard'],
+      ['key=soon', 'Run now'],
+      ['phase=delayed', 'Cancel runs'],
+    ] as const) {
+      await tab.goto(`${held.url}/ui/runs?job=mail&${filter}`);
+      await button(`${action} …`).click();
+      await button(action).click();
+      await tab.locator('.notice').filter({ hasText: ' 1 run' }).waitFor();
+    }
+
+    await untilCounts({ failed: 0, delayed: 0 });
+    assert.deepEqual(handled, [TIMEOUT, 1]);
+  });
+});

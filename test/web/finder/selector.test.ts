@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { filterOf, narrowed, selectorOf, upgradedFields } from '../../../web/finder/selector.ts';
+
+test('a row of a count narrows the selector, and never widens its period', () => {
+  const hour = filterOf('hour', '1970-01-01T02:00:00+01:00');
+
+  assert.deepEqual(narrowed({ job: 'a', since: '4000000' }, hour), { job: 'a', since: '4000000', until: '7199999' });
+  assert.deepEqual(filterOf('header:tenant', 'a=b'), { header: 'tenant=a=b' });
+  assert.deepEqual(filterOf('label:team', 'shop'), { 'metadata[team]': 'shop' });
+});
+
+test('the selector omits empty fields and view settings', () => {
+  assert.deepEqual(selectorOf(new URLSearchParams('job=a&key=&text=+&by=node&metadata[team]=shop')), {
+    job: 'a',
+    'metadata[team]': 'shop',
+  });
+});
+
+test('links of earlier releases keep their state and period', () => {
+  assert.deepEqual(upgradedFields(new URLSearchParams('job=a&state=pending,running&from=5')), {
+    job: 'a',
+    phase: 'waiting,running,retrying',
+    since: '5',
+  });
+  assert.equal(upgradedFields(new URLSearchParams('phase=failed&group=3f')), undefined);
+});

@@ -1,0 +1,60 @@
+/** Previews or performs a bulk write, step by step. */
+
+import type { ChangedRuns } from '../../src/api/selection/actions/schemas.ts';
+import { ApiError, fetchJson, selection } from '../api/client.ts';
+import { oneByOne } from './one-by-one.ts';
+import type { Selector } from './selector.ts';
+import type { Mode, Step, Verb } from './verbs.ts';
+
+export interface BulkWrite {
+  readonly verb: Verb;
+  /** They must not overlap. */
+  readonly selectors: readonly Selector[];
+  /** The user's role allows the action only on single runs. */
+  readonly isOneByOne?: boolean;
+}
+
+export type Totals = Step & { readonly isComplete: boolean };
+
+export const NO_TOTALS: Totals = { matched: 0, changed: 0, scanned: 0, skipped: {}, sample: [], isComplete: false };
+export const SAMPLE_MAX = 5;
+
+/** Yields the totals so far after each step. */
+export async function* bulkSteps({ verb, selectors, isOneByOne }: BulkWrite, mode: Mode): AsyncGenerator<Totals> {
+  let totals = NO_TOTALS;
+  for (const selector of selectors)
+    for await (const step of (isOneByOne ? oneByOne : serverSteps)(verb, selector, mode)) {
+      totals = add(totals, step);
+      yield totals;
+    }
+  yield { ...totals, isComplete: true };
+}
+
+async function* serverSteps(verb: Verb, selector: Selector, mode: Mode): AsyncGenerator<Step> {
+  let cursor: string | null = null;
+  try {
+    do {
+      const path: string = `/v1/runs/${verb}${selection({ ...selector, preview: mode === 'preview' ? 'true' : null, cursor })}`;
+      const { body } = await fetchJson<ChangedRuns>(path, { method: 'POST' });
+      yield body;
+      cursor = body.next;
+    } while (cursor !== null);
+  } catch (error) {
+    if (!(error instanceof ApiError && error.reason === 'upgrade-pending' && cursor === null)) throw error;
+    yield* oneByOne(verb, selector, mode);
+  }
+}
+
+function add(totals: Totals, step: Step): Totals {
+  const skipped = { ...totals.skipped };
+  for (const [reason, runs] of Object.entries(step.skipped)) skipped[reason] = (skipped[reason] ?? 0) + runs;
+  return {
+    ...step,
+    ...totals,
+    matched: totals.matched + step.matched,
+    changed: totals.changed + step.changed,
+    scanned: totals.scanned + step.scanned,
+    skipped,
+    sample: [...totals.sample, ...step.sample].slice(0, SAMPLE_MAX),
+  };
+}

@@ -1,0 +1,69 @@
+/**
+ * A bulk write with one request per run. The bulk routes are refused until an upgrade is complete, and to the role
+ * `runner`, which may cancel single runs.
+ */
+
+import type { ListedRun } from '../../src/api/runs/schemas.ts';
+import type { FoundRuns } from '../../src/api/selection/schemas.ts';
+import { isProblem } from '../../src/jobs/run.ts';
+import { ApiError, encodeSegment, fetchJson, selection } from '../api/client.ts';
+import { settleFailure } from '../queues/failure-actions.ts';
+import type { Selector } from './selector.ts';
+import type { Mode, Step, Verb } from './verbs.ts';
+
+const RUNS_MAX = 10_000;
+const NOTHING: Step = { matched: 0, changed: 0, scanned: 0, skipped: {}, sample: [] };
+
+export async function* oneByOne(verb: Verb, selector: Selector, mode: Mode): AsyncGenerator<Step> {
+  const runs: ListedRun[] = [];
+  let cursor: string | null = null;
+  do {
+    const path: string = `/v1/runs/find${selection({ ...selector, limit: 1_000, cursor })}`;
+    const { body } = await fetchJson<FoundRuns>(path);
+    const sample = body.items.filter((run) => appliesTo(verb, run, selector));
+    if (runs.push(...sample) > RUNS_MAX)
+      throw new ApiError(
+        409,
+        `More than ${RUNS_MAX} runs need the role operator and a fully upgraded cluster. Add a filter.`,
+      );
+    yield { ...NOTHING, matched: sample.length, scanned: body.scanned, sample };
+    cursor = body.next;
+  } while (cursor !== null);
+  if (mode === 'preview') return;
+  // Cancelling the oldest run first would start the next one with its key.
+  if (verb !== 'cancel') runs.reverse().sort((one, other) => dueMs(one) - dueMs(other));
+  for (const run of runs) {
+    const refusal = await change(verb, run);
+    yield {
+      ...NOTHING,
+      ...(refusal === undefined ? { changed: 1 } : { skipped: { refused: 1 }, skipped_because: refusal }),
+    };
+  }
+}
+
+function dueMs(run: ListedRun): number {
+  return Date.parse(run.next_try_at ?? run.begins_at ?? run.created_at);
+}
+
+function appliesTo(verb: Verb, run: ListedRun, { phase }: Selector): boolean {
+  if (verb === 'cancel') return run.finished_at === null;
+  if (verb === 'now') return run.phase === 'delayed' || run.phase === 'retrying';
+  const isWanted = isProblem(run.state) || (verb === 'retry' && run.state === 'cancelled' && phase !== undefined);
+  return isWanted && (run.retried_as ?? run.discarded) === undefined;
+}
+
+/** Resolves to the reason if the run was not changed. */
+async function change(verb: Verb, { id, job }: ListedRun): Promise<string | undefined> {
+  try {
+    if (verb === 'cancel' || verb === 'now') {
+      await fetchJson(`/v1/runs/${encodeSegment(id)}/${verb === 'now' ? 'now' : 'stop?wait=false'}`, {
+        method: 'POST',
+      });
+      return undefined;
+    }
+    return (await settleFailure(job, { verb, run: id })) === 0 ? 'it is not a kept failure' : undefined;
+  } catch (error) {
+    if (error instanceof ApiError && [404, 409].includes(error.status)) return error.message;
+    throw error;
+  }
+}

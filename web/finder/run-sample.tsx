@@ -1,0 +1,21 @@
+/** A few of the runs that a bulk write would change. */
+import type { ReactNode } from 'react';
+import type { ListedRun } from '../../src/api/runs/schemas.ts';
+import { displayNameOf } from '../jobs/job-list.ts';
+import { figure } from '../queues/queue-text.ts';
+import { phaseText } from '../runs/run-status.tsx';
+
+export function RunSample({ runs, total }: Readonly<{ runs: readonly ListedRun[]; total: number }>): ReactNode {
+  if (runs.length === 0) return null;
+  return (
+    <ul className="run-sample" aria-label="Sample">
+      {runs.map((run) => (
+        <li key={run.id}>
+          <b>{displayNameOf(run.job)}</b> <span className="soft">{phaseText(run)}</span>{' '}
+          {run.key ?? run.concurrency_key ?? run.schedule} <code>{run.payload_preview ?? run.id}</code>
+        </li>
+      ))}
+      {total > runs.length && <li className="soft">and {figure(total - runs.length)} more</li>}
+    </ul>
+  );
+}

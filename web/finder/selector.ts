@@ -1,0 +1,81 @@
+/** The API's run selector, as the run finder keeps it in its URL. */
+
+/** Query fields of the API. */
+export type Selector = Readonly<Record<string, string>>;
+
+/** The fields that are both a filter and something to count by. */
+export const FIELDS: Readonly<Record<string, string>> = {
+  job: 'Job',
+  key: 'Run key',
+  concurrency_key: 'Concurrency key',
+  schedule_key: 'Schedule key',
+  header: 'Header',
+  node: 'Worker or node',
+  group: 'Error group',
+  batch: 'Batch',
+  label: 'Label',
+};
+
+const TITLES: Readonly<Record<string, string>> = {
+  ...FIELDS,
+  phase: 'Phase',
+  text: 'Text',
+  since: 'From',
+  until: 'To',
+};
+const LABEL = /^metadata\[(.+)\]$/;
+const HOUR_MS = 3_600_000;
+export const FAILED = 'failed,partially-failed';
+
+export function finderPath(fields: Selector): string {
+  return `/runs?${new URLSearchParams(Object.entries(fields).filter(([, value]) => value !== ''))}`;
+}
+
+export function selectorOf(params: URLSearchParams): Selector {
+  return Object.fromEntries(
+    [...params]
+      .map(([field, value]) => [field, field === 'text' ? value.trim() : value] as const)
+      .filter(([field, value]) => value !== '' && (Object.hasOwn(TITLES, field) || LABEL.test(field))),
+  );
+}
+
+export function titleOf(field: string): string {
+  return TITLES[field] ?? field.replace(LABEL, 'Label $1');
+}
+
+/** The filter for one row of a count. */
+export function filterOf(by: string, value: string): Selector {
+  const [field = '', name] = by.split(/:(.*)/s, 2);
+  if (field === 'hour') return { since: String(Date.parse(value)), until: String(Date.parse(value) + HOUR_MS - 1) };
+  if (field === 'label') return { [`metadata[${name}]`]: value };
+  return { [field]: field === 'header' ? `${name}=${value}` : value };
+}
+
+/** Adds a filter. A period never grows. */
+export function narrowed(selector: Selector, filter: Selector): Selector {
+  const result = { ...selector, ...filter };
+  const { since, until } = selector;
+  if (since !== undefined && Number(since) > Number(filter['since'])) result['since'] = since;
+  if (until !== undefined && Number(until) < Number(filter['until'])) result['until'] = until;
+  return result;
+}
+
+const STATE_PHASES: Selector = { pending: 'waiting', running: 'running,retrying' };
+
+/** Translates links to the run list and the search of earlier releases. Undefined for a current link. */
+export function upgradedFields(params: URLSearchParams): Selector | undefined {
+  const { state, from, ...fields } = Object.fromEntries(params);
+  const isByJob = fields['group'] === 'job';
+  if (state === undefined && from === undefined && !isByJob) return undefined;
+  return {
+    ...fields,
+    ...(state && {
+      phase: state
+        .split(',')
+        .map((one) => STATE_PHASES[one] ?? one)
+        .join(),
+    }),
+    ...(from && { since: from }),
+    ...(isByJob && { group: '', by: 'job' }),
+  };
+}
