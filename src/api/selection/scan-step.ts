@@ -5,7 +5,7 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
-import { padded } from '../../scheduler/state/model/key-parts.ts';
+import { groupOf } from '../../scheduler/state/core/apply-context.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { attemptOf } from '../../scheduler/state/model/run-lookup.ts';
@@ -112,7 +112,10 @@ export class ScanStep {
     const [{ reader }, { selector, visible, where, visit }, search] = [this.#sources, this.#query, this.#search];
     const status = reader.get(keys.status(job.uid));
     if (status === undefined) return null;
-    const start = { ...this.#start, group: from.start?.group || `${status.groupMs}${padded(status.groupOrdinal, 6)}` };
+    const start = {
+      ...this.#start,
+      group: from.start?.group || groupOf({ createdMs: status.groupMs, ordinal: status.groupOrdinal }),
+    };
     const keyOf = this.#query.isByDueTime ? duePosition : ({ id }: RunRow): string => partsOfRun(id)[1];
     const cursorAt = (row: RunRow, position = RUN_START): ScanCursor => ({
       ...{ job: job.name, run: keyOf(row), ordinal: position.ordinal, attempt: position.attempt },

@@ -30,6 +30,26 @@ test('a scan visits each run once while runs change phase, and omits runs that a
   );
 });
 
+test('runs that were created under a wrong clock are still selected after a clock reset', async () => {
+  const { cluster, enqueue, find } = await startQueues();
+  const stopWithClocks = (skewMs: number): void => {
+    for (const node of [cluster.agent, cluster.server]) {
+      cluster.crash(node);
+      node.skewMs = skewMs;
+    }
+  };
+  stopWithClocks(86_400_000);
+  await cluster.start();
+  const before = await enqueue('video', [{}, {}]);
+  stopWithClocks(0);
+
+  await cluster.resetClock();
+  await cluster.start();
+
+  const after = await enqueue('video', [{}]);
+  assert.deepEqual((await find({ limit: '1' })).map(({ id }) => id).sort(), [...before.ids, ...after.ids].sort());
+});
+
 test('a relative period refers to the first request of a scan', async () => {
   const { cluster, call, enqueue, find } = await startQueues();
   await enqueue('video', [{}, {}, {}]);
