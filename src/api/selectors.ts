@@ -10,18 +10,23 @@ const FAILURES = ['group', 'since', 'until', 'key', 'run'];
 /** Spelled out, so that the client need not load the parsers of `SELECTOR_PARAMS`. */
 const RUNS =
   'job metadata phase since until key concurrency_key schedule_key header batch node group text preview'.split(' ');
+const RUN_FLAGS =
+  '--job --label --phase --since --until --key --concurrency-key --schedule-key --header --batch --node --group --text'.split(
+    ' ',
+  );
 
 /** By operation, or by command line. A command's arguments are in angle brackets. */
 export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'run-again': ['state', 'since', 'until', 'job', 'q', 'group', 'node', 'key', 'metadata', 'limit'],
-  'carillon run retry': ['<run>', '--since', '--job', '--node', '--label', '--limit'],
-  'carillon run cancel': ['<run>', '--key', '--job'],
+  'carillon run retry': ['<run>', ...RUN_FLAGS, '--limit'],
+  'carillon run cancel': ['<run>', ...RUN_FLAGS],
+  'carillon run discard': RUN_FLAGS,
   'queue-retry': FAILURES,
   'carillon queue retry': FAILURES.map((name) => `--${name}`),
   'queue-discard': FAILURES,
   'carillon queue discard': FAILURES.map((name) => `--${name}`),
   'queue-run-now': ['only', 'group', 'key'],
-  'carillon run now': ['<run>', '--job', '--group', '--key'],
+  'carillon run now': ['<run>', ...RUN_FLAGS],
   'queue-purge': ['only', 'preview'],
   'workflow-retry-many': ['preview'],
   'runs-cancel': RUNS,

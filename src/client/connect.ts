@@ -51,6 +51,8 @@ export type {
   RunOptions,
 } from './options.ts';
 export type { Queue, QueueRun } from './queue.ts';
+export type { BulkOptions, CountOptions, RunSelection, RunSelector } from './run-selection.ts';
+export type { BulkResult, RunCount } from './scans.ts';
 export type { KeyedSchedule, ListedSchedule, ScheduleOptions, ScheduleOutcome } from './schedules.ts';
 export type { AnswerOf, BodyOf, CallName, CallOf, ItemOf, ListName } from './typed-call.ts';
 export type { Work, WorkContext } from './work/handler.ts';

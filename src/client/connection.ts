@@ -41,6 +41,7 @@ import {
 import { everyItem, fetchList } from './pagination.ts';
 import { checkOptions, Queue } from './queue.ts';
 import { RetryPolicy, resumableEvents, retrying } from './retry.ts';
+import { RunSelection, type RunSelector } from './run-selection.ts';
 import {
   type AnswerOf,
   type BodyOf,
@@ -248,6 +249,11 @@ export class Connection {
   ): Promise<Value> {
     const limit = { signal: options?.signal, timeoutMs: Math.max(0, timeoutMs) + WAIT_GRACE_MS };
     return this.#deadlines.within(limit, (signal) => poll((call) => this.#ask({ ...call, signal })));
+  }
+
+  /** Returns a handle to find, count and repair the matching runs, such as `runs({ header: 'tenant=acme' }).cancel()`. */
+  runs(selector: RunSelector): RunSelection {
+    return new RunSelection(this.#ask, selector);
   }
 
   /** Lists the failed runs that a job keeps, grouped by error. */

@@ -128,7 +128,9 @@ export async function fetchPages(
   const texts: string[] = [];
   let next: string | null = null;
   const pages = new Pages(ask);
-  const countMax = () => Math.max(PAGES_MAX, Math.ceil(limit / pages.sizeMax));
+  // A scan by selector has a fixed end, and its only match may be on the last page.
+  const pagesMax = call.operation === 'run-find' ? Number.POSITIVE_INFINITY : PAGES_MAX;
+  const countMax = () => Math.max(pagesMax, Math.ceil(limit / pages.sizeMax));
   for (let count = 0; count === 0 || (count < countMax() && items.length < limit && next !== null); count += 1) {
     const reply = await pages.ask(call, next, limit - items.length);
     const page = parseReply(reply) as unknown as CursorPage;

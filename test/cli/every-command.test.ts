@@ -68,12 +68,14 @@ function clientCommands(parent: Command, prefix = ''): (readonly [string, Comman
 }
 
 const READS =
-  /(^| )(list|search|failures|logs|attempts|fires|why|versions|missed|history|schedules|preview|audit|plan|rehearse)$/;
+  /(^| )(list|search|count|failures|logs|attempts|fires|why|versions|missed|history|schedules|preview|audit|plan|rehearse)$/;
 /** Flags and arguments that look like selectors, but are data or are required. */
 const OTHERS: Readonly<Record<string, string>> = {
   'job put': '--limit --label --su',
   'queue create': '--limit --label --su',
   'job run': '--node',
+  'run wait': '--batch',
+  'queue schedule': '--concurrency-key --header',
   exec: '--node',
   'job pause': '--until',
   'queue pause': '--until',
@@ -92,8 +94,11 @@ test('every command that writes refuses an empty selector before it sends a requ
     const flags = command.options
       .filter(({ required, argChoices }) => required && !argChoices)
       .map(({ long = '' }) => long);
-    // Together with `--delay`, `--key` is the key of a new run.
-    const others = [...(OTHERS[path]?.split(' ') ?? []), ...(flags.includes('--delay') ? ['--key'] : [])];
+    // Together with `--delay`, these flags describe a new run.
+    const others = [
+      ...(OTHERS[path]?.split(' ') ?? []),
+      ...(flags.includes('--delay') ? ['--key', '--concurrency-key', '--header'] : []),
+    ];
     for (const name of [...optional, ...flags].filter((one) => names.has(one) && !others.includes(one))) {
       const { code, error } = await cli([...lineOf(path, command), ...(name.startsWith('--') ? [name] : []), '']);
 

@@ -14,6 +14,7 @@ import { NETWORK_SCENARIOS } from './scenarios/network.ts';
 import { CLUSTER_SCENARIOS, RESTART_SCENARIOS } from './scenarios/outage.ts';
 import { PRODUCER_SCENARIOS } from './scenarios/producer.ts';
 import { REQUEST_STREAM_SCENARIOS } from './scenarios/request-stream.ts';
+import { SELECTION_SCENARIOS } from './scenarios/selection.ts';
 import { WORKER_SCENARIOS } from './scenarios/worker.ts';
 
 interface Setup<Servers> {
@@ -41,6 +42,7 @@ describe('client libraries', { concurrency: true }, () => {
       {
         ...PRODUCER_SCENARIOS,
         ...skipForReleasedLibraries(BACKPRESSURE_SCENARIOS),
+        ...skipForReleasedLibraries(SELECTION_SCENARIOS),
         ...HANDLER_SCENARIOS,
         ...RUN_OPTION_SCENARIOS,
         ...WORKER_SCENARIOS,

@@ -4,7 +4,7 @@ import { cacheLast } from '../../base/cache-last.ts';
 import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { errorGroupOf, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
+import type { ExecutionRow, NodeRow } from '../../scheduler/state/model/rows.ts';
 import type { CountBy } from './definitions.ts';
 import { attemptsOf, errorGroupIdOf, headerOf, isFailedAttempt, keyOf, timeOf } from './run-fields.ts';
 import type { Selection } from './scan.ts';
@@ -71,10 +71,18 @@ export class CountGroups {
   }
 
   #describe(value: string, { reader, job, row }: Match, attempt: ExecutionRow | undefined): string | undefined {
-    if (this.#field === 'node') return attempt && reader.get(keys.node(attempt.node))?.version;
+    if (this.#field === 'node') return describeNode(attempt && reader.get(keys.node(attempt.node)));
     if (this.#field !== 'group') return undefined;
     return groupsOf(reader, job.uid).find(({ id }) => id === value)?.error ?? errorGroupOf(reader, row).pattern;
   }
+}
+
+/** A worker's `version` is that of its server, so only its tags can tell the versions of an application apart. */
+function describeNode(node: NodeRow | undefined): string | undefined {
+  if (node?.via === undefined) return node?.version;
+  return Object.entries(node.tags)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(' ');
 }
 
 function byNode(attempts: readonly ExecutionRow[]): ReadonlyMap<string, readonly ExecutionRow[]> {

@@ -39,7 +39,7 @@ const COUNT_GROUP = object(
     value: orNull(text('the value of the field; null for the runs without one')),
     count: integer('the matching runs with this value. By `node`, a run counts for each node that attempted it'),
     failed_attempts: integer('their failed, timed-out and lost attempts; by `node`, only those on that node'),
-    description: optional(text('the error of an error group, or the version of a node or worker')),
+    description: optional(text('the error of an error group, the version of a node, or the tags of a worker')),
   },
   'CountGroup',
 );

@@ -12,7 +12,7 @@ export const EXAMPLES: Readonly<Record<string, readonly [string, string]>> = {
   'carillon run': ['list --active', 'logs "$RUN" --follow'],
   'carillon run show': ['"$RUN"', '"$RUN" --json'],
   'carillon run wait': ['"$RUN" --timeout 10m', '--batch "$BATCH"'],
-  'carillon run cancel': ['"$RUN"', '--job remind --key customer-7'],
+  'carillon run cancel': ['"$RUN"', '--job mail --concurrency-key acme --dry-run'],
   'carillon run logs': ['"$RUN"', '"$RUN" --follow --node web-1'],
   'carillon workflow': ['list --state failed', 'retry "$ID" --wait'],
   'carillon workflow wait': ['"$ID"', '"$ID" --timeout 1h'],

@@ -71,6 +71,18 @@ def execute(command: dict[str, Any]) -> Any:
             return [shared.schedule_fields(schedule) for schedule in queue.schedules(prefix=command["prefix"])]
         case "unschedule":
             return queue.unschedule(command["key"])
+        case "runs":
+            selection, verb = client.runs(**command["selector"]), command["verb"]
+            if verb == "find":
+                return [found["id"] for found in selection.find()]
+            if verb == "count":
+                counted = selection.count(command["by"])
+                return [counted.count, counted.groups[0].value, counted.groups[0].count]
+            reports: list[carillon.BulkResult] = []
+            act = getattr(selection, "run_now" if verb == "now" else verb)
+            total = act(preview=command.get("preview", False), on_progress=reports.append)
+            counts = {"matched": total.matched, "changed": total.changed}
+            return {**counts, "sampled": len(total.sample), "progress": reports[-1].matched}
         case "work":
             options = {"slots": command["slots"], "tags": command.get("tags")}
             pool = [

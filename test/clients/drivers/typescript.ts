@@ -6,6 +6,7 @@ import {
   type JobOptions,
   type KeyedSchedule,
   type Middleware,
+  type RunSelector,
   type WorkContext,
   type Worker,
 } from '../../../src/client/connect.ts';
@@ -40,6 +41,10 @@ interface Command {
   readonly schedules: readonly KeyedSchedule[];
   readonly key: string;
   readonly prefix: string;
+  readonly selector: RunSelector;
+  readonly verb: 'find' | 'count' | 'cancel' | 'retry' | 'now' | 'discard';
+  readonly by?: string;
+  readonly preview?: boolean;
 }
 
 interface Task {
@@ -70,6 +75,25 @@ onLines(process.stdin, (line) => {
 });
 await once(process.stdin, 'end');
 await carillon.close({ timeout: 0 });
+
+async function select({ selector, verb, by, preview }: Command): Promise<unknown> {
+  const selection = carillon.runs(selector);
+  if (verb === 'find') {
+    const ids = [];
+    for await (const { id } of selection.find()) ids.push(id);
+    return ids;
+  }
+  if (verb === 'count') {
+    const { count, groups } = await selection.count({ by });
+    return [count, groups[0]?.value, groups[0]?.count];
+  }
+  const reports: number[] = [];
+  const { matched, changed, sample } = await selection[verb === 'now' ? 'runNow' : verb]({
+    preview,
+    onProgress: (total) => reports.push(total.matched),
+  });
+  return { matched, changed, sampled: sample.length, progress: reports.at(-1) };
+}
 
 async function execute(command: Command): Promise<unknown> {
   const queue = carillon.getQueue(command.queue);
@@ -105,6 +129,8 @@ async function execute(command: Command): Promise<unknown> {
     }
     case 'unschedule':
       return queue.unschedule(command.key);
+    case 'runs':
+      return select(command);
     case 'work': {
       const options = { slots: command.slots, tags: command.tags ?? {} };
       const pool = command.pool?.map((member) => ({ ...member, handler: handle }));

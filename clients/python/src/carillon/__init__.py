@@ -19,6 +19,7 @@ from ._errors import (
 from ._middleware import EnqueueRequest, Middleware
 from ._options import Duration, RunOptions
 from ._schedules import Schedule, ScheduleOptions, StoredSchedule
+from ._selection import AsyncSelection, BulkOptions, BulkResult, RunCount, RunGroup, Selection, Selector
 from ._spec import QueueHandler
 from ._sync import Client, Queue, Run, Worker
 
@@ -26,7 +27,10 @@ __all__ = [
     "AsyncClient",
     "AsyncQueue",
     "AsyncRun",
+    "AsyncSelection",
     "AsyncWorker",
+    "BulkOptions",
+    "BulkResult",
     "Cancelled",
     "CarillonError",
     "Client",
@@ -42,11 +46,15 @@ __all__ = [
     "RefusedRunsError",
     "ResultTimeoutError",
     "Run",
+    "RunCount",
     "RunFailedError",
+    "RunGroup",
     "RunLogHandler",
     "RunOptions",
     "Schedule",
     "ScheduleOptions",
+    "Selection",
+    "Selector",
     "Snooze",
     "StoredSchedule",
     "UnavailableError",

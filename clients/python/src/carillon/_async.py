@@ -15,6 +15,7 @@ from ._context import Context
 from ._middleware import EnqueueRequest, call_through
 from ._options import Duration, RunOptions
 from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule
+from ._selection import AsyncSelection, Selector
 from ._spec import QueueHandler, WorkerSpec, by_queue
 
 if TYPE_CHECKING:
@@ -91,6 +92,10 @@ class AsyncClient(BaseClient):
     ) -> Any:
         """Calls any API operation, such as `request("GET", "/v1/queues/mail")`, and returns its JSON or text."""
         return await wrap_future(self._request(method, path, body, request_timeout))
+
+    def runs(self, *, request_timeout: Duration | None = None, **selector: Unpack[Selector]) -> AsyncSelection:
+        """Returns a handle to find, count and repair the matching runs. `request_timeout` applies to each request."""
+        return AsyncSelection(self, selector, request_timeout)
 
     def work(
         self,

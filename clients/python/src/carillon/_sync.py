@@ -14,6 +14,7 @@ from ._context import Context
 from ._middleware import EnqueueRequest, call_through
 from ._options import Duration, RunOptions
 from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule
+from ._selection import Selection, Selector
 from ._spec import QueueHandler, WorkerSpec, by_queue
 
 if TYPE_CHECKING:
@@ -77,6 +78,10 @@ class Client(BaseClient):
     def request(self, method: str, path: str, body: object = None, *, request_timeout: Duration | None = None) -> Any:
         """Calls any API operation, such as `request("GET", "/v1/queues/mail")`, and returns its JSON or text."""
         return self._request(method, path, body, request_timeout).result()
+
+    def runs(self, *, request_timeout: Duration | None = None, **selector: Unpack[Selector]) -> Selection:
+        """Returns a handle to find, count and repair the matching runs. `request_timeout` applies to each request."""
+        return Selection(self, selector, request_timeout)
 
     def work(
         self,

@@ -6,7 +6,7 @@ import { parseJsonText } from '../../../base/text/decode.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { isJsonMap, type Json } from '../../../jobs/values/field-types.ts';
 import { CLIENT_FAILED, exitOnUsageError, PLAN_HAS_CHANGES } from '../../exit-codes.ts';
-import { confirm, describeCancelled, isInteractive, readBacklog } from '../common/confirm.ts';
+import { confirm, describeContents, isInteractive, readContents } from '../common/confirm.ts';
 import { namesText } from '../common/output.ts';
 import { type ClientFlags, collect, readText, type Session, sessionAction } from '../common/session.ts';
 import { applyPlan, summaryText } from './apply-plan.ts';
@@ -43,6 +43,7 @@ export function planCommand(): Command {
     if (jobPlan === undefined) return CLIENT_FAILED;
     if (flags.out !== undefined) writePlan(flags.out, jobPlan);
     session.print(session.isJson ? planJson(jobPlan) : planText(jobPlan));
+    await warnOfLosses(session, jobPlan);
     return isEmpty(jobPlan) ? 0 : PLAN_HAS_CHANGES;
   });
   return plan;
@@ -67,7 +68,8 @@ export function applyCommand(): Command {
       if (isJson) print(planJson(jobPlan));
       return 0;
     }
-    if (flags.yes !== true) await confirmRemoval(session, jobPlan);
+    await warnOfLosses(session, jobPlan);
+    if (flags.yes !== true) await confirmRemoval(jobPlan);
     const applied = await applyPlan(session, jobPlan);
     if (isJson) print(planJson(jobPlan));
     else print(`${summaryText(applied)}\n`);
@@ -179,18 +181,21 @@ function reportWarnings({ warn, note, where }: Session, { puts, kept }: JobPlan,
     );
 }
 
-async function confirmRemoval(session: Session, { removals, resources }: JobPlan): Promise<void> {
+/** Reads the counts now, because those of a saved plan would be outdated. */
+async function warnOfLosses(session: Session, { removals }: JobPlan): Promise<void> {
+  for (const { name } of removals) {
+    const contents = describeContents(await readContents(session, String(name)));
+    if (contents !== '') session.warn(`removing job ${name} also removes ${contents}`);
+  }
+}
+
+async function confirmRemoval({ removals, resources }: JobPlan): Promise<void> {
   const others = resourceCounts(resources?.changes.filter(({ after }) => after === null) ?? []);
   const subject = [...others, ...(removals.length === 0 ? [] : [pluralize(removals.length, 'job')])].join(' and ');
   if (subject === '') return;
   const history = removals.length === 0 ? '' : ' with their history';
   if (!isInteractive())
     throw new CodedError('invalid', `nothing was stored: ${subject} would be removed${history}, so add --yes`);
-  for (const { name } of removals) {
-    const backlog = await readBacklog(session, String(name));
-    const runs = describeCancelled(backlog);
-    if (runs !== '') session.warn(`removing job ${name} cancels ${runs}`);
-  }
   await confirm(`Remove ${subject}${history}?`, 'nothing was stored');
 }
 

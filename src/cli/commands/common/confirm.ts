@@ -1,10 +1,12 @@
 /** Confirmations before a command destroys work. */
 import { createInterface } from 'node:readline/promises';
+import type { JobContents } from '../../../api/job-schemas.ts';
 import type { WholeQueue } from '../../../api/queues/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
-import { describeBacklog } from '../../../jobs/runs/queue-purge.ts';
+import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
+import { askIfSupported } from './ask-if-supported.ts';
 import type { Session } from './session.ts';
 import { escapeControls } from './terminal.ts';
 
@@ -22,11 +24,34 @@ export async function confirm(question: string, undone: string): Promise<void> {
   if (!/^\s*y(?:es)?\s*$/i.test(answer)) throw new CodedError('invalid', undone);
 }
 
-/** Describes the runs and schedules that deleting a job cancels; empty if there are none. */
-export function describeCancelled(queue: WholeQueue | undefined): string {
-  if (queue === undefined) return '';
-  const schedules = queue.schedules ? pluralize(queue.schedules, 'schedule') : '';
-  return [describeBacklog(queue), schedules].filter((text) => text !== '').join(', and ');
+/** Counts everything that goes with a deleted job. Undefined if the job does not exist. */
+export async function readContents(session: Session, name: string): Promise<Partial<JobContents> | undefined> {
+  const contents = await askIfSupported<JobContents>(session, {
+    operation: 'job-contents',
+    name,
+    query: { consistent: 'true' },
+  });
+  if (contents !== undefined) return contents;
+  // An older server does not count the history.
+  const queue = await readBacklog(session, name);
+  return (
+    queue && {
+      active_runs: sizeOfBacklog(queue) + queue.running,
+      kept_failures: queue.failed,
+      schedules: queue.schedules ?? 0,
+    }
+  );
+}
+
+/** Returns a text such as `3 active runs, 1 schedule`, or '' if there is nothing. */
+export function describeContents(contents: Partial<JobContents> = {}): string {
+  const counts = [
+    [contents.active_runs, 'active run'],
+    [contents.finished_runs, 'finished run'],
+    [contents.kept_failures, 'kept failure'],
+    [contents.schedules, 'schedule'],
+  ] as const;
+  return counts.flatMap(([count, noun]) => (count ? [pluralize(count, noun)] : [])).join(', ');
 }
 
 /** Returns undefined if the job does not exist, or the server is too old to count its runs. */

@@ -7,7 +7,9 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { type ClientCall, parseReply } from '../../../client/client.ts';
 import { settleFailures } from '../../../client/failures.ts';
 import { retrying } from '../../../client/retry.ts';
+import { SAMPLE_MAX } from '../../../client/scans.ts';
 import { askIfSupported } from '../common/ask-if-supported.ts';
+import { DRY_RUN, printPreview } from '../common/bulk-action.ts';
 import { oneLine, pastTime, relativeTime, table } from '../common/output.ts';
 import { type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
 
@@ -18,6 +20,7 @@ interface FailureFlags extends ClientFlags {
   readonly key?: string;
   readonly run?: string;
   readonly all?: boolean;
+  readonly dryRun?: boolean;
   readonly limit?: string;
 }
 
@@ -45,8 +48,10 @@ export function addQueueFailures(queue: Command): void {
 
   const retry = withFilters(queue, 'retry', 'retry failed runs with their payloads and keys, oldest first')
     .option('--all', 'all failed runs that the job keeps')
+    .option(...DRY_RUN)
     .addHelpText('after', `\nExits with status 1 if a matching run was not retried.${example('retry')}`);
   sessionAction<FailureFlags>(retry, async (session, flags, name = '') => {
+    if (flags.dryRun) return preview(session, 'retry', name, flags);
     const describe = ({ retried }: RetriedFailures): string => `retried ${pluralize(retried, 'failed run')}`;
     const total = await settle(session, selection('queue-retry', name, flags), describe);
     const { run, retried, skipped, skipped_because: why } = total;
@@ -57,8 +62,10 @@ export function addQueueFailures(queue: Command): void {
 
   const discard = withFilters(queue, 'discard', 'discard failed runs, so that they are not retried')
     .option('--all', 'all failed runs that the job keeps')
+    .option(...DRY_RUN)
     .addHelpText('after', example('discard'));
   sessionAction<FailureFlags>(discard, async (session, flags, name = '') => {
+    if (flags.dryRun) return preview(session, 'discard', name, flags);
     const describe = ({ discarded }: DiscardedFailures): string => `discarded ${pluralize(discarded, 'failed run')}`;
     const { next } = await settle(session, selection('queue-discard', name, flags), describe);
     return next === null ? 0 : 1;
@@ -93,6 +100,28 @@ function selection(operation: 'queue-retry' | 'queue-discard', name: string, fla
   const query = { ...filterQuery(flags), ...(flags.all === true ? { all: 'true' } : {}) };
   if (Object.keys(query).length > 0) return { operation, name, query };
   throw new CodedError('invalid', 'select failed runs with --group, --since, --until, --key or --run, or pass --all');
+}
+
+/** The list of kept failures takes the same filters as the action. */
+async function preview(
+  session: Session,
+  action: 'retry' | 'discard',
+  job: string,
+  flags: FailureFlags,
+): Promise<number> {
+  if (flags.run !== undefined) throw new CodedError('invalid', '--dry-run and --run cannot be used together');
+  const { all: _all, ...filter } = selection(`queue-${action}`, job, flags).query ?? {};
+  const query = { ...filter, limit: String(SAMPLE_MAX), consistent: 'true' };
+  const { count, items } = parseReply(
+    await session.ask({ operation: 'queue-failures', name: job, query }),
+  ) as KeptFailures;
+  const sample = items.map(({ run: id, failed_at, group: _group, ...failure }) => ({
+    id,
+    job,
+    finished_at: failed_at,
+    ...failure,
+  }));
+  return printPreview(session, action, { matched: count, sample });
 }
 
 async function settle<Answer extends RetriedFailures | DiscardedFailures>(

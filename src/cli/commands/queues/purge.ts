@@ -6,6 +6,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
 import { describeBacklog, PURGED_KINDS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
+import { bulkAction, DRY_RUN } from '../common/bulk-action.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
 import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
 import { printProgress } from '../common/terminal.ts';
@@ -13,6 +14,7 @@ import { printProgress } from '../common/terminal.ts';
 interface PurgeFlags extends ClientFlags {
   readonly only?: PurgedKind;
   readonly deletePayloads?: boolean;
+  readonly dryRun?: boolean;
   readonly yes?: boolean;
   readonly wait: boolean;
 }
@@ -26,20 +28,26 @@ export function addPurge(queue: Command): void {
     .argument('<name>', 'job name')
     .addOption(new Option('--only <kind>', 'cancel only the runs of this kind').choices(PURGED_KINDS))
     .option('--delete-payloads', 'also delete their payloads, to free disk space; the runs then cannot be repeated')
+    .option(...DRY_RUN)
     .option('--yes', 'do not ask for confirmation on a terminal')
     .option('--no-wait', 'return once the purge is accepted; the cluster finishes it')
     .addHelpText('after', '\nExamples:\n  carillon queue purge mail\n  carillon queue purge mail --only delayed --yes');
-  sessionAction<PurgeFlags>(purge, async (session, { only = null, deletePayloads, yes = false, wait }, name) => {
-    if (!yes && isInteractive()) {
-      const backlog = await readBacklog(session, name);
-      const runs = backlog === undefined ? 'the backlog' : describeBacklog(backlog, only) || 'the backlog (now empty)';
-      await confirm(`Cancel ${runs} of job ${name}?`, 'nothing was cancelled');
-    }
-    const started = await startPurge(session, name, only, deletePayloads);
-    const last = wait ? await awaitPurge(session, started) : started;
-    session.print(session.isJson ? `${JSON.stringify(last)}\n` : purgeText(last));
-    return 0;
-  });
+  sessionAction<PurgeFlags>(
+    purge,
+    async (session, { only = null, deletePayloads, dryRun, yes = false, wait }, name) => {
+      if (dryRun) return bulkAction(session, 'cancel', { job: name, phase: only ?? PURGED_KINDS.join(), dryRun });
+      if (!yes && isInteractive()) {
+        const backlog = await readBacklog(session, name);
+        const runs =
+          backlog === undefined ? 'the backlog' : describeBacklog(backlog, only) || 'the backlog (now empty)';
+        await confirm(`Cancel ${runs} of job ${name}?`, 'nothing was cancelled');
+      }
+      const started = await startPurge(session, name, only, deletePayloads);
+      const last = wait ? await awaitPurge(session, started) : started;
+      session.print(session.isJson ? `${JSON.stringify(last)}\n` : purgeText(last));
+      return 0;
+    },
+  );
 }
 
 export async function startPurge(

@@ -1,43 +1,29 @@
 import type { Command } from 'commander';
+import type { Member } from '../../../api/cluster/schemas.ts';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
-import type { Execution, WholeRun } from '../../../api/runs/schemas.ts';
+import type { Execution, ListedRun, WholeRun } from '../../../api/runs/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchPages } from '../../../client/pagination.ts';
-import { isProblem, RUN_STATE_NAMES } from '../../../jobs/run.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
-import { metadataQuery } from '../common/name-values.ts';
-import { duration, oneLine, pastTime, relativeTime, table } from '../common/output.ts';
+import { duration, oneLine, relativeTime, table } from '../common/output.ts';
+import { withProgress } from '../common/scan-progress.ts';
 import {
-  type ClientFlags,
-  cellText,
-  collect,
-  type Document,
-  definedFields,
-  noteMore,
-  type Session,
-  sessionAction,
-  wholeNumber,
-} from '../common/session.ts';
+  addSelectorFlags,
+  hasFilterBeyond,
+  type SelectorFlags,
+  selectorQuery,
+  stateQuery,
+} from '../common/selector-flags.ts';
+import { cellText, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
 import { didYouMean } from '../common/suggestions.ts';
 import { resultLine } from './finished-run.ts';
 import { nextTryText } from './waiting-notes.ts';
 
-export interface ListFlags extends ClientFlags {
-  readonly active?: boolean;
-  readonly failed?: boolean;
-  readonly delayed?: boolean;
-  readonly since?: string;
-  readonly job?: string;
-  readonly node?: string;
-  readonly key?: string;
-  readonly label?: readonly string[];
+interface ListFlags extends SelectorFlags {
   readonly limit?: string;
 }
 
-const ACTIVE = ['pending', 'running'];
-const DELAYED = ['delayed'];
-const FAILED = RUN_STATE_NAMES.filter(isProblem);
 const LIMIT = '20';
 
 export function addRunList(run: Command): void {
@@ -46,22 +32,23 @@ export function addRunList(run: Command): void {
     .description('list the runs of all jobs: active runs first, then finished ones, newest first')
     .option('--active', 'show only pending and running runs')
     .option('--delayed', 'show only delayed runs, soonest first')
-    .option('--failed', 'show only runs that were missed or failed on at least one node')
-    .option(
-      '--since <time>',
-      'only runs that are still active or finished after this time: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339',
-    )
-    .option('--job <name>', 'filter by job')
-    .option('--node <name>', 'filter by node')
-    .option('--key <key>', 'filter by deduplication key, including delayed runs')
-    .option('--label <name=value>', 'filter by job label (repeatable)', collect)
+    .option('--failed', 'show only runs that were missed or failed on at least one node');
+  addSelectorFlags(list)
     .option('--limit <n>', `maximum number of runs (default: ${LIMIT})`)
-    .addHelpText('after', '\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h');
+    .addHelpText(
+      'after',
+      '\nWith a filter other than --job, --label, --node, --key or --since, runs are listed job by job, including delayed ones.\n\nExamples:\n  carillon run list --active\n  carillon run list --failed --since 1h\n  carillon run list --header x-request-id=4f2a',
+    );
   sessionAction<ListFlags>(list, async (session, flags) => {
     const { ask, isJson, print } = session;
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
-    const { items, next, text } = await fetchPages(session, { operation: 'run-list', query: listQuery(flags) }, limit);
-    print(isJson ? `${text}\n` : runTable(items, Date.now()));
+    // Only `run-list` has the newest runs of all jobs first, but it knows fewer filters.
+    const { items, next, text } = hasFilterBeyond(flags, 'since', 'job', 'node', 'key', 'label')
+      ? await withProgress(session, (ask) =>
+          fetchPages({ ask }, { operation: 'run-find', query: selectorQuery(flags) }, limit),
+        )
+      : await fetchPages(session, { operation: 'run-list', query: stateQuery(flags) }, limit);
+    print(isJson ? `${text}\n` : runTable(items as readonly ListedRun[], Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
     const hint = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
     if (next !== null) noteMore(session, `there may be more: ${hint}`, flags.limit);
@@ -72,43 +59,28 @@ export function addRunList(run: Command): void {
 async function unknownNodeText(ask: Session['ask'], node: string): Promise<string> {
   const reply = await ask({ operation: 'members' }).catch(() => undefined);
   if (reply === undefined) return '';
-  const names = parseItems(reply).map((member) => cellText(member['Name']));
+  const names = (parseItems(reply) as readonly Member[]).map((member) => member.Name);
   return names.includes(node) ? '' : `there is no node '${node}'${didYouMean(node, names)}\n`;
 }
 
-export function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
-  const { active = false, failed = false, delayed = false, since, job, node, key, label } = flags;
-  const states = [...(active ? ACTIVE : []), ...(failed ? FAILED : []), ...(delayed ? DELAYED : [])];
-  return {
-    ...definedFields({
-      since: since && pastTime('--since', since),
-      job,
-      node,
-      key,
-      state: states.length === 0 ? undefined : states.join(),
-    }),
-    ...metadataQuery(label),
-  };
-}
-
-function runTable(runs: readonly Document[], nowMs: number): string {
+function runTable(runs: readonly ListedRun[], nowMs: number): string {
   const rows = runs.map((run) => [
-    cellText(run['id']),
-    cellText(run['job']),
+    cellText(run.id),
+    cellText(run.job),
     stateText(run, nowMs),
-    run['schedule'] === undefined ? cellText(run['cause']) : `schedule ${run['schedule']}`,
-    nodesText(run['nodes'] as readonly string[]),
-    relativeTime(run['started_at'] ?? run['begins_at'] ?? run['created_at'], nowMs),
-    typeof run['took_ms'] === 'number' ? duration(run['took_ms']) : '-',
+    run.schedule === undefined ? cellText(run.cause) : `schedule ${run.schedule}`,
+    nodesText(run.nodes),
+    relativeTime(run.started_at ?? run.begins_at ?? run.created_at, nowMs),
+    typeof run.took_ms === 'number' ? duration(run.took_ms) : '-',
   ]);
   return table(['RUN', 'JOB', 'STATE', 'CAUSE', 'NODES', 'WHEN', 'TOOK'], rows, 'no runs');
 }
 
-function stateText(run: Document, nowMs: number): string {
+function stateText(run: ListedRun, nowMs: number): string {
   // A run behind its concurrency key is stored as `delayed: overlap`, but queues count it as waiting.
-  if (run['state'] === 'delayed' && ['concurrency_key', 'rate'].includes(cellText(run['blocked_by'])))
-    return `waiting: ${run['blocked_by']}`;
-  const [state, reason] = [cellText(run['state']), cellText(run['reason'])];
+  if (run.state === 'delayed' && ['concurrency_key', 'rate'].includes(cellText(run.blocked_by)))
+    return `waiting: ${run.blocked_by}`;
+  const [state, reason] = [cellText(run.state), cellText(run.reason)];
   return nextTryText(run, nowMs) ?? (reason === '-' ? state : `${state}: ${reason}`);
 }
 

@@ -6,16 +6,19 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { type ClientCall, parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
+import { stepsOf } from '../../../client/scans.ts';
+import {
+  addBulkFlags,
+  type BulkFlags,
+  bulkAction,
+  hasBulkFlags,
+  previewOf,
+  printPreview,
+  selectsRuns,
+} from '../common/bulk-action.ts';
 import { readBacklog } from '../common/confirm.ts';
-import { type ClientFlags, definedFields, forEachItem, type Session, sessionAction } from '../common/session.ts';
-
-interface NowFlags extends ClientFlags {
-  readonly job?: string;
-  readonly delayed?: boolean;
-  readonly retrying?: boolean;
-  readonly group?: string;
-  readonly key?: string;
-}
+import { hasFilterBeyond, type Query, selectorQuery } from '../common/selector-flags.ts';
+import { definedFields, forEachItem, type Session, sessionAction } from '../common/session.ts';
 
 /** Short enough for proxies and NATS. */
 const STEP = '3s';
@@ -25,30 +28,43 @@ export function addRunNow(run: Command): void {
     .command('now')
     .description('run delayed or retrying runs now; pauses, limits and the order per key still apply')
     .argument('[run...]', 'run IDs')
-    .option('--job <name>', 'select runs of this job or queue, with the following filters')
     .option('--delayed', 'delayed runs')
-    .option('--retrying', 'runs in the backoff before a retry')
-    .option('--group <id>', 'retrying runs in this error group, as shown by carillon queue failures')
-    .option('--key <key>', 'runs with this deduplication key or concurrency key')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  carillon run now --job mail --retrying\n  carillon run now --job remind --key customer-7',
-    );
-  sessionAction<NowFlags>(now, async (session, flags, ...ids) => {
+    .option('--retrying', 'runs in the backoff before a retry');
+  addBulkFlags(now).addHelpText(
+    'after',
+    '\nUnless combined with a filter other than --job, --group, --delayed and --retrying, --key also matches concurrency keys.\n\nExamples:\n  carillon run now --job mail --retrying\n  carillon run now --job remind --key customer-7',
+  );
+  sessionAction<BulkFlags>(now, async (session, flags, ...ids) => {
+    if (ids.length > 0 && !hasBulkFlags(flags)) return forEachItem(session, ids, (id) => runOne(session, id));
     const { job } = flags;
     const query = filterQuery(flags);
     const hasFilter = Object.keys(query).length > 0;
-    if (ids.length > 0 && job === undefined && !hasFilter)
-      return forEachItem(session, ids, (id) => runOne(session, id));
+    const isGeneral = flags.all === true || hasFilterBeyond(flags, 'job', 'group', 'key');
+    if (ids.length === 0 && isGeneral && (hasFilter || selectsRuns(flags))) return bulkAction(session, 'now', flags);
     if (ids.length > 0 || job === undefined || !hasFilter)
-      throw new CodedError('invalid', 'specify either run IDs, or --job with --delayed, --retrying, --group or --key');
+      throw new CodedError(
+        'invalid',
+        'specify either run IDs, or --job with --delayed, --retrying, --group or --key, another filter or --all',
+      );
+    if (flags.dryRun)
+      return flags.key === undefined ? bulkAction(session, 'now', flags) : previewByEitherKey(session, flags);
     await runMatching(session, { operation: 'queue-run-now', name: job, query });
     return 0;
   });
 }
 
-function filterQuery({ delayed, retrying, group, key }: NowFlags): Readonly<Record<string, string>> {
-  if (group === '' || key === '') throw new CodedError('invalid', `--${group === '' ? 'group' : 'key'} is empty`);
+/** `queue-run-now` matches both kinds of key, which no single selector does. */
+async function previewByEitherKey(session: Session, { key = '', ...flags }: BulkFlags): Promise<number> {
+  const preview = (keys: Query) => previewOf(session, 'now', { ...selectorQuery(flags), ...keys });
+  const [byKey, byConcurrencyKey] = [await preview({ key }), await preview({ concurrency_key: key })];
+  const byBoth = await preview({ key, concurrency_key: key });
+  return printPreview(session, 'now', {
+    matched: byKey.matched + byConcurrencyKey.matched - byBoth.matched,
+    sample: [...byKey.sample, ...byConcurrencyKey.sample.filter((run) => run.key !== key)],
+  });
+}
+
+function filterQuery({ delayed, retrying, group, key }: BulkFlags): Query {
   const only = delayed ? 'delayed' : retrying ? 'retrying' : undefined;
   return definedFields({ ...(delayed && retrying ? { all: 'true' } : { only }), group, key });
 }
@@ -63,12 +79,14 @@ async function runMatching(session: Session, call: ClientCall): Promise<void> {
   const ask = retrying(session.ask, session.retryPolicy);
   const requestId = crypto.randomUUID();
   let total: PromotedRuns = { job: '', promoted: 0, next: null };
-  do {
-    const query = { ...call.query, timeout: STEP, ...(total.next === null ? {} : { cursor: total.next }) };
-    const part = parseReply(await ask({ ...call, requestId, query })) as PromotedRuns;
+  for await (const part of stepsOf<PromotedRuns>(ask, {
+    ...call,
+    requestId,
+    query: { ...call.query, timeout: STEP },
+  })) {
     total = { ...part, promoted: total.promoted + part.promoted };
     if (total.next !== null) session.note(`${pluralize(total.promoted, 'run')} so far`);
-  } while (total.next !== null);
+  }
   const { job, promoted } = total;
   const due = `${pluralize(promoted, 'run')} of job ${job} ${promoted === 1 ? 'is' : 'are'} due now`;
   await report(session, total, promoted === 0 ? `job ${job} has no matching delayed or retrying runs` : due);

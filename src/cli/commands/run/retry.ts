@@ -1,9 +1,11 @@
 import type { Command } from 'commander';
-import type { RepeatedRuns } from '../../../api/runs/schemas.ts';
+import type { Job } from '../../../api/job-schemas.ts';
+import type { ListedRun, RepeatedRuns, WholeRun } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply, type SendRequest } from '../../../client/client.ts';
 import { fetchPages } from '../../../client/pagination.ts';
+import { addBulkFlags, type BulkFlags, bulkAction, hasBulkFlags, printPreview } from '../common/bulk-action.ts';
 import {
   addPayloadFlags,
   overridesOf,
@@ -11,8 +13,12 @@ import {
   payloadFor,
   withPayloadFile,
 } from '../common/override-flags.ts';
-import { collect, forEachItem, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
-import { type ListFlags, listQuery } from './list.ts';
+import { hasFilterBeyond, selectorQuery, stateQuery } from '../common/selector-flags.ts';
+import { forEachItem, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
+
+interface RetryFlags extends BulkFlags, PayloadFlags {
+  readonly limit?: string;
+}
 
 const LIMIT = '100';
 
@@ -24,14 +30,7 @@ export function addRunRetry(run: Command): void {
       'retry failed or missed runs, each at most once: by ID, optionally with another payload or inputs, or by filter',
     )
     .argument('[run...]', 'IDs of failed, missed or cancelled runs; default: the runs that match the filters');
-  addPayloadFlags(retry)
-    .option(
-      '--since <time>',
-      'only runs that finished after this time: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339',
-    )
-    .option('--job <name>', 'filter by job')
-    .option('--node <name>', 'filter by node')
-    .option('--label <name=value>', 'filter by job label (repeatable)', collect)
+  addBulkFlags(addPayloadFlags(retry))
     .option('--limit <n>', `maximum number of runs, newest first (default: ${LIMIT})`)
     .addHelpText(
       'after',
@@ -39,17 +38,18 @@ export function addRunRetry(run: Command): void {
 A retry keeps the run's keys and options, and whatever --payload and --input do not replace.
 A run that is still retrying is edited in place, and its backoff ends.
 With filters, exits with status 1 if a run was refused, or if retention has dropped failed runs of the period.
-carillon queue retry has no limit.
+--limit applies to --job, --label, --node and --since. With another filter or --all, every matching run is retried.
 
 Examples:
   carillon run retry "$RUN" --payload '{"customer": 7}'
-  carillon run retry --job remind --since 1h`,
+  carillon run retry --job remind --since 1h
+  carillon run retry --header tenant=acme --dry-run`,
     );
-  sessionAction<ListFlags & PayloadFlags>(retry, async (session, flags, ...ids) => {
+  sessionAction<RetryFlags>(retry, async (session, flags, ...ids) => {
     if (ids.length !== 1 && (flags.payload ?? flags.payloadFile ?? flags.input) !== undefined)
       throw new CodedError('invalid', '--payload, --payload-file and --input require exactly one run ID');
     if (ids.length === 0) return retryMatching(session, flags);
-    if (Object.keys(listQuery(flags)).length > 0 || flags.limit !== undefined)
+    if (hasBulkFlags(flags) || flags.limit !== undefined)
       throw new CodedError('invalid', 'specify either run IDs or filters');
     return forEachItem(session, ids, (id) => retryOne(session, id, withPayloadFile(flags)));
   });
@@ -62,8 +62,8 @@ async function retryOne({ ask, isJson, print, warn }: Session, id: string, flags
 }
 
 async function executorOf(ask: SendRequest, id: string): Promise<string> {
-  const name = String(parseReply(await ask({ operation: 'run-get', id }))['job']);
-  return String(parseReply(await ask({ operation: 'get', name }))['executor']);
+  const { job: name } = parseReply(await ask({ operation: 'run-get', id })) as WholeRun;
+  return String((parseReply(await ask({ operation: 'get', name })) as Job).executor);
 }
 
 function outcomeText({ of, job, id, repeated, problem }: RetriedRun): string {
@@ -72,9 +72,24 @@ function outcomeText({ of, job, id, repeated, problem }: RetriedRun): string {
   return `${of} of ${job} ${repeated === true ? 'was already' : 'is'} retried as ${id}\n`;
 }
 
-async function retryMatching(session: Session, flags: ListFlags): Promise<number> {
-  const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
-  const query = listQuery(flags);
+function retryMatching(session: Session, flags: RetryFlags): Promise<number> {
+  if (!flags.all && !hasFilterBeyond(flags, 'job', 'label', 'node', 'since'))
+    return (flags.dryRun ? previewNewest : retryNewest)(session, flags, wholeNumber('--limit', flags.limit ?? LIMIT));
+  if (flags.limit === undefined) return bulkAction(session, 'retry', flags);
+  throw new CodedError('invalid', '--limit can only be used with --job, --label, --node and --since');
+}
+
+/** Reads the same pages as `retryNewest`, so that the limit has the same effect. */
+async function previewNewest(session: Session, flags: RetryFlags, limit: number): Promise<number> {
+  const query = { ...stateQuery({ ...flags, failed: true }), consistent: 'true' };
+  const { items, next } = await fetchPages(session, { operation: 'run-list', query }, limit);
+  const sample = (items as readonly ListedRun[]).filter((run) => run.retried_as === undefined && !run.discarded);
+  if (next !== null) noteMore(session, 'there may be more: raise --limit, or replace it with --all', flags.limit);
+  return printPreview(session, 'retry', { matched: sample.length, sample });
+}
+
+async function retryNewest(session: Session, flags: RetryFlags, limit: number): Promise<number> {
+  const query = selectorQuery(flags);
   const dropped = new Map<string, Dropped>();
   const ask: SendRequest = async (call) => {
     const reply = await session.ask(call);

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { type CommandLoaders, commandGroup } from '../common/command-group.ts';
 
 export function runCommands(typed?: string): Promise<Command> {
-  const description = 'list, inspect, wait for, retry and cancel runs';
+  const description = 'list, count, inspect, wait for, retry and cancel runs';
   return commandGroup({ name: 'run', description, loaders: LOADERS, suggestions: SUGGESTIONS }, typed);
 }
 
@@ -12,6 +12,7 @@ const stop = async () => (await import('./stop.ts')).addRunStop;
 const LOADERS: CommandLoaders = {
   list: async () => (await import('./list.ts')).addRunList,
   search: async () => (await import('./search.ts')).addRunSearch,
+  count: async () => (await import('./count.ts')).addRunCount,
   show: async () => (await import('./list.ts')).addRunShow,
   failures: async () => (await import('./failures.ts')).addRunFailures,
   wait: async () => (await import('./wait.ts')).addRunWait,
@@ -21,6 +22,7 @@ const LOADERS: CommandLoaders = {
   again: retry,
   stop,
   cancel: stop,
+  discard: async () => (await import('./discard.ts')).addRunDiscard,
   logs: async () => (await import('./logs.ts')).addRunLogs,
 };
 

@@ -5,12 +5,12 @@ import { parseExactly } from '../../../base/json/json-parts.ts';
 import { parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
 import { joinPages, omissionsText, progressText } from '../../../jobs/runs/search-progress.ts';
-import { oneLine, pastTime, relativeTime } from '../common/output.ts';
+import { oneLine, relativeTime } from '../common/output.ts';
+import { addSelectorFlags, type SelectorFlags, stateQuery } from '../common/selector-flags.ts';
 import { definedFields, type Session, sessionAction, wholeNumber } from '../common/session.ts';
-import { type ListFlags, listQuery } from './list.ts';
 
-interface SearchFlags extends Pick<ListFlags, 'json' | 'job' | 'failed' | 'since' | 'limit'> {
-  readonly until?: string;
+interface SearchFlags extends SelectorFlags {
+  readonly limit?: string;
   readonly cursor?: string;
 }
 
@@ -21,12 +21,10 @@ const PROGRESS_MS = 2_000;
 export function addRunSearch(run: Command): void {
   const search = run
     .command('search')
-    .description('find runs by text in their key, concurrency key, payload, error or stored output')
+    .description('find runs by text in their keys, headers, payload, error, result or stored output')
     .argument('<text...>', 'letter case and spaces around JSON punctuation are ignored')
-    .option('--job <name>', 'search only this job or queue')
-    .option('--failed', 'only runs that were missed or failed on at least one node')
-    .option('--since <time>', 'only runs that are still active or finished after this time: 1h, 18:00 or RFC 3339')
-    .option('--until <time>', 'only runs that were created by this time')
+    .option('--failed', 'only runs that were missed or failed on at least one node');
+  addSelectorFlags(search, 'text')
     .option('--limit <n>', `stop after this many matches (default: ${LIMIT})`)
     .option('--cursor <cursor>', 'continue a search that stopped at its limit')
     .addHelpText(
@@ -50,7 +48,7 @@ async function searchPages(session: Session, flags: SearchFlags, text: string): 
   const { isJson, print, note } = session;
   const ask = retrying(session.ask, session.retryPolicy);
   const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
-  const filter = { ...listQuery(flags), text, until: flags.until && pastTime('--until', flags.until) };
+  const filter = stateQuery({ ...flags, text });
   let found: SearchPage | undefined;
   for (let notedMs = 0; ; ) {
     const left = Math.min(PAGE_MAX, limit - (found?.items.length ?? 0));

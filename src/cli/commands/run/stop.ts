@@ -1,35 +1,23 @@
-/** `carillon run cancel` cancels individual runs; `carillon job stop` cancels all runs of a job. */
+/** `carillon run cancel` cancels runs by ID or by selector; `carillon job stop` cancels all runs of a job. */
 import type { Command } from 'commander';
+import type { ListedRun } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
-import { fetchList, fetchPages } from '../../../client/pagination.ts';
-import { isFinished, RUN_STATE_NAMES } from '../../../jobs/run.ts';
+import { type ClientReply, parseReply } from '../../../client/client.ts';
+import { everyItem, fetchPages } from '../../../client/pagination.ts';
+import type { AnswerOf } from '../../../client/typed-call.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
+import { addBulkFlags, type BulkFlags, bulkAction, hasBulkFlags, selectsRuns } from '../common/bulk-action.ts';
 import { readBacklog } from '../common/confirm.ts';
-import {
-  type ClientFlags,
-  cellText,
-  type Document,
-  definedFields,
-  forEachItem,
-  type Session,
-  sessionAction,
-  withoutWarnings,
-} from '../common/session.ts';
+import { withProgress } from '../common/scan-progress.ts';
+import { hasFilterBeyond, type Query, selectorQuery } from '../common/selector-flags.ts';
+import { type ClientFlags, type Document, forEachItem, type Session, sessionAction } from '../common/session.ts';
 import { awaitPurge, purgeText, startPurge } from '../queues/purge.ts';
 import { STOP_WAIT } from './wait.ts';
 
 const STOPS_MAX = 1_000;
-/** Where servers cut the list of a job's runs. */
-const LISTED_MAX = 10_000;
-/** Ends `job stop` on a backlog that it cannot purge, or that grows as fast as it is cancelled. */
+/** Bounds the IDs that `job stop` collects from a backlog that it cannot purge. */
 const STOPPED_MAX = 200_000;
-
-interface StopFlags extends ClientFlags {
-  readonly key?: string;
-  readonly job?: string;
-}
 
 export function addRunStop(run: Command): void {
   const stop = run
@@ -38,31 +26,47 @@ export function addRunStop(run: Command): void {
     .description(
       "cancel runs: running ones get SIGTERM, then SIGKILL after the job's grace period; waiting ones never start",
     )
-    .argument('[run...]', 'run IDs, as shown by carillon run list')
-    .option('--key <key>', 'cancel the runs with this deduplication key, including delayed ones')
-    .option('--job <name>', 'with --key: only runs of this job');
-  sessionAction<StopFlags>(stop, async (session, { key, job }, ...ids) => {
-    if ((key === undefined) === (ids.length === 0)) throw new CodedError('invalid', 'specify either run IDs or --key');
-    if (key === undefined && job !== undefined)
+    .argument('[run...]', 'run IDs, as shown by carillon run list');
+  sessionAction<BulkFlags>(addBulkFlags(stop), async (session, flags, ...ids) => {
+    if (ids.length > 0 && !hasBulkFlags(flags)) return stopRuns(session, ids);
+    if (ids.length > 0 || !selectsRuns(flags)) {
+      const advice =
+        flags.job === undefined ? '' : `; to cancel all runs of the job, use carillon job stop ${flags.job}`;
       throw new CodedError(
         'invalid',
-        `--job can only be used with --key; to cancel all runs of the job, use carillon job stop ${job}`,
+        `specify either run IDs or --key, another filter such as --phase, or --all${advice}`,
       );
-    return key === undefined ? stopRuns(session, ids) : stopKeyed(session, definedFields({ key, job }));
+    }
+    if (flags.all || flags.dryRun || hasFilterBeyond(flags, 'job', 'key')) return bulkAction(session, 'cancel', flags);
+    const keyed = await activeRuns(session, selectorQuery(flags), true);
+    if (keyed.length === 0) session.note(`no active run has the key ${flags.key}`);
+    return stopRuns(session, keyed);
   });
 }
 
-async function stopKeyed(session: Session, which: Readonly<Record<string, string>>): Promise<number> {
-  const query = { ...which, state: OPEN.join(), consistent: 'true' };
-  const { items } = await fetchPages(session, { operation: 'run-list', query }, STOPS_MAX);
-  if (items.length === 0) session.note(`no active run has the key ${which['key']}`);
-  return stopRuns(
-    session,
-    items.map(({ id }) => cellText(id)),
-  );
+/** For the forms that await and print each run. Returns IDs newest first, so that a freed slot starts none of them. */
+async function activeRuns(session: Session, selector: Query, withDelayed: boolean): Promise<readonly string[]> {
+  const createdMs = new Map<string, number>();
+  const collectFrom = (operation: 'run-find' | 'run-list', filter: Query) =>
+    withProgress(session, async (ask) => {
+      for await (const item of everyItem(
+        { ask },
+        { operation, query: { ...selector, ...filter, consistent: 'true' } },
+      )) {
+        const run = item as ListedRun;
+        // A run behind its concurrency key has the phase `waiting`, but counts as delayed here.
+        if (withDelayed || run.state !== 'delayed') createdMs.set(run.id, Date.parse(run.created_at));
+        if (createdMs.size === STOPPED_MAX) return;
+      }
+    });
+  const delayed = withDelayed ? 'delayed,' : '';
+  await collectFrom('run-find', { phase: `${delayed}waiting,running,retrying` }).catch((error: unknown) => {
+    // During a rolling upgrade, the server may lack the route or the subject.
+    if (!(error instanceof CodedError && ['not-found', 'no-leader', 'conflict'].includes(error.code))) throw error;
+    return collectFrom('run-list', { state: `${delayed}pending,running` });
+  });
+  return [...createdMs].sort(([, left], [, right]) => right - left).map(([id]) => id);
 }
-
-const OPEN = RUN_STATE_NAMES.filter((state) => !isFinished(state));
 
 interface JobStopFlags extends ClientFlags {
   readonly delayed?: boolean;
@@ -76,29 +80,15 @@ export function addJobStop(job: Command): void {
     .option('--delayed', 'also cancel delayed runs');
   sessionAction<JobStopFlags>(stop, async (session, { delayed = false }, ...names) => {
     let exitCode = 0;
-    const quiet = { ...session, ask: withoutWarnings(session) };
     const ofNames = await forEachItem(session, names, async (name) => {
       const isPurged = !session.isJson && (await purgeLargeBacklog(session, name, delayed));
-      const stopped = new Set<string>();
-      const stopAll = async (runs: readonly Document[]): Promise<number> => {
-        const ids = [...new Set(runs.map(({ id }) => cellText(id)))].filter((id) => !stopped.has(id));
-        for (const id of ids) stopped.add(id);
-        for (let from = 0; from < ids.length; from += STOPS_MAX)
-          exitCode = Math.max(exitCode, await stopRuns(session, ids.slice(from, from + STOPS_MAX)));
-        return ids.length;
-      };
-      // Active runs come first, so only a list that is full of them can hide more.
-      for (let mayHaveMore = true; mayHaveMore; ) {
-        if (stopped.size >= STOPPED_MAX)
-          throw new CodedError('too-large', `job ${name} may have more active runs: use carillon queue purge ${name}`);
-        const runs = parseItems(await fetchList(quiet, { operation: 'runs', name }, {}));
-        const open = runs.filter(({ state }) => state === 'pending' || state === 'running');
-        mayHaveMore = (await stopAll(open)) > 0 && open.length >= LISTED_MAX;
-      }
-      const later = await delayedRuns(session, name, delayed ? Number.POSITIVE_INFINITY : STOPS_MAX);
-      if (delayed) await stopAll(later);
-      if (stopped.size === 0 && !isPurged && !session.isJson) session.print(`job ${name} has no run to cancel\n`);
-      if (delayed || later.length === 0) return;
+      const ids = await activeRuns(session, { job: name }, delayed);
+      exitCode = Math.max(exitCode, await stopRuns(session, ids));
+      if (ids.length === STOPPED_MAX)
+        throw new CodedError('too-large', `job ${name} may have more active runs: use carillon queue purge ${name}`);
+      if (ids.length === 0 && !isPurged && !session.isJson) session.print(`job ${name} has no run to cancel\n`);
+      const later = delayed ? [] : await delayedRuns(session, name);
+      if (later.length === 0) return;
       const count = `${later.length === STOPS_MAX ? 'at least ' : ''}${pluralize(later.length, 'delayed run')}`;
       const hint = `carillon job stop ${name} --delayed${session.where}`;
       session.note(`${count} of job ${name} will still start; to cancel them: ${hint}`);
@@ -128,9 +118,9 @@ async function purgeLargeBacklog(session: Session, name: string, withDelayed: bo
   return started !== undefined;
 }
 
-async function delayedRuns(session: Session, job: string, limit: number): Promise<readonly Document[]> {
+async function delayedRuns(session: Session, job: string): Promise<readonly Document[]> {
   const query = { job, state: 'delayed', consistent: 'true' };
-  const { items } = await fetchPages(session, { operation: 'run-list', query }, limit).catch((error: unknown) => {
+  const { items } = await fetchPages(session, { operation: 'run-list', query }, STOPS_MAX).catch((error: unknown) => {
     // Older servers reject the `delayed` state; they have no delayed runs.
     if (error instanceof CodedError && error.code === 'invalid') return { items: [] };
     throw error;
@@ -138,8 +128,15 @@ async function delayedRuns(session: Session, job: string, limit: number): Promis
   return items;
 }
 
+async function stopRuns(session: Session, ids: readonly string[]): Promise<number> {
+  let exitCode = 0;
+  for (let from = 0; from < ids.length; from += STOPS_MAX)
+    exitCode = Math.max(exitCode, await stopTogether(session, ids.slice(from, from + STOPS_MAX)));
+  return exitCode;
+}
+
 /** Sends all requests concurrently, because each run may take its full grace period to exit. */
-function stopRuns(session: Session, ids: readonly string[]): Promise<number> {
+function stopTogether(session: Session, ids: readonly string[]): Promise<number> {
   const stopping = ids.map((id) => session.ask({ operation: 'run-stop', id, query: { timeout: STOP_WAIT } }));
   for (const one of stopping) one.catch(() => undefined);
   return forEachItem(session, stopping, async (one) => {
@@ -150,6 +147,6 @@ function stopRuns(session: Session, ids: readonly string[]): Promise<number> {
 
 /** Describes the result of a stop request. A run that had already finished keeps its state. */
 function stateText(reply: ClientReply): string {
-  const run = parseReply(reply)['run'] as { readonly id: string; readonly state: string };
+  const { run } = parseReply(reply) as AnswerOf<'run-stop'>;
   return reply.status === 202 ? `run ${run.id} is being cancelled\n` : `run ${run.id}: ${run.state}\n`;
 }

@@ -3,7 +3,9 @@ import type { Command } from 'commander';
 import type { RetriedWorkflow } from '../../../api/workflows/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { type ClientReply, parseReply, RUN_TIMEOUT } from '../../../client/client.ts';
+import { type ClientReply, RUN_TIMEOUT } from '../../../client/client.ts';
+import { stepsOf } from '../../../client/scans.ts';
+import type { AnswerOf } from '../../../client/typed-call.ts';
 import { describeMark, type MarkKind } from '../../../jobs/workflows/workflow.ts';
 import { JOB_FAILED } from '../../exit-codes.ts';
 import { table } from '../common/output.ts';
@@ -22,6 +24,7 @@ interface RetryFlags extends WaitFlags {
   readonly only?: string;
   readonly job?: string;
   readonly date?: string;
+  readonly dryRun?: boolean;
 }
 
 export function addRetry(workflow: Command): void {
@@ -33,6 +36,7 @@ export function addRetry(workflow: Command): void {
     .option('--only <job>', 'retry only this job, without its descendants')
     .option('--job <root>', 'instead of an ID: retry the failed workflow runs of this root job')
     .option('--date <period>', 'with --job: their logical dates, such as 2026-12-01..2026-12-07')
+    .option('--dry-run', 'with --job: list the workflow runs that would be retried, and change nothing')
     .addHelpText('after', '\nThe jobs get the same logical time, inputs and parent results.');
   sessionAction<RetryFlags>(withWait(retry), async (session, flags, id) => {
     const { from, only, job, date } = flags;
@@ -41,6 +45,7 @@ export function addRetry(workflow: Command): void {
       return retryPeriod(session, { ...flags, job, date });
     if (id === undefined || (job ?? date) !== undefined)
       throw new CodedError('invalid', 'specify either an ID, optionally with --from or --only, or --job and --date');
+    if (flags.dryRun) throw new CodedError('invalid', '--dry-run can only be used with --job and --date');
     const reply = await session.ask({ operation: 'workflow-retry', id, query: definedFields({ from, only }) });
     const { steps, changed_steps: changed = 0 } = workflowIn(reply);
     const blocked = steps.find((step) => step.job === (from ?? only) && step.state === 'upstream-failed');
@@ -54,28 +59,34 @@ export function addRetry(workflow: Command): void {
 /** Exits with status 1 if a workflow run was refused or, with `--wait`, did not succeed. Superseded ones do not count. */
 async function retryPeriod(
   session: Session,
-  { job, date, wait, timeout }: WaitFlags & { readonly job: string; readonly date: string },
+  { job, date, wait, timeout, dryRun }: RetryFlags & { readonly job: string; readonly date: string },
 ): Promise<number> {
   const startedMs = performance.now();
   const items: RetriedWorkflow[] = [];
-  let cursor: string | undefined;
-  do {
-    const reply = await session.ask({
-      operation: 'workflow-retry-many',
-      name: job,
-      query: definedFields({ date, cursor }),
-    });
-    const page = parseReply(reply) as unknown as { items: RetriedWorkflow[]; next: string | null };
+  const call = {
+    operation: 'workflow-retry-many',
+    name: job,
+    query: { date, ...(dryRun && { preview: 'true' }) },
+  } as const;
+  for await (const page of stepsOf<AnswerOf<'workflow-retry-many'>>(session.ask, call)) {
     items.unshift(...page.items);
-    cursor = page.next ?? undefined;
-  } while (cursor !== undefined);
+    if (page.next !== null) session.note(`${pluralize(items.length, 'workflow run')} so far`);
+  }
+  const retriedText = ({ changed_steps: steps }: RetriedWorkflow): string =>
+    dryRun ? 'would be retried' : `retrying ${pluralize(steps, 'step')}`;
   const rows = items.map((item) => [
     item.id,
     item.logical_date,
-    item.refused === null ? `retrying ${pluralize(item.changed_steps, 'step')}` : `not retried: ${item.refused}`,
+    item.refused === null ? retriedText(item) : `not retried: ${item.refused}`,
   ]);
   const text = table(['WORKFLOW RUN', 'DATE', 'RESULT'], rows, 'no failed workflow runs in this period');
   session.print(session.isJson ? `${JSON.stringify({ items, next: null })}\n` : text);
+  if (dryRun) {
+    session.note(
+      `dry run: ${pluralize(items.filter(({ refused }) => refused === null).length, 'workflow run')} would be retried`,
+    );
+    return 0;
+  }
   let code = 0;
   for (const { id, refused } of items.filter((item) => item.superseded_by === null)) {
     if (wait && refused === null && !session.isJson) session.print('\n');

@@ -72,33 +72,6 @@ test('an invalid flag in a command for several jobs is reported once, and no job
   assert.deepEqual([code, error.trim().split('\n').length, backend.submissions.length], [125, 1, 0]);
 });
 
-test('`job stop` exits with 125 if one of several runs could not be cancelled', async () => {
-  const { cli, backend } = await serve();
-  backend.stored.set('a', jobView('a'));
-  for (const run of [runView('0-2a-h1', { state: 'running', job: 'gone' }), runView('0-2a-h2', { state: 'running' })])
-    backend.finished.set(run.id, { run, executions: [], job: jobView('a') });
-
-  const { code, out, error } = await cli(['job', 'stop', 'a']);
-
-  assert.equal(code, 125);
-  assert.match(out, /^run 0-2a-h2/);
-  assert.match(error, /there is no run '0-2a-h1'/);
-});
-
-test("`job stop` cancels each job's active runs, with or without --json", async () => {
-  const { cli, backend } = await serve();
-  for (const name of ['a', 'b']) backend.stored.set(name, jobView(name));
-  const run = runView('0-2a-h1', { state: 'running' });
-  backend.finished.set(run.id, { run, executions: [], job: jobView('a') });
-
-  const text = await cli(['job', 'stop', 'a', 'b']);
-  const json = await cli(['job', 'stop', 'a', '--json']);
-
-  assert.deepEqual([text.code, json.code], [0, 0], text.error);
-  const stopped = backend.submissions.map(({ intent }) => (intent.type === 'stop-run' ? intent.run : intent.type));
-  assert.deepEqual(stopped, [run.id, run.id, run.id]);
-});
-
 for (const [label, scope, flags] of [
   [['team', 'db'], 'jobs with team=db', '--label team=db'],
   [null, 'all jobs', '--all'],

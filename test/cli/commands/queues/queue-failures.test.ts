@@ -91,24 +91,12 @@ test('`run again` exits with status 1 if retention has dropped failed runs, but 
   assert.match(remaining.error, /there may be more: .* carillon queue retry JOB --all/);
 });
 
-test('`job stop` cancels all active runs even if the server truncates the run list', async () => {
-  const cancelled = (id: string) => ({ run: { id, state: 'cancelled' } });
-  const { cli } = await scriptedServer(
-    { waiting: 1, max_backlog: null },
-    Array.from({ length: 10_000 }, () => ({ id: 'r1', state: 'pending' })),
-    cancelled('r1'),
-    [{ id: 'r0', state: 'running' }, cancelled('r1').run],
-    cancelled('r0'),
+test('`job stop` does not purge runs waiting for a concurrency key if the job has no `max_backlog`', async () => {
+  const { cli, urls } = await scriptedServer(
+    { waiting: 150_000, max_backlog: null },
+    { items: [], next: null },
     { items: [], next: null },
   );
-
-  const { code, out } = await cli('job', 'stop', 'mail');
-
-  assert.deepEqual([code, out], [0, 'run r1: cancelled\nrun r0: cancelled\n']);
-});
-
-test('`job stop` does not purge runs waiting for a concurrency key if the job has no `max_backlog`', async () => {
-  const { cli, urls } = await scriptedServer({ waiting: 150_000, max_backlog: null }, [], { items: [], next: null });
 
   const { code } = await cli('job', 'stop', 'mail');
 

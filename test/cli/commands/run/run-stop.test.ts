@@ -1,33 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { jobView } from '../../../api/fake-backend.ts';
-import { runView } from '../../../api/views.ts';
-import { hashedRunId } from '../../../jobs/hashed-run-id.ts';
 import { serve } from '../../cli.ts';
-
-test('`run stop` cancels the active runs that have the given key, and reports if there are none', async () => {
-  const { cli, backend } = await serve();
-  backend.stored.set('a', jobView('a'));
-  const runs = ['one', 'two'].map((id) => runView(hashedRunId('0-2a', 'h', id), { state: 'cancelled' }));
-  const items = runs.map((run) => ({ run, nodes: [], startedMs: null, tookMs: null }));
-  for (const run of runs) backend.finished.set(run.id, { job: jobView('a'), run, executions: [] });
-  backend.listed = { items, next: null };
-
-  const stopped = await cli(['run', 'stop', '--key', 'customer-9', '--job', 'a']);
-  const filter = backend.runFilter;
-  backend.listed = { items: [], next: null };
-  const unknownKey = await cli(['run', 'stop', '--key', 'customer-8']);
-
-  assert.deepEqual(
-    [stopped.code, stopped.error, stopped.out],
-    [0, '', runs.map(({ id }) => `run ${id}: cancelled\n`).join('')],
-  );
-  assert.deepEqual([filter?.key, filter?.job, filter?.states], ['customer-9', 'a', ['delayed', 'pending', 'running']]);
-  assert.deepEqual(
-    [unknownKey.code, unknownKey.out, unknownKey.error],
-    [0, '', 'no active run has the key customer-8\n'],
-  );
-});
+import { virtualCli } from '../../virtual-cli.ts';
 
 test('`run stop` requires either run IDs or a key', async () => {
   const { cli } = await serve();
@@ -44,21 +18,53 @@ test('`run stop` requires either run IDs or a key', async () => {
   assert.deepEqual([noArguments.code, idAndKey.code, byJob.code], [125, 125, 125]);
 });
 
-test('`job stop` reports the remaining delayed runs, and cancels them with --delayed', async () => {
-  const { cli, backend } = await serve();
-  backend.stored.set('a', jobView('a'));
-  const run = runView(hashedRunId('0-2a', 'h', 'later'), { state: 'delayed' });
-  backend.listed = { items: [{ run, nodes: [], startedMs: null, tookMs: null }], next: null };
+for (const [server, rewrite] of [
+  ['that returns short pages', (url: string) => url.replace(/(find.*limit=)\d+/, '$11')],
+  ['without selectors', (url: string) => url.replace('/runs/find', '/runs/fynd')],
+] as const) {
+  const cancelled = (...ids: readonly (string | undefined)[]) => ids.map((id) => `run ${id}: cancelled\n`).join('');
 
-  const withoutDelayed = await cli(['job', 'stop', 'a']);
-  const stoppedBefore = backend.submissions.length;
-  await cli(['job', 'stop', 'a', '--delayed']);
+  test(`on a server ${server}, \`run stop --key\` cancels the active runs with that key, or reports that there are none`, async () => {
+    const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' }, rewrite);
+    const [id] = await enqueue({ key: 'customer-9', delay: '1h' }, { key: 'customer-8' });
 
-  assert.deepEqual([withoutDelayed.code, withoutDelayed.out, stoppedBefore], [0, 'job a has no run to cancel\n', 0]);
-  assert.match(withoutDelayed.error, /^1 delayed run of job a will still start; .*: carillon job stop a --delayed\n$/);
-  assert.deepEqual([backend.runFilter?.job, backend.runFilter?.states], ['a', ['delayed']]);
-  assert.deepEqual(
-    backend.submissions.map(({ intent }) => intent),
-    [{ type: 'stop-run', run: run.id }],
-  );
+    assert.equal(await ok('run stop --key customer-9 --job mail'), cancelled(id));
+    assert.deepEqual(await cli('run stop --key customer-9'), {
+      code: 0,
+      out: '',
+      error: 'no active run has the key customer-9\n',
+    });
+  });
+
+  test(`on a server ${server}, \`job stop\` reports the remaining delayed runs, and cancels them with --delayed`, async () => {
+    const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' }, rewrite);
+    const [[older, delayed], [newer]] = [await enqueue({}, { delay: '1h' }), await enqueue({})];
+
+    const { code, out, error } = await cli('job stop mail');
+
+    assert.deepEqual([code, out], [0, cancelled(newer, older)]);
+    assert.match(error, /^1 delayed run of job mail will still start; .*: carillon job stop mail --delayed\n$/m);
+    assert.equal(await ok('job stop mail'), 'job mail has no run to cancel\n');
+    assert.equal(await ok('job stop mail --delayed'), cancelled(delayed));
+  });
+}
+
+test('`job stop` exits with 125 if one of several runs could not be cancelled', async () => {
+  const { cli, enqueue } = await virtualCli({ executor: 'worker' }, (url) => url.replace(`${ids[0]}/`, '0-2a-h1/'));
+  const ids: readonly string[] = await enqueue({}, {});
+
+  const { code, out, error } = await cli('job stop mail');
+
+  assert.deepEqual([code, out], [125, `run ${ids[1]}: cancelled\n`]);
+  assert.match(error, /there is no run '0-2a-h1'/);
+});
+
+test("`job stop --json` prints each job's cancelled runs, and spares those behind their concurrency key", async () => {
+  const { ok, enqueue } = await virtualCli({ executor: 'worker' });
+  await ok('queue create other');
+  const [first] = await enqueue({ concurrency_key: 'k' }, { concurrency_key: 'k' });
+
+  const { name, run } = JSON.parse(await ok('job stop other mail --json'));
+
+  assert.deepEqual([name, run.id, run.state], ['mail', first, 'cancelled']);
 });

@@ -36,6 +36,9 @@ type command struct {
 	Schedule    carillon.Schedule[json.RawMessage]
 	Schedules   []carillon.Schedule[json.RawMessage]
 	Key, Prefix string
+	Selector    map[string]string
+	Verb, By    string
+	Preview     bool
 }
 
 type run struct {
@@ -218,6 +221,8 @@ func execute(ctx context.Context, c command) (any, error) {
 		return listed, nil
 	case "unschedule":
 		return queue.Unschedule(ctx, c.Key)
+	case "runs":
+		return selectRuns(ctx, c)
 	case "work":
 		startWorker(ctx, c)
 	case "close":

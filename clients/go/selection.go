@@ -1,0 +1,199 @@
+package carillon
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+)
+
+const sampleMax = 10
+
+// Selector selects the runs that match all of its fields: job, metadata[LABEL], phase, since, until, key,
+// concurrency_key, schedule_key, header, batch, node, group and text. Unknown fields and empty values are refused.
+// It is a map because a struct could not tell an empty customer ID from "every customer".
+type Selector map[string]string
+
+// Selection finds, counts and repairs any number of runs, in short requests.
+type Selection struct {
+	client   *Client
+	selector Selector
+}
+
+// CountOptions are the options of [Selection.Count].
+type CountOptions struct {
+	// By is the field to group by, such as "concurrency_key", "node" or "header:tenant".
+	By string
+	// OnProgress is called after each request with the totals so far, without the groups.
+	OnProgress func(RunCount)
+}
+
+// RunCount is the result of [Selection.Count].
+type RunCount struct {
+	Count   int `json:"count"`
+	Scanned int `json:"scanned"`
+	// Groups are sorted by size, largest first.
+	Groups []RunGroup `json:"groups"`
+}
+
+// RunGroup counts the runs that share a value.
+type RunGroup struct {
+	// Value is empty for the runs that have none.
+	Value          string `json:"value"`
+	Count          int    `json:"count"`
+	FailedAttempts int    `json:"failed_attempts"`
+	// Description is the error of an error group, or the tags of a worker.
+	Description string `json:"description"`
+}
+
+// BulkOptions are the options of a bulk action.
+type BulkOptions struct {
+	// Preview counts and samples the runs, and changes nothing.
+	Preview bool
+	// All is required if the selector is empty.
+	All bool
+	// OnProgress is called after each request with the totals so far.
+	OnProgress func(BulkResult)
+}
+
+// BulkResult is the result of a bulk action. After an error it has the totals so far.
+type BulkResult struct {
+	// Matched counts the selected runs that the action applies to.
+	Matched int `json:"matched"`
+	Changed int `json:"changed"`
+	Scanned int `json:"scanned"`
+	// Skipped counts unchanged runs by reason.
+	Skipped map[string]int `json:"skipped"`
+	// SkippedBecause is the message of the first refusal.
+	SkippedBecause string `json:"skipped_because"`
+	// Sample has up to ten of the matched runs.
+	Sample []Run `json:"sample"`
+}
+
+// Runs returns a handle for the matching runs, without sending a request.
+func (c *Client) Runs(selector Selector) *Selection {
+	return &Selection{c, maps.Clone(selector)}
+}
+
+// Find iterates over the runs, without their payloads and attempts. A failed request ends the iteration with its error.
+func (s *Selection) Find(ctx context.Context) iter.Seq2[Run, error] {
+	return func(yield func(Run, error) bool) {
+		err := s.scan(ctx, http.MethodGet, "find", url.Values{"consistent": {"true"}}, func(step scanStep) bool {
+			for _, run := range step.Items {
+				if !yield(run, nil) {
+					return false
+				}
+			}
+			return true
+		})
+		if err != nil {
+			yield(Run{}, err)
+		}
+	}
+}
+
+// Count counts the runs.
+func (s *Selection) Count(ctx context.Context, options CountOptions) (RunCount, error) {
+	query := url.Values{"consistent": {"true"}}
+	if options.By != "" {
+		query.Set("by", options.By)
+	}
+	var total RunCount
+	groups := map[string]RunGroup{}
+	err := s.scan(ctx, http.MethodGet, "count", query, func(step scanStep) bool {
+		total.Count += step.Count
+		total.Scanned += step.Scanned
+		for _, group := range step.Groups {
+			earlier := groups[group.Value]
+			group.Count += earlier.Count
+			group.FailedAttempts += earlier.FailedAttempts
+			group.Description = cmp.Or(group.Description, earlier.Description)
+			groups[group.Value] = group
+		}
+		if options.OnProgress != nil {
+			options.OnProgress(total)
+		}
+		return true
+	})
+	total.Groups = slices.SortedFunc(maps.Values(groups), func(a, b RunGroup) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Value, b.Value))
+	})
+	return total, err
+}
+
+// Cancel cancels the active runs, without waiting for running attempts to stop.
+func (s *Selection) Cancel(ctx context.Context, options BulkOptions) (BulkResult, error) {
+	return s.change(ctx, "cancel", options)
+}
+
+// Retry retries the failed runs, each at most once.
+func (s *Selection) Retry(ctx context.Context, options BulkOptions) (BulkResult, error) {
+	return s.change(ctx, "retry", options)
+}
+
+// RunNow ends the delay or backoff of the runs.
+func (s *Selection) RunNow(ctx context.Context, options BulkOptions) (BulkResult, error) {
+	return s.change(ctx, "now", options)
+}
+
+// Discard discards the kept failures, so that they are not retried.
+func (s *Selection) Discard(ctx context.Context, options BulkOptions) (BulkResult, error) {
+	return s.change(ctx, "discard", options)
+}
+
+func (s *Selection) change(ctx context.Context, action string, options BulkOptions) (BulkResult, error) {
+	query := url.Values{}
+	if options.Preview {
+		query.Set("preview", "true")
+	}
+	if options.All {
+		query.Set("all", "true")
+	}
+	total := BulkResult{Skipped: map[string]int{}}
+	err := s.scan(ctx, http.MethodPost, action, query, func(step scanStep) bool {
+		total.Matched += step.Matched
+		total.Changed += step.Changed
+		total.Scanned += step.Scanned
+		total.SkippedBecause = cmp.Or(total.SkippedBecause, step.SkippedBecause)
+		// OnProgress may have kept the previous map.
+		total.Skipped = maps.Clone(total.Skipped)
+		for reason, count := range step.Skipped {
+			total.Skipped[reason] += count
+		}
+		total.Sample = append(total.Sample, step.Sample[:min(len(step.Sample), sampleMax-len(total.Sample))]...)
+		if options.OnProgress != nil {
+			options.OnProgress(total)
+		}
+		return true
+	})
+	return total, err
+}
+
+// scanStep has the response fields of all selector routes.
+type scanStep struct {
+	BulkResult
+	Items  []Run
+	Count  int
+	Groups []RunGroup
+	Next   string
+}
+
+// scan follows the cursor to the end, or until visit returns false.
+func (s *Selection) scan(ctx context.Context, method, verb string, query url.Values, visit func(scanStep) bool) error {
+	for field, value := range s.selector {
+		query.Add(field, value)
+	}
+	for {
+		var step scanStep
+		if err := s.client.Do(ctx, method, "/v1/runs/"+verb+"?"+query.Encode(), nil, &step); err != nil {
+			return err
+		}
+		if !visit(step) || step.Next == "" {
+			return nil
+		}
+		query.Set("cursor", step.Next)
+	}
+}

@@ -1,0 +1,231 @@
+"""Finds, counts and repairs any number of runs by selector, in short requests."""
+
+from __future__ import annotations
+
+from asyncio import wrap_future
+from collections import Counter
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
+from concurrent.futures import Future
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Any, TypedDict
+from urllib.parse import quote, urlencode
+
+from ._common import BaseClient
+from ._options import Duration, format_options
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+_SAMPLE_MAX = 10
+
+
+class Selector(TypedDict, total=False):
+    """The keyword arguments of `runs`. A run must match all of them."""
+
+    job: str
+    metadata: Mapping[str, str]
+    phase: str
+    since: datetime | timedelta | str
+    until: datetime | timedelta | str
+    key: str
+    concurrency_key: str
+    schedule_key: str
+    header: str
+    batch: str
+    node: str
+    group: str
+    text: str
+
+
+@dataclass(frozen=True)
+class RunGroup:
+    value: str | None
+    count: int = 0
+    failed_attempts: int = 0
+    description: str | None = None
+    """The error of an error group, or the tags of a worker."""
+
+
+@dataclass(frozen=True)
+class RunCount:
+    count: int = 0
+    scanned: int = 0
+    groups: Sequence[RunGroup] = ()
+    """Largest first. Empty in progress reports."""
+
+
+@dataclass(frozen=True)
+class BulkResult:
+    matched: int = 0
+    """The selected runs that the action applies to."""
+    changed: int = 0
+    scanned: int = 0
+    skipped: Mapping[str, int] = field(default_factory=dict)
+    """Unchanged runs by reason."""
+    sample: Sequence[Mapping[str, Any]] = ()
+    skipped_because: str | None = None
+    """The message of the first refusal."""
+
+
+class BulkOptions(TypedDict, total=False):
+    """The keyword arguments of a bulk action."""
+
+    preview: bool
+    """Counts and samples the runs, and changes nothing."""
+    all: bool
+    """Required if the selector is empty."""
+    on_progress: Callable[[BulkResult], object] | None
+
+
+class _Count:
+    def __init__(self, by: str | None, on_progress: Callable[[RunCount], object] | None) -> None:
+        self.query = {"consistent": "true"} | ({} if by is None else {"by": by})
+        self._on_progress = on_progress
+        self._total = RunCount()
+        self._groups: dict[str | None, RunGroup] = {}
+
+    def add(self, step: Mapping[str, Any]) -> None:
+        self._total = RunCount(self._total.count + step["count"], self._total.scanned + step["scanned"])
+        for group in step["groups"]:
+            earlier = self._groups.get(group["value"]) or RunGroup(group["value"])
+            self._groups[earlier.value] = RunGroup(
+                earlier.value,
+                earlier.count + group["count"],
+                earlier.failed_attempts + group["failed_attempts"],
+                group.get("description", earlier.description),
+            )
+        if self._on_progress:
+            self._on_progress(self._total)
+
+    def total(self) -> RunCount:
+        return replace(self._total, groups=sorted(self._groups.values(), key=lambda group: -group.count))
+
+
+class _Change:
+    def __init__(self, options: BulkOptions) -> None:
+        given = format_options(options, BulkOptions, "bulk")
+        self.query = {name: "true" for name in ("preview", "all") if given.get(name)}
+        self.total = BulkResult()
+        self._on_progress = options.get("on_progress")
+
+    def add(self, step: Mapping[str, Any]) -> None:
+        self.total = BulkResult(
+            self.total.matched + step["matched"],
+            self.total.changed + step["changed"],
+            self.total.scanned + step["scanned"],
+            dict(Counter(self.total.skipped) + Counter(step["skipped"])),
+            [*self.total.sample, *step["sample"]][:_SAMPLE_MAX],
+            self.total.skipped_because or step.get("skipped_because"),
+        )
+        if self._on_progress:
+            self._on_progress(self.total)
+
+
+class _BaseSelection:
+    def __init__(self, client: BaseClient, selector: Selector, request_timeout: Duration | None) -> None:
+        for name, value in selector.items():
+            # Ignoring a missing customer ID would select every customer.
+            if value in (None, "", {}):
+                raise ValueError(f"{name} is empty: give it a value, or omit it")
+        self._client, self._request_timeout = client, request_timeout
+        fields = format_options(selector, Selector, "selector")
+        labels = {f"metadata[{name}]": value for name, value in fields.pop("metadata", {}).items()}
+        self._selector = fields | labels
+
+    def _step(self, method: str, verb: str, query: Mapping[str, str], cursor: str) -> Future[Any]:
+        fields = urlencode({**self._selector, **query, **({"cursor": cursor} if cursor else {})}, quote_via=quote)
+        return self._client._request(method, f"/v1/runs/{verb}?{fields}", None, self._request_timeout)
+
+
+class Selection(_BaseSelection):
+    """The runs that match a selector."""
+
+    def find(self) -> Iterator[dict[str, Any]]:
+        """Iterates over the runs, as the API's JSON documents."""
+        for step in self._scan("GET", "find", {"consistent": "true"}):
+            yield from step["items"]
+
+    def count(self, by: str | None = None, *, on_progress: Callable[[RunCount], object] | None = None) -> RunCount:
+        """Counts the runs, optionally by a field such as `concurrency_key`, `node` or `header:tenant`."""
+        count = _Count(by, on_progress)
+        for step in self._scan("GET", "count", count.query):
+            count.add(step)
+        return count.total()
+
+    def cancel(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Cancels the active runs, without waiting for running attempts to stop."""
+        return self._change("cancel", options)
+
+    def retry(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Retries the failed runs, each at most once."""
+        return self._change("retry", options)
+
+    def run_now(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Ends the delay or backoff of the runs."""
+        return self._change("now", options)
+
+    def discard(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Discards the kept failures, so that they are not retried."""
+        return self._change("discard", options)
+
+    def _change(self, action: str, options: BulkOptions) -> BulkResult:
+        change = _Change(options)
+        for step in self._scan("POST", action, change.query):
+            change.add(step)
+        return change.total
+
+    def _scan(self, method: str, verb: str, query: Mapping[str, str]) -> Iterator[Any]:
+        cursor: str | None = ""
+        while cursor is not None:
+            step = self._step(method, verb, query, cursor).result()
+            yield step
+            cursor = step["next"]
+
+
+class AsyncSelection(_BaseSelection):
+    """The runs that match a selector."""
+
+    async def find(self) -> AsyncIterator[dict[str, Any]]:
+        """Iterates over the runs, as the API's JSON documents."""
+        async for step in self._scan("GET", "find", {"consistent": "true"}):
+            for run in step["items"]:
+                yield run
+
+    async def count(
+        self, by: str | None = None, *, on_progress: Callable[[RunCount], object] | None = None
+    ) -> RunCount:
+        """Counts the runs, optionally by a field such as `concurrency_key`, `node` or `header:tenant`."""
+        count = _Count(by, on_progress)
+        async for step in self._scan("GET", "count", count.query):
+            count.add(step)
+        return count.total()
+
+    async def cancel(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Cancels the active runs, without waiting for running attempts to stop."""
+        return await self._change("cancel", options)
+
+    async def retry(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Retries the failed runs, each at most once."""
+        return await self._change("retry", options)
+
+    async def run_now(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Ends the delay or backoff of the runs."""
+        return await self._change("now", options)
+
+    async def discard(self, **options: Unpack[BulkOptions]) -> BulkResult:
+        """Discards the kept failures, so that they are not retried."""
+        return await self._change("discard", options)
+
+    async def _change(self, action: str, options: BulkOptions) -> BulkResult:
+        change = _Change(options)
+        async for step in self._scan("POST", action, change.query):
+            change.add(step)
+        return change.total
+
+    async def _scan(self, method: str, verb: str, query: Mapping[str, str]) -> AsyncIterator[Any]:
+        cursor: str | None = ""
+        while cursor is not None:
+            step = await wrap_future(self._step(method, verb, query, cursor))
+            yield step
+            cursor = step["next"]

@@ -1,0 +1,86 @@
+/** Previews or applies a bulk action on the runs of a selector, and prints its totals. */
+import type { Command } from 'commander';
+import type { ListedRun } from '../../../api/runs/schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { type BulkResult, changeRuns, SAMPLE_MAX } from '../../../client/scans.ts';
+import { relativeTime, table } from './output.ts';
+import { withProgress } from './scan-progress.ts';
+import { addSelectorFlags, hasFilterBeyond, type Query, type SelectorFlags, selectorQuery } from './selector-flags.ts';
+import { cellText, type Session } from './session.ts';
+
+export interface BulkFlags extends SelectorFlags {
+  readonly all?: boolean;
+  readonly dryRun?: boolean;
+}
+
+export const DRY_RUN = ['--dry-run', 'show the number of affected runs and a sample, and change nothing'] as const;
+
+const PARTICIPLES = { cancel: 'cancelled', retry: 'retried', now: 'made due', discard: 'discarded' } as const;
+type Action = keyof typeof PARTICIPLES;
+
+/** Reasons for skipping a run that has moved on by itself, which is no failure. */
+const OVERTAKEN = ['phase-changed', 'gone', 'already-done'];
+
+export function addBulkFlags(command: Command): Command {
+  return addSelectorFlags(command.option(...DRY_RUN)).option(
+    '--all',
+    'act on every matching run, even with no filter other than --job or --label',
+  );
+}
+
+/** Whether the flags say which runs of the jobs are meant. `--job` or `--label` alone may be an unfinished command. */
+export function selectsRuns(flags: BulkFlags): boolean {
+  return flags.all === true || hasFilterBeyond(flags, 'job', 'label');
+}
+
+/** These flags cannot be combined with run IDs. */
+export function hasBulkFlags(flags: BulkFlags): boolean {
+  return flags.all === true || flags.dryRun === true || Object.keys(selectorQuery(flags)).length > 0;
+}
+
+/** Returns the exit code: 1 if a run was refused. */
+export async function bulkAction(session: Session, action: Action, flags: BulkFlags): Promise<number> {
+  const query = { ...selectorQuery(flags), ...(flags.all && { all: 'true' }) };
+  if (flags.dryRun) return printPreview(session, action, await previewOf(session, action, query));
+  const doneText = (count: number): string => `${pluralize(count, 'run')} ${PARTICIPLES[action]}`;
+  let changed = 0;
+  const total = await withProgress(session, (ask) =>
+    changeRuns(ask, { operation: `runs-${action}`, query }, (part) => {
+      changed = part.changed;
+    }),
+  ).catch((error: unknown) => {
+    if (error instanceof CodedError && changed > 0)
+      session.warn(`stopped early, with at least ${doneText(changed)}. Repeat the command to continue`);
+    throw error;
+  });
+  session.print(`${session.isJson ? JSON.stringify(total) : doneText(total.changed)}\n`);
+  for (const [reason, count] of Object.entries(total.skipped))
+    session.warn(`${pluralize(count, 'run')} skipped: ${reason}`);
+  if (total.skipped_because !== undefined) session.warn(`for example, ${total.skipped_because}`);
+  return Object.keys(total.skipped).every((reason) => OVERTAKEN.includes(reason)) ? 0 : 1;
+}
+
+export function previewOf(session: Session, action: Action, query: Query): Promise<BulkResult> {
+  return withProgress(session, (ask) =>
+    changeRuns(ask, { operation: `runs-${action}`, query: { ...query, preview: 'true' } }),
+  );
+}
+
+interface Preview {
+  readonly matched: number;
+  readonly sample: readonly Partial<ListedRun>[];
+}
+
+export function printPreview(session: Session, action: Action, { matched, sample: runs }: Preview): 0 {
+  const sample = runs.slice(0, SAMPLE_MAX);
+  const rows = sample.map((run) => [
+    ...[run.id, run.job, run.phase, run.key ?? run.concurrency_key].map(cellText),
+    relativeTime(run.finished_at ?? run.created_at, Date.now()),
+  ]);
+  const list = rows.length === 0 ? '' : table(['RUN', 'JOB', 'PHASE', 'KEY', 'WHEN'], rows, '');
+  const more = matched > rows.length ? `and ${matched - rows.length} more\n` : '';
+  const text = `${list}${more}dry run: ${pluralize(matched, 'run')} would be ${PARTICIPLES[action]}`;
+  session.print(`${session.isJson ? JSON.stringify({ matched, changed: 0, sample }) : text}\n`);
+  return 0;
+}

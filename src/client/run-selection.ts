@@ -1,0 +1,97 @@
+/** The handle that `Connection.runs` returns: finds, counts and repairs any number of runs, in short requests. */
+import type { ListedRun } from '../api/runs/schemas.ts';
+import { SELECTOR_FIELDS, type SELECTOR_PARAMS } from '../api/selection/selector.ts';
+import { CodedError } from '../base/errors.ts';
+import type { ClientCall, SendRequest } from './client.ts';
+import type { CallOptions } from './options.ts';
+import { everyItem } from './pagination.ts';
+import { checkOptions } from './queue.ts';
+import { type BulkOperation, type BulkResult, changeRuns, countRuns, type RunCount } from './scans.ts';
+import { serializeCall } from './typed-call.ts';
+
+/** A run must match all fields. `metadata` holds job labels, and `header` is `name=value`. */
+export type RunSelector = {
+  readonly [Field in Exclude<keyof typeof SELECTOR_PARAMS, 'metadata' | 'since' | 'until'>]?: string;
+} & {
+  readonly metadata?: Readonly<Record<string, string>>;
+  readonly since?: Date | string;
+  readonly until?: Date | string;
+};
+
+export interface CountOptions extends CallOptions {
+  /** The field to group by, such as `concurrency_key`, `node` or `header:tenant`. */
+  readonly by?: string | undefined;
+  /** Called after each request with the totals so far. */
+  readonly onProgress?: (total: Omit<RunCount, 'groups'>) => void;
+}
+
+export interface BulkOptions extends CallOptions {
+  /** Counts and samples the runs, and changes nothing. */
+  readonly preview?: boolean | undefined;
+  /** Required if the selector is empty. */
+  readonly all?: boolean | undefined;
+  /** Called after each request with the totals so far. */
+  readonly onProgress?: (total: BulkResult) => void;
+}
+
+export class RunSelection {
+  readonly #ask: SendRequest;
+  readonly #selector: RunSelector;
+
+  constructor(ask: SendRequest, selector: RunSelector) {
+    checkOptions('runs(selector)', selector, SELECTOR_FIELDS);
+    // Ignoring a missing customer ID would select every customer.
+    for (const [field, value] of Object.entries(selector))
+      if ((value ?? '') === '' || JSON.stringify(value) === '{}')
+        throw new CodedError('invalid', `${field} is empty: give it a value, or omit it`);
+    this.#ask = ask;
+    this.#selector = { ...selector };
+  }
+
+  /** Iterates over the runs, job by job. */
+  find(options: CallOptions = {}): AsyncGenerator<ListedRun> {
+    const call = this.#call('run-find', { consistent: true }, options);
+    return everyItem({ ask: this.#ask }, call) as AsyncGenerator<ListedRun>;
+  }
+
+  async count(options: CountOptions = {}): Promise<RunCount> {
+    checkOptions('count(options)', options, ['by', 'onProgress', 'signal']);
+    return countRuns(
+      this.#ask,
+      this.#call('run-count', { by: options.by, consistent: true }, options),
+      options.onProgress,
+    );
+  }
+
+  /** Cancels the active runs, without waiting for running attempts to stop. */
+  cancel(options?: BulkOptions): Promise<BulkResult> {
+    return this.#change('runs-cancel', options);
+  }
+
+  /** Retries the failed runs, each at most once. */
+  retry(options?: BulkOptions): Promise<BulkResult> {
+    return this.#change('runs-retry', options);
+  }
+
+  /** Ends the delay or backoff of the runs. */
+  runNow(options?: BulkOptions): Promise<BulkResult> {
+    return this.#change('runs-now', options);
+  }
+
+  /** Discards the kept failures, so that they are not retried. */
+  discard(options?: BulkOptions): Promise<BulkResult> {
+    return this.#change('runs-discard', options);
+  }
+
+  async #change(operation: BulkOperation, options: BulkOptions = {}): Promise<BulkResult> {
+    // A misspelt `preview` must not become a write.
+    checkOptions(operation, options, ['preview', 'all', 'onProgress', 'signal']);
+    const { preview, all, onProgress } = options;
+    return changeRuns(this.#ask, this.#call(operation, { preview, all }, options), onProgress);
+  }
+
+  #call(operation: BulkOperation | 'run-find' | 'run-count', fields: object, { signal }: CallOptions): ClientCall {
+    const query: object = { ...this.#selector, ...fields };
+    return serializeCall(operation, { query, signal });
+  }
+}

@@ -1,0 +1,73 @@
+/** Follows a scan by selector to its end, and adds up its steps. The library and the CLI share these loops. */
+
+import type { ChangedRuns } from '../api/selection/actions/schemas.ts';
+import type { CountedRuns, CountGroup } from '../api/selection/schemas.ts';
+import { type ClientCall, parseReply, type SendRequest } from './client.ts';
+
+export type BulkOperation = `runs-${'cancel' | 'retry' | 'now' | 'discard'}`;
+
+export type BulkResult = Pick<
+  ChangedRuns,
+  'matched' | 'changed' | 'skipped' | 'skipped_because' | 'sample' | 'scanned'
+>;
+export type RunCount = Pick<CountedRuns, 'count' | 'groups' | 'scanned'>;
+
+export const SAMPLE_MAX = 10;
+
+export async function* stepsOf<Step extends { readonly next: string | null }>(
+  ask: SendRequest,
+  call: ClientCall,
+): AsyncGenerator<Step> {
+  for (let { query = {} } = call; ; ) {
+    const step = parseReply(await ask({ ...call, query })) as Step;
+    yield step;
+    if (!step.next) return;
+    query = { ...query, cursor: step.next };
+  }
+}
+
+export async function countRuns(
+  ask: SendRequest,
+  call: ClientCall,
+  onProgress?: (total: Omit<RunCount, 'groups'>) => void,
+): Promise<RunCount> {
+  let total = { count: 0, scanned: 0 };
+  const groups = new Map<string | null, CountGroup>();
+  for await (const step of stepsOf<CountedRuns>(ask, call)) {
+    total = { count: total.count + step.count, scanned: total.scanned + step.scanned };
+    for (const group of step.groups) {
+      const earlier = groups.get(group.value);
+      groups.set(group.value, {
+        ...earlier,
+        ...group,
+        count: group.count + (earlier?.count ?? 0),
+        failed_attempts: group.failed_attempts + (earlier?.failed_attempts ?? 0),
+      });
+    }
+    onProgress?.(total);
+  }
+  return { ...total, groups: [...groups.values()].sort((left, right) => right.count - left.count) };
+}
+
+export async function changeRuns(
+  ask: SendRequest,
+  call: ClientCall,
+  onProgress?: (total: BulkResult) => void,
+): Promise<BulkResult> {
+  let total: BulkResult = { matched: 0, changed: 0, skipped: {}, sample: [], scanned: 0 };
+  for await (const step of stepsOf<ChangedRuns>(ask, call)) {
+    const skipped = { ...total.skipped };
+    for (const [reason, count] of Object.entries(step.skipped)) skipped[reason] = (skipped[reason] ?? 0) + count;
+    const because = total.skipped_because ?? step.skipped_because;
+    total = {
+      matched: total.matched + step.matched,
+      changed: total.changed + step.changed,
+      skipped,
+      ...(because !== undefined && { skipped_because: because }),
+      sample: [...total.sample, ...step.sample].slice(0, SAMPLE_MAX),
+      scanned: total.scanned + step.scanned,
+    };
+    onProgress?.(total);
+  }
+  return total;
+}

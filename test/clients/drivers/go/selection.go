@@ -1,0 +1,34 @@
+package main
+
+import (
+	"context"
+
+	"carillon.invalid/carillon"
+)
+
+func selectRuns(ctx context.Context, c command) (any, error) {
+	selection := client.Runs(c.Selector)
+	switch c.Verb {
+	case "find":
+		ids := []string{}
+		for run, err := range selection.Find(ctx) {
+			if err != nil {
+				return nil, err
+			}
+			ids = append(ids, run.ID)
+		}
+		return ids, nil
+	case "count":
+		total, err := selection.Count(ctx, carillon.CountOptions{By: c.By})
+		if err != nil {
+			return nil, err
+		}
+		return []any{total.Count, total.Groups[0].Value, total.Groups[0].Count}, nil
+	}
+	act := map[string]func(context.Context, carillon.BulkOptions) (carillon.BulkResult, error){
+		"cancel": selection.Cancel, "retry": selection.Retry, "now": selection.RunNow, "discard": selection.Discard,
+	}[c.Verb]
+	var last carillon.BulkResult
+	total, err := act(ctx, carillon.BulkOptions{Preview: c.Preview, OnProgress: func(r carillon.BulkResult) { last = r }})
+	return object{"matched": total.Matched, "changed": total.Changed, "sampled": len(total.Sample), "progress": last.Matched}, err
+}
