@@ -8,8 +8,9 @@ import type { OperationName } from './operation-table.ts';
 
 const FAILURES = ['group', 'since', 'until', 'key', 'run'];
 /** Spelled out, so that the client need not load the parsers of `SELECTOR_PARAMS`. */
-const RUNS =
-  'job metadata phase since until key concurrency_key schedule_key header batch node group text preview'.split(' ');
+export const RUN_FIELDS =
+  'job metadata phase since until key concurrency_key schedule_key header batch node group text'.split(' ');
+const RUNS = [...RUN_FIELDS, 'preview'];
 const RUN_FLAGS =
   '--job --label --phase --since --until --key --concurrency-key --schedule-key --header --batch --node --group --text'.split(
     ' ',

@@ -1,6 +1,7 @@
 /** The handle that `Connection.runs` returns: finds, counts and repairs any number of runs, in short requests. */
 import type { ListedRun } from '../api/runs/schemas.ts';
-import { SELECTOR_FIELDS, type SELECTOR_PARAMS } from '../api/selection/selector.ts';
+import type { SELECTOR_PARAMS } from '../api/selection/selector.ts';
+import { RUN_FIELDS } from '../api/selectors.ts';
 import { CodedError } from '../base/errors.ts';
 import type { ClientCall, SendRequest } from './client.ts';
 import type { CallOptions } from './options.ts';
@@ -39,7 +40,7 @@ export class RunSelection {
   readonly #selector: RunSelector;
 
   constructor(ask: SendRequest, selector: RunSelector) {
-    checkOptions('runs(selector)', selector, SELECTOR_FIELDS);
+    checkOptions('runs(selector)', selector, RUN_FIELDS);
     // Ignoring a missing customer ID would select every customer.
     for (const [field, value] of Object.entries(selector))
       if ((value ?? '') === '' || JSON.stringify(value) === '{}')

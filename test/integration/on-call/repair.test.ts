@@ -110,7 +110,7 @@ test('the CLI pauses a queue with a reason, and resumes it', async () => {
   assert.match(shown, /^paused: .* provider outage$/m);
   assert.match(listed, /^held +1 .* paused: provider outage/m);
   assert.match(await cli('run', 'wait', id), /^hello/);
-  assert.equal(await cli('queue', 'delete', 'held'), 'queue held is deleted');
+  assert.equal(await cli('queue', 'delete', 'held'), 'queue held is deleted\ndeleted with it: 1 finished run');
 });
 
 test('queue delete refuses a job that is not a queue, and queue pause warns that it does not hold its runs', async () => {
