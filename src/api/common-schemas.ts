@@ -66,7 +66,8 @@ export type Pause = ValueOf<typeof PAUSE>;
 export const TAKEN = object(
   {
     since: time('when the problem was acknowledged'),
-    until: time('when the acknowledgement expires, unless the job succeeds first'),
+    until: time('when the acknowledgement expires, at the latest'),
+    is_indefinite: optional(bool('it lasts as long as its problem; `until` is then in the year 9999')),
     by: optional(text('who acknowledged it, if known')),
   },
   'Taken',

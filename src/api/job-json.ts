@@ -8,6 +8,7 @@ import { hasPauseEnded } from '../jobs/pause.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
 import { WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
+import { NEVER_MS } from '../scheduler/state/model/rows.ts';
 import type { Acknowledgement, Quarantine } from '../scheduler/state/model/status-row.ts';
 import type { JobView, MissView, PauseView } from '../scheduler/state/model/views.ts';
 import type { JsonOut } from './json.ts';
@@ -128,6 +129,7 @@ export function writeAcknowledgement({ sinceMs, untilMs, by }: Acknowledgement):
   return {
     since: writeInstant(sinceMs),
     until: writeInstant(untilMs),
+    ...(untilMs === NEVER_MS && { is_indefinite: true }),
     ...(by === undefined ? {} : { by: formatCaller(by) }),
   };
 }

@@ -1,6 +1,7 @@
 /** Splits attempts to start, and their results (`Finish`), into bounded batches. Buffers results for the log. */
 import type { ExecuteItem } from '../executors/protocol.ts';
 import type { Finish } from '../jobs/execution.ts';
+import { uidOfExecution } from '../jobs/ids.ts';
 import { withReasonCode } from '../jobs/runs/reason-code.ts';
 import { FINISHES_MAX } from '../scheduler/state/model/command.ts';
 
@@ -62,12 +63,16 @@ function jsonBytes(text: string): number {
 
 /** Maximum number of finishes waiting to be proposed. Further ones are dropped, and their nodes resend them. */
 const WAITING_MAX = 20_000;
+/** The history of further jobs may overstate their running runs. */
+const COUNTED_JOBS_MAX = 100;
 
 /** Deduplicates the results of attempts on their way into the log, and remembers which node reported each. */
 export class PendingFinishes {
   readonly #waiting = new Map<string, Finish>();
   /** The node that reported each waiting or proposed finish, or null if the leader created the finish. */
   readonly #reporters = new Map<string, string | null>();
+  /** The number of waiting finishes by job uid. */
+  readonly byJob = new Map<string, number>();
 
   get waiting(): number {
     return this.#waiting.size;
@@ -77,13 +82,18 @@ export class PendingFinishes {
     if (this.#reporters.has(finish.execution) || this.#waiting.size >= WAITING_MAX) return;
     this.#reporters.set(finish.execution, node);
     this.#waiting.set(finish.execution, withReasonCode(finish));
+    const uid = uidOfExecution(finish.execution);
+    if (uid !== undefined && (this.byJob.size < COUNTED_JOBS_MAX || this.byJob.has(uid)))
+      this.byJob.set(uid, (this.byJob.get(uid) ?? 0) + 1);
   }
 
-  /** Removes the waiting finishes and returns them in batches, one per command. */
-  toPropose(): readonly (readonly Finish[])[] {
+  /** Removes the waiting finishes and proposes them in batches, one per command. */
+  drain(propose: (finishes: readonly Finish[]) => void): void {
     const batches = finishBatches(this.#waiting.values());
     this.#waiting.clear();
-    return batches;
+    for (const finishes of batches) propose(finishes);
+    // Only now, because gathered requests are proposed just before the first batch.
+    this.byJob.clear();
   }
 
   /** Marks a finish as applied. Returns the node to acknowledge it to. */
@@ -101,5 +111,6 @@ export class PendingFinishes {
   clear(): void {
     this.#waiting.clear();
     this.#reporters.clear();
+    this.byJob.clear();
   }
 }

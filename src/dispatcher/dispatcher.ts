@@ -22,7 +22,9 @@ import type { RaftAnswer } from '../raft/model/raft-protocol.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
 import { isAppended } from '../scheduler/leader/proposals.ts';
+import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
+import { recordsActivity } from '../scheduler/state/model/activity-rows.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
@@ -132,6 +134,16 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   get isLeftToNext(): boolean {
     return this.#sessions.isStopping && this.#leader.cache.roster.hasNoLiveNode;
+  }
+
+  unlogged(): Readonly<Record<string, number>> | undefined {
+    const [{ state }, { byJob }] = [this.#options, this.#finishes];
+    if (byJob.size === 0 || !hasFeature(state, 'running-peaks')) return undefined;
+    const ofQueues = [...byJob].filter(([uid]) => {
+      const row = jobRow(state, uid);
+      return row !== undefined && recordsActivity(row.job);
+    });
+    return ofQueues.length === 0 ? undefined : Object.fromEntries(ofQueues);
   }
 
   onEvent(event: StateEvent): void {
@@ -251,7 +263,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     const fillsFirst = this.#finishes.waiting >= MANY_FINISHES || this.#leader.cache.due.nextMs <= this.#leader.nowMs;
     this.#hasFreedSlots = false;
     if (hasFreedSlots && fillsFirst) this.#leader.fillSlots();
-    if (!this.#shouldDeferResults()) for (const finishes of this.#finishes.toPropose()) this.#proposeFinishes(finishes);
+    if (!this.#shouldDeferResults()) this.#finishes.drain((finishes) => this.#proposeFinishes(finishes));
     if (hasFreedSlots && !fillsFirst) this.#leader.fillSlots();
   }
 

@@ -14,3 +14,25 @@ export const ATTENTION_KINDS = [
 ] as const;
 
 export type AttentionKind = (typeof ATTENTION_KINDS)[number];
+
+interface Ranked {
+  readonly kind: AttentionKind;
+  readonly count: number;
+  readonly taken?: unknown;
+}
+
+/** The kinds before this one stop a job's work, however small their count. */
+const FIRST_RANKED_BY_COUNT = ATTENTION_KINDS.indexOf('failed-workflow');
+
+/** The order for people: outages, then the largest problems, then approvals, and acknowledged problems last. */
+export function byImpact(left: Ranked, right: Ranked): number {
+  const rankOf = ({ kind }: Ranked): number =>
+    kind === 'pending-approval'
+      ? ATTENTION_KINDS.length
+      : Math.min(ATTENTION_KINDS.indexOf(kind), FIRST_RANKED_BY_COUNT);
+  return (
+    Number(left.taken !== undefined) - Number(right.taken !== undefined) ||
+    rankOf(left) - rankOf(right) ||
+    right.count - left.count
+  );
+}

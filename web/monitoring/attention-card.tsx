@@ -3,6 +3,7 @@ import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Attention, AttentionItem } from '../../src/api/attention/schemas.ts';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
+import { levelOf } from '../../src/base/features.ts';
 import { type Failure, isPaused } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
@@ -73,6 +74,7 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
         <JobRow
           key={problems[0].job}
           problems={problems}
+          isPerProblem={cluster === undefined || cluster.feature_level >= levelOf('problem-acknowledgements')}
           paused={failures.find(({ job }) => job === problems[0].job)?.paused ?? null}
         />
       ))}
@@ -91,7 +93,13 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
   );
 }
 
-function JobRow({ problems, paused }: { readonly problems: JobProblems } & Pick<Failure, 'paused'>): ReactNode {
+interface JobRowProps extends Pick<Failure, 'paused'> {
+  readonly problems: JobProblems;
+  /** False during an upgrade, while only a whole job can be acknowledged. */
+  readonly isPerProblem: boolean;
+}
+
+function JobRow({ problems, paused, isPerProblem }: JobRowProps): ReactNode {
   const [first] = problems;
   const { job, taken } = first;
   const zone = useZone(first.zone);
@@ -112,38 +120,55 @@ function JobRow({ problems, paused }: { readonly problems: JobProblems } & Pick<
       </div>
       <div className="need-problems">
         {problems.map((problem) => (
-          <div key={problem.kind}>
-            <Link href={repairPath(problem)}>{capitalize(problem.summary)}</Link>{' '}
-            <code className="last-line" title={problem.cause}>
-              {problem.cause}
-            </code>
+          <div key={problem.kind} className="need-problem">
+            <div>
+              <Link href={repairPath(problem)}>{capitalize(problem.summary)}</Link>{' '}
+              <code className="last-line" title={problem.cause}>
+                {problem.cause}
+              </code>
+              {problem.taken !== undefined && <p>{acknowledgementText(problem.taken, zone)}</p>}
+            </div>
+            <div className="act">
+              {problem.kind === 'quarantined' ? (
+                <ReleaseButton job={job} />
+              ) : (
+                <AcknowledgeButton
+                  problem={problem}
+                  subject={problems.length === 1 ? job : `${job}, ${problem.summary}`}
+                  isPerProblem={isPerProblem}
+                />
+              )}
+            </div>
           </div>
         ))}
         {paused !== null && isPaused({ paused }) && <p>Paused {endOfPause(paused, zone)}.</p>}
-        {taken !== undefined && (
-          <p>
-            Acknowledged{taken.by && ` by ${taken.by}`} until {formatTimeWithZone(taken.until, zone)}.
-          </p>
-        )}
-      </div>
-      <div className="act">
-        {first.kind === 'quarantined' ? <ReleaseButton job={job} /> : <AcknowledgeButton problem={first} />}
       </div>
     </div>
   );
 }
 
-/** Acknowledges a job's problems, so that two people do not work on them. */
-function AcknowledgeButton({ problem: { job, taken } }: { readonly problem: AttentionItem }): ReactNode {
+function acknowledgementText(taken: NonNullable<AttentionItem['taken']>, zone: string): string {
+  const end = taken.is_indefinite ? 'the problem ends' : formatTimeWithZone(taken.until, zone);
+  return `Acknowledged${taken.by ? ` by ${taken.by}` : ''} until ${end}.`;
+}
+
+interface AcknowledgeProps extends Pick<JobRowProps, 'isPerProblem'> {
+  readonly problem: AttentionItem;
+  readonly subject: string;
+}
+
+/** Silences a problem, and shows others that somebody is working on it. */
+function AcknowledgeButton({ problem: { job, kind, taken }, subject, isPerProblem }: AcknowledgeProps): ReactNode {
   const writes = useWrites();
   if (!usePermissions().may('take')) return null;
   const [text, fields, message] =
     taken === undefined
       ? (['Acknowledge', {}, `You acknowledged the problem of ${job}.`] as const)
       : (['Unacknowledge', { release: 'true' }, `The problem of ${job} is no longer acknowledged.`] as const);
+  const path = `/v1/jobs/${encodeSegment(job)}/take${query({ ...fields, ...(isPerProblem && { kind }) })}`;
   // A promise, because the row may move out of view, and `mutate` would then drop its callbacks.
   const toggle = (): Promise<void> =>
-    writes.mutateAsync([{ method: 'POST', path: `/v1/jobs/${encodeSegment(job)}/take${query(fields)}` }]).then(
+    writes.mutateAsync([{ method: 'POST', path }]).then(
       () => showToast(message),
       (error: Error) => showToast(`${capitalize(error.message)}.`),
     );
@@ -152,7 +177,7 @@ function AcknowledgeButton({ problem: { job, taken } }: { readonly problem: Atte
       type="button"
       className="small"
       disabled={writes.isDisabled}
-      aria-label={`${text}: ${job}`}
+      aria-label={`${text}: ${subject}`}
       onClick={() => void toggle()}
     >
       {text}

@@ -1,6 +1,7 @@
 /** Presents the problems that the server reports. The UI has no rule of its own for what needs attention. */
 import type { Attention, AttentionItem } from '../../src/api/attention/schemas.ts';
-import type { AttentionKind } from '../../src/jobs/attention.ts';
+import type { Queue } from '../../src/api/queues/schemas.ts';
+import { type AttentionKind, byImpact } from '../../src/jobs/attention.ts';
 import type { Status } from '../format/status.ts';
 import { queuePath } from '../queues/queue-text.ts';
 import { runPath, workflowPath } from '../workflows/workflow-text.ts';
@@ -35,11 +36,31 @@ export type JobProblems = readonly [AttentionItem, ...AttentionItem[]];
 
 export function groupByJob(items: readonly AttentionItem[]): readonly JobProblems[] {
   const jobs = new Map<string, JobProblems>();
-  for (const item of items) {
+  for (const item of items.toSorted(byImpact)) {
     const known = jobs.get(item.job);
     jobs.set(item.job, known === undefined ? [item] : [...known, item]);
   }
   return [...jobs.values()];
+}
+
+const QUEUES_SHOWN = 5;
+const BACKLOGS_SHOWN = 3;
+
+/** The largest backlogs, paused queues and problems each have rows of their own, so that none crowds out the others. */
+export function notableQueues<Shown extends Pick<Queue, 'name' | 'waiting' | 'paused'>>(
+  queues: readonly Shown[],
+  problems: readonly AttentionItem[],
+): readonly Shown[] {
+  const byName = new Map(queues.map((queue) => [queue.name, queue]));
+  const backlogs = queues.filter(({ waiting }) => waiting > 0).sort((left, right) => right.waiting - left.waiting);
+  const notable = new Set([
+    ...backlogs.slice(0, BACKLOGS_SHOWN),
+    ...queues.filter(({ paused }) => paused !== null).slice(0, QUEUES_SHOWN),
+    ...groupByJob(problems)
+      .flatMap(([{ job }]) => byName.get(job) ?? [])
+      .slice(0, QUEUES_SHOWN),
+  ]);
+  return [...new Set([...notable, ...queues])].slice(0, Math.max(QUEUES_SHOWN, notable.size));
 }
 
 export function jobPath(job: string): string {

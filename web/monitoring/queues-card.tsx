@@ -1,4 +1,4 @@
-/** The overview's queues: those with a problem first, then those with the largest backlog. */
+/** The overview's queues: the largest backlogs, paused queues, and those with a problem. */
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { AttentionItem } from '../../src/api/attention/schemas.ts';
@@ -12,10 +12,9 @@ import { endOfPause } from '../format/text.ts';
 import { useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
 import { figure, queuePath, queueReasonOf } from '../queues/queue-text.ts';
-import { appearanceOf } from './problems.ts';
+import { appearanceOf, notableQueues } from './problems.ts';
 
 const LOADED_MAX = 50;
-const SHOWN_MAX = 5;
 const COLUMNS = [
   ['waiting', 'Waiting'],
   ['retrying', 'Retrying'],
@@ -27,11 +26,14 @@ export function QueuesCard({ problems }: { readonly problems: readonly Attention
   const { data, error } = useApi<Queues>(`/v1/queues?_sort=backlog&_end=${LOADED_MAX}`, QUEUE_POLL_MS);
   const { items = [], total } = data?.body ?? {};
   // A failed step is listed as a queue while its failure is kept, but belongs to its workflow.
-  const rows = items
-    .filter(({ name }) => !problems.some(({ step }) => step === name))
-    .map((queue) => ({ queue, problem: problems.find(({ job }) => job === queue.name) }))
-    .sort((left, right) => Number(left.problem === undefined) - Number(right.problem === undefined));
-  const [shown, hold] = useFrozenOnHover(rows.slice(0, SHOWN_MAX), String(total));
+  const queues = items.filter(
+    ({ name, waiting, paused }) => waiting > 0 || paused !== null || !problems.some(({ step }) => step === name),
+  );
+  const rows = notableQueues(queues, problems).map((queue) => ({
+    queue,
+    problem: problems.find(({ job }) => job === queue.name),
+  }));
+  const [shown, hold] = useFrozenOnHover(rows, String(total));
   return (
     <Card title="Queues" note={total ? <Link href="/queues">All queues</Link> : undefined} hold={hold}>
       <ErrorMessage error={error} />

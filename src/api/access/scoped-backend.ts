@@ -193,7 +193,13 @@ export function scopedBackend(
       facts: unscoped.cluster.facts,
     },
     workflows: scopedWorkflows(unscoped.workflows, { ...own, job, refuse }),
-    attention: { list: (filter) => unscoped.attention.list({ ...filter, ...own }) },
+    attention: {
+      list: (filter) => unscoped.attention.list({ ...filter, ...own }),
+      async ofJobs(names) {
+        const { problems, index } = await unscoped.attention.ofJobs(names);
+        return { problems: problems.filter((problem) => own.fits(problem.job)), index };
+      },
+    },
     backfills: {
       async list(filter) {
         if (filter.job !== null) await job(filter.job);

@@ -8,8 +8,8 @@
 import { pause } from '../../base/system-clock.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { hasPauseEnded, pausesOf } from '../../jobs/pause.ts';
+import { type Acknowledgements, acknowledgementOf } from '../../scheduler/state/core/acknowledgements.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
-import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { Check } from '../health-checks.ts';
 import { type ExplainerContext, RunExplainer } from '../runs/run-explainer.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -38,9 +38,10 @@ interface AttentionOptions extends ExplainerContext {
   readonly growth: (uid: string, spanMs: number) => number;
 }
 
-type Examined = Symptoms & Pick<StatusRow, 'taken'>;
+type Examined = Symptoms & Acknowledgements;
 
 const JOBS_PER_TURN = 200;
+const DESCRIBED_PER_TURN = 10;
 /** With more jobs to examine, requests share a survey for a few seconds. */
 const FRESH_JOBS_MAX = 1_000;
 const SHARED_MS = 5_000;
@@ -58,14 +59,17 @@ export class AttentionReader implements AttentionReads {
 
   async list(filter: AttentionFilter): ReturnType<AttentionReads['list']> {
     const { job: name, metadata, fits, limit } = filter;
-    const { problems, index } = await this.survey();
-    const own = foldSteps(
-      problems.filter(
-        ({ job }) => (name ?? job.name) === job.name && hasMetadata(job, metadata) && fits?.(job) !== false,
-      ),
-    );
+    const { problems, index } = name === undefined ? await this.survey() : await this.ofJobs([name]);
+    const own = foldSteps(problems.filter(({ job }) => hasMetadata(job, metadata) && fits?.(job) !== false));
     const { items, total } = await selectPage(own, { fits: () => true, compare: byUrgency, start: 0, end: limit });
     return { items: await this.describe(items, filter), total, ...countJobs(own), index };
+  }
+
+  async ofJobs(names: readonly string[]): ReturnType<AttentionReads['ofJobs']> {
+    const { stored, jobs } = this.#options;
+    const [index, wanted] = [await stored(), new Set(names)];
+    const watched = [...(await jobs(index))].filter(({ isWatched, name }) => isWatched && wanted.has(name));
+    return { problems: await this.#problems(watched), index };
   }
 
   async describe(problems: readonly JobProblem[], scope: JobScope = {}): Promise<readonly DescribedProblem[]> {
@@ -73,7 +77,7 @@ export class AttentionReader implements AttentionReads {
     const described: DescribedProblem[] = [];
     for (const problem of problems) {
       const description = await describeProblem(this.#options.reader, explainer, problem, scope);
-      if (described.push({ ...problem, ...description }) % JOBS_PER_TURN === 0) await pause();
+      if (described.push({ ...problem, ...description }) % DESCRIBED_PER_TURN === 0) await pause();
     }
     return described;
   }
@@ -90,12 +94,11 @@ export class AttentionReader implements AttentionReads {
     const index = await stored();
     const all = [...(await jobs(index))];
     const watched = all.filter(({ isWatched }) => isWatched);
-    const examine = async (): Promise<Survey> => ({
-      problems: await this.#problems(watched),
-      watched,
-      jobCount: all.length,
-      index,
-    });
+    const examine = async (): Promise<Survey> => {
+      const problems = await this.#problems(watched);
+      this.#troubledJobs = countJobs(foldSteps(problems)).jobs;
+      return { problems, watched, jobCount: all.length, index };
+    };
     if (watched.length <= FRESH_JOBS_MAX) return examine();
     if (this.#shared !== undefined && clock.monotonic() < this.#shared.untilMs) return this.#shared.survey;
     const shared = { survey: examine(), untilMs: Number.POSITIVE_INFINITY };
@@ -112,7 +115,6 @@ export class AttentionReader implements AttentionReads {
     for (const [at, job] of jobs.entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
       const examined = this.#examined.get(job) ?? (await this.#examine(job));
-      const taken = examined.taken !== null && examined.taken.untilMs > nowMs ? examined.taken : undefined;
       const found = problemsOf(examined, {
         nowMs,
         isDisabled: job.disabled,
@@ -120,17 +122,18 @@ export class AttentionReader implements AttentionReads {
         blocker: (run) => backend.runs.blocker(run),
         growth: (spanMs) => growth(job.uid, spanMs),
       });
-      for (const problem of found) problems.push({ ...problem, job, taken });
+      for (const problem of found)
+        problems.push({ ...problem, job, taken: acknowledgementOf(examined, problem, nowMs) });
     }
-    this.#troubledJobs = countJobs(foldSteps(problems)).jobs;
     return problems;
   }
 
   async #examine(job: JobEntry): Promise<Examined> {
     const { reader } = this.#options;
     const status = findStatus(reader, job.uid);
-    if (status === undefined) return { taken: null };
-    const examined = { ...(await readSymptoms(reader, job.uid, status)), taken: status.taken };
+    if (status === undefined) return { taken: null, takenProblems: null };
+    const { taken, takenProblems } = status;
+    const examined = { ...(await readSymptoms(reader, job.uid, status)), taken, takenProblems };
     // The repair of a step changes only rows of the workflow's root.
     if (examined.lastRun?.workflow === undefined) this.#examined.set(job, examined);
     return examined;

@@ -1,4 +1,7 @@
-/** Applies the rule in the background: on every server for its health report, and on the leader for notifications. */
+/**
+ * Applies the rule in the background: on every server for its health report, and on the leader for notifications
+ * and acknowledgements.
+ */
 import type { Timer } from '../../base/clock.ts';
 import { pause } from '../../base/system-clock.ts';
 import { jobRow } from '../../scheduler/state/core/apply-context.ts';
@@ -27,7 +30,7 @@ const JOBS_PER_TURN = 200;
 
 export class AttentionWatch {
   readonly #options: WatchOptions;
-  /** When each notified problem was first found to be gone. */
+  /** When each notified or acknowledged problem was first found to be gone. */
   #goneMs = new Map<string, number>();
   #intervalMs = INTERVAL_MS.min;
   #timer: Timer | undefined;
@@ -87,11 +90,13 @@ export class AttentionWatch {
 
   #ended({ problems, watched }: Survey): readonly AttentionNote[] {
     const nowMs = this.#options.clock.monotonic();
-    const present = new Set(problems.filter(({ job }) => job.notified).map(({ job, kind }) => `${job.uid} ${kind}`));
+    const present = new Set(
+      problems.filter(({ job }) => job.notified ?? job.acknowledged).map(({ job, kind }) => `${job.uid} ${kind}`),
+    );
     const goneMs = new Map<string, number>();
     const notes: AttentionNote[] = [];
-    for (const { uid, notified = [] } of watched)
-      for (const kind of notified) {
+    for (const { uid, notified = [], acknowledged = [] } of watched)
+      for (const kind of new Set([...notified, ...acknowledged])) {
         const key = `${uid} ${kind}`;
         if (present.has(key)) continue;
         const sinceMs = this.#goneMs.get(key) ?? nowMs;

@@ -22,6 +22,7 @@ import type { RunExplainer } from '../runs/run-explainer.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope } from '../state/job-filters.ts';
 import { stepRows } from '../workflows/workflow-steps.ts';
+import { commonestFailure, commonestRetry } from './commonest-error.ts';
 import type { Description } from './reads.ts';
 import type { JobProblem } from './select.ts';
 
@@ -41,7 +42,10 @@ export async function describeProblem(
       return { summary: 'its NATS source is not working', cause: status.natsProblem ?? '' };
     case 'failing-attempts': {
       const retrying = status.backoffRuns === 0 ? '' : `, ${pluralize(status.backoffRuns, 'run')} retrying`;
-      return { summary: `${pluralize(count, 'attempt')} failed${retrying}`, ...errorOf(reader, run) };
+      return {
+        summary: `${pluralize(count, 'attempt')} failed${retrying}`,
+        ...(commonestRetry(reader, job.uid) ?? errorOf(reader, run)),
+      };
     }
     case 'unattended-backlog':
       return {
@@ -78,6 +82,7 @@ export async function describeProblem(
         summary: `${pluralize(count, 'failed run')} to retry or discard`,
         ...errorOf(reader, run),
         group: kept?.group,
+        ...commonestFailure(reader, job.uid, status),
       };
     }
   }

@@ -8,6 +8,8 @@ import type { countJobs, JobProblem } from './select.ts';
 
 export interface AttentionReads {
   list(filter: AttentionFilter): Promise<Page<DescribedProblem> & ReturnType<typeof countJobs> & Indexed>;
+  /** Always up to date, and without folding steps into their workflow runs. */
+  ofJobs(names: readonly string[]): Promise<{ readonly problems: readonly JobProblem[] } & Indexed>;
 }
 
 export interface AttentionFilter extends JobScope, Pick<JobFilter, 'metadata'> {

@@ -27,7 +27,7 @@ export const ATTENTION_ITEM = object(
     ),
     since: time('when the problem began'),
     summary: text('the problem in one line, without the job name and the cause'),
-    cause: text('the error, or what the runs are waiting for; may be empty'),
+    cause: text('the commonest error, or what the runs are waiting for; may be empty'),
     run: orNull(text('the run to look at')),
     group: optional(text('the error group of `cause`, among the retrying runs or kept failures')),
     workflow: optional(text('the ID of the workflow run that has failed or needs an approval')),

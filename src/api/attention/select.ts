@@ -20,9 +20,14 @@ export function foldSteps(problems: readonly JobProblem[]): readonly JobProblem[
   for (const problem of problems) {
     const root = workflows.get(problem.workflow);
     if (root === undefined || (problem.count > 1 && problem.job.queue?.isDefined === true)) others.push(problem);
-    else workflows.set(problem.workflow, { ...root, taken: root.taken ?? problem.taken });
+    else workflows.set(problem.workflow, { ...root, taken: root.taken ?? sharedWith(root, problem) });
   }
   return [...workflows.values(), ...others];
+}
+
+/** An acknowledgement of a step's earlier failures does not cover a later workflow run. */
+function sharedWith(root: JobProblem, { taken, count }: JobProblem): Acknowledgement | undefined {
+  return count === 1 || (taken?.sinceMs ?? 0) >= root.sinceMs ? taken : undefined;
 }
 
 export function byUrgency(left: JobProblem, right: JobProblem): number {

@@ -1,4 +1,5 @@
 import { integer, listOf, object, oneOf, optional, text } from '../../base/json/shape.ts';
+import { ATTENTION_KINDS } from '../../jobs/attention.ts';
 import { pageOf } from '../common-schemas.ts';
 import {
   CHECK,
@@ -32,6 +33,7 @@ import {
   instant,
   missedKinds,
   numberUpTo,
+  oneOf as oneWordOf,
   past,
   plain,
   presence,
@@ -172,13 +174,14 @@ export const JOB_OPERATIONS = {
     level: 4,
   },
   take: {
-    does: 'acknowledges a failing job, showing others that you are working on it, until it succeeds',
+    does: "acknowledges a job's current problems, showing others that you are working on them, until it succeeds",
     role: 'runner',
     http: ['POST /v1/jobs/:job/take'],
     nats: 'job.take',
     query: {
-      until: param(plain, '`2h`, `18:00`, or a time, at most a week ahead; default: `8h`'),
-      release: param(yesOrNo, '`true`: clear the acknowledgement'),
+      until: param(plain, '`2h`, `18:00`, or a time, at most a week ahead; default: `8h`, or no limit with `kind`'),
+      kind: param(oneWordOf(...ATTENTION_KINDS), 'only this problem, for as long as it lasts, even if runs succeed'),
+      release: param(yesOrNo, '`true`: clear the acknowledgement of `kind`, or all of them'),
     },
     answer: JOB,
     changes: 'jobs',

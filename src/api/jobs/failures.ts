@@ -1,6 +1,7 @@
 /** Handlers that report recently failed jobs (`failures`) and scheduled times that did not run (`missed`). */
 
 import { pluralize } from '../../base/text/pluralize.ts';
+import type { AttentionKind } from '../../jobs/attention.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';
 import { type WallClock, writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -40,12 +41,36 @@ export async function readFailures(context: ApiContext, request: ApiRequest): Pr
     items.map(({ view }) => view),
   );
   const reasons = await Promise.all(items.map((item) => reasonOf(context, words, item)));
+  const { problems } = await context.backend.attention.ofJobs(items.map(({ job }) => job));
   const body = {
     since: writeInstant(filter.sinceMs),
-    items: items.map((item, position) => writeFailures(item, reasons[position] ?? '', filter.nowMs)),
+    items: items.map((item, position) =>
+      writeFailures(withAcknowledgement(item, problems), reasons[position] ?? '', filter.nowMs),
+    ),
     is_cut: isCut,
   };
   return { status: 200, headers: { ...indexHeader(index), ...warningHeader(warnings) }, body };
+}
+
+type Problems = Awaited<ReturnType<ApiContext['backend']['attention']['ofJobs']>>['problems'];
+
+const FAILURE_KINDS: readonly AttentionKind[] = [
+  'quarantined',
+  'failed-workflow',
+  'failed-run',
+  'missed',
+  'unretried-failures',
+];
+
+/** A job's failures are acknowledged if all the problems that they cause are. */
+function withAcknowledgement(item: JobFailures, problems: Problems): JobFailures {
+  const all = problems.filter(({ job, kind }) => job.name === item.job && FAILURE_KINDS.includes(kind));
+  // A failed workflow run stands for the failure of its root.
+  const root = all.find(({ kind }) => kind === 'failed-workflow');
+  const own = all.filter((problem) => root === undefined || problem === root || problem.workflow !== root.workflow);
+  const { taken: ofJob, ...view } = item.view;
+  const taken = own.every((problem) => problem.taken !== undefined) ? (own[0]?.taken ?? ofJob) : undefined;
+  return { ...item, view: { ...view, ...(taken && { taken }) } };
 }
 
 function readFailuresQuery(query: Query, clock: WallClock): FailureFilter {
@@ -88,6 +113,7 @@ async function reasonOf({ backend }: ApiContext, words: RunExplainer, item: JobF
   const { view, run, execution, missReason, lastMs } = item;
   const name = view.job.name;
   if (missReason === '') {
+    if (run === null && item.isRunKept) return 'an attempt of an earlier run failed';
     if (run === null) return 'an attempt failed, and its run is no longer kept';
     return words.why({ run: runView(run), telling: execution ?? undefined });
   }

@@ -1,11 +1,14 @@
 /** Handlers that read, list, delete, enable, disable, pause, acknowledge and unquarantine jobs. */
 
+import { levelOf } from '../../base/features.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { hasPauseEnded, readUntil, UNTIL_SYNTAX } from '../../jobs/pause.ts';
 import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';
+import { NEVER_MS } from '../../scheduler/state/model/rows.ts';
+import type { Occurrence } from '../../scheduler/state/model/status-row.ts';
 import type { JobContents, JobView } from '../../scheduler/state/model/views.ts';
 import { jsonOf } from '../ignored-input.ts';
 import { isPlainJob, jobPath, jobResponse, writeBriefJob, writeJob, writePause, zoneWarning } from '../job-json.ts';
@@ -17,9 +20,11 @@ import {
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
+  hasFeatureLevel,
   indexHeader,
   jobWallClock,
   pageHeaders,
+  requireFeatureLevel,
   wallClockIn,
   withWarnings,
 } from '../request.ts';
@@ -134,15 +139,29 @@ async function otherZones(context: ApiContext, query: ApiRequest['query'], until
 const ACKNOWLEDGEMENT_MS_MAX = 7 * 86_400_000;
 
 async function acknowledgeJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { until = '8h', release } = readFields(OPERATIONS.take.query, request.query);
-  const clock = await jobWallClock(context, request.name);
-  const untilMs = release === 'true' ? null : readFutureTime('until', until, clock);
-  if ((untilMs ?? 0) > clock.nowMs + ACKNOWLEDGEMENT_MS_MAX)
+  const { until, release, kind } = readFields(OPERATIONS.take.query, request.query);
+  if (request.query['kind'] === '') throw invalidField('kind', '', 'a kind of problem', 'is empty');
+  const { name } = request;
+  const level = levelOf('problem-acknowledgements');
+  if (kind !== undefined) await requireFeatureLevel(context, 'acknowledging one problem', level);
+  const clock = await jobWallClock(context, name);
+  const endMs = release === 'true' ? null : readFutureTime('until', until ?? '8h', clock);
+  if ((endMs ?? 0) > clock.nowMs + ACKNOWLEDGEMENT_MS_MAX)
     throw invalidField('until', until, `${UNTIL_SYNTAX}, at most a week ahead`, 'is not allowed');
+  const untilMs = endMs !== null && kind !== undefined && until === undefined ? NEVER_MS : endMs;
+  const isPerProblem = untilMs !== null && (await hasFeatureLevel(context, level));
+  const covered = isPerProblem && { problems: await currentProblems(context, name) };
+  const intent = { type: 'take-job', name, untilMs, ...covered, ...(kind && { kind }) } as const;
   // Hash the query, since a relative `until` resolves differently on a retry.
-  const intent = { type: 'take-job', name: request.name, untilMs } as const;
   const { job } = expectResult(await submit(context, request, intent, { body: JSON.stringify(request.query) }), 'job');
   return changed(context, request, job);
+}
+
+async function currentProblems({ backend }: ApiContext, name: string): Promise<readonly Occurrence[]> {
+  // The caller may have seen the problem on another server.
+  await backend.catchUp();
+  const { problems } = await backend.attention.ofJobs([name]);
+  return problems.map(({ kind, sinceMs }) => ({ kind, sinceMs }));
 }
 
 async function unquarantineJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

@@ -4,9 +4,10 @@ import { hasFailed } from '../../jobs/run.ts';
 import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FireRow } from '../../scheduler/state/model/rows.ts';
-import { historyOf } from '../../scheduler/state/model/run-history.ts';
+import { historyOf, parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
+import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import { newestFires } from '../fires/fire-history.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
@@ -25,6 +26,8 @@ export interface JobFailureSummary {
   readonly lastMs: number;
   /** Null if the latest failure is a missed time, or its run is no longer retained. */
   readonly run: RunRow | null;
+  /** The history reaches back to `lastMs`, even if `run` is null. */
+  readonly isRunKept?: boolean;
   /** '' unless the latest failure is a miss. */
   readonly missReason: string;
   /** Where counting starts if older runs were pruned; null if the whole requested period is covered. */
@@ -35,6 +38,8 @@ export interface JobFailureSummary {
 
 /** Runs read per job; older ones are not counted. */
 const RUNS_MAX = 250;
+/** Bounds the search for the latest failure among the older runs. */
+const OLDER_MAX = { entries: 10_000, rows: 1_000 };
 /** Maximum outcome ranges ("fire rows") read per job. A job with overlapping runs has two per run. */
 const FIRES_MAX = 5_000;
 
@@ -100,6 +105,7 @@ function sumOf(
     isLasting: isLasting(job) || (!job.disabled && runs.isLasting),
     lastMs: Math.max(runMs, times.lastMs),
     run,
+    ...(run === null && runs.isRunKept && { isRunKept: true }),
     missReason: isRun ? (run?.phase === 'missed' ? run.reason : '') : times.reason,
     countedFromMs: runs.countedFromMs,
     intervalMs: plannedIntervalMs(job) ?? (nowMs - (runs.countedFromMs ?? sinceMs)) / Math.max(1, runs.rowsRead),
@@ -114,7 +120,8 @@ interface Since {
   readonly isWanted: boolean;
 }
 
-interface FailedRuns extends Pick<JobFailureSummary, 'failed' | 'missed' | 'countedFromMs' | 'isLasting'> {
+interface FailedRuns
+  extends Pick<JobFailureSummary, 'failed' | 'missed' | 'countedFromMs' | 'isLasting' | 'isRunKept'> {
   readonly rowsRead: number;
   readonly newest: RunRow | undefined;
 }
@@ -136,7 +143,12 @@ async function failedRuns(
   for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) {
     const isOld = (run.finishedMs ?? 0) < sinceMs;
     if (isOld && !(isWanted && sum.newest === undefined)) return { ...sum, countedFromMs: null };
-    if (sum.rowsRead === RUNS_MAX) return { ...sum, countedFromMs: oldestMs };
+    if (sum.rowsRead === RUNS_MAX) {
+      const older = sum.newest === undefined ? await newestFailedRun(reader, uid, status) : undefined;
+      const isShown = older !== undefined && (isWanted || (older.finishedMs ?? 0) >= sinceMs);
+      const isRunKept = (historyOf(reader, uid, status).allMs ?? 0) <= (status.lastErrorMs ?? 0);
+      return { ...sum, ...(isShown && { newest: older, failed: 1 }), isRunKept, countedFromMs: oldestMs };
+    }
     sum.rowsRead += 1;
     oldestMs = run.finishedMs ?? oldestMs;
     const isFailure = hasFailed(stateOf(run));
@@ -154,6 +166,23 @@ async function failedRuns(
   }
   const { failuresMs } = historyOf(reader, uid, status);
   return { ...sum, countedFromMs: failuresMs !== null && failuresMs >= sinceMs ? failuresMs : null };
+}
+
+/** Skips sealed entries of the history, which are successes, without reading their runs. */
+async function newestFailedRun(reader: DiskReader, uid: string, status: StatusRow): Promise<RunRow | undefined> {
+  const kept = status.newestFailure === null ? undefined : reader.get(keys.failure(uid, status.newestFailure));
+  if (kept !== undefined) return reader.get(keys.run(uid, kept.run));
+  let [entries, rows] = [0, 0];
+  for (const text of entriesOf(reader, keys.history(uid), { isReversed: true })) {
+    const { number, run: key, seal } = parseHistoryEntry(text);
+    if (number < status.finishedFirst) break;
+    if (++entries > OLDER_MAX.entries || (seal === undefined && ++rows > OLDER_MAX.rows)) return undefined;
+    const run = seal === undefined ? reader.get(keys.run(uid, key)) : undefined;
+    if (run !== undefined && hasFailed(stateOf(run))) return run;
+  }
+  for await (const { run } of finishedRuns(reader, uid, status, status.finishedFirst))
+    if (hasFailed(stateOf(run))) return run;
+  return undefined;
 }
 
 interface MissedTimes extends Pick<JobFailureSummary, 'missed' | 'lastMs'> {

@@ -8,6 +8,7 @@ import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { dependsOnName } from '../../jobs/schedule/schedule.ts';
 import { type ScheduledJob, scheduleSettingsOf } from '../../jobs/schedule/schedule-settings.ts';
 import { consumedSubjects, triggersOf } from '../../jobs/triggers.ts';
+import { acknowledgedKinds } from '../../scheduler/state/core/acknowledgements.ts';
 import { runsLeft } from '../../scheduler/state/limits/max-runs.ts';
 import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -45,6 +46,7 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
   readonly wantsAttention?: true;
   /** The problems that its subscribers know of. */
   readonly notified?: readonly AttentionKind[];
+  readonly acknowledged?: readonly AttentionKind[];
   /** Ended workflow runs by state. Absent unless the job is the root of a workflow. */
   readonly workflowRuns?: WorkflowListsRow['totals'];
 }
@@ -125,6 +127,7 @@ export class JobEntries {
     const hasMissedSchedule = isQueue(job) && scheduleSummary(this.#reader, uid)?.missed !== undefined;
     const lists = status.children.length === 0 ? undefined : this.#reader.get(keys.workflows(uid));
     const isRoot = lists !== undefined || (status.children.length > 0 && triggersOf(job).parents.length === 0);
+    const acknowledged = acknowledgedKinds(status);
     this.#replace(uid, {
       uid,
       name: job.name,
@@ -151,6 +154,7 @@ export class JobEntries {
       ...queueOf(job, status),
       ...(job.notify?.on?.includes('attention') && { wantsAttention: true }),
       ...(isRoot && { workflowRuns: lists?.totals ?? {} }),
+      ...(acknowledged.length > 0 && { acknowledged, isWatched: true }),
       ...(status.told?.attention?.length ? { notified: status.told.attention } : {}),
     });
   }

@@ -16,12 +16,12 @@ export const COMMAND_HEADINGS: Readonly<Record<string, Headings>> = {
     Define: ['put', 'get', 'list', 'delete', 'versions', 'restore-version'],
     Run: ['run', 'run-many', 'backfill*', 'stop'],
     Inspect: ['why', 'logs', 'attempts', 'fires', 'missed', 'ranges'],
-    Suspend: ['pause', 'resume', 'disable', 'enable', 'toggle', 'unquarantine'],
+    Suspend: ['pause', 'resume', 'disable', 'enable', 'toggle', 'unquarantine', 'acknowledge'],
   },
   queue: {
     Define: ['create', 'list', 'show', 'history', 'delete'],
     Run: ['enqueue', 'pause', 'resume', 'purge'],
-    Failures: ['failures', 'retry', 'discard'],
+    Failures: ['failures', 'retry', 'discard', 'acknowledge'],
     Schedules: ['schedule', 'schedules', 'unschedule', 'fires', 'why'],
   },
   cluster: {

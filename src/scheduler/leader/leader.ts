@@ -61,6 +61,8 @@ export interface Dispatching<NodeMessage> {
   review(isFirst: boolean): void;
   /** True if this server is stopping and no node takes work, so due jobs are left to the next leader. */
   readonly isLeftToNext: boolean;
+  /** Returns the value of `unlogged` for a command that is proposed now. */
+  unlogged?(): Command['unlogged'];
 }
 
 /** Returns a callback for a state read, which passes the result to `handle` in the actor's turn or throws there. */

@@ -7,7 +7,7 @@ import type { Leader } from './leader.ts';
 
 type Settled = (outcome: AskOutcome<RaftAnswer>) => void;
 
-type Proposer = Pick<Leader, 'term' | 'askRaft' | 'bindToActor'> & { withJumps(command: Command): Command };
+type Proposer = Pick<Leader, 'term' | 'askRaft' | 'bindToActor'> & { stamped(command: Command): Command };
 
 interface Gathered {
   readonly command: RunCommand;
@@ -109,7 +109,7 @@ export class Proposals {
   }
 
   #encode(command: Command): Uint8Array {
-    return encodeCommand(this.#leader.withJumps(command));
+    return encodeCommand(this.#leader.stamped(command));
   }
 
   #propose(

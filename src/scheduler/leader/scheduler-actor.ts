@@ -360,10 +360,12 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#proposals.propose(command, settled);
   }
 
-  withJumps(command: Command): Command {
+  stamped(command: Command): Command {
     const { state, time } = this.#options;
     const jumps = time.jumpsBetween(state.meta.loggedMs, command.nowMs);
-    return jumps.length > 0 && hasFeature(state, 'clock-jumps') ? { ...command, jumps } : command;
+    const unlogged = command.type === 'finish' ? undefined : this.#dispatcher.unlogged?.();
+    const counted = unlogged === undefined ? command : { ...command, unlogged };
+    return jumps.length > 0 && hasFeature(state, 'clock-jumps') ? { ...counted, jumps } : counted;
   }
 
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void {

@@ -44,9 +44,10 @@ const partOfRun = rewrite<StateRow>({
 export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> | null } = {
   job: (row, at) => rewindJob(at, row),
   status: rewrite({
-    change: ({ paused, taken, told }, { future }) => ({
+    change: ({ paused, taken, takenProblems, told }, { future }) => ({
       paused: paused && future.period(paused),
       taken: taken && future.period(taken),
+      takenProblems: takenProblems?.map((one) => future.period(one)) ?? null,
       told: told && { ...told, untilMs: future.deadline(told.untilMs) },
     }),
     timer: (row, { uid }) => [timerId('retention', uid), row.retentionMs],

@@ -8,6 +8,7 @@ import { addAuditNotes, audited, dropOldAudit } from './audit/audit.ts';
 import { idIndex, newLeaderMeta } from './cluster/id-index.ts';
 import { setRecord } from './cluster/records.ts';
 import { endRestore, isRestoring, RESTORING_MESSAGE, restore } from './cluster/restore.ts';
+import { acknowledgeJob, endEmptiedProblems } from './core/acknowledgements.ts';
 import { type Applied, type ApplyContext, jobNamed, jobRow, refused, StaleCommand } from './core/apply-context.ts';
 import { storedResponse, storeResponse } from './core/idempotency.ts';
 import {
@@ -25,7 +26,7 @@ import { discardUpload, stagePayload } from './events/stored-payloads.ts';
 import { recordActivity } from './history/activity.ts';
 import { deleteJob, putJob, putJobs, refuse, replanJobs, toggleJob } from './jobs/apply-jobs.ts';
 import { putSchedules, removeSchedule } from './jobs/apply-schedules.ts';
-import { acknowledgeJob, forgetRuns, importResults } from './jobs/job-results.ts';
+import { forgetRuns, importResults } from './jobs/job-results.ts';
 import { setShortage } from './limits/backpressure.ts';
 import { setLimit } from './limits/shared-limits.ts';
 import type { AssignItem, ClientCommand, Command } from './model/command.ts';
@@ -92,7 +93,8 @@ export function apply(
   else if (command.type === 'gathered') for (const one of command.commands) applyContainedRequest(applying, one);
   else contain(applying, undefined, () => applyInternal(applying, command));
   notifyChildren(applying);
-  if (statuses?.size) contain(applying, undefined, () => recordActivity(applying, statuses));
+  if (statuses?.size) contain(applying, undefined, () => recordActivity(applying, statuses, command));
+  if (statuses?.size) contain(applying, undefined, () => endEmptiedProblems(state, statuses));
   state.statusesBefore = null;
   state.endEntry();
   return applying.events;

@@ -129,3 +129,22 @@ test('with 100,000 jobs, listing problems reads rows only for changed jobs and f
   assert.deepEqual([items.length, total], [10, 2_000]);
   assert.ok(mock.callCount() < 50, `${mock.callCount()} rows were read`);
 });
+
+test('an acknowledged problem sends no notification under any leader, and its acknowledgement is deleted once it is over', async () => {
+  const { machine, jobs, elect, run, sent } = setup({ on: ['attention'] });
+  run('failed');
+  const problems = [{ kind: 'failed-run', sinceMs: machine.nowMs }] as const;
+  machine.submit({ type: 'take-job', name: 'job', untilMs: machine.nowMs + DAY_MS, kind: 'failed-run', problems });
+  const afterFailover = async () => {
+    const leader = elect();
+    await leader.round();
+    machine.clock.advance(5 * MINUTE_MS);
+    await leader.round();
+    return [...(await jobs())][0]?.acknowledged;
+  };
+
+  const during = await afterFailover();
+  run('succeeded');
+
+  assert.deepEqual([during, await afterFailover(), sent()], [['failed-run'], undefined, []]);
+});

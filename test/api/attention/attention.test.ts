@@ -279,3 +279,42 @@ for (const [kind, scheduledAt, unmetDeadlines] of [
       assert.deepEqual([before, deadlines()], [1, unmetDeadlines], job);
     }
   });
+
+for (const [fields, route] of [
+  [{ retries: 0 }, 'failures'],
+  [{ retry: { delay: '1h' } }, 'retrying'],
+] as const)
+  test(`the cause of a problem is the commonest error, not the newest (${route})`, async () => {
+    const { cluster, fill, read, ok } = await setup();
+    for (const [outcome, runs] of [
+      ['timed-out', 6],
+      ['failed', 1],
+    ] as const) {
+      cluster.fateOf = () => ({ runMs: 10, outcome, outputBytes: 0 });
+      await fill('mail', runs, { command: 'true', ...fields });
+      await cluster.runFor(6_000);
+    }
+
+    const [item] = (await read()).items;
+
+    const { count, items } = (await ok('GET', `/v1/queues/mail/${route}?group=${item?.group}`)) as RetryingRuns;
+    assert.deepEqual([count, items[0]?.error], [6, item?.cause]);
+  });
+
+test('the list of failures finds a failed run behind more than 250 newer runs, whether or not it is a kept failure', async () => {
+  const { cluster, failing, fill, ok } = await setup();
+  const fields = { command: 'true', retries: 0, keep_runs: 300 };
+  const latest = async () => at(await ok('GET', '/v1/failures'), 'items.0.run');
+  failing.add('mail');
+  await fill('mail', 1, fields);
+  await cluster.runFor(500);
+  const run = await latest();
+  failing.clear();
+
+  await fill('mail', 260, fields);
+  await cluster.runFor(10_000);
+  const whileKept = await latest();
+  await ok('POST', '/v1/queues/mail/failures/discard?all=true');
+
+  assert.deepEqual([typeof run, whileKept, await latest()], ['string', run, run]);
+});

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import type { QueuePeriod } from '../../../src/api/queues/schemas.ts';
+import { connect } from '../../../src/client/connect.ts';
 import { carillon } from '../../cli/cli.ts';
 import { startDevNode, temporaryDirectory } from '../../helpers/dev-node.ts';
 import { failingQueue, REJECTED, TIMEOUT } from '../../helpers/failing-queue.ts';
@@ -129,4 +131,39 @@ test('queue delete deletes a worker job that was saved with job put', async () =
   await cli('job', 'put', '--name', 'mail', '--schedule', '@manually', '--executor', 'worker');
 
   assert.equal(await cli('queue', 'delete', 'mail'), 'queue mail is deleted');
+});
+
+test('the CLI ranks problems by size, acknowledges one, and undoes that', async (context) => {
+  await node.call('POST', '/v1/jobs', { body: { name: 'single', schedule: '0 0 3 1 1 *', command: 'false' } });
+  await node.call('POST', '/v1/jobs/single/run');
+  await failingQueue(context, node, { name: 'known', runs: RUNS });
+
+  assert.match(await cli('run', 'failures'), /^known +2 runs failed.*^single +1 run failed/ms);
+  assert.match(await cli('queue', 'acknowledge', 'known'), /^queue known: unretried-failures .* until it ends$/);
+  assert.match(await cli('job', 'acknowledge', 'known', '--undo'), /is not acknowledged$/);
+});
+
+test('pausing a job that would keep starting runs suggests --hold, which holds them', async () => {
+  await node.call('POST', '/v1/jobs', { body: { name: 'leaky', schedule: '@manually', command: 'true', targets: 1 } });
+
+  const plain = await cli('job', 'pause', 'leaky');
+  const held = await cli('queue', 'pause', 'leaky', '--hold', '--reason', 'outage');
+  await node.call('POST', '/v1/jobs/leaky/run?wait=false');
+
+  assert.match(plain, /still start.*\nto hold them, repeat the command with --hold$/);
+  assert.match(held, /^queue leaky is paused: outage\n.*now has on_pause: hold/);
+  assert.equal((await node.call('GET', '/v1/queues/leaky?consistent=true')).body['blocked_by'], 'paused');
+});
+
+test("the history's peak of running runs is the number of slots, although they are refilled before results are logged", async (context) => {
+  await cli('queue', 'create', 'busy');
+  const { body } = await node.call('POST', '/v1/jobs/busy/runs', { body: { runs: Array(200).fill({ payload: 1 }) } });
+  const client = await connect(node.url);
+
+  const worker = client.work('busy', async () => undefined, { slots: 20 });
+  context.after(() => worker.close().then(() => client.close()));
+  await node.call('GET', `/v1/batches/${body['batch']}?wait=30s`);
+
+  const { summary } = (await node.call('GET', '/v1/queues/busy/history?consistent=true')).body as QueuePeriod;
+  assert.deepEqual([summary?.finished, summary?.running], [200, 20]);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PendingFinishes } from '../../../src/dispatcher/batches.ts';
 import { readAgentReport } from '../../../src/executors/untrusted-messages.ts';
-import { UNKNOWN_FINISH } from '../../../src/jobs/execution.ts';
+import { type Finish, UNKNOWN_FINISH } from '../../../src/jobs/execution.ts';
 import { describeEnding } from '../../../src/jobs/runs/describe-outcome.ts';
 import { reasonCodeOf } from '../../../src/jobs/runs/reason-code.ts';
 
@@ -47,12 +47,11 @@ test('the leader keeps the reason code that an agent reports, and infers the cod
   const pending = new PendingFinishes();
 
   for (const finish of report.finishes) pending.take('n', finish);
+  const proposed: Finish[] = [];
+  pending.drain((batch) => proposed.push(...batch));
 
   assert.deepEqual(
-    pending
-      .toPropose()
-      .flat()
-      .map(({ reasonCode }) => reasonCode),
+    proposed.map(({ reasonCode }) => reasonCode),
     ['work-lost', 'node-lost', 'node-lost'],
   );
 });

@@ -6,6 +6,7 @@
 
 import { sha256Hex } from '../../../src/base/hash.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
+import { ATTENTION_KINDS } from '../../../src/jobs/attention.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../../src/jobs/runs/enqueue-options.ts';
 import { PURGED_KINDS } from '../../../src/jobs/runs/queue-purge.ts';
@@ -217,9 +218,12 @@ const INTENTS: IntentDraws = {
   /** An operator acknowledges a job's problem. */
   'take-job': {
     weight: 2,
-    draw: ({ random, nowMs }) => {
+    draw: ({ random, nowMs, state }) => {
       const untilMs = chance(random, 0.3) ? null : nowMs + randomInteger(random, 1_000, 60_000);
-      return { type: 'take-job', name: drawName(random), untilMs };
+      const plain = { type: 'take-job', name: drawName(random), untilMs } as const;
+      if (!state || !hasFeature(state, 'problem-acknowledgements')) return plain;
+      const problems = ATTENTION_KINDS.filter(() => chance(random, 0.8)).map((kind) => ({ kind, sinceMs: nowMs }));
+      return { ...plain, problems, ...(chance(random, 0.7) && { kind: pick(random, ATTENTION_KINDS) }) };
     },
   },
   /** No job is quarantined here, since a contained failure fails the seed: the release must change nothing. */

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { repairPath, summarizeProblems } from '../../../web/monitoring/problems.ts';
+import type { AttentionItem } from '../../../src/api/attention/schemas.ts';
+import type { Queue } from '../../../src/api/queues/schemas.ts';
+import { groupByJob, notableQueues, repairPath, summarizeProblems } from '../../../web/monitoring/problems.ts';
 
 test('each problem links to the page where it can be fixed', () => {
   const problem = { job: 'mail', run: 'r1' };
@@ -20,5 +22,34 @@ test('the problem summary also mentions jobs whose problems are acknowledged', (
   assert.equal(
     summarizeProblems({ jobs: 1_200, acknowledged: 2 }),
     '1,200 jobs need attention. Two more are acknowledged.',
+  );
+});
+
+const problemOf = (job: string, kind: AttentionItem['kind'], count: number) => ({ job, kind, count }) as AttentionItem;
+
+test('outages rank first, and then many failures above one', () => {
+  const items = [
+    problemOf('mail', 'failing-attempts', 5),
+    problemOf('backup', 'failed-run', 1),
+    problemOf('charge', 'unretried-failures', 600),
+    problemOf('deploy', 'pending-approval', 2),
+  ];
+
+  assert.deepEqual(
+    groupByJob(items).map(([{ job }]) => job),
+    ['mail', 'charge', 'backup', 'deploy'],
+  );
+});
+
+test('queues with problems do not crowd a backlog or a paused queue out of the overview', () => {
+  const failing = [...'abcdef'].map((name) => ({ name, waiting: 0, paused: null }));
+  const paused = { name: 'paused', waiting: 0, paused: { reason: 'outage' } as Queue['paused'] };
+  const problems = failing.map(({ name }, index) => problemOf(name, 'unretried-failures', index + 1));
+
+  const shown = notableQueues([{ name: 'behind', waiting: 7_700, paused: null }, ...failing, paused], problems);
+
+  assert.deepEqual(
+    shown.map(({ name }) => name),
+    ['behind', 'paused', ...'fedcb'],
   );
 });

@@ -26,6 +26,7 @@ const LOADERS: CommandLoaders = {
   pause: pauses,
   resume: pauses,
   unquarantine: switches,
+  acknowledge: async () => (await import('./acknowledge.ts')).addAcknowledge,
   run: async () => (await import('./run.ts')).addRunCommand,
   'run-many': async () => (await import('./run-many.ts')).addRunMany,
   stop: async () => (await import('../run/stop.ts')).addJobStop,
@@ -43,6 +44,7 @@ const LOADERS: CommandLoaders = {
 
 const START = 'carillon job run NAME runs a job now';
 const STOP = 'carillon job stop NAME cancels its runs';
+const SILENCE = 'carillon job acknowledge NAME silences its current problems';
 const OUTPUT = 'carillon job logs NAME shows the output of its latest run';
 const ROLLBACK =
   "carillon job versions NAME lists a job's versions, and carillon job restore-version NAME VERSION restores one";
@@ -51,6 +53,9 @@ const CHANGE = 'carillon job get NAME --json | carillon job put - --schedule @da
 /** Suggestions for commonly guessed subcommands. They are not run, because a wrong guess could do harm. */
 const SUGGESTIONS: Readonly<Record<string, string>> = {
   kill: STOP,
+  ack: SILENCE,
+  silence: SILENCE,
+  take: SILENCE,
   cancel: STOP,
   output: OUTPUT,
   update: CHANGE,

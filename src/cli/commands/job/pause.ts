@@ -1,7 +1,7 @@
 /** `carillon job pause`, `resume`, `enable`, `disable`, `toggle` and `unquarantine`. */
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
+import { type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
 import { fetchList, fetchPages, isNoBacklog } from '../../../client/pagination.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
 import { metadataQuery } from '../common/name-values.ts';
@@ -11,8 +11,10 @@ import {
   cellText,
   type Document,
   definedFields,
+  forEachItem,
   requestAction,
   type Session,
+  sessionAction,
 } from '../common/session.ts';
 
 interface PauseFlags extends ClientFlags {
@@ -20,12 +22,13 @@ interface PauseFlags extends ClientFlags {
   readonly all?: boolean;
   readonly reason?: string;
   readonly until?: string;
+  readonly hold?: boolean;
 }
 
 const HELP = {
   job: {
     pause:
-      'pause jobs: scheduled runs are skipped, queued runs and retries wait; manual runs start, except with on_pause: hold',
+      'pause jobs: scheduled runs are skipped, queued runs and retries wait; manual runs start, except with --hold',
     resume: 'resume paused jobs; to run the times skipped during the pause: carillon job backfill --missing --paused',
     zone: 'job time zone; cluster time zone with --label or --all',
     name: 'report',
@@ -49,6 +52,7 @@ export function addPauseCommands(group: Command): void {
     .description(help.pause)
     .option('--reason <text>', `reason to show with each paused ${noun}`)
     .option('--until <time>', `when to resume: 2h, 2026-12-24T18:00:00Z, 06:00 or "Monday 06:00" (${help.zone})`)
+    .option('--hold', 'also hold new manual and enqueued runs, by setting on_pause: hold (the default of queues)')
     .addHelpText(
       'after',
       `\nExamples:\n  carillon ${noun} pause ${help.name}\n  carillon ${noun} pause ${help.example}`,
@@ -62,41 +66,69 @@ export function addPauseCommands(group: Command): void {
         .argument('[name...]', 'job names')
         .option('--label <name=value>', 'all jobs with this label, including those created later')
         .option('--all', 'all jobs');
-    requestAction<PauseFlags>(
-      command,
-      ({ reason, until, label, all }, name) => {
-        // --label may be combined with --all, and narrows it.
-        if ([name, label ?? all].filter((one) => one !== undefined).length !== 1)
-          throw new CodedError('invalid', 'specify either job names, or --label or --all');
-        return {
-          operation: command === pause ? 'pause' : 'resume',
-          ...(name === undefined ? {} : { name }),
-          query: definedFields({
-            reason,
-            until,
-            ...(label === undefined && all === true ? { all: 'true' } : metadataQuery(label)),
-          }),
-        };
-      },
-      async (reply, session, name) => {
-        const { where, ask } = session;
-        const { label } = command.opts<PauseFlags>();
-        if (name === undefined) {
-          const pauses = parseItems(reply);
-          const isAny = pauses.length > 0;
-          const left = sharedText(pauses) + (isAny && command === pause ? '' : await stillPausedText(session, isAny));
-          const open = command === pause ? await activeRunsText(session, undefined, label) : '';
-          return left + open + (await unmatchedLabelText(ask, label));
-        }
-        const job = parseReply(reply);
-        const text = jobText(`${noun} ${name}`, job);
-        if (command === pause && noun === 'queue' && job['on_pause'] !== 'hold')
-          session.warn(`newly enqueued runs still start, because job ${name} does not have on_pause: hold`);
-        if (command === pause) return `${text}\n${await activeRunsText(session, name, undefined)}`;
-        return `${text}${resumeAdvice(job['paused'], where)}\n`;
-      },
-    );
+    const operation = command === pause ? 'pause' : 'resume';
+    sessionAction<PauseFlags>(command, async (session, { reason, until, label, all, hold = false }, ...names) => {
+      // --label may be combined with --all, and narrows it.
+      const isShared = (label ?? all) !== undefined;
+      if (isShared === names.length > 0)
+        throw new CodedError('invalid', 'specify either job names, or --label or --all');
+      if (isShared && hold) throw new CodedError('invalid', '--hold requires job names');
+      const query = definedFields({
+        reason,
+        until,
+        ...(label === undefined && all === true ? { all: 'true' } : metadataQuery(label)),
+      });
+      return forEachItem(session, isShared ? [undefined] : names, async (name) => {
+        const call = { operation, query, ...(name !== undefined && { name }) } as const;
+        // The pause comes first, so that a mistyped name or time changes no job.
+        const paused = await session.ask(call);
+        const reply = hold && name !== undefined ? await holdRuns(session, name, paused) : paused;
+        if (session.isJson) session.print(`${reply.text}\n`);
+        else if (name === undefined) session.print(await sharedOutcome(session, operation, parseItems(reply), label));
+        else session.print(await jobOutcome(session, operation, { noun, name }, parseReply(reply)));
+      });
+    });
   }
+}
+
+/** Returns the job as it is afterwards. */
+async function holdRuns(session: Session, name: string, job: ClientReply): Promise<ClientReply> {
+  if (parseReply(job)['on_pause'] === 'hold') return job;
+  await session.ask({ operation: 'queue-put', name, body: JSON.stringify({ name, on_pause: 'hold' }) });
+  session.note(`job ${name} now has on_pause: hold, which also applies to later pauses`);
+  return session.ask({ operation: 'get', name, query: { consistent: 'true' } });
+}
+
+async function jobOutcome(
+  session: Session,
+  operation: 'pause' | 'resume',
+  { noun, name }: Readonly<Record<'noun' | 'name', string>>,
+  job: Document,
+): Promise<string> {
+  const text = jobText(`${noun} ${name}`, job);
+  if (operation === 'resume') return `${text}${resumeAdvice(job['paused'], session.where)}\n`;
+  const isOnDemand = job['executor'] === 'worker' || (job['schedule'] === '@manually' && parentsIn(job).length === 0);
+  if ((noun === 'queue' || isOnDemand) && job['on_pause'] !== 'hold') {
+    session.warn(`newly enqueued runs still start, because job ${name} does not have on_pause: hold`);
+    session.note('to hold them, repeat the command with --hold');
+  }
+  return `${text}\n${await activeRunsText(session, name, undefined)}`;
+}
+
+async function sharedOutcome(
+  session: Session,
+  operation: 'pause' | 'resume',
+  pauses: readonly Document[],
+  label: string | undefined,
+): Promise<string> {
+  const [isPause, isAny] = [operation === 'pause', pauses.length > 0];
+  const left = sharedText(pauses) + (isAny && isPause ? '' : await stillPausedText(session, isAny));
+  const open = isPause ? await activeRunsText(session, undefined, label) : '';
+  if (isPause)
+    session.note(
+      'jobs without on_pause: hold still start new manual and enqueued runs; to hold those: carillon job pause NAME --hold',
+    );
+  return left + open + (await unmatchedLabelText(session.ask, label));
 }
 
 /** Warns if no job has the label, which may be a typo. */

@@ -14,6 +14,7 @@ const LOADERS: CommandLoaders = {
   failures: async () => (await import('./failures.ts')).addQueueFailures,
   retry: async () => (await import('./failures.ts')).addQueueFailures,
   discard: async () => (await import('./failures.ts')).addQueueFailures,
+  acknowledge: async () => (await import('../job/acknowledge.ts')).addAcknowledge,
   purge: async () => (await import('./purge.ts')).addPurge,
   enqueue: async () => (await import('./enqueue.ts')).addQueueEnqueue,
   schedule: async () => (await import('./schedule.ts')).addQueueSchedule,
@@ -29,5 +30,6 @@ const LOADERS: CommandLoaders = {
 const SUGGESTIONS: Readonly<Record<string, string>> = {
   add: 'carillon queue enqueue NAME --payload TEXT enqueues a run',
   'run-now': 'carillon run now --job NAME --retrying runs its retrying runs now',
+  silence: 'carillon queue acknowledge NAME silences its current problems',
   get: 'carillon queue show NAME shows a queue',
 };

@@ -1,11 +1,16 @@
 import type { Attention, AttentionItem } from '../../../api/attention/schemas.ts';
 import { shorten } from '../../../api/json.ts';
+import { byImpact } from '../../../jobs/attention.ts';
 import { duration, table } from '../common/output.ts';
 import { cellText } from '../common/session.ts';
 
 /** The table of failures already says as much about these. */
 const OF_FINISHED_RUNS: ReadonlySet<AttentionItem['kind']> = new Set(['failed-run', 'missed', 'quarantined']);
 const CAUSE_MAX = 100;
+
+export function mostPressing(attention: Attention, limit: number): Attention {
+  return { ...attention, items: attention.items.toSorted(byImpact).slice(0, limit) };
+}
 
 /** Returns '' if there is nothing to add to the table of failures, whose jobs are `listed`. */
 export function attentionText({ items, total }: Attention, listed: ReadonlySet<unknown>, nowMs: number): string {

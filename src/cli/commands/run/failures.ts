@@ -7,7 +7,7 @@ import { askIfSupported } from '../common/ask-if-supported.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, pastTime, relativeTime, staleCaveat, table } from '../common/output.ts';
 import { type ClientFlags, cellText, collect, type Document, sessionAction, wholeNumber } from '../common/session.ts';
-import { attentionText } from './attention-text.ts';
+import { attentionText, mostPressing } from './attention-text.ts';
 
 interface FailuresFlags extends ClientFlags {
   readonly since: string;
@@ -17,12 +17,14 @@ interface FailuresFlags extends ClientFlags {
 
 /** Maximum length of the LAST LINE column. `--json` shows a longer excerpt. */
 const LINE_MAX = 100;
+/** The API orders problems by kind, so the largest may be its last. */
+const RANKED_MAX = '1000';
 
 export function addRunFailures(run: Command): void {
   const failures = run
     .command('failures')
     .description(
-      'list jobs with failed or missed runs, those still failing first; then what else needs attention now, such as failing attempts, backlogs and failed workflows',
+      'list jobs with failed or missed runs, the largest current problems first; then what else needs attention now, such as failing attempts, backlogs and failed workflows',
     )
     .option('--since <time>', 'start of the period: 24h, 18:00 (cluster time zone) or RFC 3339', '24h')
     .option('--label <name=value>', 'filter by label (repeatable)', collect)
@@ -34,21 +36,33 @@ export function addRunFailures(run: Command): void {
   sessionAction<FailuresFlags>(failures, async (session, { since, label, limit }) => {
     const query = { ...metadataQuery(label), limit: String(wholeNumber('--limit', limit)) };
     const reply = await session.ask({ operation: 'failures', query: { since: pastTime('--since', since), ...query } });
-    const attention = await askIfSupported<Attention>(session, { operation: 'attention', query });
+    const attention = await askIfSupported<Attention>(session, {
+      operation: 'attention',
+      query: session.isJson ? query : { ...query, limit: RANKED_MAX },
+    });
     session.print(
-      session.isJson ? `${JSON.stringify({ ...parseReply(reply), attention })}\n` : failuresText(reply, attention),
+      session.isJson
+        ? `${JSON.stringify({ ...parseReply(reply), attention })}\n`
+        : failuresText(reply, attention && mostPressing(attention, Number(query.limit))),
     );
     return 0;
   });
 }
 
 function failuresText(reply: ClientReply, attention: Attention | undefined): string {
-  const items = parseReply(reply)['items'] as readonly Document[];
+  const items = ranked(parseReply(reply)['items'] as readonly Document[], attention);
   const [nowMs, caveat] = [Date.now(), staleCaveat(reply)];
   const problems = attention === undefined ? '' : attentionText(attention, new Set(items.map(({ job }) => job)), nowMs);
   if (items.length > 0) return `${failuresTable(items, nowMs)}${problems && `\n${problems}`}${caveat}`;
   const nothing = caveat === '' ? 'nothing failed and no time was missed' : 'no failures are known to this server';
   return `${problems || `${nothing}\n`}${caveat}`;
+}
+
+/** Jobs with a current problem come first, in the order of their problems. */
+function ranked(items: readonly Document[], attention: Attention | undefined): readonly Document[] {
+  const jobs: readonly unknown[] = attention?.items.flatMap(({ job, step }) => [job, step]) ?? [];
+  const rankOf = ({ job }: Document): number => (jobs.includes(job) ? jobs.indexOf(job) : jobs.length);
+  return items.toSorted((left, right) => rankOf(left) - rankOf(right));
 }
 
 function failuresTable(items: readonly Document[], nowMs: number): string {
@@ -71,7 +85,8 @@ function failuresTable(items: readonly Document[], nowMs: number): string {
 /** Says whether the job still fails, and who has acknowledged the failure. */
 function failsText({ is_lasting: isLasting, disabled, taken }: Document, nowMs: number): string {
   if (isLasting !== true) return disabled === true ? 'disabled' : 'no more';
-  const { by = 'somebody', until } = (taken ?? {}) as Partial<Taken>;
+  const { by = 'somebody', until, is_indefinite: isIndefinite } = (taken ?? {}) as Partial<Taken>;
+  if (isIndefinite) return `still; ${by} is on it`;
   return until === undefined ? 'still' : `still; ${by} is on it for ${duration(Date.parse(until) - nowMs)} more`;
 }
 

@@ -6,6 +6,7 @@ import { type Job, type ShortJob, shortJob } from '../../../jobs/job.ts';
 import { hasPauseEnded, type Pause } from '../../../jobs/pause.ts';
 import { writeRate } from '../../../jobs/placement/rate-limit.ts';
 import { hasPayload } from '../../../jobs/run.ts';
+import { acknowledgedKinds } from '../core/acknowledgements.ts';
 import { jobNamed, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { AuditedFields, AuditRow } from '../model/audit-rows.ts';
@@ -178,7 +179,9 @@ function auditedFieldsOf(state: State, command: ClientCommand): AuditedFields | 
       return pauseOf(state, command.of);
     case 'take-job': {
       const row = jobNamed(state, command.name);
-      return { untilMs: row === undefined ? null : (statusRow(state, row.uid).taken?.untilMs ?? null) };
+      const status = row && statusRow(state, row.uid);
+      const problems = status && acknowledgedKinds({ ...status, taken: null }).join(', ');
+      return { untilMs: status?.taken?.untilMs ?? null, ...(problems && { problems }) };
     }
     case 'unquarantine-job': {
       const row = jobNamed(state, command.name);

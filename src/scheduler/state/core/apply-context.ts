@@ -54,6 +54,7 @@ export interface ApplyContext {
 }
 
 export interface AttemptTally {
+  ended: number;
   failed: number;
   readonly wait: Mutable<Latency>;
   readonly duration: Mutable<Latency>;

@@ -15,7 +15,7 @@ import type { RunRow } from '../model/run-row.ts';
 const DETAILED_GROUPS_MAX = 80;
 /** With this many groups, new errors share one more. */
 export const GROUPS_MAX = 100;
-const OTHER_ERRORS = 'other errors';
+export const OTHER_ERRORS = 'other errors';
 const ID_LENGTH = 8;
 
 export function causeOfFailure(source: Pick<RowSource, 'get'>, run: RunRow, readsTraces = true): FailureCause {

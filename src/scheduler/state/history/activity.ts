@@ -22,17 +22,29 @@ import {
   recordsActivity,
   startOfInterval,
 } from '../model/activity-rows.ts';
+import type { Command } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
 import type { Run } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 
 /** Call at the end of an entry, with the status rows that it has changed, as they were before. */
-export function recordActivity(applying: ApplyContext, earlier: ReadonlyMap<string, StatusRow>): void {
-  const { state } = applying;
+export function recordActivity(
+  applying: ApplyContext,
+  earlier: ReadonlyMap<string, StatusRow>,
+  command: Command,
+): void {
+  const { state, work } = applying;
   for (const [uid, before] of earlier) {
     const job = jobRow(state, uid)?.job;
-    const activity = job !== undefined && recordsActivity(job) ? activityOfEntry(applying, uid, before) : undefined;
-    if (activity !== undefined) addActivity(state, uid, activity);
+    if (job === undefined || !recordsActivity(job)) continue;
+    // The leader refills slots before it logs the results that freed them, which would double the peak.
+    const from = state.get(keys.activity(uid))?.unlogged ?? 0;
+    const to =
+      command.type === 'finish'
+        ? Math.max(0, from - (work.attempts?.get(uid)?.ended ?? 0))
+        : (command.unlogged?.[uid] ?? 0);
+    const activity = activityOfEntry(applying, uid, before, { from, to });
+    if (activity !== undefined) addActivity(state, uid, activity, to);
   }
 }
 
@@ -48,6 +60,7 @@ export function tallyAttempt(
   { outcome, startedAtMs, finishedAtMs }: Finish,
 ): void {
   const tally = tallyOf(applying, uid);
+  tally.ended += 1;
   if (outcome !== 'succeeded') tally.failed += 1;
   if (startedAtMs !== null) addLatency(tally.duration, finishedAtMs - startedAtMs);
 }
@@ -66,7 +79,7 @@ function tallyOf({ work }: ApplyContext, uid: string): AttemptTally {
   work.attempts ??= new Map();
   let tally = work.attempts.get(uid);
   if (tally === undefined) {
-    tally = { failed: 0, wait: [0, 0, 0], duration: [0, 0, 0] };
+    tally = { ended: 0, failed: 0, wait: [0, 0, 0], duration: [0, 0, 0] };
     work.attempts.set(uid, tally);
   }
   return tally;
@@ -84,19 +97,21 @@ function activityOfEntry(
   { state, loggedMs, work }: ApplyContext,
   uid: string,
   before: StatusRow,
+  unlogged: { readonly from: number; readonly to: number },
 ): Activity | undefined {
   const after = findStatus(state, uid) ?? before;
   // The job's changes were rolled back.
   if (after === before) return undefined;
-  const [from, to, tally] = [depthOf(before), depthOf(after), work.attempts?.get(uid)];
+  const [from, to, tally] = [depthOf(before, unlogged.from), depthOf(after, unlogged.to), work.attempts?.get(uid)];
   const finished = after.finishedNext - before.finishedNext;
-  if (tally === undefined && finished === 0 && from.every((count, at) => count === to[at])) return undefined;
+  const isSameDepth = unlogged.from === unlogged.to && from.every((count, at) => count === to[at]);
+  if (tally === undefined && finished === 0 && isSameDepth) return undefined;
   const growth = after.openRuns + after.delayedRuns - before.openRuns - before.delayedRuns;
   const flow: Flow = [finished + growth, finished, tally?.failed ?? 0];
   return [loggedMs, from, peakOf(from, to), flow, tally?.wait ?? NO_LATENCY, tally?.duration ?? NO_LATENCY];
 }
 
-function addActivity(state: State, uid: string, activity: Activity): void {
+function addActivity(state: State, uid: string, activity: Activity, unlogged: number): void {
   const row = state.get(keys.activity(uid));
   const open = [...(row?.open ?? [])];
   let added = activity;
@@ -108,7 +123,12 @@ function addActivity(state: State, uid: string, activity: Activity): void {
     storeClosed(state, uid, resolution, current);
     added = current;
   }
-  state.put(keys.activity(uid), { type: 'activity', sinceMs: row?.sinceMs ?? activity[0], open });
+  state.put(keys.activity(uid), {
+    type: 'activity',
+    sinceMs: row?.sinceMs ?? activity[0],
+    open,
+    ...(unlogged > 0 && { unlogged }),
+  });
 }
 
 /** Overwrites what the slot held in an earlier round of the ring. */

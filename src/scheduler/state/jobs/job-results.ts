@@ -1,7 +1,6 @@
-/** Operators' changes to a job's results: importing them from another scheduler, resetting and acknowledging them. */
+/** Operators' changes to a job's results: importing them from another scheduler, and resetting them. */
 
 import { noSuch } from '../../../base/errors.ts';
-import { isSameJson } from '../../../base/json/same-json.ts';
 import {
   type Applied,
   type ApplyContext,
@@ -74,22 +73,5 @@ export function forgetRuns(applying: ApplyContext, name: string): Applied {
   setRetentionTimer(applying, row.uid, null);
   purge(applying, row.uid);
   scheduleRemoval(state, row);
-  return appliedToJob(state, row);
-}
-
-/** Shows other operators that someone is working on a job's problem. A null `untilMs` clears the acknowledgement. */
-export function acknowledgeJob(
-  { state, loggedMs, signature }: ApplyContext,
-  { name, untilMs }: { readonly name: string; readonly untilMs: number | null },
-): Applied {
-  const row = jobNamed(state, name);
-  if (row === undefined) return refused('not-found', noSuch('job', name));
-  const { taken } = statusRow(state, row.uid);
-  const own = taken !== null && taken.untilMs > loggedMs ? taken : null;
-  if (untilMs !== null && own !== null && !isSameJson(own.by, signature.by))
-    return refused('conflict', `somebody else is on job '${name}' already: ask them, or release the job first`);
-  patchStatus(state, row.uid, {
-    taken: untilMs === null ? null : { sinceMs: own?.sinceMs ?? loggedMs, untilMs, ...signature },
-  });
   return appliedToJob(state, row);
 }

@@ -23,6 +23,8 @@ export interface ActivityRow {
   readonly type: 'activity';
   readonly sinceMs: number;
   readonly open: readonly Activity[];
+  /** Runs that have ended, but whose results are not logged yet. From feature level 13. */
+  readonly unlogged?: number;
 }
 
 /** `activity/<uid>/<step in ms>/<slot>`: closed intervals, oldest first. The slots of a resolution form a ring. */
@@ -64,9 +66,9 @@ export function recordsActivity(job: Job): boolean {
   return job.schedule === '@manually' && triggersOf(job).parents.length === 0;
 }
 
-export function depthOf(status: StatusRow): Depth {
+export function depthOf(status: StatusRow, unlogged = 0): Depth {
   const { waiting, delayed, retrying, running } = runCounts(status);
-  return [waiting, delayed, retrying, running];
+  return [waiting, delayed, retrying, running - Math.min(unlogged, running)];
 }
 
 export function mergeActivity([firstMs, before, peak, flow, wait, duration]: Activity, later: Activity): Activity {

@@ -140,6 +140,8 @@ interface Stamp {
   readonly nowMs: number;
   /** The clock jumps up to `nowMs` that the leader has not yet seen applied. From feature level 13. */
   readonly jumps?: readonly ClockJump[];
+  /** By queue uid: the results that have freed their slots, but follow this entry in the log. From feature level 13. */
+  readonly unlogged?: Readonly<Record<string, number>>;
 }
 
 export type ClientCommand = RequestedChange & Stamp & { readonly request: RequestKey };

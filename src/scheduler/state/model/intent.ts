@@ -24,7 +24,7 @@ import type { Promoted, PromoteRuns } from './promotion.ts';
 import type { RecordChange } from './record-rows.ts';
 import type { QueueSchedule, SchedulesChanged } from './schedule-rows.ts';
 import type { ClusterSettings } from './settings.ts';
-import type { ResultSummary } from './status-row.ts';
+import type { Occurrence, ResultSummary } from './status-row.ts';
 import type { NoteStream, SettleRanges } from './stream-intents.ts';
 import type { ExecutionView, JobView, RunView } from './views.ts';
 
@@ -81,7 +81,14 @@ export type DirectIntent =
   | { readonly type: 'stop-run'; readonly run: string }
   | ({ readonly type: 'set-pause' } & PauseChange)
   /** Acknowledges a job's problem until `untilMs`; null clears the acknowledgement. */
-  | { readonly type: 'take-job'; readonly name: string; readonly untilMs: number | null }
+  | {
+      readonly type: 'take-job';
+      readonly name: string;
+      readonly untilMs: number | null;
+      /** From feature level 13: the job's current problems, and the only one that is meant. */
+      readonly problems?: readonly Occurrence[];
+      readonly kind?: Occurrence['kind'];
+    }
   | { readonly type: 'unquarantine-job'; readonly name: string }
   /** Null units delete the limit. */
   | ({ readonly type: 'set-limit' } & LimitChange)

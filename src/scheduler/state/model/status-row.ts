@@ -1,5 +1,6 @@
 /** A job's mutable state, kept apart from its definition. */
 
+import type { AttentionKind } from '../../../jobs/attention.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
 import type { JobStatus } from '../../../jobs/job.ts';
 import type { Pause } from '../../../jobs/pause.ts';
@@ -76,7 +77,7 @@ export interface StatusRow extends ResultSummary {
   readonly told: NotificationState | null;
   /** The time of the job's row in `check/…`. */
   readonly checkMs: number | null;
-  /** The acknowledgement of the job's current problem. */
+  /** The acknowledgement of the job as a whole, which its next success ends. */
   readonly taken: Acknowledgement | null;
   /** Parent runs that have not yet triggered a run, at most one per parent. */
   readonly arrived: readonly ParentRunEnd[];
@@ -102,6 +103,8 @@ export interface StatusRow extends ResultSummary {
   readonly lastFailure: LastFailure | null;
   /** From feature level 13. */
   readonly streamLedger: StreamLedger | null;
+  /** Acknowledgements of one problem each, at most one per kind. */
+  readonly takenProblems: readonly Acknowledgement[] | null;
 }
 
 /** The results of a job so far. */
@@ -156,10 +159,19 @@ export interface Quarantine {
   readonly commands: readonly string[];
 }
 
-/** An operator's acknowledgement. It ends with the job's next success, or at `untilMs`. */
+/** An operator's acknowledgement (`acknowledgements.ts`). */
 export interface Acknowledgement extends Attributed {
   readonly sinceMs: number;
+  /** `NEVER_MS` if only the end of its problem ends it. */
   readonly untilMs: number;
+  /** Absent if made below feature level 13: it then covers every problem. */
+  readonly problems?: readonly Occurrence[];
+}
+
+/** One occurrence of a problem. */
+export interface Occurrence {
+  readonly kind: AttentionKind;
+  readonly sinceMs: number;
 }
 
 /**
@@ -224,6 +236,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   evictedFailedPayloads: 0,
   evictedOtherPayloads: 0,
   streamLedger: null,
+  takenProblems: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

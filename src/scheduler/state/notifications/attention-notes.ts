@@ -1,5 +1,6 @@
 /** Records the problems that the leader has found, so that each is notified once, whichever leader reports it. */
 
+import { endAcknowledgement } from '../core/acknowledgements.ts';
 import { type Applied, type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { containUnlessSuspended } from '../core/quarantine.ts';
 import { hasFeature } from '../model/feature-level.ts';
@@ -18,6 +19,7 @@ function applyNote(applying: ApplyContext, { uid, kind, text, run: id }: Attenti
   const { state } = applying;
   const row = jobRow(state, uid);
   if (row === undefined) return;
+  if (text === null) endAcknowledgement(state, uid, kind);
   const { attention = [] } = notificationStateOf(state, uid);
   if (attention.includes(kind) === (text !== null)) return;
   if (text === null) return patchNotificationState(state, uid, { attention: attention.filter((one) => one !== kind) });

@@ -59,9 +59,10 @@ export const REPAIR_STEPS: Steps = {
   },
   discard: {
     operations: ['queue-discard'],
-    run: onFailed((team, { job, run }) =>
-      team.write(`POST /v1/queues/${job}/failures/discard?run=${run}`, [{ effect: 'discard', job, run }]),
-    ),
+    run: onFailed(async (team, { job, run }) => {
+      await team.write(`POST /v1/jobs/${job}/take?kind=unretried-failures`, []);
+      return team.write(`POST /v1/queues/${job}/failures/discard?run=${run}`, [{ effect: 'discard', job, run }]);
+    }),
   },
   'cancel-by-selector': { operations: ['runs-cancel'], run: onDelayed(bySelector('cancel', 'cancel')) },
   'now-by-selector': { operations: ['runs-now'], run: onDelayed(bySelector('now', 'promote')) },

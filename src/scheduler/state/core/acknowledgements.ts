@@ -1,0 +1,112 @@
+/**
+ * Acknowledgements of a job's problems. Each covers one occurrence of a problem, so that a recurrence is reported:
+ *
+ * - Most problems keep their start time while they last, so a later start time is a recurrence.
+ * - A backlog or a list of failures dates from its oldest run, which changes. The entry that empties it ends it.
+ * - The leader reports problems that have ended without a change to any row (`attention-notes.ts`).
+ */
+
+import { noSuch } from '../../../base/errors.ts';
+import { isSameJson } from '../../../base/json/same-json.ts';
+import type { AttentionKind } from '../../../jobs/attention.ts';
+import { hasFeature } from '../model/feature-level.ts';
+import type { Intent } from '../model/intent.ts';
+import { runCounts } from '../model/run-counts.ts';
+import type { Acknowledgement, Occurrence, StatusRow } from '../model/status-row.ts';
+import {
+  type Applied,
+  type ApplyContext,
+  appliedToJob,
+  findStatus,
+  jobNamed,
+  patchStatus,
+  refused,
+  statusRow,
+} from './apply-context.ts';
+import type { State } from './state.ts';
+
+export type Acknowledgements = Pick<StatusRow, 'taken' | 'takenProblems'>;
+
+/** The kinds whose start time moves while they last. */
+const SIZES: Readonly<Partial<Record<AttentionKind, (status: StatusRow) => number>>> = {
+  'unattended-backlog': (status) => runCounts(status).waiting,
+  'growing-backlog': (status) => runCounts(status).waiting,
+  'unretried-failures': ({ failedRuns }) => failedRuns,
+};
+
+export function acknowledgeJob(
+  { state, loggedMs, signature }: ApplyContext,
+  command: Extract<Intent, { readonly type: 'take-job' }>,
+): Applied {
+  const { name, untilMs } = command;
+  const { kind, problems }: Partial<typeof command> = hasFeature(state, 'problem-acknowledgements') ? command : {};
+  const row = jobNamed(state, name);
+  if (row === undefined) return refused('not-found', noSuch('job', name));
+  const status = statusRow(state, row.uid);
+  if (untilMs === null) {
+    patchStatus(state, row.uid, released(status, kind));
+    return appliedToJob(state, row);
+  }
+  const problem = problems?.find((one) => one.kind === kind);
+  if (kind !== undefined && problem === undefined) {
+    const kinds = problems?.map((one) => one.kind).join(', ') || 'none';
+    return refused('conflict', `job '${name}' has no problem of the kind ${kind}; its problems: ${kinds}`);
+  }
+  const earlier = problem === undefined ? status.taken : acknowledgementOf(status, problem, loggedMs);
+  const own = earlier && earlier.untilMs > loggedMs ? earlier : undefined;
+  if (own !== undefined && !isSameJson(own.by, signature.by))
+    return refused('conflict', `somebody else is on job '${name}' already: ask them, or release the job first`);
+  const taken = { sinceMs: own?.sinceMs ?? loggedMs, untilMs, ...signature };
+  const change =
+    problem === undefined
+      ? { taken: { ...taken, ...(problems && { problems }) } }
+      : { takenProblems: [...(without(status, problem.kind).takenProblems ?? []), { ...taken, problems: [problem] }] };
+  // A problem may have ended since the caller saw it.
+  endEmptiedProblems(state, [[row.uid, patchStatus(state, row.uid, change)]]);
+  return appliedToJob(state, row);
+}
+
+export function acknowledgementOf(
+  all: Acknowledgements,
+  { kind, sinceMs }: Occurrence,
+  nowMs: number,
+): Acknowledgement | undefined {
+  const isSame = (one: Occurrence): boolean => one.kind === kind && (kind in SIZES || sinceMs <= one.sinceMs);
+  return listOf(all).find(({ untilMs, problems }) => untilMs > nowMs && (problems?.some(isSame) ?? true));
+}
+
+export function acknowledgedKinds(all: Acknowledgements): readonly AttentionKind[] {
+  if (all.taken === null && all.takenProblems === null) return [];
+  return listOf(all).flatMap(({ problems = [] }) => problems.map(({ kind }) => kind));
+}
+
+/** Call at the end of an entry, with the status rows that it has changed, as they were before. */
+export function endEmptiedProblems(state: State, changed: Iterable<readonly [string, StatusRow]>): void {
+  for (const [uid, before] of changed)
+    for (const kind of acknowledgedKinds(before))
+      if (SIZES[kind]?.(findStatus(state, uid) ?? before) === 0) endAcknowledgement(state, uid, kind);
+}
+
+export function endAcknowledgement(state: State, uid: string, kind: AttentionKind): void {
+  const status = findStatus(state, uid);
+  if (status !== undefined && acknowledgedKinds(status).includes(kind)) patchStatus(state, uid, without(status, kind));
+}
+
+function listOf({ taken, takenProblems }: Acknowledgements): readonly Acknowledgement[] {
+  return (takenProblems ?? []).concat(taken ?? []);
+}
+
+function without({ taken, takenProblems }: Acknowledgements, kind: AttentionKind): Acknowledgements {
+  const isOther = (one: Occurrence): boolean => one.kind !== kind;
+  const others = takenProblems?.filter(({ problems }) => problems?.every(isOther));
+  return {
+    taken: taken?.problems === undefined ? taken : { ...taken, problems: taken.problems.filter(isOther) },
+    takenProblems: others?.length ? others : null,
+  };
+}
+
+function released(all: Acknowledgements, kind: AttentionKind | undefined): Acknowledgements {
+  if (kind === undefined) return { taken: null, takenProblems: null };
+  const { taken, takenProblems } = without(all, kind);
+  return { taken: taken?.problems?.length ? taken : null, takenProblems };
+}
