@@ -34,6 +34,7 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'runs-retry': RUNS,
   'runs-now': RUNS,
   'runs-discard': RUNS,
+  take: ['kind'],
   'ranges-run': ['range'],
   'ranges-dismiss': ['range'],
   'carillon job ranges': ['--run', '--dismiss'],

@@ -68,7 +68,7 @@ function BulkDialog({ request, onClose }: Readonly<{ request: BulkRequest; onClo
   const write = useMutation({
     mutationFn: async () => {
       let totals = NO_TOTALS;
-      for await (totals of bulkSteps(request, 'write')) {
+      for await (totals of bulkSteps({ ...request, selectors: preview.previewed }, 'write')) {
         setWritten(totals);
         if (isStopped.current) break;
       }

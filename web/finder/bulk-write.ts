@@ -14,20 +14,34 @@ export interface BulkWrite {
   readonly isOneByOne?: boolean;
 }
 
-export type Totals = Step & { readonly isComplete: boolean };
+export type Totals = Step & {
+  readonly isComplete: boolean;
+  /** After a preview: the selectors that matched, without the runs that are created or finish later. */
+  readonly previewed: readonly Selector[];
+};
 
-export const NO_TOTALS: Totals = { matched: 0, changed: 0, scanned: 0, skipped: {}, sample: [], isComplete: false };
+export const NO_TOTALS: Totals = {
+  matched: 0,
+  changed: 0,
+  scanned: 0,
+  skipped: {},
+  sample: [],
+  isComplete: false,
+  previewed: [],
+};
 export const SAMPLE_MAX = 5;
 
 /** Yields the totals so far after each step. */
 export async function* bulkSteps({ verb, selectors, isOneByOne }: BulkWrite, mode: Mode): AsyncGenerator<Totals> {
   let totals = NO_TOTALS;
+  const previewed = new Map<Selector, Selector>();
   for (const selector of selectors)
     for await (const step of (isOneByOne ? oneByOne : serverSteps)(verb, selector, mode)) {
       totals = add(totals, step);
+      if (step.matched > 0) previewed.set(selector, { ...selector, ...(step.until && { until: step.until }) });
       yield totals;
     }
-  yield { ...totals, isComplete: true };
+  yield { ...totals, isComplete: true, previewed: [...previewed.values()] };
 }
 
 async function* serverSteps(verb: Verb, selector: Selector, mode: Mode): AsyncGenerator<Step> {

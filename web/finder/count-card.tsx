@@ -8,7 +8,7 @@ import { count } from '../format/text.ts';
 import { formatTime, useDebounced, useZone } from '../format/time.ts';
 import { figure } from '../queues/queue-text.ts';
 import { ScanProgress } from './scan-progress.tsx';
-import { FIELDS, filterOf, finderPath, narrowed, type Selector } from './selector.ts';
+import { FIELDS, filterOf, finderPath, narrowed, replacesFilter, type Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
 
 const CHOICES: Readonly<Record<string, string>> = { ...FIELDS, phase: 'Phase', hour: 'Hour' };
@@ -82,7 +82,9 @@ function Groups({ selector, by, title }: Readonly<{ selector: Selector; by: stri
             {rows.map(({ value, description, count: runs, failed_attempts: failed }) => (
               <tr key={JSON.stringify(value)}>
                 <td>
-                  {value ? (
+                  {value && replacesFilter(selector, filterOf(by, value)) ? (
+                    value
+                  ) : value ? (
                     <Link href={finderPath({ ...narrowed(selector, filterOf(by, value)), by })}>
                       {by === 'group'
                         ? (description ?? value)

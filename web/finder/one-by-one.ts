@@ -26,7 +26,14 @@ export async function* oneByOne(verb: Verb, selector: Selector, mode: Mode): Asy
         409,
         `More than ${RUNS_MAX} runs need the role operator and a fully upgraded cluster. Add a filter.`,
       );
-    yield { ...NOTHING, matched: sample.length, scanned: body.scanned, sample };
+    const newestMs = Math.max(0, ...runs.map((run) => Date.parse(run.finished_at ?? run.created_at)));
+    yield {
+      ...NOTHING,
+      matched: sample.length,
+      scanned: body.scanned,
+      sample,
+      until: new Date(newestMs).toISOString(),
+    };
     cursor = body.next;
   } while (cursor !== null);
   if (mode === 'preview') return;
@@ -48,15 +55,17 @@ function dueMs(run: ListedRun): number {
 function appliesTo(verb: Verb, run: ListedRun, { phase }: Selector): boolean {
   if (verb === 'cancel') return run.finished_at === null;
   if (verb === 'now') return run.phase === 'delayed' || run.phase === 'retrying';
-  const isWanted = isProblem(run.state) || (verb === 'retry' && run.state === 'cancelled' && phase !== undefined);
+  const isWanted =
+    isProblem(run.state) || (verb === 'retry' && run.state === 'cancelled' && /cancelled/i.test(phase ?? ''));
   return isWanted && (run.retried_as ?? run.discarded) === undefined;
 }
 
 /** Resolves to the reason if the run was not changed. */
-async function change(verb: Verb, { id, job }: ListedRun): Promise<string | undefined> {
+async function change(verb: Verb, { id, job, state }: ListedRun): Promise<string | undefined> {
   try {
-    if (verb === 'cancel' || verb === 'now') {
-      await fetchJson(`/v1/runs/${encodeSegment(id)}/${verb === 'now' ? 'now' : 'stop?wait=false'}`, {
+    // A cancelled run is not a kept failure, so it is retried by its own route.
+    if (verb === 'cancel' || verb === 'now' || state === 'cancelled') {
+      await fetchJson(`/v1/runs/${encodeSegment(id)}/${verb === 'cancel' ? 'stop?wait=false' : verb}`, {
         method: 'POST',
       });
       return undefined;

@@ -5,9 +5,10 @@ import { query } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { Choice } from '../components/choice.tsx';
 import { TimeFilter } from '../components/time-filter.tsx';
+import { showToast } from '../components/toast.ts';
 import { useUrlState } from '../components/url-state.ts';
 import { isInstant, useDebounced, useZone } from '../format/time.ts';
-import { FAILED, FIELDS, filterOf, type Selector, titleOf } from './selector.ts';
+import { FAILED, FIELDS, filterOf, replacesFilter, type Selector, titleOf } from './selector.ts';
 
 const PHASES = [
   ['', 'All'],
@@ -48,7 +49,7 @@ export function SelectorForm({ selector }: { readonly selector: Selector }): Rea
       <div className="filters">
         <Choice label="Phase" values={PHASES} value={read('phase')} onChange={(value) => write('phase', value)} />
       </div>
-      <AddFilter>
+      <AddFilter selector={selector}>
         {chips.map(([field, value]) => (
           <button
             key={field}
@@ -70,7 +71,7 @@ function hasControl(field: string, value: string): boolean {
   return field === 'text' || ((field === 'since' || field === 'until') && isInstant(value));
 }
 
-function AddFilter({ children }: { readonly children: ReactNode }): ReactNode {
+function AddFilter({ selector, children }: { readonly selector: Selector; readonly children: ReactNode }): ReactNode {
   const [, write] = useUrlState();
   const [field, setField] = useState('job');
   const [value, setValue] = useState('');
@@ -85,6 +86,10 @@ function AddFilter({ children }: { readonly children: ReactNode }): ReactNode {
     const filter = isPair
       ? filterOf(`${field}:${name}`, paired)
       : { [field]: field === 'job' ? text.toLowerCase() : text };
+    if (replacesFilter(selector, filter)) {
+      showToast(`Only one filter by ${titleOf(field).toLowerCase()} is possible. Remove the current one first.`);
+      return;
+    }
     for (const entry of Object.entries(filter)) write(...entry);
     setValue('');
   };

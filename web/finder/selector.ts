@@ -39,6 +39,22 @@ export function selectorOf(params: URLSearchParams): Selector {
   );
 }
 
+/** Describes a URL field that `selectorOf` drops, so that it selects more runs than intended. */
+export function ignoredFilter(params: URLSearchParams): string | undefined {
+  for (const [field, value] of params) {
+    if (field === 'by') continue;
+    if (!Object.hasOwn(TITLES, field) && !LABEL.test(field)) return `The filter "${field}" is unknown.`;
+    if (value.trim() === '') return `The filter "${field}" is empty.`;
+    if (params.getAll(field).length > 1) return `The filter "${field}" is repeated.`;
+  }
+  return undefined;
+}
+
+/** Whether the filter would replace another one. A run can have several headers and nodes, but a selector cannot. */
+export function replacesFilter(selector: Selector, filter: Selector): boolean {
+  return ['header', 'node'].some((field) => field in selector && field in filter && selector[field] !== filter[field]);
+}
+
 export function titleOf(field: string): string {
   return TITLES[field] ?? field.replace(LABEL, 'Label $1');
 }

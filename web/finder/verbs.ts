@@ -46,4 +46,7 @@ export function verbsFor(phases: string | undefined): readonly Verb[] {
 }
 
 export type Mode = 'preview' | 'write';
-export type Step = Pick<ChangedRuns, 'matched' | 'changed' | 'scanned' | 'skipped' | 'skipped_because' | 'sample'>;
+export type Step = Pick<
+  ChangedRuns,
+  'matched' | 'changed' | 'scanned' | 'skipped' | 'skipped_because' | 'sample' | 'until'
+>;

@@ -1,7 +1,7 @@
 /** Reads a job's kept failures by filter. Only the listed page reads run rows. */
 import { pause } from '../../base/system-clock.ts';
 import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
-import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
+import { isInPeriod, matchesEitherKey } from '../../jobs/runs/run-matching.ts';
 import { causeOfFailure, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
 import type { ErrorGroup, FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -82,8 +82,8 @@ export function matchesFailure(
   row: Omit<FoundFailure, 'number' | 'run'>,
   { group, sinceMs, untilMs, key, run }: KeptFailureFilter,
 ): boolean {
-  const hasKey = key === undefined || row.concurrencyKey === key || unescapeKey(row.key ?? '') === key;
-  const isInTime = row.atMs >= (sinceMs ?? 0) && row.atMs <= (untilMs ?? row.atMs);
+  const hasKey = matchesEitherKey(key, row.key, row.concurrencyKey);
+  const isInTime = isInPeriod(row.atMs, { sinceMs, untilMs });
   const isRun = run === undefined || run === id;
   return hasKey && isInTime && isRun && (group === undefined || row.group === group);
 }

@@ -10,7 +10,6 @@ import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock } from '../request.ts';
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
-import type { RunFilter } from '../runs/list-runs.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeInstantOrNull } from '../view-json.ts';
@@ -39,7 +38,7 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
     const left = () => runs.filter(({ id }) => !outcomes.has(id));
     try {
       const view = (await backend.jobs.get(name))?.job;
-      if (view !== undefined) dropped.push(...droppedFailures(view, filter, context.clock.now()));
+      if (view !== undefined) dropped.push(...droppedFailures(view, filter.sinceMs, context.clock.now()));
       for (const run of runs) {
         const missing = view && missingParentsError(run, view);
         if (missing !== undefined) outcomes.set(run.id, refusal(missing));
@@ -60,7 +59,7 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
 }
 
 /** Reports failures that a count limit has dropped in the requested period, or else in the job's retention period. */
-function droppedFailures({ job, dropped }: JobView, { sinceMs }: RunFilter, nowMs: number): readonly JsonOut[] {
+export function droppedFailures({ job, dropped }: JobView, sinceMs: number | null, nowMs: number): readonly JsonOut[] {
   if (dropped === undefined || dropped.untilMs < (sinceMs ?? nowMs - retentionPolicy(job).failuresForMs)) return [];
   return [{ job: job.name, count: dropped.count, until: writeInstantOrNull(dropped.untilMs) }];
 }

@@ -7,7 +7,7 @@ import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isFinished, type RunState } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
-import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
+import { matchesKey } from '../../jobs/runs/run-matching.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
 import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -219,7 +219,7 @@ async function withNextTry(reader: DiskReader, { item, isIdle }: ReadRun): Promi
 }
 
 function matches({ item: { run, nodes } }: ReadRun, { states, node, key }: RunFilter): boolean {
-  const hasKey = key === undefined || (run.key !== undefined && unescapeKey(run.key) === key);
+  const hasKey = matchesKey(key, run.key);
   return (states === null || states.includes(run.state)) && (node === null || nodes.includes(node)) && hasKey;
 }
 

@@ -213,19 +213,21 @@ const REPEATED_RUN = object(
   'RepeatedRun',
 );
 
+export const DROPPED_FAILURES = optional(
+  listOf(
+    object({
+      job: text('the name of the job'),
+      count: integer('how many it has dropped in total'),
+      until: time('when the newest of them failed'),
+    }),
+    'jobs whose `keep_failures` or `keep_runs` has dropped failed runs of the period before they were retried',
+  ),
+);
+
 export const REPEATED_RUNS = object({
   items: listOf(REPEATED_RUN),
   next: orNull(text('the `cursor` for the next page; null on the last page')),
-  dropped: optional(
-    listOf(
-      object({
-        job: text('the name of the job'),
-        count: integer('how many it has dropped in total'),
-        until: time('when the newest of them failed'),
-      }),
-      'jobs whose `keep_failures` or `keep_runs` has dropped failed runs of the period before they were retried',
-    ),
-  ),
+  dropped: DROPPED_FAILURES,
 });
 export type RepeatedRuns = ValueOf<typeof REPEATED_RUNS>;
 

@@ -3,8 +3,8 @@
 import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { parseWaitId, partsOfTimer, TIME_LENGTH, timerEntry } from '../../scheduler/state/model/run-index.ts';
-import { findRun } from '../../scheduler/state/model/run-lookup.ts';
-import type { RunRow } from '../../scheduler/state/model/run-row.ts';
+import { attemptOf, backoffsOf, findRun } from '../../scheduler/state/model/run-lookup.ts';
+import type { RunRow, Wait } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
@@ -25,10 +25,20 @@ export function* timerPages(reader: DiskReader, uid: string, first: string): Ite
 
 /** Omits a run with an attempt after `startMs`, which has a new timer and would be visited twice. */
 export function runOfTimer(reader: DiskReader, entry: string, startMs: number): RunRow | undefined {
-  const { run: id } = parseWaitId(partsOfTimer(entry)[0]);
+  const { run: id, ordinal } = parseWaitId(partsOfTimer(entry)[0]);
   const row = parseRunId(id) && findRun(reader, id);
+  if (row?.tally !== undefined && ordinal !== null) return atFirstBackoff(reader, row, ordinal, startMs);
   if (row?.phase !== 'delayed' && row?.phase !== 'retrying') return undefined;
   return entry.startsWith(dueTimeOf(row)) && (row.attempt?.assignedMs ?? 0) <= startMs ? row : undefined;
+}
+
+/** A run with a timer for each target is visited once, as if it were retrying with the first target's backoff. */
+function atFirstBackoff(reader: DiskReader, row: RunRow, ordinal: number, startMs: number): RunRow | undefined {
+  const isOld = (wait: Wait): boolean =>
+    (attemptOf(reader, row, wait.ordinal ?? 0, wait.attempt - 1)?.assignedMs ?? 0) <= startMs;
+  for (const wait of backoffsOf(reader, row, startMs))
+    if (isOld(wait)) return wait.ordinal === ordinal ? ({ ...row, phase: 'retrying', wait } as RunRow) : undefined;
+  return undefined;
 }
 
 export function duePosition(row: RunRow): string {

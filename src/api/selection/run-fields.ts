@@ -3,6 +3,7 @@
 import { partsOfRun } from '../../jobs/ids.ts';
 import { isProblem } from '../../jobs/run.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
+import { isInPeriod, matchesKey } from '../../jobs/runs/run-matching.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
 import type { FailureRow } from '../../scheduler/state/model/failure-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -21,15 +22,14 @@ export interface Visibility {
 
 /** Tests all fields but the job, its labels and the text. Those that read further rows come last. */
 export function matchesRun(source: RowLookup, row: RunRow, selector: RunSelector, visible: Visibility): boolean {
-  const { phases, sinceMs, untilMs, key, concurrencyKey, scheduleKey, batch, header, node, group } = selector;
+  const { phases, key, concurrencyKey, scheduleKey, batch, header, node, group } = selector;
   return (
     (phases === undefined || phases.includes(row.phase)) &&
-    (sinceMs === undefined || timeOf(row) >= sinceMs) &&
-    (untilMs === undefined || timeOf(row) <= untilMs) &&
+    isInPeriod(timeOf(row), selector) &&
     (concurrencyKey === undefined || row.line === concurrencyKey) &&
     (scheduleKey === undefined || row.schedule === scheduleKey) &&
     (batch === undefined || row.batch === batch) &&
-    (key === undefined || keyOf(row) === key) &&
+    matchesKey(key, row.key) &&
     (header === undefined || headerOf(row, header[0], visible) === header[1]) &&
     (node === undefined || attemptsOf(source, row).some(({ nodeName }) => nodeName === node)) &&
     (group === undefined || errorGroupIdOf(source, row) === group)

@@ -28,6 +28,7 @@ test("one tenant's runs are previewed without a write, then cancelled and audite
   assert.equal(await get('/v1/queues/mail', 'waiting'), 120);
   assert.equal(await get('/v1/audit?job=mail&operation=runs-cancel', 'items.0.changes.0.after'), 'header=tenant=a');
   assert.equal((await act('retry?job=mail')).matched, 0);
+  assert.equal((await act('retry?phase=finished')).matched, 0);
   assert.equal((await act('retry?phase=cancelled')).changed, 120);
   assert.ok(cluster.replica.check());
 });
@@ -104,4 +105,55 @@ test('neither a mistyped request nor the preview of a purge cancels a run', asyn
 
   assert.deepEqual([at(json, 'runs'), at(json, 'sample.9.phase')], [12, 'delayed']);
   assert.equal(await get('/v1/queues/mail', 'delayed'), 12);
+});
+
+test('cancelling a flood in several steps starts none of its waiting runs', async () => {
+  const { cluster, act, enqueue, settle, get } = await setupActions();
+  let starts = 0;
+  cluster.fateOf = () => {
+    starts += 1;
+    return { runMs: 600_000, outcome: 'failed', outputBytes: 0 };
+  };
+  // Large payloads make the steps short.
+  for (let part = 0; part < 6; part += 1)
+    await enqueue(...makeRuns(8, () => ({ concurrency_key: 'k', payload: 'x'.repeat(60_000) })));
+
+  const { next } = await act('cancel?job=mail&timeout=1ms');
+  await settle();
+  await act(`cancel?job=mail&cursor=${next}`);
+  await settle();
+
+  assert.deepEqual([starts, await get('/v1/queues/mail', 'waiting')], [1, 0]);
+});
+
+test("a write with its preview's `until` spares an older run that fails after the preview", async () => {
+  const { act, enqueue, settle, get } = await setupActions();
+  await enqueue({ payload: 1 }, { payload: 2, delay: '15s' });
+  const { until } = await act('discard?job=mail&preview=true');
+  await settle();
+
+  const { changed } = await act(`discard?job=mail&until=${until}`);
+
+  assert.deepEqual([changed, await get('/v1/queues/mail', 'failed')], [1, 1]);
+});
+
+test('run now counts a run on several nodes once, and ends the backoffs of all its targets', async () => {
+  const { cluster, act, post, settle, started } = await setupActions();
+  await post('/v1/jobs', {
+    name: 'all',
+    schedule: '@manually',
+    command: 'x',
+    targets: 2,
+    retries: 1,
+    retry: { delay: '1h' },
+  });
+  await post('/v1/jobs/all/run?wait=false');
+  await settle();
+
+  const preview = await act('now?job=all&phase=retrying&preview=true');
+  const { matched, changed } = await act('now?job=all&phase=retrying');
+  await settle();
+
+  assert.deepEqual([preview.matched, matched, changed, started().length], [1, 1, 1, 4]);
+  assert.ok(cluster.replica.check());
 });

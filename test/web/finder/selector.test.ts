@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { filterOf, narrowed, selectorOf, upgradedFields } from '../../../web/finder/selector.ts';
+import {
+  filterOf,
+  ignoredFilter,
+  narrowed,
+  replacesFilter,
+  selectorOf,
+  upgradedFields,
+} from '../../../web/finder/selector.ts';
 
 test('a row of a count narrows the selector, and never widens its period', () => {
   const hour = filterOf('hour', '1970-01-01T02:00:00+01:00');
@@ -24,4 +31,13 @@ test('links of earlier releases keep their state and period', () => {
     since: '5',
   });
   assert.equal(upgradedFields(new URLSearchParams('phase=failed&group=3f')), undefined);
+});
+
+test('a misspelt, empty, repeated or replaced filter is noticed', () => {
+  const ignored = (query: string) => ignoredFilter(new URLSearchParams(`job=a&by=node&${query}`));
+
+  assert.match(['concurency_key=x', 'key=', 'job=b'].map(ignored).join(), /unknown.*empty.*repeated/);
+  assert.equal(ignored('metadata[team]=shop'), undefined);
+  assert.ok(replacesFilter({ header: 'tenant=acme' }, filterOf('header:region', 'eu')));
+  assert.ok(!replacesFilter({ header: 'tenant=acme' }, filterOf('node', 'n1')));
 });

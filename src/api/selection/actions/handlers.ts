@@ -5,9 +5,11 @@
 
 import { CodedError } from '../../../base/errors.ts';
 import type { RunPhase } from '../../../jobs/run.ts';
+import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { appliesTo, type BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
 import type { ListedRun } from '../../../scheduler/state/model/views.ts';
 import { shareOfEntry } from '../../../scheduler/state/runs/settle-failures.ts';
+import { droppedFailures } from '../../failures/replay-runs.ts';
 import { afterWrite, readAfterWrite } from '../../partial-write.ts';
 import { readFields } from '../../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../../request.ts';
@@ -33,7 +35,6 @@ const ENTRIES_PER_SCAN = 5;
 
 const DEFAULT_PHASES: Readonly<Record<BulkAction, readonly RunPhase[]>> = {
   cancel: ACTIVE_PHASES,
-  // Retrying a tenant's failures must not bring back the flood that was just cancelled.
   retry: ['failed', 'partially-failed', 'missed'],
   now: ['delayed', 'retrying'],
   discard: FINISHED_PHASES,
@@ -45,18 +46,26 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
   const { all, preview } = readFields(ACTION_PARAMS, request.query);
   if (all !== 'true' && selectsAll(given.selector))
     throw new CodedError('invalid', 'select runs with a filter such as job, phase or header, or set all to true');
-  const { phases = DEFAULT_PHASES[action] } = given.selector;
+  // Retrying a tenant's finished runs must not bring back the flood that was just cancelled.
+  const sparesCancelled = action === 'retry' && !/cancelled/i.test(String(request.query['phase']));
+  const phases = (given.selector.phases ?? DEFAULT_PHASES[action]).filter(
+    (phase) => !(sparesCancelled && phase === 'cancelled'),
+  );
   const selection = { ...given, selector: { ...given.selector, phases } };
   const sample: ListedRun[] = [];
+  const { job, sinceMs = null, untilMs = given.nowMs } = given.selector;
+  const jobs = new Set(job === undefined ? [] : [job]);
   const scan: Scan = (step, visit) =>
     scanRuns(context, {
       ...step,
-      isOldestFirst: true,
+      // Cancelling the oldest runs first would pass their slots and keys to the next selected ones.
+      isOldestFirst: action !== 'cancel',
       isByDueTime: action === 'now',
       visit(match) {
         const { reader, row } = match;
         if (!appliesTo(action, row, action === 'discard' && keptFailureOf(reader, row) !== undefined)) return true;
         if (sample.length < SAMPLE_MAX) sample.push(listedMatch(match, context.clock.now()));
+        jobs.add(match.job.name);
         return visit(match);
       },
     });
@@ -64,7 +73,8 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     let matched = 0;
     const progress = await scan(selection, () => ++matched > 0);
     const own = { matched, changed: 0, skipped: {}, sample: await writeListedRuns(context, request, sample) };
-    return { status: 200, headers: {}, body: { ...own, ...writeProgress(progress) } };
+    const until = writeInstant(Math.min(untilMs, given.nowMs));
+    return { status: 200, headers: {}, body: { ...own, until, ...writeProgress(progress) } };
   }
   const writer = new BulkWriter(context, request, { action, phases });
   const progress = await scanAndWrite(context, selection, scan, writer).catch((error: unknown) => {
@@ -72,7 +82,19 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
   });
   const { matched, changed, skipped, skippedBecause } = writer;
   const shown = await readAfterWrite(writeListedRuns(context, request, sample.slice(0, matched)));
-  const own = { matched, changed, skipped, skipped_because: skippedBecause, sample: shown };
+  const views =
+    action === 'retry'
+      ? await readAfterWrite(Promise.all([...jobs].map((name) => context.backend.jobs.get(name))))
+      : [];
+  const dropped = views.flatMap((found) => (found ? droppedFailures(found.job, sinceMs, given.nowMs) : []));
+  const own = {
+    matched,
+    changed,
+    skipped,
+    skipped_because: skippedBecause,
+    sample: shown,
+    ...(dropped.length > 0 && { dropped }),
+  };
   return { status: 200, headers: {}, body: { ...own, ...writeProgress(progress) } };
 }
 

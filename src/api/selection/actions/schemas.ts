@@ -1,5 +1,5 @@
-import { integer, listOf, mapOf, object, optional, text, type ValueOf } from '../../../base/json/shape.ts';
-import { LISTED_RUN } from '../../runs/schemas.ts';
+import { integer, listOf, mapOf, object, optional, text, time, type ValueOf } from '../../../base/json/shape.ts';
+import { DROPPED_FAILURES, LISTED_RUN } from '../../runs/schemas.ts';
 import { STEP_FIELDS } from '../schemas.ts';
 
 export const CHANGED_RUNS = object(
@@ -12,6 +12,8 @@ export const CHANGED_RUNS = object(
     ),
     skipped_because: optional(text('the message of the first refusal')),
     sample: listOf(LISTED_RUN, 'up to 10 of the matched runs, as they were before the change'),
+    until: optional(time('only in a preview: send it with the write, to spare runs that are created or finish later')),
+    dropped: DROPPED_FAILURES,
     ...STEP_FIELDS,
   },
   'ChangedRuns',

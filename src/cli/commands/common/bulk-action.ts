@@ -1,8 +1,9 @@
 /** Previews or applies a bulk action on the runs of a selector, and prints its totals. */
 import type { Command } from 'commander';
-import type { ListedRun } from '../../../api/runs/schemas.ts';
+import type { ListedRun, RepeatedRuns } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
+import { parseReply, type SendRequest } from '../../../client/client.ts';
 import { type BulkResult, changeRuns, SAMPLE_MAX } from '../../../client/scans.ts';
 import { relativeTime, table } from './output.ts';
 import { withProgress } from './scan-progress.ts';
@@ -39,14 +40,20 @@ export function hasBulkFlags(flags: BulkFlags): boolean {
   return flags.all === true || flags.dryRun === true || Object.keys(selectorQuery(flags)).length > 0;
 }
 
-/** Returns the exit code: 1 if a run was refused. */
+/** Returns the exit code: 1 if a run was refused, or if a retry is incomplete because of retention. */
 export async function bulkAction(session: Session, action: Action, flags: BulkFlags): Promise<number> {
   const query = { ...selectorQuery(flags), ...(flags.all && { all: 'true' }) };
-  if (flags.dryRun) return printPreview(session, action, await previewOf(session, action, query));
+  const noteKey = (result: BulkResult): BulkResult => {
+    if (result.matched === 0 && flags.key !== undefined)
+      session.note('here, --key matches only deduplication keys: try --concurrency-key');
+    return result;
+  };
+  if (flags.dryRun) return printPreview(session, action, noteKey(await previewOf(session, action, query)));
+  const dropped = new DroppedFailures();
   const doneText = (count: number): string => `${pluralize(count, 'run')} ${PARTICIPLES[action]}`;
   let changed = 0;
   const total = await withProgress(session, (ask) =>
-    changeRuns(ask, { operation: `runs-${action}`, query }, (part) => {
+    changeRuns(dropped.watch(ask), { operation: `runs-${action}`, query }, (part) => {
       changed = part.changed;
     }),
   ).catch((error: unknown) => {
@@ -58,7 +65,31 @@ export async function bulkAction(session: Session, action: Action, flags: BulkFl
   for (const [reason, count] of Object.entries(total.skipped))
     session.warn(`${pluralize(count, 'run')} skipped: ${reason}`);
   if (total.skipped_because !== undefined) session.warn(`for example, ${total.skipped_because}`);
+  noteKey(total);
+  if (dropped.warn(session)) return 1;
   return Object.keys(total.skipped).every((reason) => OVERTAKEN.includes(reason)) ? 0 : 1;
+}
+
+/** Collects the failures that retention has dropped from the responses to a retry. */
+export class DroppedFailures {
+  readonly #byJob = new Map<string, NonNullable<RepeatedRuns['dropped']>[number]>();
+
+  watch(ask: SendRequest): SendRequest {
+    return async (call) => {
+      const reply = await ask(call);
+      for (const one of (parseReply(reply) as unknown as RepeatedRuns).dropped ?? []) this.#byJob.set(one.job, one);
+      return reply;
+    };
+  }
+
+  /** Returns whether there are any. */
+  warn(session: Session): boolean {
+    for (const { job, count, until } of this.#byJob.values()) {
+      const lost = `job ${job} has dropped ${pluralize(count, 'failed run')}, the last from ${until}`;
+      session.warn(`${lost}, which cannot be retried; see its keep_failures and keep_runs`);
+    }
+    return this.#byJob.size > 0;
+  }
 }
 
 export function previewOf(session: Session, action: Action, query: Query): Promise<BulkResult> {

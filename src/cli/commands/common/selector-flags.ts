@@ -1,5 +1,5 @@
 /** The flags of the run selector, for `run list`, `search`, `count`, `cancel`, `retry`, `now` and `discard`. */
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { isProblem, RUN_STATE_NAMES } from '../../../jobs/run.ts';
 import { metadataQuery } from './name-values.ts';
@@ -47,10 +47,26 @@ export interface SelectorFlags
   readonly header?: readonly string[];
 }
 
+/** By command, the released flags besides `--job`. Scripts may rely on their last value taking precedence. */
+const OVERRIDABLE: Readonly<Record<string, readonly Filter[]>> = {
+  list: ['since', 'node', 'key'],
+  search: ['since', 'until'],
+  retry: ['since', 'node'],
+  cancel: ['key'],
+  now: ['group', 'key'],
+};
+
 export function addSelectorFlags(command: Command, except?: Filter): Command {
+  const overridable: readonly string[] = ['job', ...(OVERRIDABLE[command.name()] ?? [])];
   for (const [name, [flag, description]] of Object.entries(FLAGS)) {
+    if (name === except) continue;
     if (name === 'label' || name === 'header') command.option(flag, description, collect);
-    else if (name !== except) command.option(flag, description);
+    else if (overridable.includes(name)) command.option(flag, description);
+    else
+      command.option(flag, description, (value: string, earlier: string | undefined) => {
+        if (earlier !== undefined && earlier !== value) throw new InvalidArgumentError('It can be given only once.');
+        return value;
+      });
   }
   return command;
 }

@@ -43,17 +43,29 @@ export function addRunList(run: Command): void {
     const { ask, isJson, print } = session;
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
     // Only `run-list` has the newest runs of all jobs first, but it knows fewer filters.
-    const { items, next, text } = hasFilterBeyond(flags, 'since', 'job', 'node', 'key', 'label')
+    const isScan = hasFilterBeyond(flags, 'since', 'job', 'node', 'key', 'label');
+    const { items, next, text } = isScan
       ? await withProgress(session, (ask) =>
           fetchPages({ ask }, { operation: 'run-find', query: selectorQuery(flags) }, limit),
         )
       : await fetchPages(session, { operation: 'run-list', query: stateQuery(flags) }, limit);
     print(isJson ? `${text}\n` : runTable(items as readonly ListedRun[], Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
+    if (!isJson && !isScan && flags.since !== undefined) await noteDelayedRuns(session, flags);
     const hint = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
     if (next !== null) noteMore(session, `there may be more: ${hint}`, flags.limit);
     return 0;
   });
+}
+
+/** `run-list` omits delayed runs by default, but a bulk action with the same flags selects them. */
+async function noteDelayedRuns(session: Session, flags: SelectorFlags): Promise<void> {
+  const query = stateQuery(flags);
+  if ((query['state'] ?? flags.key ?? flags.node) !== undefined) return;
+  const call = { operation: 'run-list', query: { ...query, state: 'delayed' } } as const;
+  const delayed = await fetchPages(session, call, 1).catch(() => undefined);
+  if (delayed?.items.length)
+    session.note('delayed runs are omitted: add --phase active to list the runs that carillon run cancel would select');
 }
 
 async function unknownNodeText(ask: Session['ask'], node: string): Promise<string> {

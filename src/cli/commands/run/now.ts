@@ -39,7 +39,9 @@ export function addRunNow(run: Command): void {
     const { job } = flags;
     const query = filterQuery(flags);
     const hasFilter = Object.keys(query).length > 0;
-    const isGeneral = flags.all === true || hasFilterBeyond(flags, 'job', 'group', 'key');
+    const isGeneral =
+      (flags.all === true && (job === undefined || flags.key === undefined)) ||
+      hasFilterBeyond(flags, 'job', 'group', 'key');
     if (ids.length === 0 && isGeneral && (hasFilter || selectsRuns(flags))) return bulkAction(session, 'now', flags);
     if (ids.length > 0 || job === undefined || !hasFilter)
       throw new CodedError(

@@ -1,11 +1,17 @@
 import type { Command } from 'commander';
 import type { Job } from '../../../api/job-schemas.ts';
-import type { ListedRun, RepeatedRuns, WholeRun } from '../../../api/runs/schemas.ts';
+import type { ListedRun, WholeRun } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply, type SendRequest } from '../../../client/client.ts';
 import { fetchPages } from '../../../client/pagination.ts';
-import { addBulkFlags, type BulkFlags, bulkAction, hasBulkFlags, printPreview } from '../common/bulk-action.ts';
+import {
+  addBulkFlags,
+  type BulkFlags,
+  bulkAction,
+  DroppedFailures,
+  hasBulkFlags,
+  printPreview,
+} from '../common/bulk-action.ts';
 import {
   addPayloadFlags,
   overridesOf,
@@ -90,28 +96,19 @@ async function previewNewest(session: Session, flags: RetryFlags, limit: number)
 
 async function retryNewest(session: Session, flags: RetryFlags, limit: number): Promise<number> {
   const query = selectorQuery(flags);
-  const dropped = new Map<string, Dropped>();
-  const ask: SendRequest = async (call) => {
-    const reply = await session.ask(call);
-    for (const one of (parseReply(reply) as unknown as RepeatedRuns).dropped ?? []) dropped.set(one.job, one);
-    return reply;
-  };
+  const dropped = new DroppedFailures();
+  const ask = dropped.watch(session.ask);
   const { items, next, text } = await fetchPages({ ask }, { operation: 'run-again', query }, limit);
   const runs = items as unknown as readonly RetriedRun[];
   if (session.isJson) session.print(`${text}\n`);
   else if (runs.length === 0) session.print('no run fits\n');
   else session.print(runs.map(outcomeText).join(''));
-  for (const { job, count, until } of dropped.values()) {
-    const lost = `job ${job} has dropped ${pluralize(count, 'failed run')}, the last from ${until}`;
-    session.warn(`${lost}, which cannot be retried; see its keep_failures and keep_runs`);
-  }
+  const hasDropped = dropped.warn(session);
   const all = `carillon queue retry ${flags.job ?? 'JOB'} --all${session.where}`;
   if (next !== null)
     noteMore(session, `there may be more: repeat the command with a higher --limit, or use ${all}`, flags.limit);
-  return dropped.size > 0 || runs.some(({ id }) => id === undefined) ? 1 : 0;
+  return hasDropped || runs.some(({ id }) => id === undefined) ? 1 : 0;
 }
-
-type Dropped = NonNullable<RepeatedRuns['dropped']>[number];
 
 interface RetriedRun {
   readonly of: string;

@@ -4,7 +4,7 @@ import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow } from './rows.ts';
-import { numberOfAttempt, type Run, type RunRow, stateOf, type Wait } from './run-row.ts';
+import { isBackoff, numberOfAttempt, type Run, type RunRow, stateOf, type Wait } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
 
 /** `id` must be a valid run ID. */
@@ -20,6 +20,14 @@ export function stateOfRun(source: RowLookup, id: string): RunState | undefined 
 export function waitOf(source: RowLookup, run: RunRow | undefined, ordinal: number | null): Wait | undefined {
   if (run?.tally !== undefined && ordinal !== null) return source.get(keys.wait(run.id, ordinal));
   return run?.wait?.ordinal === ordinal ? run.wait : undefined;
+}
+
+/** Yields the backoffs that end after `nowMs`. A run on several nodes can have one for each target. */
+export function* backoffsOf(source: RowLookup, run: RunRow, nowMs: number): Iterable<Wait> {
+  for (const ordinal of [null, ...Array(run.targets).keys()]) {
+    const wait = waitOf(source, run, ordinal);
+    if (wait !== undefined && isBackoff(wait) && wait.fromMs > nowMs) yield wait;
+  }
 }
 
 /** A target's attempts are numbered from 1, without gaps. */

@@ -5,7 +5,7 @@
 
 import { noSuch } from '../../../base/errors.ts';
 import { parseRunId } from '../../../jobs/ids.ts';
-import { unescapeKey } from '../../../jobs/runs/repeat-key.ts';
+import { matchesEitherKey } from '../../../jobs/runs/run-matching.ts';
 import { type Applied, type ApplyContext, groupOf, jobNamed, nextRunOrder, refused } from '../core/apply-context.ts';
 import { isPurged } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';
@@ -72,7 +72,7 @@ function isSelected(
   { only, group, key, sinceMs }: PromoteRuns & Pick<PromotionCursor, 'sinceMs'>,
 ): boolean {
   if (run.createdMs > sinceMs || isPurged(state, run)) return false;
-  if (key !== undefined && run.line !== key && unescapeKey(run.key ?? '') !== key) return false;
+  if (!matchesEitherKey(key, run.key, run.line)) return false;
   if (wait === undefined) return only !== 'retrying' && group === undefined;
   const attempt = attemptOf(state, run, wait.ordinal ?? 0, wait.attempt - 1);
   if (only === 'delayed' || (attempt?.assignedMs ?? 0) >= sinceMs) return false;

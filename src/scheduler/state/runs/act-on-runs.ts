@@ -6,10 +6,10 @@ import { parseRunId } from '../../../jobs/ids.ts';
 import { type Applied, type ApplyContext, jobNamed, refused, statusRow } from '../core/apply-context.ts';
 import { isPurged } from '../core/purged-runs.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
-import { type ActOnRuns, appliesTo } from '../model/bulk-action.ts';
+import { type ActOnRuns, appliesTo, type BulkAction } from '../model/bulk-action.ts';
 import type { Refusal } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';
-import { findRun } from '../model/run-lookup.ts';
+import { backoffsOf, findRun } from '../model/run-lookup.ts';
 import type { RunRow } from '../model/run-row.ts';
 import { Promoter } from '../queue/promote-runs.ts';
 import { cancelActiveRun } from './apply-ends.ts';
@@ -47,7 +47,7 @@ export function actOnRuns(applying: ApplyContext, request: ActOnRuns): Applied {
     const reason = typeof outcome === 'string' ? outcome : outcome.code;
     counts[reason] = (counts[reason] ?? 0) + 1;
     handled += 1;
-    weight += action === 'cancel' && run !== undefined ? weightOfCancellation(run) : 1;
+    weight += run === undefined ? 1 : weightOf(action, run);
     payloadBytes += JSON.stringify(run?.change ?? '').length;
   }
   scheduleRetention(applying, row);
@@ -59,7 +59,8 @@ export function actOnRuns(applying: ApplyContext, request: ActOnRuns): Applied {
 }
 
 /** Each target and each key has rows of its own. */
-function weightOfCancellation({ targets, key, line }: RunRow): number {
+function weightOf(action: BulkAction, { targets, key, line }: RunRow): number {
+  if (action !== 'cancel') return action === 'now' ? Math.max(1, targets) : 1;
   return Math.max(1, targets) + (key === undefined ? 0 : 0.5) + (line === undefined ? 0 : 1);
 }
 
@@ -69,6 +70,13 @@ function actOnRun(
   { action, phases }: ActOnRuns,
 ): Outcome {
   const { state, signature } = applying;
+  // A run with a tally keeps its phase while some of its targets are retrying.
+  const backoffs = action === 'now' && run.tally !== undefined ? [...backoffsOf(state, run, applying.loggedMs)] : [];
+  if (backoffs.length > 0) {
+    if (phases?.includes('retrying') === false || isPurged(state, run)) return 'phase-changed';
+    for (const wait of backoffs) promoter.promote(run, wait);
+    return 'changed';
+  }
   if (phases?.includes(run.phase) === false) return 'phase-changed';
   const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;
   if (!appliesTo(action, run, isKept)) return 'already-done';

@@ -118,3 +118,24 @@ test('`plan`, `apply --prune` and `queue delete` say what goes with a job', asyn
   assert.equal(out, 'queue mail is deleted\n');
   assert.match(error, contents);
 });
+
+test('no flag changes the selection unnoticed', async () => {
+  const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' });
+  await enqueue(...ofTenant('acme', 2, { delay: '1h' }));
+  const output = async (line: string) => JSON.stringify(await cli(line));
+
+  assert.match(await output('run cancel --text bolt --text acme'), /only once/);
+  assert.match(await output('run list --job mail --since 1h'), /delayed runs are omitted/);
+  assert.match(await output('run now --job mail --key acme --phase delayed'), /try --concurrency-key/);
+  assert.match(await ok('run now --job mail --key acme --all'), /^2 runs/);
+});
+
+test('`run retry --all` reports the failures that retention has dropped', async () => {
+  const { cli, enqueue } = await virtualCli({ keep_runs: 1, keep_failures: 1 });
+  await enqueue(...makeRuns(5, (payload) => ({ payload })));
+
+  const result = await cli('run retry --all');
+
+  assert.match(JSON.stringify(result), /job mail has dropped \d failed runs/);
+  assert.equal(result.code, 1);
+});
