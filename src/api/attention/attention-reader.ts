@@ -8,7 +8,11 @@
 import { pause } from '../../base/system-clock.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { hasPauseEnded, pausesOf } from '../../jobs/pause.ts';
-import { type Acknowledgements, acknowledgementOf } from '../../scheduler/state/core/acknowledgements.ts';
+import {
+  type Acknowledgements,
+  acknowledgementOf,
+  withErrorGroups,
+} from '../../scheduler/state/core/acknowledgements.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import type { Check } from '../health-checks.ts';
 import { type ExplainerContext, RunExplainer } from '../runs/run-explainer.ts';
@@ -122,8 +126,13 @@ export class AttentionReader implements AttentionReads {
         blocker: (run) => backend.runs.blocker(run),
         growth: (spanMs) => growth(job.uid, spanMs),
       });
-      for (const problem of found)
-        problems.push({ ...problem, job, taken: acknowledgementOf(examined, problem, nowMs) });
+      for (const problem of found) {
+        // Only an acknowledged problem costs another read.
+        const taken =
+          acknowledgementOf(examined, problem, nowMs) &&
+          acknowledgementOf(examined, withErrorGroups(reader, job.uid, problem), nowMs);
+        problems.push({ ...problem, job, taken });
+      }
     }
     return problems;
   }

@@ -101,3 +101,19 @@ test('an acknowledgement can be released or limited in time, and a wrong kind is
     assert.equal((await call('POST', `/v1/jobs/mail/take?kind=${kind}`)).status, 400, kind);
   assert.deepEqual(await states(), ['unretried-failures']);
 });
+
+test('a failure of another error group needs another acknowledgement, which an empty kind does not release', async () => {
+  const { ok, call, cluster, finish, states } = await setup();
+  await ok('POST', TAKE_KEPT);
+
+  cluster.fateOf = () => ({ runMs: 10, outcome: 'failed', outputBytes: 20 });
+  await finish('mail', 'failed');
+  const before = await states();
+  await ok('POST', TAKE_KEPT);
+  const { status } = await call('POST', '/v1/jobs/mail/take?release=true&kind=');
+
+  assert.deepEqual(
+    [before, status, await states()],
+    [['unretried-failures'], 400, ['acknowledged unretried-failures']],
+  );
+});

@@ -3,12 +3,15 @@
  *
  * - Most problems keep their start time while they last, so a later start time is a recurrence.
  * - A backlog or a list of failures dates from its oldest run, which changes. The entry that empties it ends it.
+ * - A kept failure of another error group is a new problem.
  * - The leader reports problems that have ended without a change to any row (`attention-notes.ts`).
  */
 
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import type { AttentionKind } from '../../../jobs/attention.ts';
+import { keys } from '../model/row-keys.ts';
+import type { RowLookup } from '../model/state-row.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Intent } from '../model/intent.ts';
 import { runCounts } from '../model/run-counts.ts';
@@ -39,7 +42,9 @@ export function acknowledgeJob(
   command: Extract<Intent, { readonly type: 'take-job' }>,
 ): Applied {
   const { name, untilMs } = command;
-  const { kind, problems }: Partial<typeof command> = hasFeature(state, 'problem-acknowledgements') ? command : {};
+  const { kind, problems: seen }: Partial<typeof command> = hasFeature(state, 'problem-acknowledgements')
+    ? command
+    : {};
   const row = jobNamed(state, name);
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const status = statusRow(state, row.uid);
@@ -47,6 +52,7 @@ export function acknowledgeJob(
     patchStatus(state, row.uid, released(status, kind));
     return appliedToJob(state, row);
   }
+  const problems = seen?.map((one) => withErrorGroups(state, row.uid, one));
   const problem = problems?.find((one) => one.kind === kind);
   if (kind !== undefined && problem === undefined) {
     const kinds = problems?.map((one) => one.kind).join(', ') || 'none';
@@ -66,12 +72,18 @@ export function acknowledgeJob(
   return appliedToJob(state, row);
 }
 
+export function withErrorGroups(source: RowLookup, uid: string, problem: Occurrence): Occurrence {
+  if (problem.kind !== 'unretried-failures') return problem;
+  return { ...problem, groups: source.get(keys.errors(uid))?.groups.map(({ id }) => id) ?? [] };
+}
+
 export function acknowledgementOf(
   all: Acknowledgements,
-  { kind, sinceMs }: Occurrence,
+  { kind, sinceMs, groups = [] }: Occurrence,
   nowMs: number,
 ): Acknowledgement | undefined {
-  const isSame = (one: Occurrence): boolean => one.kind === kind && (kind in SIZES || sinceMs <= one.sinceMs);
+  const isSame = (one: Occurrence): boolean =>
+    one.kind === kind && (kind in SIZES || sinceMs <= one.sinceMs) && groups.every((id) => one.groups?.includes(id));
   return listOf(all).find(({ untilMs, problems }) => untilMs > nowMs && (problems?.some(isSame) ?? true));
 }
 

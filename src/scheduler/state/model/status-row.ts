@@ -172,6 +172,8 @@ export interface Acknowledgement extends Attributed {
 export interface Occurrence {
   readonly kind: AttentionKind;
   readonly sinceMs: number;
+  /** For `unretried-failures`: the IDs of their error groups. */
+  readonly groups?: readonly string[];
 }
 
 /**
