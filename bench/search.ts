@@ -1,8 +1,6 @@
-/** Searches through many runs, while a job is due every second. */
+/** Searches through many runs, and counts and cancels one tenant's runs, while a job is due every second. */
 
-import type { SearchPage } from '../src/api/search/schemas.ts';
-import { joinPages } from '../src/jobs/runs/search-progress.ts';
-import { fill } from './backlog/fill.ts';
+import { BACKLOG_JOB, fill } from './backlog/fill.ts';
 import { noopJob, putJob } from './bench-jobs.ts';
 import { type Figure, type Target, target } from './figure.ts';
 import { firesOf } from './fires.ts';
@@ -17,11 +15,28 @@ const MISSED_LABEL = 'missed times of a job due every second';
 const LATE_LABEL = 'its starts more than 1 s late';
 /** Lets the function host start before the search, and the last runs finish after it. */
 const SETTLE_MS = 3_000;
+const TENANTS = 10;
+const TENANT = { job: BACKLOG_JOB, header: 'tenant=0' };
 
 export const SEARCH_TARGETS: readonly Target[] = [
   ...[FIRST_PROGRESS_LABEL, GAP_LABEL].map((label) => target(BENCHMARK, label, 'maxMs', 'at most', 1_000)),
   ...[MISSED_LABEL, LATE_LABEL].map((label) => target(BENCHMARK, label, 'count', 'at most', 0)),
 ];
+
+interface Scan {
+  readonly label: string;
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  readonly query: Readonly<Record<string, string>>;
+  readonly expected: number;
+}
+
+interface Step {
+  readonly items?: readonly unknown[];
+  readonly count?: number;
+  readonly changed?: number;
+  readonly next: string | null;
+}
 
 type Result = Omit<Figure, 'benchmark'>;
 
@@ -30,13 +45,13 @@ export async function search({ scale, progress, open }: BenchContext): Promise<F
   const [url = ''] = system.urls;
   let connection: HttpConnection | undefined;
   try {
-    await fill(url, scale.searchedRuns, progress);
+    await fill(url, scale.searchedRuns, progress, TENANTS);
     connection = new HttpConnection(url);
     await putJob(connection, noopJob(EVERY_SECOND_JOB, '* * * * * *'));
     await pause(SETTLE_MS);
     progress.step(`search: ${scale.searchedRuns} runs`);
     const fromMs = 1_000 * Math.floor(Date.now() / 1_000);
-    const results = await timeSearch(connection, scale.searchedRuns);
+    const results = await timeScans(connection, scale.searchedRuns);
     const toMs = 1_000 * Math.ceil(Date.now() / 1_000);
     await pause(SETTLE_MS);
     return [...results, ...(await measureScheduleDelay(connection, fromMs, toMs))].map((result) => ({
@@ -49,29 +64,52 @@ export async function search({ scale, progress, open }: BenchContext): Promise<F
   }
 }
 
-async function timeSearch(connection: HttpConnection, runs: number): Promise<readonly Result[]> {
-  const gapsMs: number[] = [];
-  let found: SearchPage | undefined;
-  while (found?.next !== null) {
-    const query = new URLSearchParams({ text: '"customer": 0', ...(found && { cursor: found.next }) });
-    const requestedMs = performance.now();
-    const page = await callJson(connection, { method: 'GET', path: `/v1/search?${query}`, status: 200 });
-    gapsMs.push(performance.now() - requestedMs);
-    found = joinPages(found, page as SearchPage);
-  }
-  const { items, scanned } = found;
-  if (items.length !== 1 || scanned < runs)
-    throw new Error(`expected 1 match in ${runs} runs, got ${items.length} in ${scanned}`);
-  const totalMs = gapsMs.reduce((sum, ms) => sum + ms);
-  return [
-    { label: FIRST_PROGRESS_LABEL, measures: { maxMs: gapsMs[0] as number } },
-    { label: GAP_LABEL, measures: { maxMs: Math.max(...gapsMs) }, note: `requests: ${gapsMs.length}` },
+async function timeScans(connection: HttpConnection, runs: number): Promise<readonly Result[]> {
+  const expected = Math.ceil(runs / TENANTS);
+  const count = { method: 'GET', path: '/v1/runs/count' } as const;
+  const scans: readonly Scan[] = [
+    { label: 'text search', method: 'GET', path: '/v1/search', query: { text: '"customer": 0' }, expected: 1 },
+    { label: "count a tenant's runs", ...count, query: TENANT, expected },
+    { label: "cancel a tenant's runs", method: 'POST', path: '/v1/runs/cancel', query: TENANT, expected },
     {
-      label: 'whole search',
-      measures: { maxMs: totalMs, count: scanned, perSecond: (1_000 * scanned) / totalMs },
-      note: 'waiting runs with small payloads',
+      label: 'count the remaining runs',
+      ...count,
+      query: { job: BACKLOG_JOB, phase: 'waiting' },
+      expected: runs - expected,
     },
   ];
+  const results: Result[] = [];
+  const stepsMs: number[][] = [];
+  for (const scan of scans) {
+    const timesMs = await timeSteps(connection, scan);
+    const measures = { maxMs: timesMs.reduce((sum, ms) => sum + ms), count: scan.expected };
+    results.push({ label: scan.label, measures, note: `requests: ${timesMs.length}` });
+    stepsMs.push(timesMs);
+  }
+  return [
+    { label: FIRST_PROGRESS_LABEL, measures: { maxMs: Math.max(...stepsMs.map(([firstMs = 0]) => firstMs)) } },
+    { label: GAP_LABEL, measures: { maxMs: Math.max(...stepsMs.flat()) } },
+    ...results,
+  ];
+}
+
+/** Follows a scan to its end, and returns the duration of each request. */
+async function timeSteps(
+  connection: HttpConnection,
+  { label, method, path, query, expected }: Scan,
+): Promise<number[]> {
+  const timesMs: number[] = [];
+  let found = 0;
+  let step: Step | undefined;
+  while (step?.next !== null) {
+    const parameters = new URLSearchParams({ ...query, ...(step && { cursor: step.next }) });
+    const requestedMs = performance.now();
+    step = (await callJson(connection, { method, path: `${path}?${parameters}`, status: 200 })) as Step;
+    timesMs.push(performance.now() - requestedMs);
+    found += step.changed ?? step.count ?? step.items?.length ?? 0;
+  }
+  if (found !== expected) throw new Error(`${label}: expected ${expected} runs, got ${found}`);
+  return timesMs;
 }
 
 /** A scheduled time that has not run counts as missed, whatever its outcome. */

@@ -33,16 +33,24 @@ export async function filledCluster(parent: string, size: number, progress: Prog
 }
 
 /** Enqueues runs with one request, and throws if any is rejected. */
-export async function enqueue(carillon: Connection, name: string, count: number, firstCustomer = 0): Promise<void> {
+export async function enqueue(
+  carillon: Connection,
+  name: string,
+  count: number,
+  firstCustomer = 0,
+  tenants = 0,
+): Promise<void> {
   const runs = Array.from({ length: count }, (_none, index) => ({
     payload: { customer: firstCustomer + index, template: 'order-confirmation' },
+    ...(tenants > 0 && { headers: { tenant: String((firstCustomer + index) % tenants) } }),
   }));
   const response = await carillon.call('run-many', { name, body: { runs } });
   const rejected = response.runs.find(({ problem }) => problem !== undefined);
   if (rejected !== undefined) throw new Error(`a run was rejected: ${JSON.stringify(rejected)}`);
 }
 
-export async function fill(url: string, size: number, progress: Progress): Promise<void> {
+/** With `tenants`, the runs take turns at that many values of the header `tenant`. */
+export async function fill(url: string, size: number, progress: Progress, tenants = 0): Promise<void> {
   const carillon = await connect(url, { note: () => {} });
   await carillon.put({ name: BACKLOG_JOB, schedule: '@manually', executor: 'worker', max_backlog: 10_000_000 });
   let sent = 0;
@@ -51,7 +59,7 @@ export async function fill(url: string, size: number, progress: Progress): Promi
       const first = sent;
       sent = Math.min(size, sent + RUNS_PER_REQUEST);
       if (first % 100_000 === 0) progress.step(`backlog: enqueued ${first} of ${size}`);
-      await enqueue(carillon, BACKLOG_JOB, sent - first, first);
+      await enqueue(carillon, BACKLOG_JOB, sent - first, first, tenants);
     }
   };
   await Promise.all(Array.from({ length: PRODUCERS }, produce));
