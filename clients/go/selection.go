@@ -37,6 +37,8 @@ type RunCount struct {
 	Scanned int `json:"scanned"`
 	// Groups are sorted by size, largest first.
 	Groups []RunGroup `json:"groups"`
+	// SkippedPayloads counts the large or gathered payloads that a text selector did not search.
+	SkippedPayloads int `json:"skipped_payloads"`
 }
 
 // RunGroup counts the runs that share a value.
@@ -71,6 +73,8 @@ type BulkResult struct {
 	SkippedBecause string `json:"skipped_because"`
 	// Sample has up to ten of the matched runs.
 	Sample []Run `json:"sample"`
+	// SkippedPayloads counts the large or gathered payloads that a text selector did not search.
+	SkippedPayloads int `json:"skipped_payloads"`
 }
 
 // Runs returns a handle for the matching runs, without sending a request.
@@ -106,6 +110,7 @@ func (s *Selection) Count(ctx context.Context, options CountOptions) (RunCount, 
 	err := s.scan(ctx, http.MethodGet, "count", query, func(step scanStep) bool {
 		total.Count += step.Count
 		total.Scanned += step.Scanned
+		total.SkippedPayloads += step.SkippedPayloads
 		for _, group := range step.Groups {
 			earlier := groups[group.Value]
 			group.Count += earlier.Count
@@ -157,6 +162,7 @@ func (s *Selection) change(ctx context.Context, action string, options BulkOptio
 		total.Matched += step.Matched
 		total.Changed += step.Changed
 		total.Scanned += step.Scanned
+		total.SkippedPayloads += step.SkippedPayloads
 		total.SkippedBecause = cmp.Or(total.SkippedBecause, step.SkippedBecause)
 		// OnProgress may have kept the previous map.
 		total.Skipped = maps.Clone(total.Skipped)

@@ -8,9 +8,9 @@ export type BulkOperation = `runs-${'cancel' | 'retry' | 'now' | 'discard'}`;
 
 export type BulkResult = Pick<
   ChangedRuns,
-  'matched' | 'changed' | 'skipped' | 'skipped_because' | 'sample' | 'scanned'
+  'matched' | 'changed' | 'skipped' | 'skipped_because' | 'sample' | 'scanned' | 'skipped_payloads'
 >;
-export type RunCount = Pick<CountedRuns, 'count' | 'groups' | 'scanned'>;
+export type RunCount = Pick<CountedRuns, 'count' | 'groups' | 'scanned' | 'skipped_payloads'>;
 
 export const SAMPLE_MAX = 10;
 
@@ -26,15 +26,27 @@ export async function* stepsOf<Step extends { readonly next: string | null }>(
   }
 }
 
+type Unsearched = Pick<CountedRuns, 'skipped_payloads'>;
+
+/** As in the API, the field is absent unless a `text` selector skipped a payload. */
+function sumSkippedPayloads(total: Unsearched, step: Unsearched): Unsearched {
+  const sum = (total.skipped_payloads ?? 0) + (step.skipped_payloads ?? 0);
+  return sum === 0 ? {} : { skipped_payloads: sum };
+}
+
 export async function countRuns(
   ask: SendRequest,
   call: ClientCall,
   onProgress?: (total: Omit<RunCount, 'groups'>) => void,
 ): Promise<RunCount> {
-  let total = { count: 0, scanned: 0 };
+  let total: Omit<RunCount, 'groups'> = { count: 0, scanned: 0 };
   const groups = new Map<string | null, CountGroup>();
   for await (const step of stepsOf<CountedRuns>(ask, call)) {
-    total = { count: total.count + step.count, scanned: total.scanned + step.scanned };
+    total = {
+      count: total.count + step.count,
+      scanned: total.scanned + step.scanned,
+      ...sumSkippedPayloads(total, step),
+    };
     for (const group of step.groups) {
       const earlier = groups.get(group.value);
       groups.set(group.value, {
@@ -66,6 +78,7 @@ export async function changeRuns(
       ...(because !== undefined && { skipped_because: because }),
       sample: [...total.sample, ...step.sample].slice(0, SAMPLE_MAX),
       scanned: total.scanned + step.scanned,
+      ...sumSkippedPayloads(total, step),
     };
     onProgress?.(total);
   }

@@ -184,7 +184,8 @@ function placementWarnings(
   if (nodes === null) return [];
   const wanted = Object.entries(conditions);
   const matching = nodes.filter((node) => matchesTags(node, conditions));
-  if (!matching.some((node) => hasExecutor(node, job))) {
+  const eligible = matching.filter((node) => hasExecutor(node, job));
+  if (eligible.length === 0) {
     const fate = describeWithoutNode(job, schedule);
     if (job.executor === 'worker' && wanted.length === 0) return [`${NO_WORKER_WARNING}: ${fate}`];
     const tagged = wanted.length === 0 ? 'has slots' : `matches the tags ${shown(wanted)}`;
@@ -193,10 +194,10 @@ function placementWarnings(
     return [`no live node ${requirement}: ${fate}`];
   }
   // No warning is needed with a single node, or if the job sets tags or `targets` explicitly.
-  if (nodes.length < 2 || wanted.length > 0 || job.targets !== null || defaultTargets !== 'all') return [];
-  const servers = nodes.filter(({ isServer }) => isServer).length;
+  if (eligible.length < 2 || wanted.length > 0 || job.targets !== null || defaultTargets !== 'all') return [];
+  const servers = eligible.filter(({ isServer }) => isServer).length;
   const known = servers === 0 ? '' : `, ${servers} of them servers`;
-  return [`no tags: runs on all ${nodes.length} nodes${known}; set targets to 1 for one of them`];
+  return [`no tags: runs on all ${eligible.length} nodes${known}; set targets to 1 for one of them`];
 }
 
 /** Describes what happens while no node can run the job: manual runs are rejected, and other runs wait. */

@@ -130,6 +130,14 @@ test('a job that implicitly runs on all nodes gets a warning', () => {
   assert.deepEqual(checkJob(job({ tags: null }), { ...context, defaultTargets: 1 }).warnings, []);
 });
 
+test('queue workers are not counted among the nodes of a shell job', () => {
+  const nodes = [
+    { isServer: true, tags: {} },
+    { isServer: false, tags: {}, executors: ['worker'] },
+  ];
+  assert.deepEqual(checkJob(job({ tags: null }), { ...context, nodes }).warnings, []);
+});
+
 const WAIT_TEXT = 'wait until one comes, but a scheduled run is missed at the next scheduled time';
 const NO_NODE_TEXT = `manual runs are refused; other runs ${WAIT_TEXT}`;
 

@@ -135,7 +135,7 @@ function ThisServer() {
     ['Free disk space', free === undefined ? undefined : bytesText(free)],
     ['Mean fsync time', writes === 0 ? undefined : duration((spent / writes) * 1_000)],
     ['Memory', bytesText(metricOf('process_resident_memory_bytes') ?? 0)],
-    ['Queued runs', metricOf('carillon_pending_runs')],
+    ['Runs waiting for a slot', metricOf('carillon_pending_runs')],
     ['Certificate', days === undefined ? undefined : days < 0 ? 'expired' : `${count(Math.floor(days), 'day')} left`],
   ] as const;
   return (

@@ -53,6 +53,8 @@ class RunCount:
     scanned: int = 0
     groups: Sequence[RunGroup] = ()
     """Largest first. Empty in progress reports."""
+    skipped_payloads: int = 0
+    """Large or gathered payloads that a `text` selector did not search."""
 
 
 @dataclass(frozen=True)
@@ -66,6 +68,8 @@ class BulkResult:
     sample: Sequence[Mapping[str, Any]] = ()
     skipped_because: str | None = None
     """The message of the first refusal."""
+    skipped_payloads: int = 0
+    """Large or gathered payloads that a `text` selector did not search."""
 
 
 class BulkOptions(TypedDict, total=False):
@@ -86,7 +90,11 @@ class _Count:
         self._groups: dict[str | None, RunGroup] = {}
 
     def add(self, step: Mapping[str, Any]) -> None:
-        self._total = RunCount(self._total.count + step["count"], self._total.scanned + step["scanned"])
+        self._total = RunCount(
+            self._total.count + step["count"],
+            self._total.scanned + step["scanned"],
+            skipped_payloads=self._total.skipped_payloads + step.get("skipped_payloads", 0),
+        )
         for group in step["groups"]:
             earlier = self._groups.get(group["value"]) or RunGroup(group["value"])
             self._groups[earlier.value] = RunGroup(
@@ -117,6 +125,7 @@ class _Change:
             dict(Counter(self.total.skipped) + Counter(step["skipped"])),
             [*self.total.sample, *step["sample"]][:_SAMPLE_MAX],
             self.total.skipped_because or step.get("skipped_because"),
+            self.total.skipped_payloads + step.get("skipped_payloads", 0),
         )
         if self._on_progress:
             self._on_progress(self.total)

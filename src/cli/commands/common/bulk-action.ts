@@ -7,7 +7,14 @@ import { parseReply, type SendRequest } from '../../../client/client.ts';
 import { type BulkResult, changeRuns, SAMPLE_MAX } from '../../../client/scans.ts';
 import { relativeTime, table } from './output.ts';
 import { withProgress } from './scan-progress.ts';
-import { addSelectorFlags, hasFilterBeyond, type Query, type SelectorFlags, selectorQuery } from './selector-flags.ts';
+import {
+  addSelectorFlags,
+  hasFilterBeyond,
+  noteNoMatch,
+  type Query,
+  type SelectorFlags,
+  selectorQuery,
+} from './selector-flags.ts';
 import { cellText, type Session } from './session.ts';
 
 export interface BulkFlags extends SelectorFlags {
@@ -32,6 +39,8 @@ export function addBulkFlags(command: Command): Command {
 
 /** Whether the flags say which runs of the jobs are meant. `--job` or `--label` alone may be an unfinished command. */
 export function selectsRuns(flags: BulkFlags): boolean {
+  // A preview changes nothing, so any filter is enough.
+  if (flags.dryRun && hasFilterBeyond(flags)) return true;
   return flags.all === true || hasFilterBeyond(flags, 'job', 'label');
 }
 
@@ -43,12 +52,11 @@ export function hasBulkFlags(flags: BulkFlags): boolean {
 /** Returns the exit code: 1 if a run was refused, or if a retry is incomplete because of retention. */
 export async function bulkAction(session: Session, action: Action, flags: BulkFlags): Promise<number> {
   const query = { ...selectorQuery(flags), ...(flags.all && { all: 'true' }) };
-  const noteKey = (result: BulkResult): BulkResult => {
-    if (result.matched === 0 && flags.key !== undefined)
-      session.note('here, --key matches only deduplication keys: try --concurrency-key');
+  const noteIfEmpty = (result: BulkResult): BulkResult => {
+    if (result.matched === 0) noteNoMatch(session, flags);
     return result;
   };
-  if (flags.dryRun) return printPreview(session, action, noteKey(await previewOf(session, action, query)));
+  if (flags.dryRun) return printPreview(session, action, noteIfEmpty(await previewOf(session, action, query)));
   const dropped = new DroppedFailures();
   const doneText = (count: number): string => `${pluralize(count, 'run')} ${PARTICIPLES[action]}`;
   let changed = 0;
@@ -65,7 +73,7 @@ export async function bulkAction(session: Session, action: Action, flags: BulkFl
   for (const [reason, count] of Object.entries(total.skipped))
     session.warn(`${pluralize(count, 'run')} skipped: ${reason}`);
   if (total.skipped_because !== undefined) session.warn(`for example, ${total.skipped_because}`);
-  noteKey(total);
+  noteIfEmpty(total);
   if (dropped.warn(session)) return 1;
   return Object.keys(total.skipped).every((reason) => OVERTAKEN.includes(reason)) ? 0 : 1;
 }

@@ -4,7 +4,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { isProblem, RUN_STATE_NAMES } from '../../../jobs/run.ts';
 import { metadataQuery } from './name-values.ts';
 import { pastTime } from './output.ts';
-import { type ClientFlags, collect, definedFields } from './session.ts';
+import { type ClientFlags, collect, definedFields, type Session } from './session.ts';
 
 const FLAGS = {
   job: ['--job <name>', 'filter by job or queue'],
@@ -74,6 +74,12 @@ export function addSelectorFlags(command: Command, except?: Filter): Command {
 /** Whether any filter other than these is given. The shorthands do not count. */
 export function hasFilterBeyond(flags: SelectorFlags, ...names: readonly Filter[]): boolean {
   return (Object.keys(FLAGS) as Filter[]).some((name) => flags[name] !== undefined && !names.includes(name));
+}
+
+/** Explains an empty selection, for the filters that are easily given the wrong kind of value. */
+export function noteNoMatch(session: Session, { key, node }: SelectorFlags): void {
+  if (key !== undefined) session.note('here, --key matches only deduplication keys: try --concurrency-key');
+  if (node !== undefined) session.note('carillon run count --by node shows the names that --node matches');
 }
 
 export function selectorQuery(flags: SelectorFlags): Query {

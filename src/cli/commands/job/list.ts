@@ -26,6 +26,7 @@ interface ListFlags extends ClientFlags {
   readonly status?: string;
   readonly disabled?: boolean;
   readonly enabled?: boolean;
+  readonly paused?: boolean;
   readonly label?: readonly string[];
   readonly metadata?: readonly string[];
   readonly sort?: string;
@@ -42,6 +43,7 @@ export function addListCommand(job: Command): void {
     .option('--status <status>', 'filter by status: success, failed, partially_failed, untriggered or missed')
     .option('--disabled', 'show only disabled jobs')
     .option('--enabled', 'show only enabled jobs')
+    .option('--paused', 'show only paused jobs and queues')
     .option('--label <name=value>', 'filter by label (repeatable)', collect)
     .addOption(new Option('--metadata <name=value>', 'alias for --label').argParser(collect).hideHelp())
     .option('--sort <field>', 'sort by name, schedule, success_count, error_count, last_success, last_error or next')
@@ -123,8 +125,9 @@ function statusText({ disabled, paused, zone, status, missed, parent_status: par
 function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
   const { search, status, enabled, sort, descending, label = [], metadata = [] } = flags;
   const disabled = enabled === true ? 'false' : flags.disabled === true ? 'true' : undefined;
+  const paused = flags.paused === true ? 'true' : undefined;
   const order = descending === true ? 'DESC' : undefined;
-  const query = definedFields({ q: search, status, disabled, _sort: sort, _order: order });
+  const query = definedFields({ q: search, status, disabled, paused, _sort: sort, _order: order });
   return { ...query, ...metadataQuery([...label, ...metadata]) };
 }
 

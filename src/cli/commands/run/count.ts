@@ -3,7 +3,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { countRuns, type RunCount } from '../../../client/scans.ts';
 import { table } from '../common/output.ts';
 import { withProgress } from '../common/scan-progress.ts';
-import { addSelectorFlags, type SelectorFlags, selectorQuery } from '../common/selector-flags.ts';
+import { addSelectorFlags, noteNoMatch, type SelectorFlags, selectorQuery } from '../common/selector-flags.ts';
 import { cellText, definedFields, noteMore, sessionAction, wholeNumber } from '../common/session.ts';
 
 interface CountFlags extends SelectorFlags {
@@ -40,6 +40,7 @@ export function addRunCount(run: Command): void {
         : total.groups;
     const shown = { ...total, groups: ranked.slice(0, limit) };
     session.print(session.isJson ? `${JSON.stringify(shown)}\n` : countText(shown, by));
+    if (total.count === 0) noteNoMatch(session, flags);
     if (ranked.length > limit)
       noteMore(session, `${pluralize(ranked.length - limit, 'more group')}: --limit shows them`, flags.limit);
     return 0;

@@ -11,6 +11,7 @@ import { withProgress } from '../common/scan-progress.ts';
 import {
   addSelectorFlags,
   hasFilterBeyond,
+  noteNoMatch,
   type SelectorFlags,
   selectorQuery,
   stateQuery,
@@ -31,7 +32,10 @@ export function addRunList(run: Command): void {
     .command('list')
     .description('list the runs of all jobs: active runs first, then finished ones, newest first')
     .option('--active', 'show only pending and running runs')
-    .option('--delayed', 'show only delayed runs, soonest first')
+    .option(
+      '--delayed',
+      'show delayed runs, soonest first, and runs waiting for their concurrency key, which --phase delayed omits',
+    )
     .option('--failed', 'show only runs that were missed or failed on at least one node');
   addSelectorFlags(list)
     .option('--limit <n>', `maximum number of runs (default: ${LIMIT})`)
@@ -51,6 +55,7 @@ export function addRunList(run: Command): void {
       : await fetchPages(session, { operation: 'run-list', query: stateQuery(flags) }, limit);
     print(isJson ? `${text}\n` : runTable(items as readonly ListedRun[], Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
+    if (!isJson && items.length === 0) noteNoMatch(session, flags);
     if (!isJson && !isScan && flags.since !== undefined) await noteDelayedRuns(session, flags);
     const hint = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
     if (next !== null) noteMore(session, `there may be more: ${hint}`, flags.limit);

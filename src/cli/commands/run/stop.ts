@@ -10,7 +10,7 @@ import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { addBulkFlags, type BulkFlags, bulkAction, hasBulkFlags, selectsRuns } from '../common/bulk-action.ts';
 import { readBacklog } from '../common/confirm.ts';
 import { withProgress } from '../common/scan-progress.ts';
-import { hasFilterBeyond, type Query, selectorQuery } from '../common/selector-flags.ts';
+import { hasFilterBeyond, noteNoMatch, type Query, selectorQuery } from '../common/selector-flags.ts';
 import { type ClientFlags, type Document, forEachItem, type Session, sessionAction } from '../common/session.ts';
 import { awaitPurge, purgeText, startPurge } from '../queues/purge.ts';
 import { STOP_WAIT } from './wait.ts';
@@ -40,6 +40,7 @@ export function addRunStop(run: Command): void {
     if (flags.all || flags.dryRun || hasFilterBeyond(flags, 'job', 'key')) return bulkAction(session, 'cancel', flags);
     const keyed = await activeRuns(session, selectorQuery(flags), true);
     if (keyed.length === 0) session.note(`no active run has the key ${flags.key}`);
+    if (keyed.length === 0) noteNoMatch(session, flags);
     return stopRuns(session, keyed);
   });
 }

@@ -43,6 +43,26 @@ test('`run count --by node` shows the failing worker first, with its tags', asyn
   assert.match(await ok('run count --job mail --by node --limit 1'), /\nworker-\w+ +2 +1 +version=2\.1\n6 runs/);
 });
 
+test('a job alone can be previewed, and an empty selection gets a hint', async () => {
+  const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' });
+  await enqueue(...ofTenant('acme', 2));
+
+  assert.match(await ok('run cancel --job mail --dry-run'), /2 runs would be cancelled/);
+  for (const verb of ['list', 'count', 'cancel']) {
+    assert.match((await cli(`run ${verb} --key acme`)).error, /try --concurrency-key/, verb);
+    assert.match((await cli(`run ${verb} --node w`)).error, /run count --by node/, verb);
+  }
+  assert.equal(await ok('run count --phase active'), '2\n');
+  assert.equal(await ok('run list --phase delayed'), 'no runs\n');
+});
+
+test('`job list --paused` finds a paused queue', async () => {
+  const { ok } = await virtualCli({ executor: 'worker' });
+  assert.equal(await ok('job list --paused'), 'no jobs\n');
+  await ok('queue pause mail --hold');
+  assert.match(await ok('job list --paused'), /\nmail /);
+});
+
 test('an incomplete or contradictory command changes nothing', async () => {
   const { cli, ok, enqueue } = await virtualCli({ metadata: { team: 'web' } });
   const [delayed, failed] = await enqueue({ delay: '1h' }, { payload: 'x' });
