@@ -7,7 +7,7 @@ import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
 import { jobOfSchedule, type ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
-import { isUnstarted } from '../../scheduler/state/schedules/schedule-history.ts';
+import { isUnstarted } from '../../scheduler/state/stores/schedule-history.ts';
 import { endOfPrefix } from '../../store/storage.ts';
 import type { FireHistory } from '../fires/fire-history.ts';
 import type { DiskReader } from '../state/disk-reader.ts';

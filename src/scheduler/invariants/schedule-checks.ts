@@ -4,7 +4,7 @@ import { NEVER_MS } from '../state/model/rows.ts';
 import { partsOfTimer } from '../state/model/run-index.ts';
 import type { ScheduleRow, SchedulesRow } from '../state/model/schedule-rows.ts';
 import { timerId } from '../state/model/timer-kinds.ts';
-import { dueEntry, dueTimeOf } from '../state/schedules/schedule-store.ts';
+import { dueEntry, dueTimeOf } from '../state/stores/schedule-store.ts';
 import { countCalendarUse } from './cluster-checks.ts';
 import type { Checks, Inspection } from './inspection.ts';
 

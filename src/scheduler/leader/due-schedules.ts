@@ -6,8 +6,8 @@ import type { ScheduleSteps } from '../state/model/command.ts';
 import { scheduleSummary } from '../state/model/schedule-lookup.ts';
 import { type KeyedStep, SCHEDULES_PER_ENTRY } from '../state/model/schedule-rows.ts';
 import { kindOfTimer } from '../state/model/timer-kinds.ts';
-import { BACKOFF_MS_MIN } from '../state/runs/fire-schedules.ts';
-import { schedulesDueBy } from '../state/schedules/schedule-store.ts';
+import { BACKOFF_MS_MIN } from '../state/schedules/fire-schedules.ts';
+import { schedulesDueBy } from '../state/stores/schedule-store.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
 import { type Planning, planStep, workOf } from './planning/schedule-steps.ts';
 

@@ -9,7 +9,7 @@ import type { MetaRow } from '../state/model/rows.ts';
 import type { StateRow } from '../state/model/state-row.ts';
 import { timerId } from '../state/model/timer-kinds.ts';
 import { timerOf } from '../state/queue/batches.ts';
-import { armSchedules } from '../state/schedules/schedule-store.ts';
+import { armSchedules } from '../state/stores/schedule-store.ts';
 import type { FalseFuture } from './false-future.ts';
 import { rewindRun } from './rewind-runs.ts';
 import { type Rewinding, rewindJob, rewindQueueSchedule } from './rewind-schedules.ts';

@@ -9,7 +9,7 @@ import { keys } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import { jobOfSchedule, type ScheduleFire, type ScheduleRow } from '../state/model/schedule-rows.ts';
 import { addCheck, takeChecks } from '../state/notifications/checks.ts';
-import { storeSchedule } from '../state/schedules/schedule-store.ts';
+import { storeSchedule } from '../state/stores/schedule-store.ts';
 import type { FalseFuture } from './false-future.ts';
 
 export interface Rewinding extends Writing {

@@ -42,19 +42,19 @@ const BUG_PATCHES: readonly Omit<PlantedBug, 'seedsMax'>[] = [
   },
   {
     name: 'delayed runs of a concurrency key are ordered by creation instead of due time',
-    file: 'scheduler/state/runs/apply-timers.js',
+    file: 'scheduler/state/apply-timers.js',
     find: 'linedUpMs: beginsMs',
     replace: 'linedUpMs: run.createdMs',
   },
   {
     name: 'delayed runs of a concurrency key that are due together are released in reverse',
-    file: 'scheduler/state/runs/apply-timers.js',
+    file: 'scheduler/state/apply-timers.js',
     find: 'for (const id of command.ids)',
     replace: 'for (const id of [...command.ids].reverse())',
     // Otherwise each run is deferred until the earlier ones have been released, which restores the order.
     also: [
       {
-        file: 'scheduler/state/runs/apply-timers.js',
+        file: 'scheduler/state/apply-timers.js',
         find: 'hasEarlierDelay(state, row.uid,',
         replace: 'false && hasEarlierDelay(state, row.uid,',
       },

@@ -22,7 +22,7 @@ import {
   type ScheduleRow,
   type ScheduleStep,
 } from '../../state/model/schedule-rows.ts';
-import { dueTimeOf, weightOf } from '../../state/schedules/schedule-store.ts';
+import { dueTimeOf, weightOf } from '../../state/stores/schedule-store.ts';
 import { delayMs, isRecentTime, planDue, undecided, utcOffsetOf } from './chain.ts';
 import type { Schedules } from './schedules.ts';
 

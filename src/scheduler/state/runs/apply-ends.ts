@@ -6,7 +6,6 @@ import type { FireReason, NotRun } from '../../../jobs/fire.ts';
 import { parseRunId, partsOfRun } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import { CAUSE, finalRunState, isOwed, type RunEnd } from '../../../jobs/run.ts';
-import { onBackfillRunEnded } from '../backfills/backfill-store.ts';
 import {
   type Applied,
   type ApplyContext,
@@ -37,7 +36,8 @@ import { endTargetWait, requeue, startWaiting } from '../queue/job-queue.ts';
 import { leaveKey } from '../queue/key-turns.ts';
 import { hasBlockingRun } from '../queue/long-waits.ts';
 import { releaseKey } from '../queue/run-keys.ts';
-import { correctFire } from '../schedules/schedule-history.ts';
+import { onBackfillRunEnded } from '../stores/backfill-store.ts';
+import { correctFire } from '../stores/schedule-history.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
 import { enterWorkflow, startsWorkflow } from '../workflows/membership.ts';
 import { scheduleRemoval, spendJob } from './ephemeral-jobs.ts';

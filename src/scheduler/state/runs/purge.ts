@@ -5,7 +5,6 @@
  */
 
 import { partsOfRun } from '../../../jobs/ids.ts';
-import { dropBackfill } from '../backfills/backfill-store.ts';
 import { countCalendars } from '../cluster/records.ts';
 import { type ApplyContext, markSubjectsChanged, moveDue, statusRow } from '../core/apply-context.ts';
 import { contain, endQuarantine } from '../core/quarantine.ts';
@@ -30,7 +29,8 @@ import { countInBatch } from '../queue/batches.ts';
 import { endTargetWait } from '../queue/job-queue.ts';
 import { dropKey } from '../queue/key-turns.ts';
 import { releaseKey } from '../queue/run-keys.ts';
-import { detachSchedules, purgeSchedule } from '../schedules/schedule-store.ts';
+import { dropBackfill } from '../stores/backfill-store.ts';
+import { detachSchedules, purgeSchedule } from '../stores/schedule-store.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
 import { purgeJoin } from '../workflows/matching.ts';
 import { reviewWorkflowsOf } from '../workflows/steps.ts';

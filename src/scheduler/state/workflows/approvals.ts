@@ -1,4 +1,4 @@
-/** A job with `approve_within` runs only as a step that a person has approved (`runs/mark-step.ts`). */
+/** A job with `approve_within` runs only as a step that a person has approved (`workflow-repairs/mark-step.ts`). */
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { Refusal } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';

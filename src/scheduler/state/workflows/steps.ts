@@ -9,7 +9,6 @@
 
 import { type RunOrder, workflowIdOf } from '../../../jobs/ids.ts';
 import { NO_STEPS, STEP_HISTORY_MAX, type WorkflowContext } from '../../../jobs/workflows/workflow.ts';
-import { onBackfillWorkflowChanged } from '../backfills/backfill-store.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
@@ -19,6 +18,7 @@ import type { ParentRunEnd } from '../model/status-row.ts';
 import { countedKindOf, keyOfStep, linkTo, runsOfStep } from '../model/workflow-branches.ts';
 import type { StepLink, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { contextOf, findWorkflow } from '../model/workflow-views.ts';
+import { onBackfillWorkflowChanged } from '../stores/backfill-store.ts';
 import { countApproval } from './pending-approvals.ts';
 import { listEndedWorkflow, trimWorkflows } from './workflow-retention.ts';
 

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ACTIVE_BACKFILLS_MAX, KEPT_BACKFILLS_MAX } from '../../../../src/jobs/runs/backfill.ts';
-import { RECHECK_MS } from '../../../../src/scheduler/state/backfills/backfill-store.ts';
 import { findBackfill } from '../../../../src/scheduler/state/model/backfill-lookup.ts';
 import type { BackfillRow } from '../../../../src/scheduler/state/model/backfill-rows.ts';
 import type { BackfillRequest } from '../../../../src/scheduler/state/model/intent.ts';
+import { RECHECK_MS } from '../../../../src/scheduler/state/stores/backfill-store.ts';
 import { MINUTE_MS, NOON_MS } from '../../machine.ts';
 import { DAY_MS, graph } from '../../workflow-graph.ts';
 

@@ -9,8 +9,8 @@ import { historyOfSchedule } from '../../../../src/api/queue-schedules/list-sche
 import { DiskReader } from '../../../../src/api/state/disk-reader.ts';
 import type { Zones } from '../../../../src/jobs/schedule/time/zone.ts';
 import { Schedules } from '../../../../src/scheduler/leader/planning/schedules.ts';
-import { RANGES_MAX } from '../../../../src/scheduler/state/schedules/schedule-history.ts';
-import { dueTimeOf } from '../../../../src/scheduler/state/schedules/schedule-store.ts';
+import { RANGES_MAX } from '../../../../src/scheduler/state/stores/schedule-history.ts';
+import { dueTimeOf } from '../../../../src/scheduler/state/stores/schedule-store.ts';
 import { checkState } from '../../invariants.ts';
 import { MINUTE_MS, NOON_MS, SECOND_MS, schedules } from '../../machine.ts';
 import { MINUTELY, scheduledQueue } from '../../scheduled-queue.ts';

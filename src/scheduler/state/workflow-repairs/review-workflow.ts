@@ -16,6 +16,10 @@ import type { JobRow } from '../model/rows.ts';
 import type { StepLink, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow, workflowView } from '../model/workflow-views.ts';
 import { notifySubscribers } from '../notifications/subscribers.ts';
+import { policyOf } from '../runs/admission.ts';
+import { cancelActiveRun } from '../runs/apply-ends.ts';
+import { advanceStep } from '../runs/start-children.ts';
+import { recordOutcomeOfTrigger } from '../runs/trigger-child.ts';
 import { isRestoredRequest } from '../workflows/approvals.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
 import { isCleanup } from '../workflows/join.ts';
@@ -29,10 +33,6 @@ import {
   withoutTimer,
   withReview,
 } from '../workflows/steps.ts';
-import { policyOf } from './admission.ts';
-import { cancelActiveRun } from './apply-ends.ts';
-import { advanceStep } from './start-children.ts';
-import { recordOutcomeOfTrigger } from './trigger-child.ts';
 
 const MISSED = { outcome: 'missed', reason: 'parents' } as const;
 

@@ -11,12 +11,12 @@ import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
 import { withQueuedOverlaps } from '../queue/serial-queues.ts';
+import { jobToRun } from '../runs/apply-enqueue.ts';
+import { markRetried, type Retried, submitRetry } from '../runs/settle-failures.ts';
 import { planReset, RETRIED_STEPS_MAX, type Reset, resetSteps } from '../workflows/reset-steps.ts';
 import { CANCELLING, isBeingCancelled } from '../workflows/retry-step.ts';
 import { putStep, stepRow, storeWorkflow, workflowRow } from '../workflows/steps.ts';
-import { jobToRun } from './apply-enqueue.ts';
 import { continueReview, workflowChanged } from './review-workflow.ts';
-import { markRetried, type Retried, submitRetry } from './settle-failures.ts';
 
 export function retryWorkflow(
   applying: ApplyContext,

@@ -19,10 +19,10 @@ import { findSchedule, scheduleSummary } from '../model/schedule-lookup.ts';
 import type { KeyedStep, ScheduleFire, ScheduleLink, ScheduleRow, ScheduleStep } from '../model/schedule-rows.ts';
 import type { MissView } from '../model/views.ts';
 import { notifyMiss } from '../notifications/run-notifications.ts';
-import { compactHistory } from '../schedules/schedule-history.ts';
-import { armSchedules, dueTimeOf, storeSchedule } from '../schedules/schedule-store.ts';
-import { MISSED_BY_RESTORE, policyOf } from './admission.ts';
-import { submitRun } from './apply-enqueue.ts';
+import { MISSED_BY_RESTORE, policyOf } from '../runs/admission.ts';
+import { submitRun } from '../runs/apply-enqueue.ts';
+import { compactHistory } from '../stores/schedule-history.ts';
+import { armSchedules, dueTimeOf, storeSchedule } from '../stores/schedule-store.ts';
 
 /** Each check of a full backlog costs an entry, so the delay doubles until there is progress. */
 export const BACKOFF_MS_MIN = 25;

@@ -12,17 +12,17 @@ import { findRun } from '../model/run-lookup.ts';
 import { runsOfStep } from '../model/workflow-branches.ts';
 import type { StepMark, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow, stepsOf } from '../model/workflow-views.ts';
+import { policyOf } from '../runs/admission.ts';
+import { scheduleRemoval } from '../runs/ephemeral-jobs.ts';
+import { startStep } from '../runs/join-parents.ts';
+import { scheduleRetention } from '../runs/retention.ts';
+import { markSettled } from '../runs/settle-failures.ts';
 import { isRestoredRequest } from '../workflows/approvals.ts';
 import { endStep, endWaitingStep } from '../workflows/end-steps.ts';
 import { RETRIED_STEPS_MAX, resetSteps } from '../workflows/reset-steps.ts';
 import { putStep, stepRow, storeWorkflow, workflowRow } from '../workflows/steps.ts';
-import { policyOf } from './admission.ts';
-import { scheduleRemoval } from './ephemeral-jobs.ts';
-import { startStep } from './join-parents.ts';
-import { scheduleRetention } from './retention.ts';
 import { isUndone, notReached, planRepair } from './retry-workflow.ts';
 import { REMOVED, workflowChanged } from './review-workflow.ts';
-import { markSettled } from './settle-failures.ts';
 
 /** The number of changed steps, or why nothing was changed. */
 type Marked = number | string;

@@ -13,7 +13,6 @@ import { backfillIdOf, partsOfRun } from '../../../jobs/ids.ts';
 import { ACTIVE_BACKFILLS_MAX, KEPT_BACKFILLS_MAX } from '../../../jobs/runs/backfill.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
-import { dropBackfill, storeBackfill, withWorkflowResult } from '../backfills/backfill-store.ts';
 import { type Applied, type ApplyContext, jobRow, nextRunOrder, refused } from '../core/apply-context.ts';
 import { isRangeUnchanged } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
@@ -23,7 +22,8 @@ import type { BackfillStep, Command } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { activePauses } from '../queue/pauses.ts';
-import { jobToRun, submitRun } from './apply-enqueue.ts';
+import { jobToRun, submitRun } from '../runs/apply-enqueue.ts';
+import { dropBackfill, storeBackfill, withWorkflowResult } from '../stores/backfill-store.ts';
 
 export function startBackfill(applying: ApplyContext, command: Extract<Command, { type: 'start-backfill' }>): Applied {
   const { state, loggedMs, signature } = applying;

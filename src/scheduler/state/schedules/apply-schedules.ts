@@ -17,9 +17,9 @@ import {
   type ScheduleRow,
   type ScheduleStep,
 } from '../model/schedule-rows.ts';
-import { advance, fireLink, isCurrent, reportMisses } from '../runs/fire-schedules.ts';
-import { armSchedules, deleteSchedule, storeSchedule } from '../schedules/schedule-store.ts';
+import { armSchedules, deleteSchedule, storeSchedule } from '../stores/schedule-store.ts';
 import { approvalRefusal } from '../workflows/approvals.ts';
+import { advance, fireLink, isCurrent, reportMisses } from './fire-schedules.ts';
 
 type PutSchedules = Extract<Command, { type: 'put-schedules' }>;
 
