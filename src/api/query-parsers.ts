@@ -1,6 +1,7 @@
 /** Parsers for single query values. Each has an `allowed` text that describes valid values in error messages. */
 
 import type { Schema } from '../base/json/shape.ts';
+import { DAY_MS, HOUR_MS } from '../base/time-units.ts';
 import { MISSED_KINDS, type MissedKind } from '../jobs/fire.ts';
 import { parseRunId } from '../jobs/ids.ts';
 import { parseRate, RATE_SYNTAX, type Rate } from '../jobs/placement/rate-limit.ts';
@@ -80,8 +81,6 @@ export function oneOf<Word extends string>(...words: readonly Word[]): QueryPars
 function wordIn<Word extends string>(words: readonly Word[], text: string): Word | undefined {
   return words.find((word) => word === text.trim().toLowerCase());
 }
-
-const DAY_MS = 86_400_000;
 
 export const durationUpToDay: QueryParser<number> = {
   allowed: 'a duration above 0s, at most 24h, such as 90s',
@@ -202,8 +201,6 @@ export const rate: QueryParser<Rate | null> = {
   allowed: `${RATE_SYNTAX}, or none`,
   read: (text) => (text.trim().toLowerCase() === 'none' ? null : parseRate(text)),
 };
-
-const HOUR_MS = 3_600_000;
 
 export const longDuration: QueryParser<number> = {
   allowed: 'a duration such as 90d or 9600h, at least 1h',

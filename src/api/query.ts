@@ -1,5 +1,6 @@
 /** Parses request queries: the URL query string over HTTP, or the fields of a JSON object over NATS. */
 import type { CodedError, ValidationError } from '../base/errors.ts';
+import { DAY_MS, HOUR_MS } from '../base/time-units.ts';
 import { readEndTime, UNTIL_SYNTAX } from '../jobs/pause.ts';
 import type { LimitChange } from '../jobs/placement/concurrency-limit.ts';
 import { type WallClock, writeInstantIn } from '../jobs/schedule/time/instant.ts';
@@ -16,9 +17,7 @@ import { LOGS_END, type LogOffsets, type QueryParser } from './query-parsers.ts'
 import type { Query } from './request.ts';
 import type { ExecutionOrder } from './runs/list-executions.ts';
 
-const HOUR_MS = 3_600_000;
 const WAIT_DEFAULT_MS = HOUR_MS;
-const DAY_MS = 24 * HOUR_MS;
 
 /** The known job statuses. As in Dkron, filtering by any other status is not an error but matches no job. */
 const STATUSES = ['success', 'failed', 'partially_failed', 'untriggered', 'missed'];

@@ -3,6 +3,8 @@
  * each message is rebuilt from validated fields, so that it can neither speak for another node nor store a value that
  * would break a reader. A result is corrected rather than dropped, because its agent would resend it forever.
  */
+
+import { DAY_MS } from '../base/time-units.ts';
 import type { AgentIdentity } from '../cluster/agents/agent-registry.ts';
 import { EXECUTION_OUTCOMES, type Finish, REASON_CODES } from '../jobs/execution.ts';
 import { parseExecutionId } from '../jobs/ids.ts';
@@ -23,7 +25,6 @@ const TEXT_LENGTH_MAX = 300;
 const REASON_LENGTH_MAX = 2_000;
 const LIST_LENGTH_MAX = 200;
 const SLOTS_MAX = 10_000;
-const DAY_MS = 86_400_000;
 /** The end of the year 9999. */
 const TIME_MS_MAX = 253_402_300_799_999;
 

@@ -6,12 +6,12 @@ import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import { SystemClock } from '../base/system-clock.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
+import { DAY_MS } from '../base/time-units.ts';
 import { hostOf } from '../cluster/nats/nats-endpoint.ts';
 import { issueServerCertificate } from '../cluster/tls/worker-issuer.ts';
 import { readTlsNames } from './settings/parsers.ts';
 import type { NodeSettings } from './settings/table.ts';
 
-const DAY_MS = 86_400_000;
 const VALID_MS = 90 * DAY_MS;
 const POLL_MS = 5_000;
 const RETRY_MS = 60_000;

@@ -3,11 +3,11 @@ import { X509Certificate } from 'node:crypto';
 import type { CertificatePair, ServerCertificate } from '../api/transports/fastify-https.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
+import { DAY_MS } from '../base/time-units.ts';
 import { type CertificateSettings, readCertificate, SecretFileReader } from './secrets.ts';
 import { settingsError } from './settings/read-settings.ts';
 
 const POLL_MS = 10_000;
-const DAY_MS = 86_400_000;
 
 export class HttpCertificate implements ServerCertificate {
   readonly #settings: CertificateSettings;

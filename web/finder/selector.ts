@@ -1,5 +1,7 @@
 /** The API's run selector, as the run finder keeps it in its URL. */
 
+import { HOUR_MS } from '../../src/base/time-units.ts';
+
 /** Query fields of the API. */
 export type Selector = Readonly<Record<string, string>>;
 
@@ -24,7 +26,6 @@ const TITLES: Readonly<Record<string, string>> = {
   until: 'To',
 };
 const LABEL = /^metadata\[(.+)\]$/;
-const HOUR_MS = 3_600_000;
 export const FAILED = 'failed,partially-failed';
 
 export function finderPath(fields: Selector): string {

@@ -1,4 +1,6 @@
 /** Parses the end of a pause, such as `2h` or `Monday 06:00`, in a time zone. */
+
+import { DAY_MS } from '../../src/base/time-units.ts';
 import { parseDuration } from '../../src/jobs/schedule/time/duration.ts';
 import { readDuration, timeIn, writeInstant } from '../format/field-formats.ts';
 import { instantOf, localOf } from '../format/time.ts';
@@ -11,7 +13,6 @@ export interface Until {
 
 export const UNTIL_HINT = 'a duration or a future time, such as 2h, 06:00, Monday 06:00 or 2026-12-24 18:00';
 
-const DAY_MS = 86_400_000;
 const DAYS = ['sun', 'mon', 'tue', 'wed', 'thu', 'fri', 'sat'];
 const TIME = /^(?:(today|tomorrow|(?:sun|mon|tue|wed|thu|fri|sat)[a-z]*),?\s+)?(\d{1,2})(?:[:.](\d\d))?\s*(am|pm)?$/;
 

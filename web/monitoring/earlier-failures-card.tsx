@@ -2,6 +2,7 @@
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { AttentionItem } from '../../src/api/attention/schemas.ts';
+import { DAY_MS } from '../../src/base/time-units.ts';
 import type { Failure } from '../api/api-types.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
@@ -79,7 +80,6 @@ function countsOf({ failed, missed, counted_from: from }: Failure): string {
   return parts.join(', ') || 'had a failed attempt';
 }
 
-const DAY_MS = 86_400_000;
 const CUSTOM = 'own';
 
 interface SinceChoiceProps {

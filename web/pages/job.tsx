@@ -5,6 +5,7 @@ import { Link, Redirect } from 'wouter';
 import type { Job, Preview, ScoreLine } from '../../src/api/job-schemas.ts';
 import type { Queue } from '../../src/api/queues/schemas.ts';
 import type { Execution, ListedRun } from '../../src/api/runs/schemas.ts';
+import { HOUR_MS } from '../../src/base/time-units.ts';
 import { documentTriggers } from '../../src/jobs/dependencies.ts';
 import { kindOf } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { isPaused, isTime } from '../api/api-types.ts';
@@ -31,7 +32,6 @@ import { useWidth } from '../timeline/timeline.tsx';
 import { spanFor, TimelineCard } from '../timeline/timeline-card.tsx';
 import { DependenciesCard } from '../workflows/dependencies-card.tsx';
 
-const HOUR_MS = 3_600_000;
 const MEANING_MAX = 160;
 /** Schedules that are not time-based. */
 const TIMELESS: ReadonlySet<string> = new Set(['@manually', '@reboot']);

@@ -1,6 +1,7 @@
 /** A line chart of a queue's history. */
 import type { PointerEvent, ReactNode } from 'react';
 import type { QueueInterval } from '../../src/api/queues/schemas.ts';
+import { DAY_MS } from '../../src/base/time-units.ts';
 import { dayOf, duration, offsetOf, timeOf } from '../format/time.ts';
 import { useWidth } from '../timeline/timeline.tsx';
 import { axisMax, ticksOf, timeUnitOf } from './chart-scale.ts';
@@ -15,7 +16,6 @@ export interface Series {
 
 type Sample = Partial<QueueInterval> & { readonly atMs: number };
 
-const DAY_MS = 86_400_000;
 const HEIGHT = 130;
 const [LEFT, TOP, BOTTOM] = [46, 8, HEIGHT - 22];
 /** Half the width of a time label. */

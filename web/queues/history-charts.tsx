@@ -1,6 +1,7 @@
 /** A queue's depth, throughput and latency over a chosen period. Pointing at a chart shows that moment in all of them. */
 import { type ReactNode, useState } from 'react';
 import type { QueueInterval, QueuePeriod, WholeQueue } from '../../src/api/queues/schemas.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../src/base/time-units.ts';
 import { ApiError, encodeSegment, query } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
@@ -11,9 +12,6 @@ import { duration, formatTime, instantOf, localOf, useZone } from '../format/tim
 import { HistoryChart, type Series } from './history-chart.tsx';
 import { figure } from './queue-text.ts';
 
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
 const POINTS = 180;
 /** The server's samples in memory cover this long. They serve the shortest span, and jobs without a stored history. */
 const SAMPLED_MS = 3 * HOUR_MS;

@@ -1,5 +1,6 @@
 /** A timeline with its range selector and legend. */
 import type { ScoreLine } from '../../src/api/job-schemas.ts';
+import { MINUTE_MS } from '../../src/base/time-units.ts';
 import { query } from '../api/client.ts';
 import { FAST_POLL_MS, useApi } from '../api/queries.ts';
 import { Choice } from '../components/choice.tsx';
@@ -8,8 +9,6 @@ import { useUrlState } from '../components/url-state.ts';
 import type { Status } from '../format/status.ts';
 import { isLocalOffset, useNow } from '../format/time.ts';
 import { Timeline } from './timeline.tsx';
-
-const MINUTE_MS = 60_000;
 
 /** The time ranges that a timeline can show on either side of now. */
 const SPANS = [

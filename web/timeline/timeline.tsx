@@ -2,6 +2,7 @@
 import { type PointerEvent, useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import type { ScoreLine } from '../../src/api/job-schemas.ts';
+import { DAY_MS } from '../../src/base/time-units.ts';
 import { encodeSegment } from '../api/client.ts';
 import { Shape } from '../components/status-icon.tsx';
 import { STATUS_LABELS } from '../format/status.ts';
@@ -199,7 +200,6 @@ export function axisOf(width: number, isNamed: boolean, fromMs: number, toMs: nu
   return { left, right, x, fromMs, toMs };
 }
 
-const DAY_MS = 86_400_000;
 const STEPS_MIN = [1, 2, 5, 10, 15, 30, 60, 120, 180, 240, 360, 720, 1_440, 2_880, 5_760, 10_080];
 
 /** Returns ticks at round local times, spaced so that their labels fit. */

@@ -6,12 +6,12 @@
 import type { Clock } from '../../base/clock.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
+import { MINUTE_MS } from '../../base/time-units.ts';
 import { type Caller, formatCaller } from '../../jobs/caller.ts';
 import { REFUSALS_PER_MINUTE } from '../../scheduler/state/audit/audit.ts';
 import type { AuditNote } from '../../scheduler/state/model/audit-rows.ts';
 import type { Backend } from '../backend.ts';
 
-const MINUTE_MS = 60_000;
 const SUM_EVERY_MS = 10_000;
 const RETRY_MS = 5_000;
 const ABOUT_MAX = 255;

@@ -1,5 +1,6 @@
 /** Decides what needs attention. The overview, the command line, health, notifications and metrics all use this rule. */
 
+import { MINUTE_MS } from '../../base/time-units.ts';
 import { ATTENTION_KINDS, type AttentionKind } from '../../jobs/attention.ts';
 import { type Blocker, isHeldBy } from '../../jobs/runs/blockers.ts';
 import { needsAttention, type StreamRange, sizeOf } from '../../jobs/runs/stream-ranges.ts';
@@ -48,7 +49,6 @@ const FAILING_MS = 10_000;
 /** Long enough to restart a worker, or to scale up from zero. */
 const UNATTENDED_MS = 60_000;
 const GROWING_MS = 120_000;
-const MINUTE_MS = 60_000;
 
 /** Most urgent first. A pause explains a backlog, but not a failure: `pause_after` pauses a job because it fails. */
 export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): readonly Problem[] {

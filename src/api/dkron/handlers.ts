@@ -1,6 +1,7 @@
 /** Handlers for compatibility with the Dkron scheduler: job import, history deletion, statistics and shutdown. */
 
 import { CodedError, type ValidationError } from '../../base/errors.ts';
+import { DAY_MS } from '../../base/time-units.ts';
 import { sortParentsFirst } from '../../jobs/dependencies.ts';
 import type { Json } from '../../jobs/job.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -126,8 +127,6 @@ async function deleteExecutions(context: ApiContext, request: ApiRequest): Promi
   const { job } = expectResult(await submit(context, request, { type: 'forget-runs', name: request.name }), 'job');
   return { status: 200, headers: {}, body: writeJob(job, context.clock.now()), isPlain: isPlainJob(job) };
 }
-
-const DAY_MS = 86_400_000;
 
 async function readStats({ backend, clock }: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
   const { days = 30 } = readFields(OPERATIONS.stats.query, query);

@@ -1,7 +1,8 @@
 /** Collects what expires on one node, and reports it in the metrics, in the log and to `carillon doctor`. */
 import type { Clock } from '../../base/clock.ts';
 import type { Log, Sample, SeriesSets } from '../../base/telemetry.ts';
-import { DAY_MS, type DueExpiry, EXPIRY_KINDS, type Expiry, expiryText } from './expiry.ts';
+import { DAY_MS } from '../../base/time-units.ts';
+import { type DueExpiry, EXPIRY_KINDS, type Expiry, expiryText } from './expiry.ts';
 
 export type ExpirySource = (nowMs: number) => Promise<readonly Expiry[]> | readonly Expiry[];
 

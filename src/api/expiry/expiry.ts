@@ -1,4 +1,6 @@
 /** Everything that stops working on a known date, and when to warn about it. */
+
+import { DAY_MS } from '../../base/time-units.ts';
 import { ENDING_DAYS } from '../../jobs/schedule/calendar-end.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 
@@ -18,7 +20,6 @@ interface KindRules {
   readonly noticeMsMin?: number;
 }
 
-export const DAY_MS = 86_400_000;
 const YEAR_10000_MS = 253_402_300_800_000;
 const NOTICE_MS = 14 * DAY_MS;
 /** Renewal tools act when a third of the lifetime is left, so short-lived certificates cause no warning. */

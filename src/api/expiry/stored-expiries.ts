@@ -1,9 +1,11 @@
 /** What expires in the replicated state and is in use: tokens, join tokens and calendars. */
+
+import { DAY_MS } from '../../base/time-units.ts';
 import { joinTokenState } from '../../scheduler/state/agents/admission.ts';
 import type { TokenCache } from '../access/token-cache.ts';
 import { UsedCalendars } from '../calendars/used-calendars.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
-import { DAY_MS, type Expiry, expiryOf } from './expiry.ts';
+import { type Expiry, expiryOf } from './expiry.ts';
 import type { ExpirySource } from './expiry-watch.ts';
 
 /** A token is in use for this share of its lifetime after a request: minutes for a CI token, months for a yearly one. */

@@ -6,6 +6,7 @@
  * so only the latest counts.
  */
 
+import { HOUR_MS } from '../../base/time-units.ts';
 import type { FireReason, MissedKind } from '../../jobs/fire.ts';
 import { CAUSE, hasFailed } from '../../jobs/run.ts';
 import type { ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
@@ -112,7 +113,6 @@ function lackingParents({ job }: JobRow, arrived: StatusRow['arrived'], stretche
 
 /** An active backfill behind this many newer active runs is overlooked. */
 const ACTIVE_MAX = 100_000;
-const HOUR_MS = 3_600_000;
 const LOST = { count: 1, outcome: 'lost', reason: '', index: null, kind: 'missed', reading: null } as const;
 const NOTHING: MissedTimes = {
   stretches: [],

@@ -1,6 +1,7 @@
 /** Handlers that report recently failed jobs (`failures`) and scheduled times that did not run (`missed`). */
 
 import { pluralize } from '../../base/text/pluralize.ts';
+import { DAY_MS } from '../../base/time-units.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';
@@ -27,8 +28,6 @@ import { lastLine, writeException } from '../runs/output-text.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import type { FailureFilter, JobFailures } from './list-failures.ts';
-
-const DAY_MS = 86_400_000;
 
 export async function readFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const filter = readFailuresQuery(request.query, wallClockIn(context));

@@ -1,12 +1,11 @@
 /** Warns about a join that would pair runs of different nights. This needs the ancestors of the job. */
+
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base/time-units.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { previewTimes } from '../../jobs/schedule/preview.ts';
 import { isJoin, triggersOf } from '../../jobs/triggers.ts';
-import { DAY_MS } from '../../jobs/workflows/workflow.ts';
 import type { ApiContext } from '../request.ts';
 
-const MINUTE_MS = 60_000;
-const HOUR_MS = 3_600_000;
 /** Maximum stored jobs that one request reads. Beyond that, there are no more warnings. */
 const READS_MAX = 2_000;
 const ANCESTORS_MAX = 200;

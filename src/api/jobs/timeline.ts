@@ -1,5 +1,6 @@
 /** The timeline (`/v1/score`): the recent outcomes and upcoming times of many jobs in one request. */
 
+import { HOUR_MS } from '../../base/time-units.ts';
 import { pausedThroughMs } from '../../jobs/pause.ts';
 import { describeMiss, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { lastRunMs, nextDue } from '../../jobs/schedule/catch-up.ts';
@@ -105,8 +106,6 @@ function nextTimes(context: ApiContext, view: JobView, range: Range, nowMs: numb
   }
   return times;
 }
-
-const HOUR_MS = 3_600_000;
 
 function readTimelineQuery(query: Query, clock: WallClock) {
   const { from, to, ...rest } = readFields(OPERATIONS.score.query, query);

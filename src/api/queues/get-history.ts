@@ -1,3 +1,4 @@
+import { DAY_MS, MINUTE_MS } from '../../base/time-units.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import {
   type Activity,
@@ -13,8 +14,6 @@ import { activityPeriod } from '../state/queue-activity.ts';
 import { QUEUE_OPERATIONS } from './definitions.ts';
 import type { QueueInterval, QueuePeriod } from './schemas.ts';
 
-const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
 const POINTS_DEFAULT = 400;
 
 export async function getHistory(context: ApiContext, { name, query }: ApiRequest): Promise<ApiResponse> {

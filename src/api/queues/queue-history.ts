@@ -3,6 +3,7 @@
  * memory of one server: they are finer than the stored history (`queue-activity.ts`), and a restart loses them.
  */
 import type { Clock } from '../../base/clock.ts';
+import { MINUTE_MS } from '../../base/time-units.ts';
 import { type RunCounts, runCounts } from '../../scheduler/state/model/run-counts.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 
@@ -48,7 +49,6 @@ interface Series {
 export const SAMPLE_MS = 5_000;
 /** Further queues have no rates and no history. A full series takes about 30 KB. */
 export const SAMPLED_QUEUES_MAX = 1_000;
-const MINUTE_MS = 60_000;
 const RECENT_MAX = 60;
 const OLDER_MAX = 180;
 /** A rate over a shorter time would be noise. */

@@ -1,6 +1,7 @@
 /** Iterates over the runs of one job on disk, yielding to the event loop during long scans. */
 
 import { pause } from '../../base/system-clock.ts';
+import { HOUR_MS } from '../../base/time-units.ts';
 import { parseRunId, timeOfRunId } from '../../jobs/ids.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
@@ -18,7 +19,6 @@ import { type ExecutionOrder, LIST_MAX, listExecutions } from './list-executions
 
 const ROWS_PER_TURN = 200;
 const ENTRIES_PER_TURN = 2_000;
-const HOUR_MS = 3_600_000;
 
 export interface RunsWanted {
   /** How many runs to return at most. */

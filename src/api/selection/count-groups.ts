@@ -1,6 +1,7 @@
 /** Groups the matching runs of one step by a field. */
 
 import { cacheLast } from '../../base/cache-last.ts';
+import { MINUTE_MS } from '../../base/time-units.ts';
 import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { errorGroupOf, groupsOf } from '../../scheduler/state/failures/error-groups.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -15,7 +16,6 @@ type Group = { -readonly [Field in keyof CountGroup]: CountGroup[Field] };
 
 /** A step ends at this size rather than drop groups, so that sums are exact and the response fits a NATS message. */
 const BYTES_MAX = 400_000;
-const MINUTE_MS = 60_000;
 
 export class CountGroups {
   readonly #field: CountBy['field'];

@@ -1,4 +1,6 @@
 /** Reads a period of a queue's stored history as equal intervals, including the idle ones. */
+
+import { DAY_MS } from '../../base/time-units.ts';
 import {
   type Activity,
   type ActivityRow,
@@ -24,7 +26,6 @@ export interface ActivityPeriod {
 
 type Source = Pick<RowSource, 'get'>;
 
-const DAY_MS = 86_400_000;
 const STEPS_MS = [1, 2, 5, 10, 30, 60, 120, 180, 360, 720].map((minutes) => minutes * 60_000);
 
 /** Fits a period to what is stored, and chooses the shortest step that divides it into at most `points` parts. */

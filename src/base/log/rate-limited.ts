@@ -1,7 +1,6 @@
 import type { Clock } from '../clock.ts';
 import type { Log, LogFields } from '../telemetry.ts';
-
-const MINUTE_MS = 60_000;
+import { MINUTE_MS } from '../time-units.ts';
 
 /** Limits one log level to `perMinute` lines. The first line of the next minute reports how many were omitted. */
 export function rateLimited(log: Log, clock: Clock, perMinute: number, level: Window['level'] = 'warn'): Log {

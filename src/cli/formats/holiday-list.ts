@@ -4,6 +4,7 @@
  * a warning.
  */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
+import { DAY_MS } from '../../base/time-units.ts';
 import { CLOSURE_SYNTAX, readCalendar } from '../../jobs/schedule/calendar.ts';
 import { dayText } from '../../jobs/schedule/closed-period.ts';
 import { closedHoursIn, dayCountIn, HOURS_ADVICE, mayQualifyDate } from './holiday-extent.ts';
@@ -43,7 +44,6 @@ interface Reading {
   readonly qualifier?: string;
 }
 
-const DAY_MS = 86_400_000;
 const REMARK_MAX = 60;
 const EXAMPLES_MAX = 5;
 const DATE_COLUMN = /\b(?:dates?|datum|fecha|data|ds|day|tag|start|begin\w*|from|von|first|observed)\b/;

@@ -1,8 +1,9 @@
 /** Expands an iCalendar event into its occurrences: `DTSTART`, `RRULE` and `RDATE`, less `EXDATE`, with exceptions applied. */
+
+import { DAY_MS } from '../../base/time-units.ts';
 import { offsetAt } from '../../jobs/schedule/time/zone.ts';
 import {
   type Component,
-  DAY_MS,
   has,
   instantOf,
   type Property,

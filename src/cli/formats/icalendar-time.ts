@@ -1,4 +1,6 @@
 /** The properties, times and time zones of an iCalendar file, from the jCal form (RFC 7265) that ical.js parses it into. */
+
+import { DAY_MS } from '../../base/time-units.ts';
 import { parseInstant } from '../../jobs/schedule/time/instant.ts';
 import { zoneOfWindows } from '../../jobs/schedule/time/windows-zones.ts';
 import {
@@ -28,7 +30,6 @@ export interface Time {
 export type FileZone = ZoneTable & { readonly isUnknown?: true };
 export type ZoneLookup = (name: string) => FileZone;
 
-export const DAY_MS = 86_400_000;
 /** Maximum number of occurrences per rule; enough for an hourly event over the whole period. */
 const REPEATS_MAX = 100_000;
 

@@ -4,6 +4,7 @@
  */
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
+import { DAY_MS, MINUTE_MS } from '../../base/time-units.ts';
 import { CALENDAR_BYTES_MAX, CLOSURES_MAX, DAYS_MAX } from '../../jobs/schedule/calendar.ts';
 import { calendarEnd } from '../../jobs/schedule/calendar-end.ts';
 import { closuresBetween, dayText } from '../../jobs/schedule/closed-period.ts';
@@ -17,7 +18,7 @@ import {
   type ZoneTable,
 } from '../../jobs/schedule/time/zone.ts';
 import { type Occurrence, occurrencesOf, seriesIn } from './icalendar-events.ts';
-import { type Component, DAY_MS, has, instantOf, textOf, zonesOf } from './icalendar-time.ts';
+import { type Component, has, instantOf, textOf, zonesOf } from './icalendar-time.ts';
 
 /** The closures from a week ago up to five years ahead. */
 export interface ExpandedCalendar {
@@ -28,7 +29,6 @@ export interface ExpandedCalendar {
   readonly warnings: readonly string[];
 }
 
-const MINUTE_MS = 60_000;
 /** Recent past days are included, because a job may still catch up on a scheduled time in them. */
 const PAST_DAYS = 7;
 const YEARS = 5;

@@ -1,5 +1,6 @@
 /** Carillon's own job fields that trigger, delay or block runs: dependencies, events, calendars, enqueue defaults. */
 
+import { DAY_MS } from '../../base/time-units.ts';
 import { ENQUEUE_DELAY_MS_MAX, PRIORITY_MAX, RUN_KEY_BYTES_MAX } from '../runs/enqueue-options.ts';
 import {
   choice,
@@ -50,7 +51,6 @@ export function isSubject(text: string): boolean {
 }
 
 const CALENDARS_MAX = 10;
-const DAY_MS = 86_400_000;
 const RUNS_MAX = 1_000_000;
 const CAN_OVERRIDE = 'A request can override it';
 

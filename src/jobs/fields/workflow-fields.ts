@@ -1,9 +1,8 @@
 /** The job fields that control when a step of a workflow run starts. */
 import { levelOf } from '../../base/features.ts';
+import { HOUR_MS } from '../../base/time-units.ts';
 import { choice, duration } from '../values/field-types.ts';
 import { field } from './field.ts';
-
-const HOUR_MS = 3_600_000;
 
 export const WORKFLOW_FIELDS = {
   afterMatch: field({

@@ -2,13 +2,14 @@
  * A calendar ends on its last date with a year: after it, only weekly and yearly entries close anything, and a holiday
  * is a working day. The comment line `# ends: DATE` or `# ends: never` overrides that.
  */
+
+import { DAY_MS } from '../../base/time-units.ts';
 import { dayText } from './closed-period.ts';
 import { parseInstant } from './time/instant.ts';
 
 /** Warnings start this many days before a calendar's last day. */
 export const ENDING_DAYS = 60;
 
-const DAY_MS = 86_400_000;
 const END_LINE = /^#\s*ends:\s*(never|\d{4}-\d\d-\d\d)\s*$/i;
 
 /** Returns the calendar's last day, such as `2027-12-26`, or null if it never ends. */

@@ -2,6 +2,8 @@
  * A period is a closure from one date and time to another, such as `2027-01-09 20:00 +01:00..2027-01-11 06:00 +01:00`.
  * Without offsets it is in the job's time zone. Servers know periods since feature level 10.
  */
+
+import { DAY_MS, MINUTE_MS } from '../../base/time-units.ts';
 import { parseInstant, writeInstant } from './time/instant.ts';
 
 export interface ClosedPeriod {
@@ -11,8 +13,6 @@ export interface ClosedPeriod {
   readonly instantsMs?: readonly [from: number, to: number];
 }
 
-const DAY_MS = 86_400_000;
-const MINUTE_MS = 60_000;
 const BOUND = String.raw`(\d{4}-\d\d-\d\d)\s+(\d\d?:\d\d)(?:\s+(Z|[+-]\d\d:\d\d))?`;
 const PERIOD = new RegExp(String.raw`^\s*${BOUND}\s*\.\.\s*${BOUND}\s*(#.*)?$`, 'i');
 

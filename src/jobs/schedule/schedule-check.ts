@@ -1,5 +1,6 @@
 /** Validates a job's schedule, time zone and active period together. Saving and previewing a job share these checks. */
 import type { ValidationError } from '../../base/errors.ts';
+import { DAY_MS } from '../../base/time-units.ts';
 import type { Job } from '../job.ts';
 import { triggersOf } from '../triggers.ts';
 import { CATCH_UP_WINDOW_MS } from './catch-up.ts';
@@ -207,5 +208,4 @@ function dstWarning(lines: CronList, zone: ZoneTable, fromMs: number, toMs: numb
   return `the schedule ${days.join(' and ')}, when the clock of ${zone.zone} changes; to fire once, as cron does, set clock_change to missing=next and repeated=once`;
 }
 
-const DAY_MS = 86_400_000;
 const YEAR_MS = 366 * DAY_MS;

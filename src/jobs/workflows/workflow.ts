@@ -2,6 +2,8 @@
  * A workflow run is one pass through a graph of dependent jobs. It starts with a run of a job that has children (the
  * root), and has one step for each job that it reaches.
  */
+
+import { DAY_MS } from '../../base/time-units.ts';
 import type { RunState } from '../run.ts';
 import { dateOf } from '../schedule/time/civil-date.ts';
 import type { InputValues } from '../values/inputs.ts';
@@ -25,8 +27,6 @@ export interface LogicalTime {
   /** The root is a backfill, so its results count for the logical date, whenever they arrive. */
   readonly isBackfill?: true;
 }
-
-export const DAY_MS = 86_400_000;
 
 /** Returns the logical date as days since 1970. The last `windowMs` of a day count for the next one. */
 export function logicalDayOf({ logicalMs, offsetMs = 0 }: LogicalTime, windowMs = 0): number {

@@ -4,6 +4,7 @@
  * successful runs.
  */
 
+import { MINUTE_MS } from '../../base/time-units.ts';
 import { timeLimitMs } from '../../jobs/executor-kinds/job-limits.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -20,7 +21,6 @@ import type { LeaderCache } from './cache/leader-cache.ts';
 
 /** Younger attempts are ignored; most end before this. */
 const MIN_AGE_MS = 4_000;
-const MINUTE_MS = 60_000;
 const USUAL_MS_MIN = 10 * MINUTE_MS;
 const USUAL_FACTOR = 3;
 const RUNS_MAX = 10;

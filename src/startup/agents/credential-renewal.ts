@@ -10,6 +10,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
+import { DAY_MS } from '../../base/time-units.ts';
 import type { AgentReply, RefreshMessage } from '../../cluster/agents/agent-requests.ts';
 import { agentSubject } from '../../cluster/agents/agent-subjects.ts';
 import type { Identity } from '../../cluster/identity.ts';
@@ -31,7 +32,6 @@ export interface CredentialRenewalOptions {
 
 type Described = Extract<AgentReply, { readonly type: 'identity' }>;
 
-const DAY_MS = 86_400_000;
 const REFRESH_MS = 20_000;
 /** Between the steps of a renewal. Every reachable server has reloaded its NATS users by then. */
 const STEP_MS = 3_000;

@@ -4,8 +4,8 @@
  * and some upgrade their servers. `workflow-checks.ts` checks every entry; in the end, every workflow run must finish.
  */
 import { type Random, randomInteger } from '../../../src/base/random.ts';
+import { DAY_MS } from '../../../src/base/time-units.ts';
 import type { Job } from '../../../src/jobs/job.ts';
-import { DAY_MS } from '../../../src/jobs/workflows/workflow.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { checkAllRows } from '../checks/row-checks.ts';
 import { addCounts, type WorkflowCounts } from '../checks/workflow-records.ts';

@@ -1,4 +1,6 @@
 /** Parses and formats timestamps: RFC 3339 and common variants, including local times without an offset. */
+
+import { DAY_MS } from '../../../base/time-units.ts';
 import { dateOf, dayNumberOf, daysInMonth } from './civil-date.ts';
 import { offsetAt, offsetPeriodAt, periodEndMs, periodOffsetMs, periodStartMs, UTC, type ZoneTable } from './zone.ts';
 
@@ -84,8 +86,6 @@ export function writeInstantIn(instantMs: number, zone: ZoneTable): string {
 function padded(value: number, width: number): string {
   return String(value).padStart(width, '0');
 }
-
-const DAY_MS = 86_400_000;
 
 const RFC_3339 = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:[Zz]|[+-]\d\d:\d\d)$/;
 

@@ -2,6 +2,8 @@
  * Parses TZif files (RFC 9636), in which systems store IANA time zone data: a list of offset transitions, followed by a
  * rule for all later years, such as `CET-1CEST,M3.5.0,M10.5.0/3`.
  */
+
+import { DAY_MS } from '../../../base/time-units.ts';
 import { dayNumberOf, daysInMonth } from './civil-date.ts';
 import type { ZoneTable } from './zone.ts';
 
@@ -39,7 +41,6 @@ interface Header {
   readonly rest: number;
 }
 
-const DAY_MS = 86_400_000;
 const HEADER_BYTES = 44;
 
 function readHeader(data: DataView, at: number): Header | undefined {

@@ -6,6 +6,7 @@
  */
 
 import { isSameJson } from '../../../base/json/same-json.ts';
+import { MINUTE_MS } from '../../../base/time-units.ts';
 import { type Job, shortJob } from '../../../jobs/job.ts';
 import type { Applied, ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
@@ -27,7 +28,6 @@ import { type AuditRecord, captureBefore, changesOf, ENQUEUE } from './audit-rec
 const DROPPED_PER_ENTRY = 3;
 /** Cluster-wide limit on individually recorded refusals. */
 export const REFUSALS_PER_MINUTE = 60;
-const MINUTE_MS = 60_000;
 
 const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['type']>([
   'run-job',

@@ -1,4 +1,6 @@
 /** The stored history of a queue: what happened in each interval, at three resolutions. Idle intervals are not stored. */
+
+import { HOUR_MS, MINUTE_MS } from '../../../base/time-units.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { runCounts } from './run-counts.ts';
@@ -41,8 +43,6 @@ export interface Resolution {
 }
 
 const INTERVALS_PER_PAGE = 12;
-const MINUTE_MS = 60_000;
-const HOUR_MS = 3_600_000;
 export const HISTORY_MS = 14 * 24 * HOUR_MS;
 
 /** Finest first. These are part of the data format. */

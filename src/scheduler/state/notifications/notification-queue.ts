@@ -6,13 +6,14 @@
  *                     ├─ failed ─────────────────────────► message/<later>/<n'>   after 1, 2, 4 … 60 min
  *                     └─ failed for a day, or rejected ──► undelivered/<n>        the newest 1,000, for a week
  */
+
+import { MINUTE_MS } from '../../../base/time-units.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
 import { type MessageCounts, type MessageRow, NO_MESSAGES } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 
-const MINUTE_MS = 60_000;
 const BACKOFF_MS_MAX = 60 * MINUTE_MS;
 /** Retry delay for a notification that was not attempted because its channel was busy. */
 const BUSY_RETRY_MS = 5_000;

@@ -2,6 +2,8 @@
  * Matches notifications to subscribers and throttles them. Programs, such as a heartbeat monitor, receive everything
  * that they subscribe to. People receive ten per hour for each job and event type, and then a summary of the rest.
  */
+
+import { HOUR_MS } from '../../../base/time-units.ts';
 import type { Happening } from '../../../jobs/happening.ts';
 import type { Job } from '../../../jobs/job.ts';
 import {
@@ -18,7 +20,6 @@ import { addCheck } from './checks.ts';
 import { queueNotification } from './notification-queue.ts';
 
 const PER_HOUR_MAX = 10;
-const HOUR_MS = 3_600_000;
 const INITIAL_STATE: NotificationState = { untilMs: 0, counts: {}, failures: 0, isTroubled: false };
 
 /** Stores the subscriptions from the leader's notification rules. `wishes` is their stored name. */

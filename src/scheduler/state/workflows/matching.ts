@@ -2,10 +2,12 @@
  * Matches parent runs from different workflow runs. They are collected in a slot, one run per parent: the job's newest
  * parent runs (`StatusRow.arrived`), or those of one logical date or ancestor (`join/…`). The job starts when a slot is full.
  */
+
+import { DAY_MS } from '../../../base/time-units.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
-import { DAY_MS, logicalDayOf } from '../../../jobs/workflows/workflow.ts';
+import { logicalDayOf } from '../../../jobs/workflows/workflow.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
