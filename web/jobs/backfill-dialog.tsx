@@ -36,7 +36,7 @@ export function BackfillDialog({ job, onClose }: BackfillDialogProps) {
   const [also, setAlso] = useState<readonly Kind[]>([]);
   const period = { fromMs: useDebounced(instantOf(from, zone)), toMs: Math.min(instantOf(to, zone), openedMs) };
   const missed = useMissed(job.name, isMissingOnly ? period : null, also);
-  const scheduled = useScheduled(job.name, isMissingOnly ? null : period);
+  const scheduled = useScheduled(job, isMissingOnly ? null : period);
   const found = isMissingOnly ? missed : scheduled;
   const { times } = found;
   const precision = precisionOf(times);
@@ -164,7 +164,7 @@ function useMissed(job: string, period: Period | null, also: readonly Kind[]) {
 }
 
 /** Loads the times of the current schedule, regardless of their outcome. */
-function useScheduled(job: string, period: Period | null) {
+function useScheduled({ name: job, max_runs: maxRuns }: Job, period: Period | null) {
   const range = rangeOf(period);
   // The preview's `from` is exclusive.
   const after = range && { from: new Date(Date.parse(range.from) - 1).toISOString(), count: PREVIEW_MAX };
@@ -173,7 +173,7 @@ function useScheduled(job: string, period: Period | null) {
   const times = all.map(({ utc }) => utc).filter((time) => Date.parse(time) <= (period?.toMs ?? 0));
   return {
     times,
-    hasMore: times.length === PREVIEW_MAX,
+    hasMore: times.length === Math.min(PREVIEW_MAX, maxRuns || PREVIEW_MAX),
     isKnown: range === null || isFresh(found),
     error: found.error,
   };

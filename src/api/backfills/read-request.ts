@@ -2,6 +2,7 @@
 import { CodedError } from '../../base/errors.ts';
 import { fullJob, type Json } from '../../jobs/job.ts';
 import { BACKFILL_TIMES_MAX } from '../../jobs/runs/backfill.ts';
+import { PeriodTimes } from '../../jobs/runs/backfill-rules.ts';
 import { nextDue } from '../../jobs/schedule/catch-up.ts';
 import { readInstantIn, type WallClock, writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
@@ -47,12 +48,9 @@ function scheduledTimes(
     throw new CodedError('invalid', "'from' must be a past time, and not later than 'to'");
   const origin = { defaultZone: view.zone, nowMs: clock.now(), anchorMs: view.anchorMs, before: view };
   const source = { ...backend.schedules.preview(fullJob(view.job), origin, fromMs - 1), disabled: false };
-  const times: number[] = [];
-  for (let atMs = nextDue(source); atMs !== null && atMs <= toMs; atMs = nextDue({ ...source, cursorMs: atMs })) {
-    if (times.push(atMs) <= BACKFILL_TIMES_MAX) continue;
-    const advice = `end it before ${writeInstant(atMs)}, then continue from there`;
-    throw new CodedError('invalid', `the period has more than ${BACKFILL_TIMES_MAX} times: ${advice}`);
-  }
+  const found = new PeriodTimes({ fromMs, toMs });
+  while (found.add([nextDue({ ...source, cursorMs: found.cursorMs }) ?? []].flat()));
+  const { times } = found;
   if (times.length > 0) return times;
   throw new CodedError(
     'invalid',

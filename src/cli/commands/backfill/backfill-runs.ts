@@ -7,6 +7,9 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply, pollUntilFinished } from '../../../client/client.ts';
 import { fetchWorkflow, pollWorkflow } from '../../../client/workflows.ts';
 import { countedAs, BACKFILL_TIMES_MAX as TIMES_MAX } from '../../../jobs/runs/backfill.ts';
+import { type BackfillNeeds, backfillRefusal, type Period, PeriodTimes } from '../../../jobs/runs/backfill-rules.ts';
+import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
+import type { Inputs } from '../../../jobs/values/inputs.ts';
 import type { Document, Session } from '../common/session.ts';
 import type { RunResponse } from '../run/finished-run.ts';
 import { fetchMissed, type MissedFlags, type MissedQuery } from './missed-times.ts';
@@ -37,6 +40,7 @@ export async function backfillTimes(
   { parallel, waitWorkflow, onFinished }: BackfillOptions,
 ): Promise<Outcome> {
   const startedMs = Date.now();
+  if (times.length > 0) await checkJob(session, name, { isSingleRun: times.length === 1 });
   const counts = { succeeded: 0, failed: 0, left: times.length, waiting: 0 };
   let isPaused = false;
   const next = times.values();
@@ -58,6 +62,19 @@ export async function backfillTimes(
   await Promise.all(Array.from({ length: parallel }, worker));
   const { waiting, ...outcome } = counts;
   return waiting === 0 ? outcome : counts;
+}
+
+/** The server sees only single runs, so it cannot refuse the backfill as a whole. */
+async function checkJob({ ask }: Session, name: string, needs: BackfillNeeds): Promise<void> {
+  const { ephemeral, inputs = null, approve_within: approval } = parseReply(await ask({ operation: 'get', name }));
+  const job = {
+    name,
+    ephemeral: ephemeral === true,
+    inputs: inputs as Inputs | null,
+    approveWithinMs: approval || null,
+  };
+  const refusal = backfillRefusal(job, needs);
+  if (refusal !== undefined) throw new CodedError(refusal.code, refusal.message);
 }
 
 const APPROVAL_POLL_MS = 2_000;
@@ -103,11 +120,6 @@ async function finalState(session: Session, id: string): Promise<string> {
 const PREVIEW_MAX = 100;
 const TIMES_PAGE_MAX = 1_000;
 
-export interface Period {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
-
 /** Expands a job's summary of missed times (`whole`) into the individual times, oldest first. */
 export async function recordedTimes(
   session: Pick<Session, 'ask'>,
@@ -141,25 +153,12 @@ export function checkTimesLimit(count: number, whose: string): void {
 }
 
 /** Lists the times of the job's current schedule within a period, oldest first. */
-export async function scheduledTimes(
-  { ask }: Session,
-  name: string,
-  { fromMs, toMs }: Period,
-): Promise<readonly string[]> {
-  const times: string[] = [];
-  for (let afterMs = fromMs - 1; ; ) {
-    const query = { from: String(afterMs), count: String(PREVIEW_MAX) };
+export async function scheduledTimes({ ask }: Session, name: string, period: Period): Promise<readonly string[]> {
+  const found = new PeriodTimes(period);
+  for (;;) {
+    const query = { from: String(found.cursorMs), count: String(PREVIEW_MAX) };
     const page = parseReply(await ask({ operation: 'preview', name, query }))['times'] as readonly Document[];
-    for (const { utc } of page) {
-      if (Date.parse(utc as string) > toMs) return times;
-      if (times.length === TIMES_MAX) {
-        const advice = `the first ${TIMES_MAX} end at ${times.at(-1)}: set --to to that time, then continue from there`;
-        throw new CodedError('invalid', `the period has more than ${TIMES_MAX} times, so nothing was run; ${advice}`);
-      }
-      times.push(utc as string);
-    }
-    const last = page.at(-1);
-    if (last === undefined || page.length < PREVIEW_MAX) return times;
-    afterMs = Date.parse(last['utc'] as string);
+    if (!found.add(page.map(({ utc }) => Date.parse(utc as string))))
+      return found.times.map((atMs) => writeInstant(atMs));
   }
 }

@@ -6,6 +6,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { BACKFILL_PARALLEL_MAX, BACKFILL_TIMES_MAX } from '../../../jobs/runs/backfill.ts';
+import type { Period } from '../../../jobs/runs/backfill-rules.ts';
 import type { WallClock } from '../../../jobs/schedule/time/instant.ts';
 import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
 import { UTC } from '../../../jobs/schedule/time/zone.ts';
@@ -22,14 +23,7 @@ import {
 } from '../common/session.ts';
 import { withRetries } from '../run/wait.ts';
 import { backfillAll } from './backfill-all.ts';
-import {
-  backfillTimes,
-  notAwaitedText,
-  type Period,
-  recordedTimes,
-  scheduledTimes,
-  stoppedText,
-} from './backfill-runs.ts';
+import { backfillTimes, notAwaitedText, recordedTimes, scheduledTimes, stoppedText } from './backfill-runs.ts';
 import { printTime } from './follow-backfill.ts';
 import { addMissedOptions, excludedText, fetchMissed, type MissedFlags } from './missed-times.ts';
 

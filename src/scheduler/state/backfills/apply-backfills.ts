@@ -11,8 +11,8 @@ import { definedFields } from '../../../base/defined-fields.ts';
 import { noSuch } from '../../../base/errors.ts';
 import { backfillIdOf, partsOfRun } from '../../../jobs/ids.ts';
 import { ACTIVE_BACKFILLS_MAX, KEPT_BACKFILLS_MAX } from '../../../jobs/runs/backfill.ts';
+import { backfillRefusal } from '../../../jobs/runs/backfill-rules.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
-import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import { type Applied, type ApplyContext, jobRow, nextRunOrder, refused } from '../core/apply-context.ts';
 import { isRangeUnchanged } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
@@ -30,12 +30,8 @@ export function startBackfill(applying: ApplyContext, command: Extract<Command, 
   const { name, uid, times, parallel, waitsForWorkflows } = command;
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
-  if (found.job.approveWithinMs !== null)
-    return refused('conflict', `job '${name}' requires an approval (approve_within): backfill its parent`);
-  const [missing] = requiredInputs(found.job.inputs);
-  if (missing !== undefined) return refused('invalid', `job '${name}' needs a value for its input ${missing}`);
-  if (found.job.ephemeral)
-    return refused('conflict', `job '${name}' is ephemeral, so its first success would delete it`);
+  const refusal = backfillRefusal(found.job);
+  if (refusal !== undefined) return refused(refusal.code, refusal.message);
   const { active, ended } = backfillsOf(state, uid);
   if (active.length >= ACTIVE_BACKFILLS_MAX)
     return refused('conflict', `job '${name}' has ${active.length} active backfills: wait for one, or cancel it`);

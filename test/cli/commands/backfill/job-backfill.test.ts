@@ -247,3 +247,29 @@ test('a --to date without a time ends the backfill range at 00:00, and a note ex
   assert.match((await dryRunUntil('2026-11-26')).error, /use --to '2026-11-26 23:59'\n.*to backfill: 1 time /);
   assert.match((await dryRunUntil('2026-11-26 23:59')).error, /^.*to backfill: 720 times /);
 });
+
+const THREE_TIMES = ['job', 'backfill', 'a', '--from', '2026-11-25T12:02:00Z', '--to', '2026-11-25T12:07:00Z'];
+
+test('`job backfill` refuses several times of an ephemeral job, but runs its only missed time', async () => {
+  const { cli, backend, submittedTimes } = await setup();
+  const view = jobView('a');
+  backend.stored.set('a', { ...view, job: { ...view.job, ephemeral: true } });
+  backend.missedTimes.set('a', missedTimesAt(['12:06', '12:04']));
+  const all = ['job', 'backfill', '--all', '--missing'];
+
+  for (const command of [THREE_TIMES, all]) assert.match((await cli(command)).error, /is ephemeral/);
+  backend.missedTimes.set('a', missedTimesAt(['12:06']));
+  await cli(all);
+
+  assert.deepEqual(submittedTimes(), ['12:06']);
+});
+
+test('`max_runs` does not shorten `job backfill`', async () => {
+  const { cli, backend, submittedTimes } = await setup();
+  const view = jobView('a');
+  backend.stored.set('a', { ...view, job: { ...view.job, maxRuns: 2 } });
+
+  await cli(THREE_TIMES);
+
+  assert.deepEqual(submittedTimes(), ['12:02', '12:04', '12:06']);
+});
