@@ -1,5 +1,6 @@
 /** Restoring a backup's jobs into a running cluster that has its own jobs. */
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type DevNode, type ProcessResult, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
@@ -76,4 +77,41 @@ test('calendars are restored with the jobs that use them, and existing ones are 
   );
   assert.deepEqual(calendarsAfterMerge, { feasts: closed.feasts, nights: ['sat-sun'], same: closed.same });
   assert.deepEqual(await calendars(), { feasts: closed.feasts, nights: closed.nights, same: closed.same });
+});
+
+test('--prune counts the schedules of a renamed queue, and restore --schedules brings them back', async (t) => {
+  const node = await startDevNode();
+  t.after(() => node.stop());
+  const path = '/v1/queues/report/schedules';
+  const save = (...schedules: object[]) => node.call('PUT', path, { body: { schedules } });
+  const read = async (key: string) => (await node.call('GET', `${path}?key=${encodeURIComponent(key)}`)).body;
+  await node.call('PUT', '/v1/queues/report', { body: { metadata: { team: 'a' }, timezone: 'Asia/Tokyo' } });
+  await node.call('PUT', '/v1/calendars/bank', { body: { closed: ['2090-05-01'] } });
+  await save(...Array.from({ length: 1_000 }, (_, number) => ({ key: `c${number}`, schedule: '@yearly' })));
+  await save({
+    key: 'ü/1',
+    schedule: '0 8 1 5 *',
+    starts_at: '2090-01-01T00:00:00Z',
+    calendars: ['bank'],
+    payload: { n: 1 },
+    priority: 3,
+  });
+  const original = await read('ü/1');
+  const folder = await temporaryDirectory();
+  const [backup, file] = [join(folder, 'backup'), join(folder, 'queue.yaml')];
+  await writeFile(file, 'kind: queue\nname: reports\nmetadata: {team: a}\n');
+  expectSuccess(await node.cli('backup', backup));
+  const restore = (...flags: string[]) => node.cli('restore', backup, '--jobs-only', ...flags);
+
+  const pruned = await node.cli('apply', '-f', file, '--prune', '--label', 'team=a', '--yes');
+  await node.call('DELETE', '/v1/calendars/bank');
+
+  assert.match(pruned.error, /also removes 1,?001 .*schedules/);
+  assert.match((await restore()).error, /omits 1,?001 schedules of 1 queue: add --schedules/);
+  await save({ key: 'c7', schedule: '@monthly' });
+  assert.match(expectSuccess(await restore('--schedules')), /restored 1,?000 queue schedules, and kept 1 /);
+  assert.deepEqual(await read('ü/1'), original);
+  assert.match(JSON.stringify(await read('c7')), /@monthly/);
+  expectSuccess(await restore('--schedules', '--replace'));
+  assert.match(JSON.stringify(await read('c7')), /@yearly/);
 });

@@ -51,7 +51,7 @@ async function listSchedules(context: ApiContext, request: ApiRequest): Promise<
   };
 }
 
-function writeSchedule(row: ScheduleRow): JsonOut {
+export function writeSchedule(row: ScheduleRow): JsonOut {
   const { key, zone, change, terms = {}, nextMs } = row;
   const { name: _name, ...timing } = writeDocument(jobOfSchedule('', row));
   return {

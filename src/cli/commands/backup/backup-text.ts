@@ -29,7 +29,7 @@ export function contentsText({ head, counts, missing, scheduledQueues }: BackupC
 }
 
 export function omittedSchedules(queues: number): string {
-  return `the schedules of ${plural(queues, 'queue')}: only a full backup and restore keep them`;
+  return `the schedules of ${plural(queues, 'queue')}: only a full backup contains them`;
 }
 
 const OUTPUTS_OMITTED =

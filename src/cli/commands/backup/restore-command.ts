@@ -15,6 +15,7 @@ import { type ClientFlags, type Session, sessionAction } from '../common/session
 interface RestoreFlags extends ClientFlags {
   readonly jobsOnly?: boolean;
   readonly replace?: boolean;
+  readonly schedules?: boolean;
 }
 
 const PROGRESS_EVERY_MS = 5_000;
@@ -29,18 +30,19 @@ export function restoreCommand(): Command {
     .exitOverride(exitOnUsageError)
     .argument('<file>', 'backup file or s3://BUCKET/KEY')
     .option('--jobs-only', 'restore only jobs with their calendars, limits and pauses; existing ones are kept')
-    .option('--replace', 'with --jobs-only: overwrite existing jobs, calendars and limits')
+    .option('--replace', 'with --jobs-only: overwrite existing jobs, calendars, limits and schedules')
+    .option('--schedules', 'with --jobs-only: also restore queue schedules, which only a full backup contains')
     .addHelpText(
       'after',
-      '\nExamples:\n  carillon restore carillon.backup\n  carillon restore carillon.backup --jobs-only',
+      '\nWith --schedules, schedules start now, without their history. Those removed since the backup return too.\n\nExamples:\n  carillon restore carillon.backup\n  carillon restore carillon.backup --jobs-only',
     );
-  sessionAction<RestoreFlags>(restore, async (session, { jobsOnly, replace }, file = '') => {
-    if (replace === true && jobsOnly !== true)
-      throw new CodedError('invalid', '--replace can only be used with --jobs-only');
+  sessionAction<RestoreFlags>(restore, async (session, { jobsOnly, replace, schedules }, file = '') => {
+    if ((replace || schedules) && jobsOnly !== true)
+      throw new CodedError('invalid', `${replace ? '--replace' : '--schedules'} can only be used with --jobs-only`);
     const backup = await openBackup(file);
     if (jobsOnly === true) {
       const { restoreJobs } = await import('./restore-jobs.ts');
-      return restoreJobs(session, backup, replace === true);
+      return restoreJobs(session, backup, { isReplacing: replace === true, hasSchedules: schedules === true });
     }
     if (backup.head.isJobsOnly)
       throw new CodedError('invalid', `${file} contains only jobs: restore them with --jobs-only`);

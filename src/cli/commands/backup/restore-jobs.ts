@@ -4,6 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { writeJob } from '../../../api/job-json.ts';
 import { writeJson } from '../../../api/json.ts';
 import type { Backup } from '../../../backup/backup-file.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseItems } from '../../../client/client.ts';
 import { fetchList } from '../../../client/pagination.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
@@ -18,20 +20,39 @@ import type { RowAt, StateRow } from '../../../scheduler/state/model/state-row.t
 import { type Document, definedFields, type Session } from '../common/session.ts';
 import { putJobs } from '../job/put.ts';
 import { omittedSchedules } from './backup-text.ts';
+import { restoreSchedules } from './restore-schedules.ts';
 
 /** Keys of the backup rows needed to rebuild jobs and calendars. The `meta` row holds the limits and shared pauses. */
-const NEEDED = /^(?:job|status|name|calendar)\/|^meta$/;
+const NEEDED = /^(?:job|status|name|calendar|schedules)\/|^meta$/;
 
-export async function restoreJobs(session: Session, backup: Backup, isReplacing: boolean): Promise<number> {
+interface RestoreOptions {
+  readonly isReplacing?: boolean;
+  readonly hasSchedules?: boolean;
+}
+
+export async function restoreJobs(
+  session: Session,
+  backup: Backup,
+  { isReplacing = false, hasSchedules = false }: RestoreOptions,
+): Promise<number> {
   const rows = await readRows(backup);
   const { limits = [], pauses = [], scheduledQueues = 0 } = (rows.get('meta') ?? {}) as Partial<MetaRow>;
   const source: RowSource = { get: <Key extends string>(key: Key) => rows.get(key) as RowAt<Key> | undefined, pauses };
-  if (scheduledQueues > 0) session.warn(`--jobs-only omits ${omittedSchedules(scheduledQueues)}`);
+  const summaries = [...rows.values()].filter((row) => row.type === 'schedules');
+  const total = summaries.reduce((sum, { count }) => sum + count, 0);
+  if (scheduledQueues > 0 && total === 0) {
+    const message = `the backup omits ${omittedSchedules(scheduledQueues)}`;
+    if (hasSchedules) throw new CodedError('invalid', message);
+    session.warn(message);
+  } else if (total > 0 && !hasSchedules)
+    session.warn(
+      `--jobs-only omits ${pluralize(total, 'schedule')} of ${pluralize(summaries.length, 'queue')}: add --schedules to restore them`,
+    );
   await restoreLimits(session, limits, isReplacing);
   const stored = parseItems(await fetchList(session, { operation: 'list' }, {}));
   const streams = new Map(stored.map((job) => [job['name'], job['nats_stream']]));
   const documents: Document[] = [];
-  const calendars = new Set<string>();
+  const calendars = new Set(hasSchedules ? summaries.flatMap(({ calendarUses }) => Object.keys(calendarUses)) : []);
   let kept = 0;
   for (const row of rows.values()) {
     if (row.type !== 'job') continue;
@@ -49,18 +70,21 @@ export async function restoreJobs(session: Session, backup: Backup, isReplacing:
     documents.push(documentOf(source, row));
     for (const name of calendarsOf(row.job)) calendars.add(name);
   }
-  if (documents.length === 0) {
+  if (documents.length === 0)
     session.note(
       kept === 0 ? 'the backup has no jobs' : 'all jobs in the backup already exist: use --replace to overwrite them',
     );
-    return 0;
-  }
   await restoreCalendars(
     session,
     [...calendars].flatMap((name) => source.get(keys.record('calendar', name)) ?? []),
     isReplacing,
   );
-  return putJobs(session, sortParentsFirst(documents), { runOnCreate: false, isPiped: false });
+  const code =
+    documents.length === 0
+      ? 0
+      : await putJobs(session, sortParentsFirst(documents), { runOnCreate: false, isPiped: false });
+  if (hasSchedules) await restoreSchedules(session, backup, source, isReplacing);
+  return code;
 }
 
 async function readRows({ rows }: Backup): Promise<ReadonlyMap<string, StateRow>> {

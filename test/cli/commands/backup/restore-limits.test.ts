@@ -25,7 +25,7 @@ test('restoring a limit without a rate removes the existing rate', async () => {
     yield [{ key: 'meta', value: encodeRow(meta) }];
   }
 
-  await restoreJobs(session, { rows } as unknown as Backup, true);
+  await restoreJobs(session, { rows } as unknown as Backup, { isReplacing: true });
 
   assert.deepEqual(
     requests.filter(({ operation }) => operation === 'limit-set').map(({ query }) => query),
@@ -44,8 +44,10 @@ test('a jobs-only backup and restore both report the queue schedules that they o
     { type: 'head', head: { isJobsOnly: true, loggedMs: 0 } as Backup['head'] },
     { type: 'row', row },
   ]);
-  await restoreJobs(session, { rows: () => [[row]] } as unknown as Backup, false);
+  const backup = { rows: () => [[row]] } as unknown as Backup;
+  await restoreJobs(session, backup, {});
 
+  await assert.rejects(restoreJobs(session, backup, { hasSchedules: true }), /only a full backup/);
   assert.match(contentsText(contents), /omits +the schedules of 2 queues/);
   assert.match(warnings.join(), /omits the schedules of 2 queues/);
 });

@@ -1,0 +1,129 @@
+/** `carillon restore --jobs-only --schedules`: streams a backup's queue schedules into a running cluster. */
+import { BODY_BYTES_MAX, writeJson } from '../../../api/json.ts';
+import { writeSchedule } from '../../../api/queue-schedules/handlers.ts';
+import { SCHEDULES_MAX } from '../../../api/queue-schedules/schemas.ts';
+import type { Backup } from '../../../backup/backup-file.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { everyItem } from '../../../client/pagination.ts';
+import { retrying } from '../../../client/retry.ts';
+import type { RowSource } from '../../../scheduler/state/model/reader.ts';
+import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
+import { keys } from '../../../scheduler/state/model/row-keys.ts';
+import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
+import type { JobRow } from '../../../scheduler/state/model/rows.ts';
+import type { ScheduleRow } from '../../../scheduler/state/model/schedule-rows.ts';
+import type { Session } from '../common/session.ts';
+
+/** Leaves room for the schedule that exceeds it. */
+const BATCH_BYTES = BODY_BYTES_MAX / 4;
+/** After this many invalid schedules, the rest of their queue is skipped, since finding each one takes several requests. */
+const INVALID_MAX = 20;
+const PROGRESS_EVERY = 50_000;
+
+/** `jobs` has the backup's jobs. A refusal does not keep other queues from being restored, and throws at the end. */
+export async function restoreSchedules(
+  given: Session,
+  backup: Backup,
+  jobs: RowSource,
+  isReplacing: boolean,
+): Promise<void> {
+  const session = { ...given, ask: retrying(given.ask, given.retryPolicy) };
+  const counts: Counts = { read: 0, restored: 0, kept: 0 };
+  let current: QueueRestore | undefined;
+  for await (const rows of backup.rows())
+    for (const { key, value } of rows) {
+      if (kindOfKey(key) !== 'schedule') continue;
+      const queue = jobs.get(keys.job(keys.uidAtEnd(key.split('/', 2).join('/'))));
+      // The schedules of a deleted queue are purged gradually.
+      if (queue === undefined) continue;
+      if (current?.queue !== queue) {
+        await current?.flush();
+        current = new QueueRestore(session, queue, counts, isReplacing);
+      }
+      await current.add(decodeRow<ScheduleRow>(Buffer.from(value)));
+      if (++counts.read % PROGRESS_EVERY === 0) session.note(`${counts.read} schedules so far`);
+    }
+  await current?.flush();
+  const { read, restored, kept } = counts;
+  const summary = `restored ${pluralize(restored, 'queue schedule')}${kept === 0 ? '' : `, and kept ${kept} that already existed`}`;
+  if (session.isJson) session.note(summary);
+  else session.print(`${summary}\n`);
+  if (restored + kept < read)
+    throw new CodedError('invalid', `${pluralize(read - restored - kept, 'queue schedule')} could not be restored`);
+}
+
+type Counts = Record<'read' | 'restored' | 'kept', number>;
+
+class QueueRestore {
+  readonly queue: JobRow;
+  readonly #session: Session;
+  readonly #counts: Counts;
+  /** The cluster lists schedules in the backup's order, so one pass over both finds the existing ones. */
+  #existing: ReturnType<typeof everyItem> | undefined;
+  #existingKey = '';
+  #batch: { readonly key: string; readonly json: string }[] = [];
+  #bytes = 0;
+  #invalid = 0;
+  #isRefused = false;
+
+  constructor(session: Session, queue: JobRow, counts: Counts, isReplacing: boolean) {
+    this.queue = queue;
+    this.#session = session;
+    this.#counts = counts;
+    const query = { limit: String(SCHEDULES_MAX), consistent: 'true' };
+    if (!isReplacing)
+      this.#existing = everyItem(session, { operation: 'queue-schedules', name: queue.job.name, query });
+  }
+
+  async add(row: ScheduleRow): Promise<void> {
+    if (this.#isRefused) return;
+    const json = writeJson(writeSchedule(row));
+    this.#bytes += Buffer.byteLength(json);
+    if (this.#batch.push({ key: row.key, json }) === SCHEDULES_MAX || this.#bytes >= BATCH_BYTES) await this.flush();
+  }
+
+  async flush(): Promise<void> {
+    const missing: string[] = [];
+    this.#bytes = 0;
+    try {
+      for (const { key, json } of this.#batch.splice(0))
+        if (await this.#exists(key)) this.#counts.kept += 1;
+        else missing.push(json);
+      if (missing.length > 0) await this.#save(missing);
+    } catch (error) {
+      if (!(error instanceof CodedError) || !['invalid', 'not-found', 'conflict', 'forbidden'].includes(error.code))
+        throw error;
+      this.#isRefused = true;
+      this.#session.warn(`skipping the remaining schedules of queue ${this.queue.job.name}: ${error.message}`);
+    }
+  }
+
+  async #exists(key: string): Promise<boolean> {
+    const { uid } = this.queue;
+    const wanted = keys.schedule(uid, key);
+    while (this.#existing !== undefined && this.#existingKey < wanted) {
+      const next = await this.#existing.next();
+      if (next.done) this.#existing = undefined;
+      else this.#existingKey = keys.schedule(uid, String(next.value['key']));
+    }
+    return this.#existingKey === wanted;
+  }
+
+  /** One invalid schedule fails its whole request, so the halves are then sent separately. */
+  async #save(schedules: readonly string[]): Promise<void> {
+    const { name } = this.queue.job;
+    try {
+      await this.#session.ask({ operation: 'queue-schedule', name, body: `{"schedules":[${schedules.join()}]}` });
+      this.#counts.restored += schedules.length;
+    } catch (error) {
+      if (!(error instanceof CodedError) || error.code !== 'invalid' || this.#invalid === INVALID_MAX) throw error;
+      if (schedules.length === 1) {
+        this.#invalid += 1;
+        return this.#session.warn(`queue ${name}: ${error.message}`);
+      }
+      await this.#save(schedules.slice(0, schedules.length >> 1));
+      await this.#save(schedules.slice(schedules.length >> 1));
+    }
+  }
+}
