@@ -18,6 +18,7 @@ import { Faults } from './faults/faults.ts';
 import { FAULT_KINDS, planCluster, planFaults } from './faults/plan.ts';
 import type { ChaosOptions } from './options.ts';
 import type { ChaosReport } from './report.ts';
+import { ApprovalLoad } from './workload/approvals.ts';
 import { type Backup, checkBackup, takeBackup } from './workload/backups.ts';
 import { readFinalState, runRemainingWork } from './workload/drain.ts';
 import { ManualRuns } from './workload/manual-runs.ts';
@@ -82,6 +83,8 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     ),
   );
   const applications = teams.map((team) => team.options.application);
+  const approvals = new ApprovalLoad(world);
+  await approvals.put();
   const schedules = new Schedules(directory, servers);
   await schedules.put();
   await startQueueSchedules(world);
@@ -117,6 +120,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     await Promise.all([
       load.run(),
       manualRuns.run(),
+      approvals.run(shouldStop),
       teamLoad.run(shouldStop),
       ...plan.map((fault) => at(fault.atMs, fault.kind, () => faults.inject(fault))),
       at(backupAtMs, 'backup', () => backUp('backup-under-faults')),
@@ -132,7 +136,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     await cluster.untilComplete(STALL_MS_MAX);
     findings.push(...(await teamLoad.checkResumption(faults.halfOpenUrls)));
     log(`taking the remaining steps: ${teamLoad.uncoveredSteps().join(' ') || 'none'}`);
-    await teamLoad.complete();
+    await Promise.all([teamLoad.complete(), approvals.run(() => true)]);
     await endQueueSchedules(world, faultsEndMs);
     log('backing up full queues');
     await teamLoad.withFullBacklogs(() => backUp('backup-of-full-queues'));
@@ -152,7 +156,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     world.witness.endFailures();
     await runRemainingWork(admin, teams, ledger);
     state = await readFinalState(admin, teams, ledger);
-    findings.push(...checkLedger(ledger, state));
+    findings.push(...checkLedger(ledger, state), ...(await approvals.check()));
     const results = await checkCluster({ cluster, load, manualRuns, schedules, operations, log });
     violations.push(...results.violations.map((text) => `cluster: ${text}`));
     findings.push(...(await checkScheduledDeliveries(world, faultsEndMs)));

@@ -126,6 +126,7 @@ export type Rule =
   | 'valid'
   | 'schedules'
   | 'scope'
+  | 'approval'
   | 'payload'
   | 'inputs'
   | 'result'

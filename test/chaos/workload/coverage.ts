@@ -48,6 +48,7 @@ const REQUIRED: Readonly<Record<string, readonly string[]>> = {
     'large-payloads',
     'ordered',
     'children',
+    'approved-runs',
     'resources',
     'changes',
     'replays',
