@@ -19,6 +19,7 @@ export const FEATURES = {
   'job-contents': [13, 'A deletion reports all runs and schedules that went with the job'],
   'list-order': [13, 'No run overtakes an earlier run of its list that was refused for backpressure'],
   'held-responses': [13, 'An idempotency key holds until all its runs have ended, and survives a restore'],
+  'kept-decisions': [13, 'An approval of a busy job stays open, and a retry keeps rejections'],
   'late-eviction': [13, 'Only an accepted payload evicts others, evictions are counted, and unused uploads are freed'],
   'logical-recovery': [12, 'Recovery and deadlines compare logical times'],
   'metrics-role': [12, 'The token role `metrics`'],

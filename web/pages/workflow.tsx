@@ -2,6 +2,7 @@
 import { type ReactNode, useMemo } from 'react';
 import { Link } from 'wouter';
 import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
+import { isHiddenRoot, rootLabel } from '../../src/jobs/workflows/describe-workflow.ts';
 import { ApiError, encodeSegment } from '../api/client.ts';
 import { FAST_POLL_MS, useApi } from '../api/queries.ts';
 import { Card, EmptyState, ErrorMessage, PageHeader } from '../components/card.tsx';
@@ -46,7 +47,7 @@ export function WorkflowPage({ id }: { readonly id: string }): ReactNode {
 
 function Loaded({ workflow }: { readonly workflow: WorkflowRun }): ReactNode {
   const { job: root, steps: list = [] } = workflow;
-  const { definitions, zone: ownZone } = useDefinitions(root);
+  const { definitions, zone: ownZone } = useDefinitions(isHiddenRoot(root) ? undefined : root);
   const zone = useZone(ownZone);
   const actions = useWorkflowActions(zone);
   const graph = useMemo(() => graphOf(root, [workflow], definitions), [root, workflow, definitions]);
@@ -55,7 +56,7 @@ function Loaded({ workflow }: { readonly workflow: WorkflowRun }): ReactNode {
   return (
     <>
       <PageHeader
-        title={`Workflow run of ${root}, ${formatTimeWithZone(workflow.logical_time, zone)}`}
+        title={`Workflow run of ${rootLabel(root)}, ${formatTimeWithZone(workflow.logical_time, zone)}`}
         actions={actions.buttons(workflow)}
       >
         <p>
@@ -63,7 +64,7 @@ function Loaded({ workflow }: { readonly workflow: WorkflowRun }): ReactNode {
             <StatusLabel kind={kind}>{capitalize(text)}</StatusLabel>
           </b>
           {tookMs !== null && ` after ${duration(tookMs)}`}: {summarizeSteps(list)}.{' '}
-          <Link href={gridPath(root)}>View the grid</Link>
+          {isHiddenRoot(root) ? 'Only your jobs are shown.' : <Link href={gridPath(root)}>View the grid</Link>}
         </p>
         {workflow.continued_in.map((other) => (
           <p key={other}>

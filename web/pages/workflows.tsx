@@ -2,6 +2,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
+import { isHiddenRoot, rootLabel } from '../../src/jobs/workflows/describe-workflow.ts';
 import { query } from '../api/client.ts';
 import { FAST_POLL_MS, type Page, pagedLoader, useApi } from '../api/queries.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
@@ -105,9 +106,7 @@ function Row({ workflow, zone, precision }: RowProps): ReactNode {
       <td className="time">
         <Link href={workflowPath(id)}>{formatTime(time, zone, precision)}</Link>
       </td>
-      <td className="key">
-        <Link href={gridPath(job)}>{job}</Link>
-      </td>
+      <td className="key">{isHiddenRoot(job) ? rootLabel(job) : <Link href={gridPath(job)}>{job}</Link>}</td>
       <td>
         <StatusLabel kind={kind}>{text}</StatusLabel>
       </td>

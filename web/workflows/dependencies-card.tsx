@@ -4,6 +4,7 @@ import { Link } from 'wouter';
 import type { Job, ScoreLine } from '../../src/api/job-schemas.ts';
 import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { describeDependencies } from '../../src/jobs/dependencies.ts';
+import { isHiddenRoot } from '../../src/jobs/workflows/describe-workflow.ts';
 import { isPaused } from '../api/api-types.ts';
 import { ApiError, encodeSegment, query } from '../api/client.ts';
 import { type Page, useApi, useApiEach } from '../api/queries.ts';
@@ -47,7 +48,7 @@ export function DependenciesCard({ name, zone }: { readonly name: string; readon
     ),
   );
   if (names.length < 2) return null;
-  const latest = answers.flatMap(({ data }) => data?.body.items ?? []);
+  const latest = answers.flatMap(({ data }) => data?.body.items ?? []).filter(({ job }) => !isHiddenRoot(job));
   const lastRuns = new Map(lines?.map((line) => [line.job, markersOf({ ...line, next: [] }, Date.now()).at(-1)]));
   // A job's last run may be from another night, so do not show it while a workflow run may still replace it.
   const isLoading = lines === undefined || answers.some(({ isPending }) => isPending);

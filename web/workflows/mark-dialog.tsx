@@ -1,6 +1,7 @@
 /** Marks a step as succeeded or skipped, or answers its approval request, with a reason. */
 import { type ReactNode, useState } from 'react';
 import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
+import { objectionsTo, rootLabel } from '../../src/jobs/workflows/describe-workflow.ts';
 import { describeMark, MARK_REASON_LENGTH_MAX, type MarkKind } from '../../src/jobs/workflows/workflow.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
@@ -34,6 +35,7 @@ export function MarkDialog({ workflow, job, as: initial, zone, onClose }: MarkDi
   const [reason, setReason] = useState('');
   const [name, setName] = useState('');
   const [title, yes, effect] = textsOf(as, job);
+  const objections = objectionsTo(workflow.steps?.find((step) => step.job === job) ?? {});
   const send = (): void => {
     const path = `/v1/workflows/${encodeSegment(workflow.id)}/mark${query({ step: job, as, reason })}`;
     // A header carries bytes, which the server reads as UTF-8.
@@ -56,8 +58,15 @@ export function MarkDialog({ workflow, job, as: initial, zone, onClose }: MarkDi
       onNo={onClose}
     >
       <p>
-        In the workflow run of {workflow.job}, {formatTimeWithZone(workflow.logical_time, zone)}, {effect}.
+        In the workflow run of {rootLabel(workflow.job)}, {formatTimeWithZone(workflow.logical_time, zone)}, {effect}.
       </p>
+      {as === 'approved' && objections.length > 0 && (
+        <p role="alert">
+          <b>
+            {job} was {objections.join('; ')}.
+          </b>
+        </p>
+      )}
       {(as === 'succeeded' || as === 'skipped') && (
         <Choice label="Mark as" values={OUTCOMES} value={as} onChange={(to) => setAs(to as MarkKind)} />
       )}

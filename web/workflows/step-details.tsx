@@ -3,7 +3,7 @@
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import type { WorkflowStep } from '../../src/api/workflows/schemas.ts';
-import { markText, otherRunsOf } from '../../src/jobs/workflows/describe-workflow.ts';
+import { markText, objectionsTo, otherRunsOf } from '../../src/jobs/workflows/describe-workflow.ts';
 import { labelOfRun } from '../format/status.ts';
 import { formatTime } from '../format/time.ts';
 import { explainStep, runPath, workflowPath } from './workflow-text.ts';
@@ -16,6 +16,7 @@ interface StepDetailsProps {
 export function StepDetails({ step, zone }: StepDetailsProps): ReactNode {
   if (step === undefined) return null;
   const others = otherRunsOf(step);
+  const objections = objectionsTo(step).join('; ');
   const why =
     step.continued_in === null ? (
       explainStep(step, zone)
@@ -28,6 +29,7 @@ export function StepDetails({ step, zone }: StepDetailsProps): ReactNode {
     <>
       {why || null}
       {step.mark && <span className="step-note">{markText(step)}</span>}
+      {objections !== '' && <span className="step-note">{objections}</span>}
       {others.length > 0 && (
         <span className="step-note">
           {others.length === 1 ? 'earlier run' : 'earlier runs'}

@@ -2,6 +2,7 @@
 
 import { type ReactNode, useState } from 'react';
 import type { WorkflowRun, WorkflowStep } from '../../src/api/workflows/schemas.ts';
+import { isHiddenRoot } from '../../src/jobs/workflows/describe-workflow.ts';
 import { isWorkflowFinished } from '../../src/jobs/workflows/workflow.ts';
 import { encodeSegment, selection } from '../api/client.ts';
 import { usePermissions } from '../api/permissions.ts';
@@ -34,20 +35,21 @@ export function useWorkflowActions(zone: string): WorkflowActions {
   const [asked, setAsked] = useState<Action>();
   const [marking, setMarking] = useState<Marking>();
   return {
-    buttons: (workflow) => (
-      <>
-        {!isWorkflowFinished(workflow.state) && may('workflow-cancel') && (
-          <button type="button" onClick={() => setAsked({ verb: 'cancel', workflow })}>
-            Cancel
-          </button>
-        )}
-        {workflow.steps?.some(isUnsuccessful) && may('workflow-retry') && (
-          <button type="button" className="main" onClick={() => setAsked({ verb: 'retry', workflow })}>
-            Retry
-          </button>
-        )}
-      </>
-    ),
+    buttons: (workflow) =>
+      !isHiddenRoot(workflow.job) && (
+        <>
+          {!isWorkflowFinished(workflow.state) && may('workflow-cancel') && (
+            <button type="button" onClick={() => setAsked({ verb: 'cancel', workflow })}>
+              Cancel
+            </button>
+          )}
+          {workflow.steps?.some(isUnsuccessful) && may('workflow-retry') && (
+            <button type="button" className="main" onClick={() => setAsked({ verb: 'retry', workflow })}>
+              Retry
+            </button>
+          )}
+        </>
+      ),
     retryFrom: (workflow, step) => {
       if (step === undefined) return null;
       const { job } = step;
@@ -65,7 +67,7 @@ export function useWorkflowActions(zone: string): WorkflowActions {
             {mark('Approve', 'approved', 'small main')}
           </>
         );
-      if (!canRetryFrom(step) || !may('workflow-retry')) return null;
+      if (!canRetryFrom(step) || !may('workflow-retry') || isHiddenRoot(workflow.job)) return null;
       return (
         <>
           {isUnsuccessful(step) && mark('Mark as done', 'succeeded')}

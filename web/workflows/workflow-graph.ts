@@ -1,5 +1,6 @@
 /** Combines the steps of workflow runs with the job definitions, which tell what a workflow run has yet to reach. */
 import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
+import { isHiddenRoot } from '../../src/jobs/workflows/describe-workflow.ts';
 import { type Edge, type GraphNode, reachableFrom } from '../jobs/dependency-graph.ts';
 import { type GraphLayout, layOutGraph } from '../jobs/graph-layout.ts';
 
@@ -26,7 +27,7 @@ export function graphOf(root: string, workflows: readonly WorkflowRun[], definit
   const recorded = new Map(workflows.flatMap(({ steps = [] }) => steps.map(({ job, after }) => [job, after])));
   // If the server has cut the steps short, a job without one may have been reached after all.
   const isCut = workflows.some(({ next_steps: more }) => Boolean(more));
-  const members = new Set([...(isCut ? [] : membersOf(root, definitions)), ...recorded.keys()]);
+  const members = new Set([...(isCut || isHiddenRoot(root) ? [] : membersOf(root, definitions)), ...recorded.keys()]);
   // Sort, so that the picture does not depend on the order in which the jobs were reached.
   const names = [...members].sort(BY_NAME.compare);
   const edges = names.flatMap((to): readonly Edge[] => {

@@ -114,9 +114,11 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       // Throws if a job that it could affect is out of scope.
       await backend.workflows.affectedBy(intent.workflow, undefined);
       return intent;
-    case 'mark-step':
-      await backend.workflows.affectedBy(intent.workflow, intent.step);
+    case 'mark-step': {
+      const purpose = intent.as === 'approved' || intent.as === 'rejected' ? 'approval' : undefined;
+      await backend.workflows.affectedBy(intent.workflow, intent.step, purpose);
       return intent;
+    }
     case 'retry-workflow': {
       const { rootRun } = await backend.workflows.affectedBy(intent.workflow, intent.from);
       const run = rootRun === undefined ? undefined : (await backend.runs.get(rootRun))?.run;

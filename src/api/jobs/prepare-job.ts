@@ -4,6 +4,7 @@ import type { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { MASK } from '../../base/text/mask.ts';
+import { pluralize } from '../../base/text/pluralize.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
@@ -73,9 +74,22 @@ export async function prepareJob(
       ...(assumed ?? backend).schedules.calendarWarnings(job, checking.nowMs),
       ...channelWarnings(job, messages),
       ...secretWarnings(context, job),
+      ...(job.approveWithinMs === null ? [] : await newGateWarnings(context, job)),
       ...notRun,
     ],
   };
+}
+
+/** An approval precedes the creation of a run, so a new `approve_within` cannot hold existing runs back. */
+async function newGateWarnings({ backend }: ApiContext, { name }: Job): Promise<readonly string[]> {
+  const stored = await backend.workflows.job(name);
+  if (stored === undefined || stored.approveWithinMs !== null) return [];
+  const { activeRuns = 0, schedules = 0 } = (await backend.jobs.contents(name)) ?? {};
+  const runs = `${pluralize(activeRuns, 'existing run')} will start or continue without an approval: see carillon run list --job ${name}`;
+  return [
+    ...(activeRuns > 0 ? [`approve_within applies only to new runs; ${runs}`] : []),
+    ...(schedules > 0 ? [`with approve_within, its ${pluralize(schedules, 'queue schedule')} can start no runs`] : []),
+  ];
 }
 
 /** A job exported with a viewer token must not overwrite real defaults. Otherwise `***` is a valid placeholder. */

@@ -4,6 +4,7 @@ import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { isJobName, parseRunId, parseWorkflowId } from '../../jobs/ids.ts';
+import { objectionsTo } from '../../jobs/workflows/describe-workflow.ts';
 import { isWorkflowFinished } from '../../jobs/workflows/workflow.ts';
 import type { Intent } from '../../scheduler/state/model/intent.ts';
 import type { JsonOut } from '../json.ts';
@@ -18,6 +19,7 @@ import {
   jobWallClock,
   requireFeatureLevel,
   whileWaiting,
+  withWarnings,
 } from '../request.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { expectResult, submit } from '../submit.ts';
@@ -26,7 +28,7 @@ import { WORKFLOW_OPERATIONS, writeWorkflowCursor } from './definitions.ts';
 import type { ReadWorkflow, StepsWanted } from './reads.ts';
 import { retryWorkflows } from './retry-many.ts';
 import { STEPS_MAX } from './step-order.ts';
-import { writeWholeWorkflow, writeWorkflow } from './workflow-json.ts';
+import { writeStep, writeWholeWorkflow, writeWorkflow } from './workflow-json.ts';
 
 export const WORKFLOW_HANDLERS = {
   workflows: listWorkflows,
@@ -108,7 +110,7 @@ async function retryWorkflow(context: ApiContext, request: ApiRequest): Promise<
   return changeWorkflow(context, request, intentFor, `only ${only}`);
 }
 
-function markStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+async function markStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { query } = WORKFLOW_OPERATIONS['workflow-mark'];
   rejectUnknownFilters({ ...request, id: '' }, query, { id: request.id });
   const { step = '', as, reason = '' } = readFields(query, request.query);
@@ -116,12 +118,24 @@ function markStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse
     throw invalidField('step', step, 'the name of a job', step ? 'is not a job name' : 'is required');
   if (as === undefined) throw invalidField('as', '', query.as.allowed, 'is required');
   const mark = { step, as, reason };
-  return changeWorkflow(
+  const warnings = as === 'approved' ? await approvalWarnings(context, request.id, step) : [];
+  const response = await changeWorkflow(
     context,
     request,
     (workflow) => ({ type: 'mark-step', workflow, ...mark }),
     JSON.stringify(mark),
   );
+  return withWarnings(response, warnings);
+}
+
+async function approvalWarnings(context: ApiContext, id: string, job: string): Promise<readonly string[]> {
+  await context.backend.catchUp();
+  const { steps } = await readWorkflow(context, id, { stepsMax: 1, onlyStep: job });
+  // Only the latest rejection, because proxies limit the size of headers.
+  return steps
+    .map(writeStep)
+    .flatMap((step) => objectionsTo({ ...step, rejections: step.rejections?.slice(-1) ?? [] }))
+    .map((text) => `job ${job} was ${text}`);
 }
 
 async function changeWorkflow(

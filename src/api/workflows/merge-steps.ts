@@ -1,5 +1,5 @@
 /** Merges a job's rows from the branches of a workflow run into the one step that clients see. */
-import { STEP_HISTORY_MAX, type StepKind } from '../../jobs/workflows/workflow.ts';
+import { STEP_HISTORY_MAX, STEP_REJECTIONS_MAX, type StepKind } from '../../jobs/workflows/workflow.ts';
 import { countedKindOf, runsOfStep } from '../../scheduler/state/model/workflow-branches.ts';
 import type { StepRow, StepRun } from '../../scheduler/state/model/workflow-rows.ts';
 
@@ -23,8 +23,17 @@ const PRECEDENCE: readonly StepKind[] = [
 export function mergeStep(merged: MergedStep | undefined, row: StepRow): MergedStep {
   const runs = [...(merged?.history ?? []), ...runsOfStep(row)];
   const history = runs.sort((one, other) => one.sinceMs - other.sinceMs || (one.run < other.run ? -1 : 1));
+  const [shown, hidden] = merged === undefined || precedes(row, merged) ? [row, merged] : [merged, row];
+  const rejections = [
+    shown.rejections ?? [],
+    hidden?.rejections ?? [],
+    hidden?.mark?.as === 'rejected' ? hidden.mark : [],
+  ]
+    .flat()
+    .sort((one, other) => one.atMs - other.atMs);
   return {
-    ...(merged === undefined || precedes(row, merged) ? row : merged),
+    ...shown,
+    ...(rejections.length > 0 && { rejections: rejections.slice(-STEP_REJECTIONS_MAX) }),
     history: history.slice(-STEP_HISTORY_MAX),
   };
 }

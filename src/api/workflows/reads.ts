@@ -1,5 +1,9 @@
-/** Reads workflow runs. A token with a scope sees those whose root job it covers, and only the steps of its own jobs. */
+/**
+ * Reads workflow runs. A token with a scope sees only the steps of its own jobs, in workflow runs whose root job it
+ * covers or that need its approval.
+ */
 import { pause } from '../../base/system-clock.ts';
+import { MASK } from '../../base/text/mask.ts';
 import { parseRunId, parseWorkflowId, partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
@@ -7,12 +11,13 @@ import { logicalDateOf, NO_STEPS, stepKindOf, type WorkflowState } from '../../j
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import type { StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, type WorkflowView, workflowView } from '../../scheduler/state/model/workflow-views.ts';
 import { deletedJobAt, readVersions } from '../audit/list-audit.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope, JobScopeFields } from '../state/job-filters.ts';
 import { type Indexed, jobNamed, type StoredState } from '../state/stored-state.ts';
+import { isApprovalStep, restrictedStep, restrictedView, supersedingWorkflow } from './approval-views.ts';
 import { byLogicalTime } from './logical-order.ts';
 import { type RecentStep, readRecentSteps } from './recent-steps.ts';
 import { type ExplainedStep, explainStep, stepRows } from './workflow-steps.ts';
@@ -33,6 +38,7 @@ export interface StepsWanted extends JobScope {
   readonly stepsMax: number;
   /** The `nextStep` of the previous page. */
   readonly afterStep?: string | null;
+  readonly onlyStep?: string;
 }
 
 export interface WorkflowFilter extends StepsWanted {
@@ -52,6 +58,8 @@ export interface ReadWorkflow extends WorkflowView {
   readonly steps: readonly ExplainedStep[];
   /** Null if there are no more steps. */
   readonly nextStep: string | null;
+  /** Set if the root is out of scope, but a step in scope requires an approval. */
+  readonly approval?: 'pending' | 'closed';
 }
 
 export interface WorkflowsPage {
@@ -91,7 +99,8 @@ export class WorkflowReader {
       rows += 1;
       if (row !== undefined && this.#matches(row, job, filter)) {
         const item = await this.#read(row, filter);
-        items.push(item);
+        const isRequest = item.approval === 'pending' && filter.states?.includes(item.state) !== false;
+        if (isRequest || filter.fits?.(this.#rootOf(row)) !== false) items.push(item);
         for (const { history } of item.steps) steps += Math.max(1, history.length);
         if (filter.fits !== undefined || row.hasBranches) for (const count of Object.values(row.counts)) rows += count;
       }
@@ -115,11 +124,12 @@ export class WorkflowReader {
 
   /**
    * The jobs that cancelling or retrying the workflow run could affect; with `from`, that job and its descendants.
-   * `rootRun` is the run of the root, if a retry would repeat it.
+   * `rootRun` is the run of the root, if a retry would repeat it. For an approval, a token's scope need not cover the root.
    */
   async affectedBy(
     id: string,
     from: string | undefined,
+    _purpose?: 'approval',
   ): Promise<{ readonly jobs: readonly JobScopeFields[]; readonly rootRun?: string | undefined }> {
     await this.#stored();
     const reader = this.#reader;
@@ -153,7 +163,10 @@ export class WorkflowReader {
     await this.#stored();
     const row = jobNamed(this.#reader, job);
     const recent = row === undefined ? [] : await readRecentSteps(this.#reader, row);
-    return recent.filter(({ workflow }) => fits?.(this.#rootOf(workflow)) !== false);
+    return recent.flatMap(({ workflow, step }) => {
+      if (fits?.(this.#rootOf(workflow)) !== false) return { workflow, step };
+      return step.awaitsApproval ? { workflow: { ...workflow, job: MASK }, step } : [];
+    });
   }
 
   /** A job that can only be a root has its own range of rows; other lists use the index by creation time. */
@@ -187,30 +200,43 @@ export class WorkflowReader {
       row.createdMs <= (untilMs ?? row.createdMs) &&
       (date === null || (logicalDateOf(row) >= date.first && logicalDateOf(row) <= date.last)) &&
       (job === null || this.#reader.get(keys.step(row.id, job.job.name)) !== undefined) &&
-      (states === null || states.includes(workflowView(this.#reader, row).state)) &&
-      fits?.(this.#rootOf(row)) !== false
+      (fits?.(this.#rootOf(row)) === false
+        ? (row.approvals ?? 0) > 0
+        : states === null || states.includes(workflowView(this.#reader, row).state))
     );
   }
 
   /** The steps are read after the workflow run's row, so a finished workflow run never has outdated steps. */
-  async #read(row: WorkflowRow, { stepsMax, afterStep = null, fits }: StepsWanted): Promise<ReadWorkflow> {
+  async #read(row: WorkflowRow, { stepsMax, afterStep = null, onlyStep, fits }: StepsWanted): Promise<ReadWorkflow> {
     const view = workflowView(this.#reader, row);
+    const isOwn = (step: StepRow): boolean => fits?.(this.#scopeFieldsOf(step, row.createdMs)) !== false;
+    const isCounted = fits !== undefined || row.hasBranches === true;
+    const own: StepRow[] = [];
+    if (isCounted) for await (const step of stepRows(this.#reader, row.id)) if (isOwn(step)) own.push(step);
     const steps: ExplainedStep[] = [];
     let nextStep: string | null = null;
     if (stepsMax > 0)
       for await (const step of stepRows(this.#reader, row.id, afterStep)) {
-        if (fits?.(this.#scopeFieldsOf(step, row.createdMs)) === false) continue;
+        if (step.job !== (onlyStep ?? step.job) || !isOwn(step)) continue;
         if (steps.length === stepsMax) {
           nextStep = steps.at(-1)?.job ?? null;
           break;
         }
-        steps.push(explainStep(this.#reader, row, step));
+        const supersededBy = step.awaitsApproval && (await supersedingWorkflow(this.#reader, row, step));
+        steps.push({ ...explainStep(this.#reader, row, step), supersededBy });
       }
-    if (fits === undefined && row.hasBranches !== true) return { ...view, steps, nextStep };
+    if (!isCounted) return { ...view, steps, nextStep };
     const counts = { ...NO_STEPS };
-    for await (const step of stepRows(this.#reader, row.id))
-      if (fits?.(this.#scopeFieldsOf(step, row.createdMs)) !== false) counts[stepKindOf(step)] += 1;
-    return { ...view, counts, steps, nextStep };
+    for (const step of own) counts[stepKindOf(step)] += 1;
+    if (fits?.(this.#rootOf(row)) !== false) return { ...view, counts, steps, nextStep };
+    const ownJobs = new Set(own.map(({ job }) => job));
+    const gates = row.approvals === undefined ? [] : own.filter((step) => isApprovalStep(this.#reader, step));
+    return {
+      ...restrictedView({ ...view, counts }, own),
+      ...(gates.length > 0 && { approval: gates.some((step) => step.awaitsApproval) ? 'pending' : 'closed' }),
+      steps: steps.map((step) => restrictedStep(step, ownJobs)),
+      nextStep,
+    };
   }
 
   #rootOf({ id, job, createdMs }: WorkflowRow): JobScopeFields {

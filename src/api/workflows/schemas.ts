@@ -13,7 +13,13 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { STEP_HISTORY_MAX, STEP_MARKS, STEP_STATES, WORKFLOW_STATES } from '../../jobs/workflows/workflow.ts';
+import {
+  STEP_HISTORY_MAX,
+  STEP_MARKS,
+  STEP_REJECTIONS_MAX,
+  STEP_STATES,
+  WORKFLOW_STATES,
+} from '../../jobs/workflows/workflow.ts';
 import { RUN_STATES } from '../runs/schemas.ts';
 
 const STATES_OF_STEP = [...new Set([...RUN_STATES, ...STEP_STATES.filter((state) => state !== 'active')])];
@@ -59,6 +65,10 @@ export const WORKFLOW_STEP = object(
     continued_in: orNull(text('the workflow run in which the job ran instead')),
     awaits_approval: optional(bool('true while it is `waiting` for an approval')),
     mark: optional(as(STEP_MARK, "a person's decision, until the step is retried")),
+    rejections: optional(
+      listOf(STEP_MARK, `its last ${STEP_REJECTIONS_MAX} rejections besides \`mark\`, oldest first`),
+    ),
+    superseded_by: optional(text('while it awaits an approval: a later workflow run that has already started the job')),
     history: optional(
       listOf(STEP_RUN, `its last ${STEP_HISTORY_MAX} runs, oldest first; retries and \`after_any\` add runs`),
     ),
@@ -79,7 +89,7 @@ const COUNTS = object({
 
 const WORKFLOW_FIELDS = {
   id: text('the ID of the workflow run'),
-  job: text('the name of its root job'),
+  job: text("the name of its root job; `***` if that is outside the token's scope"),
   state: word(WORKFLOW_STATES, 'its state, which includes the workflow runs in `continued_in`'),
   logical_time: time('the scheduled time of the root, or else the time for which it was requested'),
   logical_date: text('the date of that time in the time zone of the root job, such as `2026-12-01`'),

@@ -41,7 +41,7 @@ export function writeWholeWorkflow(view: ReadWorkflow): WholeWorkflowRun {
   return { ...writeWorkflow(view), steps: sortSteps(view.steps.map(writeStep)), next_steps: view.nextStep };
 }
 
-function writeStep(step: ExplainedStep): WorkflowStep {
+export function writeStep(step: ExplainedStep): WorkflowStep {
   const isWaiting = step.state === 'waiting';
   return {
     job: step.job,
@@ -58,6 +58,8 @@ function writeStep(step: ExplainedStep): WorkflowStep {
     continued_in: step.continuedIn ?? null,
     ...(step.awaitsApproval && { awaits_approval: true }),
     ...(step.mark && { mark: writeMark(step.mark) }),
+    ...(step.rejections && { rejections: step.rejections.map(writeMark) }),
+    ...(step.supersededBy && { superseded_by: step.supersededBy }),
     history: step.history.map(({ run, state, sinceMs, endedMs = null, durationMs = null }) => ({
       run,
       state: state as RunState,

@@ -19,6 +19,7 @@ export interface ExplainedStep extends StepView {
   readonly blockers: readonly string[];
   /** The attempt that made its run fail, while the run is retained. */
   readonly failedAttempt?: ExecutionView | undefined;
+  readonly supersededBy?: string | undefined;
 }
 
 const ROWS_PER_SCAN = 500;

@@ -1,4 +1,5 @@
 /** What the command line and the web UI both derive from a workflow run's JSON. */
+import { MASK } from '../../base/text/mask.ts';
 import { readInstant } from '../schedule/time/instant.ts';
 import { describeMark, type MarkKind } from './workflow.ts';
 
@@ -10,6 +11,11 @@ interface Timed {
 
 interface Marked {
   readonly mark?: { readonly as: MarkKind; readonly by: string | null; readonly reason: string };
+}
+
+interface Contested {
+  readonly rejections?: readonly NonNullable<Marked['mark']>[];
+  readonly superseded_by?: string;
 }
 
 interface Outcome {
@@ -26,6 +32,23 @@ export function workflowDuration({ created_at: start, finished_at: end, duration
 export function markText({ mark }: Marked): string {
   if (mark === undefined) return '';
   return `${describeMark(mark.as)}${mark.by === null ? '' : ` by ${mark.by}`}${mark.reason && `: ${mark.reason}`}`;
+}
+
+/** The reasons to hesitate before approving a step, newest first. Each completes "the job was …". */
+export function objectionsTo({ rejections = [], superseded_by: later }: Contested): readonly string[] {
+  return [
+    ...(later === undefined ? [] : [`already started by the later workflow run ${later}`]),
+    ...rejections.map((mark) => `previously ${markText({ mark })}`).reverse(),
+  ];
+}
+
+/** Whether the root job is outside the token's scope, so that the token can only approve or reject its own steps. */
+export function isHiddenRoot(job: string): boolean {
+  return job === MASK;
+}
+
+export function rootLabel(job: string): string {
+  return isHiddenRoot(job) ? 'another team' : job;
 }
 
 /** The runs whose outcomes the step's own state does not show, oldest first. */

@@ -69,6 +69,8 @@ export function describeMark(as: MarkKind): string {
 
 /** A step's history omits older runs. */
 export const STEP_HISTORY_MAX = 20;
+/** A step omits older rejections, which remain in the audit log. */
+export const STEP_REJECTIONS_MAX = 5;
 
 /** Why a step was skipped or missed, in addition to the reasons for a scheduled time. */
 export const STEP_REASON_DESCRIPTIONS = {

@@ -278,3 +278,32 @@ test('a team cannot enqueue more than its cap, through any number of servers or 
   assert.equal(single.body['code'], 'overloaded');
   await cluster.call('POST', '/v1/jobs/web-mail/run?wait=false', { status: 202 });
 });
+
+test("a team that approves its step in another team's workflow run cannot read or change the rest of it", async () => {
+  const jobs = [
+    { name: 'web-build', ...SHELL, tags: ON_DB },
+    { name: 'db-deploy', command: 'true', tags: ON_DB, after: ['web-build'], approve_within: '1h' },
+  ];
+  const approver = await tokenWith('approver', {});
+  await cluster.call('PUT', '/v1/jobs', { body: jobs });
+  await cluster.call('POST', '/v1/jobs/web-build/run?wait=true');
+  const sendAsTeam = (method: string, path: string) => send(method, path, undefined, approver);
+  const listed = await sendAsTeam('GET', '/v1/workflows?job=db-deploy&steps=true&consistent=true');
+  const path = `/v1/workflows/${(listed.body as AnswerOf<'workflows'>).items[0]?.id}`;
+
+  const replies = [
+    listed,
+    await sendAsTeam('POST', `${path}/cancel`),
+    await sendAsTeam('POST', `${path}/retry?from=db-deploy`),
+    await sendAsTeam('POST', `${path}/mark?step=db-deploy&as=skipped`),
+    await sendAsTeam('POST', `${path}/mark?step=db-deploy&as=approved`),
+    await sendAsTeam('GET', `${path}?wait=30s`),
+    await sendAsTeam('GET', '/v1/audit?job=db-deploy&operation=workflow-mark'),
+  ];
+
+  assert.deepEqual(
+    replies.map(({ status }) => status),
+    [200, 403, 403, 403, 200, 200, 200],
+  );
+  for (const { text } of replies) assert.doesNotMatch(text, /web-build/);
+});

@@ -78,3 +78,30 @@ test('the web UI retries the failed workflow runs of a period', async () => {
   await expectText('Retrying 1 workflow run.');
   assert.deepEqual(await runs(), ['succeeded', 'failed succeeded', 'succeeded']);
 });
+
+test("the web UI lets a team approve its step in another team's workflow run, and shows an earlier rejection", async () => {
+  const jobs = [
+    { name: 'dev-build', command: 'true', schedule: '@manually' },
+    { name: 'ops-deploy', command: 'true', after: ['dev-build'], approve_within: '1h' },
+  ];
+  await node.call('PUT', '/v1/jobs', { body: jobs });
+  const { workflow } = (await node.call('POST', '/v1/jobs/dev-build/run?wait=true')).body['run'] as {
+    workflow: string;
+  };
+  for (const path of ['mark?step=ops-deploy&as=rejected&reason=untested', 'retry'])
+    await node.call('POST', `/v1/workflows/${workflow}/${path}`);
+  const { token } = (await node.call('POST', '/v1/tokens/ops', { body: { role: 'operator', jobs: ['ops-*'] } })).body;
+  await tab.setExtraHTTPHeaders({ authorization: `Bearer ${token}` });
+  await tab.goto(`${node.url}/ui/workflows`);
+
+  await tab.locator(`a[href$="${workflow}"]`).first().click();
+  await press('Approve: ops-deploy');
+  await tab
+    .getByRole('dialog')
+    .getByText(/previously rejected.*untested/)
+    .waitFor();
+  await confirm('Approve');
+
+  await expectText('1 job succeeded');
+  assert.doesNotMatch(String(await tab.locator('body').textContent()), /dev-build|\*\*\*|Retry/);
+});

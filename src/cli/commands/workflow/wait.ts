@@ -2,6 +2,7 @@
 import type { WholeWorkflowRun } from '../../../api/workflows/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { fetchWorkflow, pollWorkflow } from '../../../client/workflows.ts';
+import { isHiddenRoot } from '../../../jobs/workflows/describe-workflow.ts';
 import { isWorkflowFinished } from '../../../jobs/workflows/workflow.ts';
 import { JOB_CANCELLED, JOB_FAILED } from '../../exit-codes.ts';
 import { zoneOfJob } from '../common/output.ts';
@@ -45,6 +46,7 @@ export async function waitForWorkflow(
 }
 
 export async function printWorkflow(session: Session, workflow: WholeWorkflowRun): Promise<void> {
-  if (session.isJson) session.print(`${JSON.stringify(workflow)}\n`);
-  else session.print(workflowText(workflow, Date.now(), await zoneOfJob(session, workflow.job)));
+  if (session.isJson) return session.print(`${JSON.stringify(workflow)}\n`);
+  const zone = isHiddenRoot(workflow.job) ? undefined : await zoneOfJob(session, workflow.job);
+  session.print(workflowText(workflow, Date.now(), zone));
 }

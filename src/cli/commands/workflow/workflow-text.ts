@@ -2,7 +2,13 @@
 
 import type { WholeWorkflowRun, WorkflowRun, WorkflowStep } from '../../../api/workflows/schemas.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { markText, otherRunsOf, workflowDuration } from '../../../jobs/workflows/describe-workflow.ts';
+import {
+  markText,
+  objectionsTo,
+  otherRunsOf,
+  rootLabel,
+  workflowDuration,
+} from '../../../jobs/workflows/describe-workflow.ts';
 import { duration, formatTime, oneLine, relativeTime, table } from '../common/output.ts';
 
 export function workflowTable(workflows: readonly WorkflowRun[], nowMs: number): string {
@@ -28,7 +34,7 @@ export function workflowText(workflow: WholeWorkflowRun, nowMs: number, zone?: s
   const { id, job, state, backfill, retries, by, cancelled_by: cancelledBy } = workflow;
   const inputs = Object.entries(workflow.inputs).map(([name, value]) => `${name}=${value}`);
   const lines = [
-    `workflow run ${id} of ${job}: ${state}`,
+    `workflow run ${id} of ${rootLabel(job)}: ${state}`,
     `logical time ${formatTime(Date.parse(workflow.logical_time), zone)}${backfill ? ' (backfill)' : ''}`,
     `started ${relativeTime(workflow.created_at, nowMs, zone)}${by === undefined ? '' : ` by ${by}`}`,
     ...(inputs.length === 0 ? [] : [`inputs ${inputs.join(' ')}`]),
@@ -40,7 +46,9 @@ export function workflowText(workflow: WholeWorkflowRun, nowMs: number, zone?: s
     step.state,
     step.duration_ms === null ? '-' : duration(step.duration_ms),
     step.run ?? '-',
-    [stepDetail(step, nowMs, zone), oneLine(markText(step))].filter((text) => text !== '').join('; '),
+    [stepDetail(step, nowMs, zone), ...[markText(step), ...objectionsTo(step)].map(oneLine)]
+      .filter((text) => text !== '')
+      .join('; '),
   ]);
   return `${lines.map(oneLine).join('\n')}\n\n${table(['JOB', 'STATE', 'TOOK', 'RUN', 'DETAIL'], rows, 'no steps')}${otherRunsText(workflow, nowMs, zone)}`;
 }

@@ -100,6 +100,8 @@ export interface StepRow {
   readonly awaitsApproval?: true;
   /** Cleared by a retry. If it sets the outcome, `run` is the run that it overrules, and is also in `earlier`. */
   readonly mark?: StepMark;
+  /** The last rejections that retries have cleared from `mark`, oldest first. From feature level 13. */
+  readonly rejections?: readonly StepMark[];
   /** It is being rerun without its descendants. */
   readonly isAlone?: true;
   /** When it stops waiting. */

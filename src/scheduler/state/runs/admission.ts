@@ -24,7 +24,7 @@ import { startBlocker } from '../queue/blocker.ts';
 import { freeNodesFor, openNodes, type PartialPlacement } from '../queue/busy-nodes.ts';
 import { isKeyBusy } from '../queue/key-turns.ts';
 import { cancelActiveRun } from './apply-ends.ts';
-import { isOverlapping, makeWay, takesOver } from './overlaps.ts';
+import { isBusyFor, isOverlapping, makeWay, takesOver } from './overlaps.ts';
 
 export type Admission =
   | { readonly type: 'delay'; readonly untilMs: number }
@@ -108,6 +108,12 @@ export function policyOf(
   return cause === CAUSE.parent && status.quarantine !== null
     ? { outcome: 'missed', reason: 'quarantined' }
     : undefined;
+}
+
+/** Returns why `admit` would have no room for a dependent run. Unlike `admit`, it ends no other run to make room. */
+export function lackOfRoom(applying: ApplyContext, row: JobRow, run: RunRequest): FireReason | undefined {
+  if (isBusyFor(applying.state, row, run)) return 'overlap';
+  return capacityRefusal(applying, row, run, { type: 'wait', on: 'slot' }, {}) && 'shed';
 }
 
 export function overlapMessage({ name }: Job): string {

@@ -29,7 +29,14 @@ export function isOverlapping(applying: ApplyContext, row: JobRow, run: RunReque
   if (isAccepted) return takesOver(job, run, true) && statusRow(state, uid).queued !== null;
   if (cause === CAUSE.schedule) supersedeLongWaits(applying, row);
   if (job.concurrency !== 'replace') overtakeLongWaits(applying, row);
-  return !(isOwed(run) && job.concurrency === 'queue-all') && isBlockedByOverlap(state, row, statusRow(state, uid));
+  return isBusyFor(state, row, run);
+}
+
+/** Whether active runs are in the way of a scheduled or dependent run. Changes nothing. */
+export function isBusyFor(state: State, row: JobRow, run: RunRequest): boolean {
+  return (
+    !(isOwed(run) && row.job.concurrency === 'queue-all') && isBlockedByOverlap(state, row, statusRow(state, row.uid))
+  );
 }
 
 /** Whether a scheduled time is skipped because of active runs. Backfills cause no skip: its run waits for them. */

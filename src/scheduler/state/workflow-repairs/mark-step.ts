@@ -1,18 +1,23 @@
 /** Applies a person's decision about a step: another outcome, or the answer to an approval request. */
 
 import { noSuch } from '../../../base/errors.ts';
+import type { FireReason } from '../../../jobs/fire.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { describeMark } from '../../../jobs/workflows/workflow.ts';
 import { type Applied, type ApplyContext, jobRow, refused } from '../core/apply-context.ts';
 import { recordTrigger } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Intent } from '../model/intent.ts';
+import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { runsOfStep } from '../model/workflow-branches.ts';
 import type { StepMark, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow, stepsOf } from '../model/workflow-views.ts';
-import { policyOf } from '../runs/admission.ts';
+import { withQueuedOverlaps } from '../queue/serial-queues.ts';
+import { lackOfRoom, policyOf } from '../runs/admission.ts';
+import { requestOf } from '../runs/apply-runs.ts';
 import { scheduleRemoval } from '../runs/ephemeral-jobs.ts';
 import { startStep } from '../runs/join-parents.ts';
 import { scheduleRetention } from '../runs/retention.ts';
@@ -82,12 +87,19 @@ function answerApproval(applying: ApplyContext, workflow: WorkflowRow, main: Ste
     if (isRestoredRequest(applying, step))
       return `it was restored from a backup, and may have run or been rejected since; to request a new approval: carillon workflow retry ${id} --from ${step.job}`;
     // Keep the request, instead of spending the approval on a skip.
-    const excluded = policyOf(applying, child, { cause: CAUSE.parent, scheduledAtMs: null });
-    if (excluded !== undefined) return `it cannot run now (${excluded.reason}); the request stays open`;
+    const excluded = whyNotNow(applying, workflow, child);
+    if (excluded !== undefined) return `it cannot run now (${excluded}); the request stays open`;
     putStep(applying, id, step);
     startStep(applying, { id, child, step, isRestored: false }, step.parents ?? []);
   }
   return 1;
+}
+
+function whyNotNow(applying: ApplyContext, workflow: WorkflowRow, row: JobRow): FireReason | undefined {
+  const excluded = policyOf(applying, row, { cause: CAUSE.parent, scheduledAtMs: null });
+  if (excluded !== undefined || !hasFeature(applying.state, 'kept-decisions')) return excluded?.reason;
+  const child = workflow.queuesSteps ? withQueuedOverlaps(row) : row;
+  return lackOfRoom(applying, child, requestOf(applying, child, CAUSE.parent));
 }
 
 /** Works like a retry that succeeds at once. */

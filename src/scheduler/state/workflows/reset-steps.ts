@@ -79,7 +79,7 @@ export function resetSteps(applying: ApplyContext, id: string, reset: Reset, sta
 function moveToOutdatedBranch(
   applying: ApplyContext,
   workflow: WorkflowRow,
-  { earlier: _earlier, ...step }: StepRow,
+  { earlier: _earlier, rejections: _rejections, ...step }: StepRow,
 ): void {
   const branch = branchNamed(`${step.branch ?? ''} ${workflow.retries ?? 0}`, true);
   putStep(applying, workflow.id, { ...step, branch, opensBranch: true });

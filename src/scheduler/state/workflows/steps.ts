@@ -8,7 +8,12 @@
  */
 
 import { type RunOrder, workflowIdOf } from '../../../jobs/ids.ts';
-import { NO_STEPS, STEP_HISTORY_MAX, type WorkflowContext } from '../../../jobs/workflows/workflow.ts';
+import {
+  NO_STEPS,
+  STEP_HISTORY_MAX,
+  STEP_REJECTIONS_MAX,
+  type WorkflowContext,
+} from '../../../jobs/workflows/workflow.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
@@ -93,7 +98,7 @@ export function putSteps(
   let row = workflow;
   for (const [before, step] of changes) {
     const older = before === undefined ? row.newestStep : before.older;
-    state.put(keys.step(id, step.job, step.branch), { type: 'step', ...step, ...keptOf(before, step), older });
+    state.put(keys.step(id, step.job, step.branch), { type: 'step', ...step, ...keptOf(state, before, step), older });
     if (before !== undefined) counts[countedKindOf(before)] -= 1;
     counts[countedKindOf(step)] += 1;
     if (before?.awaitsApproval !== step.awaitsApproval) {
@@ -116,13 +121,17 @@ export function putSteps(
 }
 
 /** A step keeps its role and its history. If it loses its outcome, its run is added to the history. */
-function keptOf(before: StepRow | undefined, step: Step): Partial<StepRow> {
+function keptOf(state: State, before: StepRow | undefined, step: Step): Partial<StepRow> {
   if (before === undefined) return {};
   const isReset = !isUnfinished(before) && (isUnfinished(step) || step.isVacant === true);
   const earlier = isReset ? runsOfStep(before).slice(-STEP_HISTORY_MAX) : (before.earlier ?? []);
+  const { mark, rejections = [] } = before;
+  const isOverruled = isReset && mark?.as === 'rejected' && hasFeature(state, 'kept-decisions');
+  const rejected = isOverruled ? [...rejections, mark].slice(-STEP_REJECTIONS_MAX) : rejections;
   const isStarting = before.state === 'waiting' && step.state === 'active';
   return {
     ...(earlier.length === 0 ? {} : { earlier }),
+    ...(rejected.length === 0 ? {} : { rejections: rejected }),
     ...(before.opensBranch && { opensBranch: true }),
     ...(isStarting && before.isAlone && { isAlone: true }),
     ...(isStarting && before.mark && { mark: before.mark }),
