@@ -70,6 +70,7 @@ type assignment struct {
 	Attempt     int               `json:"attempt"`
 	Fence       int64             `json:"fence"`
 	ScheduledAt time.Time         `json:"scheduled_at"`
+	ScheduleKey string            `json:"schedule_key"`
 	Input       json.RawMessage   `json:"input"`
 	Parents     []Parent          `json:"parents"`
 	Workflow    *Workflow         `json:"workflow"`

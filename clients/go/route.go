@@ -59,6 +59,7 @@ func decodeTask[P any](raw *Task[json.RawMessage]) (*Task[P], error) {
 		Timeout:       raw.Timeout,
 		Fence:         raw.Fence,
 		ScheduledAt:   raw.ScheduledAt,
+		ScheduleKey:   raw.ScheduleKey,
 		Event:         raw.Event,
 		Parents:       raw.Parents,
 		Workflow:      raw.Workflow,

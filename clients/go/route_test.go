@@ -77,7 +77,7 @@ func TestEveryFieldOfAnAssignmentReachesATypedHandler(t *testing.T) {
 
 		p.answer(object{"start": json.RawMessage(`[{
 			"job": "q", "run": "r", "execution": "e0", "input": 1, "attempt": 2, "fence": 3, "retries": 4, "timeout_ms": 5000,
-			"last_attempt": true, "scheduled_at": "2027-01-01T00:00:00Z", "event": "push", "workflow": {}, "batch": {},
+			"last_attempt": true, "scheduled_at": "2027-01-01T00:00:00Z", "schedule_key": "c7", "event": "push", "workflow": {}, "batch": {},
 			"parents": [{"result_omitted": true}], "traceparent": "server", "headers": {"traceparent": "caller"}
 		}]`)})
 		p.ends(1)

@@ -23,8 +23,12 @@ type Schedule[P any] struct {
 	Timezone string `json:"timezone,omitempty"`
 	Payload  P      `json:"payload"`
 
+	// Inherit follows the queue's time zone, calendars, DST rule, jitter and catch-up policy, except for those set here.
+	// If the queue's concurrency is forbid, a time is skipped while this schedule's previous run is active.
+	Inherit bool `json:"inherit,omitempty"`
+
 	// These fields have the same meaning as in a job.
-	Calendars     []string      `json:"calendars,omitempty"`
+	Calendars     []string      `json:"calendars,omitzero"`
 	OnClosed      string        `json:"on_closed,omitempty"`
 	ClockChange   ClockChange   `json:"clock_change,omitzero"`
 	Jitter        time.Duration `json:"jitter,omitempty"`

@@ -46,6 +46,8 @@ type Task[P any] struct {
 	Fence int64
 	// ScheduledAt is the scheduled time of the run, or zero if it has none.
 	ScheduledAt time.Time
+	// ScheduleKey is the key of the queue schedule that enqueued the run, or empty.
+	ScheduleKey string
 	// Event is the name of the webhook event that triggered this run, or empty.
 	Event string
 	// Parents are the runs of other jobs that triggered this run.

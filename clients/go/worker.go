@@ -177,6 +177,7 @@ func (w *worker) newTask(task assignment, e *execution) *Task[json.RawMessage] {
 		Timeout:       time.Duration(task.TimeoutMs) * time.Millisecond,
 		Fence:         task.Fence,
 		ScheduledAt:   task.ScheduledAt,
+		ScheduleKey:   task.ScheduleKey,
 		Parents:       task.Parents,
 		Workflow:      task.Workflow,
 		Headers:       task.Headers,

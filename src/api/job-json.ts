@@ -56,6 +56,7 @@ export const READ_ONLY_FIELDS: readonly string[] = [
   'cancelled_runs',
   'deleted_failures',
   'contents',
+  'queue_schedules',
 ];
 
 const FIELDS = Object.entries(JOB_FIELDS) as [keyof typeof JOB_FIELDS, Field<unknown>][];
@@ -85,6 +86,7 @@ for (const name of [
   'cancelled_runs',
   'deleted_failures',
   'contents',
+  'queue_schedules',
 ])
   NAMES.delete(name);
 const BLANK = JSON.parse(`{${[...NAMES].map((name) => `"${name}":null`).join()}}`) as JobJson;
@@ -123,6 +125,13 @@ export function writeJob(view: JobView, nowMs: number): JobJson {
   if (view.waitingSinceMs !== undefined) shown['waiting_since'] = writeInstantOrNull(view.waitingSinceMs);
   if (job.webhookSecret !== '') shown['webhook'] = `/v1/hooks/${encodeURIComponent(job.name)}`;
   return shown;
+}
+
+/** Only on request, because a released CLI refuses to save a job with a field that it does not know. */
+export function writeJobWithSchedules(view: JobView, nowMs: number): JobJson {
+  if (view.queueSchedules === undefined) return writeJob(view, nowMs);
+  const { count, nextMs } = view.queueSchedules;
+  return { ...writeJob(view, nowMs), queue_schedules: { count, next: writeInstantOrNull(nextMs) } };
 }
 
 export function writeAcknowledgement({ sinceMs, untilMs, by }: Acknowledgement): JobJson {

@@ -83,6 +83,12 @@ const OWN_FIELDS = {
     integer('only in the response to a deletion: the kept failures that were deleted with the job, if any'),
   ),
   contents: optional(as(JOB_CONTENTS, 'only in the response to a deletion: everything that went with the job')),
+  queue_schedules: optional(
+    as(
+      object({ count: integer(), next: orNull(time('when the earliest is due')) }),
+      'only on request, and if the job has queue schedules',
+    ),
+  ),
   waiting_since: optional(
     orNull(time('when its oldest active run started waiting for a slot; absent in responses to writes')),
   ),

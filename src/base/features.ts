@@ -5,6 +5,7 @@
 export const FEATURES = {
   'agent-fleets': [12, 'Ephemeral identities, rejoining, and CA pins of join tokens'],
   'always-steps': [12, '`always` in `after`'],
+  'anchored-intervals': [13, '`@every` with `from`'],
   approvals: [12, '`approve_within`, and approving or rejecting a step'],
   'attention-notifications': [12, '`attention` notifications'],
   backfills: [12, 'Backfills that the servers run'],
@@ -35,6 +36,7 @@ export const FEATURES = {
   'row-parts': [13, 'A restore accepts a large row in parts'],
   'running-peaks': [13, 'Queue history does not count a run as running once its slot is reused'],
   'run-search': [12, 'Run search'],
+  'schedule-inheritance': [13, '`inherit` in queue schedules'],
   'sequenced-requests': [12, 'One stored response per producer'],
   'slot-offers': [12, 'The entry that enqueues or finishes a run also fills free worker slots'],
   'slot-sharing': [12, 'A worker sets how its queues share its slots'],

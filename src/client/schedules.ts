@@ -18,6 +18,8 @@ export interface ScheduleOptions<Payload = unknown>
   readonly schedule: string;
   /** Such as `Asia/Tokyo`. Default: the time zone of the queue. */
   readonly timezone?: string | undefined;
+  /** Follow the queue's time zone, calendars, DST rule, jitter, catch-up policy and `concurrency: forbid`. */
+  readonly inherit?: boolean | undefined;
   /** The payload of each run. */
   readonly payload?: Payload;
   /** The maximum delay after the scheduled time. Each key gets a fixed delay. */

@@ -24,9 +24,9 @@ export function chunks<Item>(items: readonly Item[], size: number): (readonly It
 }
 
 export function executeBatches(items: readonly ExecuteItem[]): readonly (readonly ExecuteItem[])[] {
-  const size = ({ config, secrets, parents, workflow, batch, headers, alike = [] }: ExecuteItem) =>
+  const size = ({ config, secrets, parents, workflow, batch, headers, scheduleKey, alike = [] }: ExecuteItem) =>
     alike.reduce((bytes, [, , , payload]) => bytes + 150 + 3 * payload.length, 600) +
-    Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch, headers]));
+    Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch, headers, scheduleKey]));
   return batches(items, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
 }
 

@@ -86,6 +86,8 @@ export interface Task {
   readonly workflow?: TaskWorkflow;
   /** The batch whose end started this run. */
   readonly batch?: EndedBatch;
+  /** The key of the queue schedule that enqueued the run. Older builds ignore it. */
+  readonly scheduleKey?: string;
   /** The headers that the run was enqueued with. Older builds ignore them. */
   readonly headers?: Readonly<Record<string, string>>;
   /** W3C Trace Context parent for the attempt's own spans. Absent unless the cluster or the caller traces. */

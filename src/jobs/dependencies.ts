@@ -1,5 +1,8 @@
 /** Reads, describes and sorts by job dependencies. It works on job documents: JSON that may not be validated yet. */
+
+import { pluralize } from '../base/text/pluralize.ts';
 import { after } from './fields/after.ts';
+import { parseInstant } from './schedule/time/instant.ts';
 import { type JobTriggers, triggersOf } from './triggers.ts';
 import type { Json } from './values/field-types.ts';
 
@@ -24,7 +27,18 @@ export function parentsIn(document: Document): readonly string[] {
 export function describeTriggers(document: Document): string {
   const { isScheduled } = documentTriggers(document);
   const schedule = isScheduled && typeof document['schedule'] === 'string' ? document['schedule'] : '';
-  return [schedule, describeDependencies(document)].filter((text) => text !== '').join(', ');
+  const keyed = document['queue_schedules'] as { readonly count: number } | undefined;
+  return [schedule, describeDependencies(document), keyed ? pluralize(keyed.count, 'queue schedule') : '']
+    .filter((text) => text !== '')
+    .join(', ');
+}
+
+/** The earlier of a job's own next time and that of its queue schedules. A job without one has Go's zero time. */
+export function nextRunTime(document: Document): string {
+  const own = String(document['next']);
+  const keyed = (document['queue_schedules'] as { readonly next: string | null } | undefined)?.next ?? own;
+  const [ownMs = 0, keyedMs = 0] = [parseInstant(own), parseInstant(keyed)];
+  return ownMs > 0 && ownMs < keyedMs ? own : keyed;
 }
 
 /** Returns a phrase such as `after extract and load` or `after extract failed or load failed`. */

@@ -44,7 +44,7 @@ export interface FieldScope extends Scope {
 
 const EVENTS = ['nats', 'stream', 'webhook'] as const;
 const PERIOD_NOTE = "selects the times of a backfill's period, but not listed `times`";
-const OWN_NOTE = 'a queue schedule has its own';
+const OWN_NOTE = 'a queue schedule has its own, or takes it with `inherit`';
 
 const ALL: FieldScope = { appliesTo: SOURCE_NAMES };
 const FIRING: FieldScope = { appliesTo: ['schedule'], note: OWN_NOTE };
@@ -84,6 +84,7 @@ export const FIELD_SOURCES: { readonly [Key in keyof Job]: FieldScope } = {
   processors: ALL,
   concurrency: {
     appliesTo: ['schedule', 'parent', ...EVENTS],
+    note: '`forbid` also applies to each queue schedule with `inherit`',
     advice: 'to run them one at a time, set concurrency to queue-all',
     variant: { ...ALL, label: 'as `queue-all`, or as `queue` with a webhook or NATS trigger', matches: queuesAllRuns },
   },

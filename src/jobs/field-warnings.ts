@@ -2,6 +2,7 @@
 import { effectOn, FIELD_SOURCES, RUN_SOURCES, type RunSource, SOURCE_NAMES, scopeOf } from './field-sources.ts';
 import { isQueue, type Job } from './job.ts';
 import { JOB_DEFAULTS, JOB_FIELDS } from './job-fields.ts';
+import { isInheritable } from './schedule/inheritance.ts';
 import { hasScheduledTimes, isManualOnly, triggersOf } from './triggers.ts';
 
 /** For a job that is being saved: the fields that lack a prerequisite, or that all of its sources ignore. */
@@ -21,15 +22,27 @@ export function queueScheduleWarnings(
   schedules: readonly Readonly<Record<string, unknown>>[],
   ownFields: readonly string[],
 ): readonly string[] {
-  return KEYS.flatMap((key) => {
+  const skipsOverdue =
+    queue.concurrency === 'forbid' &&
+    schedules.some((one) => one['inherit'] === true && (one['catch_up'] ?? queue.catchUp) === 'all');
+  const ignored = KEYS.flatMap((key) => {
     const { appliesTo } = scopeOf(queue, key);
     if (!appliesTo.includes('schedule') && !appliesTo.includes('enqueue')) return [];
     const own = key === 'concurrency' ? 'concurrency_key' : ownFields.find((name) => name === JOB_FIELDS[key].json);
-    if (own !== undefined && schedules.every((schedule) => schedule[own] !== undefined)) return [];
-    const advice = own && `set ${own} in each schedule`;
+    const canInherit = isInheritable(queue, key);
+    if (
+      own !== undefined &&
+      schedules.every((one) => one[own] !== undefined || (canInherit && one['inherit'] === true))
+    )
+      return [];
+    const advice = own && `set ${canInherit ? 'inherit or ' : ''}${own} in each schedule`;
     return warningIfIgnored(queue, key, ['queue-schedule'], advice).map((warning) => `the queue's ${warning}`);
   });
+  return skipsOverdue ? [...ignored, SKIPS_OVERDUE] : ignored;
 }
+
+const SKIPS_OVERDUE =
+  'catch_up: all with concurrency: forbid skips most overdue runs: to run them in order, use concurrency_key instead';
 
 /** For a backfill that is being started. Nobody expects the other fields that it ignores to apply to past times. */
 export function backfillWarnings(job: Job, runsAtOnce: number): readonly string[] {
@@ -70,6 +83,11 @@ function warningIfIgnored(
   if (isTrigger || isSilent || !isSet(job, key)) return [];
   const scope = scopeOf(job, key);
   if (sources.some((source) => effectOn(scope, source) !== 'ignored')) return [];
+  const others = sources.filter((source) => source !== 'queue-schedule');
+  if (isQueue(job) && sources.length > 1 && isInheritable(job, key)) {
+    const ignoring = `${describe(others)}, or on queue schedules without inherit`;
+    return [`${JOB_FIELDS[key].json} has no effect on ${ignoring}${advice === undefined ? '' : `: ${advice}`}`];
+  }
   const end = advice ?? `it applies only to ${describe(scope.appliesTo)}`;
   return [`${JOB_FIELDS[key].json} has no effect on ${describe(sources)}: ${end}`];
 }

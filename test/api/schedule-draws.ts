@@ -18,13 +18,19 @@ export function drawScheduleRequest(
   const key = encodeURIComponent(draw('key'));
   if (chance(random, 0.1)) return { method: 'DELETE', url: `${url}?key=${key}` };
   if (chance(random, 0.4)) return { method: 'GET', url: `${url}${pick(random, READ_SUFFIXES)}=${key}` };
-  const generators = { ...choices, clock_change: () => ({ missing: 'next' }), catch_up_within: () => draw('delay') };
+  const generators = {
+    ...choices,
+    inherit: () => true,
+    clock_change: () => ({ missing: 'next' }),
+    catch_up_within: () => draw('delay'),
+  };
   const fields = Object.entries<(job: string) => unknown>(generators).filter(([name]) => name in SCHEDULE_FIELDS);
   const schedules = [...new Set([draw('key'), draw('key')])].map((scheduleKey) => ({
     ...Object.fromEntries(fields.filter(() => chance(random, 0.15)).map(([name, value]) => [name, value(queue)])),
     key: scheduleKey,
     schedule: pick(random, [
       '@every 2s',
+      `@every 7s from ${draw('at')}`,
       '*/10 * * * * *',
       '0 6 12 * * *',
       `@every ${draw('delay')}`,

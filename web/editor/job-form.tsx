@@ -86,7 +86,7 @@ function NextTimes() {
   // Use the schedule's zone, as the description does, rather than the user's.
   const { zone } = timing;
   const times = timing.times.slice(0, TIMES).map(({ utc }) => utc);
-  const isCounted = /^\s*@every/i.test(timing.schedule) && !timing.exists;
+  const isCounted = /^\s*@every(?!.*\sfrom\s)/i.test(timing.schedule) && !timing.exists;
   return (
     <p className="next-times" role="status">
       <b>{triggersText(timing.meaning.slice(0, 200), document)}.</b>{' '}

@@ -19,7 +19,11 @@ function isNextPaused({ paused, next }: Job): boolean {
 }
 
 export function useJobs(fields: Parameters<typeof query>[0], everyMs?: number) {
-  const { data, error, dataUpdatedAt: atMs } = useApi<readonly Job[]>(`/v1/jobs${query(fields)}`, everyMs);
+  const {
+    data,
+    error,
+    dataUpdatedAt: atMs,
+  } = useApi<readonly Job[]>(`/v1/jobs${query({ ...fields, queue_schedules: 'true' })}`, everyMs);
   const found = useMemo(() => {
     const all = data?.body ?? [];
     const jobs = all.filter(({ name }) => name !== EXEC_JOB);

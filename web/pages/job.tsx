@@ -5,6 +5,7 @@ import { Link, Redirect } from 'wouter';
 import type { Job, Preview, ScoreLine } from '../../src/api/job-schemas.ts';
 import type { Queue } from '../../src/api/queues/schemas.ts';
 import type { Execution, ListedRun } from '../../src/api/runs/schemas.ts';
+import { pluralize } from '../../src/base/text/pluralize.ts';
 import { HOUR_MS } from '../../src/base/time-units.ts';
 import { documentTriggers } from '../../src/jobs/dependencies.ts';
 import { kindOf } from '../../src/jobs/executor-kinds/executor-kinds.ts';
@@ -28,6 +29,7 @@ import { RangesCard } from '../jobs/ranges-card.tsx';
 import { History, WhyNow } from '../jobs/run-history.tsx';
 import { Versions } from '../jobs/versions.tsx';
 import { backlogText, queuePath } from '../queues/queue-text.ts';
+import { SchedulesCard } from '../queues/schedules-card.tsx';
 import { useWidth } from '../timeline/timeline.tsx';
 import { spanFor, TimelineCard } from '../timeline/timeline-card.tsx';
 import { DependenciesCard } from '../workflows/dependencies-card.tsx';
@@ -38,7 +40,7 @@ const TIMELESS: ReadonlySet<string> = new Set(['@manually', '@reboot']);
 
 export function JobPage({ name }: { readonly name: string }) {
   const path = `/v1/jobs/${encodeSegment(name)}`;
-  const found = useApi<Job>(path, FAST_POLL_MS);
+  const found = useApi<Job>(`${path}?queue_schedules=true`, FAST_POLL_MS);
   const job = found.data?.body;
   const zone = useZone(job?.zone);
   // Remember the 404, because a refetch clears the error.
@@ -79,9 +81,15 @@ export function JobPage({ name }: { readonly name: string }) {
         )}
         {isScheduled && <ScheduleSummary job={job} preview={preview} delayed={delayed.data?.body.items[0]} />}
         {parents.length > 0 && (!isScheduled || job.waiting_since != null) && <WhyNow job={name} zone={zone} />}
+        {job.queue_schedules !== undefined && (
+          <p>
+            Also started by <b>{pluralize(job.queue_schedules.count, 'queue schedule')}</b>.
+          </p>
+        )}
         <Backlog job={job} />
         <Labels job={job} />
       </PageHeader>
+      {job.queue_schedules !== undefined && <SchedulesCard key={name} name={name} />}
       <BackfillsCard job={name} />
       <TimelineCard isNamed={false} jobs={[name]} zone={zone} span={spanFor(intervalOf(preview))} />
       {job.nats_stream !== undefined && <RangesCard job={name} />}
@@ -135,7 +143,7 @@ function ScheduleSummary({ job, preview, delayed }: ScheduleSummaryProps) {
           <Link href={`/runs${query({ job: job.name, phase: 'delayed' })}`}>delayed run</Link>.
         </>
       ) : next === undefined ? (
-        !TIMELESS.has(job.schedule) && 'No future runs.'
+        !TIMELESS.has(job.schedule) && job.queue_schedules === undefined && 'No future runs.'
       ) : (
         <>
           Next: <b>{next}</b>

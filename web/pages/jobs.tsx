@@ -2,7 +2,7 @@
 import { useState } from 'react';
 import { Link } from 'wouter';
 import type { Job, ScoreLine } from '../../src/api/job-schemas.ts';
-import { describeTriggers } from '../../src/jobs/dependencies.ts';
+import { describeTriggers, nextRunTime } from '../../src/jobs/dependencies.ts';
 import { PARENT_STATUS_SUFFIXES } from '../../src/jobs/runs/describe-outcome.ts';
 import { isPaused, isTime } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
@@ -243,8 +243,10 @@ function Row(props: {
           <Link href={`/runs${query({ job: job.name, phase: 'active' })}`}>{waits}</Link>
         ) : job.parent_status !== null && job.parent_status in PARENT_STATUS_SUFFIXES ? (
           (PARENTS[job.parent_status] ?? 'parent failed')
-        ) : isTime(job.next) ? (
-          <time title={`${formatTime(job.next, zone, 'second')}, ${zone}`}>{untilNext(job.next, nowMs, seen)}</time>
+        ) : isTime(nextRunTime(job)) ? (
+          <time title={`${formatTime(nextRunTime(job), zone, 'second')}, ${zone}`}>
+            {untilNext(nextRunTime(job), nowMs, seen)}
+          </time>
         ) : (
           '–'
         )}

@@ -26,7 +26,7 @@ interface DetailsProps {
 }
 
 export function ScheduleDetails({ name, item, zone }: DetailsProps): ReactNode {
-  const { key, schedule: _schedule, timezone: _timezone, next: _next, ...options } = item;
+  const { key, schedule: _schedule, timezone: _timezone, zone: _zone, next: _next, ...options } = item;
   const path = schedulesPath(name);
   const why = useApi<Why>(`${path}/why${query({ key })}`);
   const fires = useApi<Page<PastFire>>(`${path}/fires${query({ key, from: '366d', limit: OUTCOMES })}`);

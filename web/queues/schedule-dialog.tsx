@@ -20,6 +20,7 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
   const [schedule, setSchedule] = useState(stored?.schedule ?? '');
   const [timezone, setTimezone] = useState(stored?.timezone ?? '');
   const [text, setText] = useState(JSON.stringify(stored?.payload, null, 2) ?? '');
+  const [inherit, setInherit] = useState(stored?.inherit);
   const writes = useWrites();
   const path = schedulesPath(name);
   const newKey = useDebounced(stored === undefined ? key : '');
@@ -27,7 +28,7 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
   const isTaken = existing.data?.body.items[0]?.key === key && !writes.isPending;
   const payload = readPayload(text);
   const save = (): void => {
-    const body = { schedules: [{ ...stored, key, schedule, timezone: timezone.trim(), ...payload }] };
+    const body = { schedules: [{ ...stored, key, schedule, timezone: timezone.trim(), inherit, ...payload }] };
     writes.mutate([{ method: 'PUT', path, body }], {
       onSuccess: () => {
         showToast(`The schedule ${key} was saved.`);
@@ -75,6 +76,10 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
           <option key={zone} value={zone} />
         ))}
       </datalist>
+      <label className="check">
+        <input type="checkbox" checked={inherit === true} onChange={({ target }) => setInherit(target.checked)} />
+        Inherit the queue's settings
+      </label>
       <label className="payload-field">
         Payload
         <textarea

@@ -86,7 +86,7 @@ export function SchedulesCard({ name }: { readonly name: string }): ReactNode {
 }
 
 function ScheduleRow({ name, item }: { readonly name: string; readonly item: QueueSchedule }): ReactNode {
-  const { key, schedule, timezone, next } = item;
+  const { key, schedule, zone: timezone = item.timezone, next } = item;
   const zone = useZone(timezone);
   const [isOpen, setOpen] = useState(false);
   return (

@@ -52,6 +52,7 @@ export interface Reply {
 
 export interface JobFacts extends Pick<Job, 'name' | 'tags' | 'executor'> {
   readonly isQueue: boolean;
+  readonly hasQueueSchedules?: boolean;
   readonly hasTimeLimit: boolean;
   /** Whether a failure causes a notification. `chosen`: the job's `notify` opts out. */
   readonly onFailure: 'notified' | 'chosen' | 'nobody' | 'unknown-channel';

@@ -77,12 +77,20 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
   for (let start = 0; start < Math.min(total, JOBS_MAX); start += PAGE) {
     const page = await context.backend.jobs.list({ ...ALL_JOBS, start, end: start + PAGE });
     total = page.total;
-    for (const { job } of page.items) {
+    for (const { job, queueSchedules } of page.items) {
       if (job.disabled) continue;
       const { name, tags, executor } = job;
       const onFailure =
         channelWarnings(job, context.messages).length > 0 ? 'unknown-channel' : whoHears(job, subscriptions);
-      jobs.push({ name, tags, executor, isQueue: isQueue(job), hasTimeLimit: hasTimeLimit(job), onFailure });
+      jobs.push({
+        name,
+        tags,
+        executor,
+        isQueue: isQueue(job),
+        hasTimeLimit: hasTimeLimit(job),
+        onFailure,
+        hasQueueSchedules: queueSchedules !== undefined,
+      });
     }
   }
   return { jobs, unreadJobs: Math.max(0, total - JOBS_MAX), hasJobs: total > 0 };

@@ -21,6 +21,7 @@ export const GO_LIVE_RULES = {
   timeouts: checkTimeouts,
   space: checkSpace,
   expiry: checkExpiry,
+  schedules: checkSchedules,
 };
 
 /** NTP keeps clocks far closer than this. */
@@ -295,4 +296,18 @@ function checkTimeouts(facts: Facts): readonly Result[] {
       failed(`no time limit is set for: ${names}`, 'Set timeout on these jobs, so that a hung run frees its slot.'),
   );
   return unlessAny([...unlimited, ...unreadJobs(facts)], 'every enabled job has a time limit');
+}
+
+/** Never worse than a warning, since such schedules may be intended. */
+function checkSchedules({ jobs, unreadJobs: unread }: Facts): readonly Result[] {
+  const advice =
+    'Any runner token can add them. Review them with carillon queue schedules NAME, and remove unwanted ones with carillon queue unschedule.';
+  const attached = about(
+    jobs.filter(({ isQueue, hasQueueSchedules }) => hasQueueSchedules && !isQueue),
+    (names) => warning(`queue schedules start runs of jobs that are not queues: ${names}`, advice),
+  );
+  return unlessAny(
+    attached,
+    `only queues have queue schedules${unread > 0 ? `; ${unread} jobs were not checked` : ''}`,
+  );
 }

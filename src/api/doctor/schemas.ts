@@ -24,6 +24,7 @@ export const CHECKS = {
   timeouts: 'go-live',
   space: 'go-live',
   expiry: 'go-live',
+  schedules: 'go-live',
 } as const satisfies Record<string, (typeof GROUPS)[number]>;
 
 export type CheckName = keyof typeof CHECKS;

@@ -43,13 +43,15 @@ import {
 export const FIRES_MAX = 1_000;
 const RUN_ON_CREATE = { runoncreate: param(presence, 'if present, with any value, also runs each job') };
 
+const WITH_SCHEDULES = { queue_schedules: param(yesOrNo, 'adds the field `queue_schedules`') };
+
 export const JOB_OPERATIONS = {
   list: {
     does: 'lists jobs',
     role: 'viewer',
     http: ['GET /v1/jobs'],
     nats: 'job.list',
-    query: JOB_FILTERS,
+    query: { ...JOB_FILTERS, ...WITH_SCHEDULES },
     answer: listOf(JOB),
     isRead: true,
   },
@@ -107,7 +109,15 @@ export const JOB_OPERATIONS = {
     changes: 'jobs',
     level: 7,
   },
-  get: { does: 'shows a job', role: 'viewer', http: ['GET /v1/jobs/:job'], nats: 'job.get', answer: JOB, isRead: true },
+  get: {
+    does: 'shows a job',
+    role: 'viewer',
+    http: ['GET /v1/jobs/:job'],
+    nats: 'job.get',
+    query: WITH_SCHEDULES,
+    answer: JOB,
+    isRead: true,
+  },
   delete: {
     does: 'deletes a job that has no dependent jobs, and cancels its waiting and delayed runs; its running attempts continue',
     role: 'operator',

@@ -11,7 +11,16 @@ import { NEVER_MS } from '../../scheduler/state/model/rows.ts';
 import type { Occurrence } from '../../scheduler/state/model/status-row.ts';
 import type { JobContents, JobView } from '../../scheduler/state/model/views.ts';
 import { jsonOf } from '../ignored-input.ts';
-import { isPlainJob, jobPath, jobResponse, writeBriefJob, writeJob, writePause, zoneWarning } from '../job-json.ts';
+import {
+  isPlainJob,
+  jobPath,
+  jobResponse,
+  writeBriefJob,
+  writeJob,
+  writeJobWithSchedules,
+  writePause,
+  zoneWarning,
+} from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
 import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
@@ -224,11 +233,16 @@ function rejectMisplacedUntil({ query, body }: Pick<ApiRequest, 'query' | 'body'
       throw invalidField(name, value, `?until= in the address, with ${UNTIL_SYNTAX}`, 'is not read in the body');
 }
 
+function writerFor(request: ApiRequest): typeof writeJob {
+  if (readFields(OPERATIONS.get.query, request.query).queue_schedules) return writeJobWithSchedules;
+  return request.isCommandLine === true ? writeBriefJob : writeJob;
+}
+
 async function getJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const found = await context.backend.jobs.get(request.name);
   if (found === undefined) throw unknownJob(request.name);
   const headers = { ...indexHeader(found.index), ...zoneWarning(context, [found.job]) };
-  const write = request.isCommandLine === true ? writeBriefJob : writeJob;
+  const write = writerFor(request);
   return jobResponse(found.job, write(found.job, context.clock.now()), headers);
 }
 
@@ -237,7 +251,7 @@ async function listJobs(context: ApiContext, request: ApiRequest): Promise<ApiRe
   const page = await context.backend.jobs.list(filter);
   const headers = { ...pageHeaders(page), ...zoneWarning(context, page.items) };
   const nowMs = context.clock.now();
-  const write = request.isCommandLine === true ? writeBriefJob : writeJob;
+  const write = writerFor(request);
   const body = page.items.map((view) => write(view, nowMs));
   return withWarnings({ status: 200, headers, body, isPlain: page.items.every(isPlainJob) }, warnings);
 }

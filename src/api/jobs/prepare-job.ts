@@ -1,6 +1,6 @@
 /** Prepares a job document for saving: validates it against the cluster's settings and collects warnings. */
 
-import type { CodedError } from '../../base/errors.ts';
+import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { MASK } from '../../base/text/mask.ts';
@@ -9,6 +9,7 @@ import type { Field } from '../../jobs/fields/field.ts';
 import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
+import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
@@ -53,6 +54,10 @@ export async function prepareJob(
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
   const { job, warnings } = readJobDocument(document, checking, request.name === '' ? undefined : request.name);
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
+  if (level < levelOf('anchored-intervals') && isAnchored(job.schedule)) {
+    const message = `cannot use @every with from ${untilLevel(context, levelOf('anchored-intervals'))}`;
+    throw new CodedError('conflict', message, { reason: 'upgrade-pending' });
+  }
   if (level < levelOf('overlapping-subjects')) refuseOverlappingSubjects(context, job);
   // Older servers would run the job without an approval, or never run the cleanup.
   if (job.approveWithinMs !== null) await requireFeatureLevel(context, 'approve_within', levelOf('approvals'));

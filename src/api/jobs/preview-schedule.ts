@@ -1,3 +1,4 @@
+import { pluralize } from '../../base/text/pluralize.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { type Pause, pausedThroughMs } from '../../jobs/pause.ts';
 import type { FireSource } from '../../jobs/schedule/catch-up.ts';
@@ -54,6 +55,11 @@ export async function previewSchedule(context: ApiContext, request: ApiRequest):
     ...example,
     ...timingWarnings(job, timing, timingContext),
     ...spent,
+    ...(view?.queueSchedules
+      ? [
+          `these times omit the job's ${pluralize(view.queueSchedules.count, 'queue schedule')}: see carillon queue schedules ${job.name}`,
+        ]
+      : []),
     ...disabled,
     ...ending,
   ]);

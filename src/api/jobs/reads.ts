@@ -5,6 +5,8 @@ import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import { jobContents } from '../../scheduler/state/model/job-contents.ts';
 import { jobView } from '../../scheduler/state/model/reader.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
+import { scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { WaitingRuns } from '../runs/waiting-runs.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import type { JobToRun, ReadableState } from '../state/readable-state.ts';
@@ -21,10 +23,14 @@ export function jobReads(
 ) {
   const marks = new SparseNameIndex();
   const cache = new Map<string, JobToRun>();
+  const withSchedules = (view: JobView): JobView => {
+    const summary = scheduleSummary(reader, view.uid);
+    return summary ? { ...view, queueSchedules: { count: summary.count, nextMs: summary.timerMs } } : view;
+  };
   return {
     get: (name: string) =>
       ofJob(name, async (row) => {
-        const [job] = await waiting.withJobs([jobView(reader, row)]);
+        const [job] = await waiting.withJobs([withSchedules(jobView(reader, row))]);
         return job && { job };
       }),
     contents: (name: string) =>
@@ -44,7 +50,10 @@ export function jobReads(
     list: (filter: JobFilter) =>
       indexed(async (index) => {
         const page = await listJobs({ reader, marks, entries: () => jobIndex.entries(index) }, filter);
-        return { ...page, items: await waiting.withJobs(page.items) };
+        return {
+          ...page,
+          items: await waiting.withJobs(meta()?.scheduledQueues ? page.items.map(withSchedules) : page.items),
+        };
       }),
     failures: (filter: FailureFilter) =>
       indexed(async (index) => listFailures(reader, await jobIndex.entries(index), filter)),

@@ -3,7 +3,6 @@ import { CodedError } from '../../base/errors.ts';
 import { jobOfSchedule, type ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { readAskedTime, writeWhy } from '../jobs/explain-time.ts';
-import { writeDocument } from '../jobs/job-diff.ts';
 import { writePast } from '../jobs/timeline.ts';
 import { type JsonOut, RawJson } from '../json.ts';
 import { quotedName, unknownJob } from '../problem.ts';
@@ -23,6 +22,7 @@ import { QUEUE_SCHEDULE_OPERATIONS } from './definitions.ts';
 import { putSchedules } from './put-schedules.ts';
 import { readKey } from './read-request.ts';
 import type { ScheduleReads } from './reads.ts';
+import { writeTiming } from './write-timing.ts';
 
 export const QUEUE_SCHEDULE_HANDLERS = {
   'queue-schedule': putSchedules,
@@ -52,12 +52,10 @@ async function listSchedules(context: ApiContext, request: ApiRequest): Promise<
 }
 
 export function writeSchedule(row: ScheduleRow): JsonOut {
-  const { key, zone, change, terms = {}, nextMs } = row;
-  const { name: _name, ...timing } = writeDocument(jobOfSchedule('', row));
+  const { key, change, terms = {}, nextMs } = row;
   return {
     key,
-    ...timing,
-    timezone: zone,
+    ...writeTiming(row),
     ...(change?.payload !== undefined && { payload: new RawJson(change.payload) }),
     priority: terms.priority,
     concurrency_key: terms.concurrencyKey,

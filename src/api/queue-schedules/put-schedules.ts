@@ -1,6 +1,8 @@
 /** Saves the schedules of a request, in as many log entries as they need. */
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
+import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import {
   type QueueSchedule,
@@ -11,7 +13,7 @@ import { parseJson, shorten } from '../json.ts';
 import { afterWrite } from '../partial-write.ts';
 import { invalid, quotedName, unknownJob } from '../problem.ts';
 import { invalidField } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel, warningHeader } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { readSchedules } from './read-request.ts';
 
@@ -30,6 +32,10 @@ export async function putSchedules(context: ApiContext, request: ApiRequest): Pr
   const queue = (await context.backend.jobs.get(name))?.job;
   if (queue === undefined) throw unknownJob(name);
   const { schedules, warnings } = readSchedules(context, request, queue, sent['schedules']);
+  if (schedules.some(({ timing }) => timing.inherit))
+    await requireFeatureLevel(context, 'inherit', levelOf('schedule-inheritance'));
+  if (schedules.some(({ timing }) => isAnchored(timing.schedule)))
+    await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
   await requireCalendars(context, schedules);
   const outcomes = await submitAll(context, { ...request, name }, schedules);
   const body = { schedules: schedules.map(({ key }, at) => ({ key, outcome: outcomes[at] })) };

@@ -5,12 +5,15 @@ import { nearestName } from '../../base/text/nearest-name.ts';
 import { queueScheduleWarnings } from '../../jobs/field-warnings.ts';
 import { fullJob, type Job, shortJob } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
+import { JOB_FIELDS } from '../../jobs/job-fields.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
+import { INHERITED_FIELDS } from '../../jobs/schedule/inheritance.ts';
 import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
 import { maskedSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { type QueueSchedule, TIMING_FIELDS, type Timing } from '../../scheduler/state/model/schedule-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
+import { writeDocument } from '../jobs/job-diff.ts';
 import { readJobDocument } from '../jobs/job-document.ts';
 import { readBody, shorten } from '../json.ts';
 import { invalid, quotedName } from '../problem.ts';
@@ -64,7 +67,7 @@ export function readSchedules(
       const key = readKey(item);
       if (keys.has(key)) throw invalidField('key', key, 'each key once in a request', 'occurs twice');
       keys.add(key);
-      const timing = timingOf(key, pick(item, Object.keys(TIMING)));
+      const timing = timingOf(key, pick(item, [...Object.keys(TIMING), 'inherit']));
       const change = readPayload(queue.job, item, texts[at] ?? '{}');
       const terms = readEnqueueOptions(
         rawEnqueueOptions(pick(item, Object.keys(RUN_TERMS))),
@@ -100,9 +103,10 @@ export function readKey(fields: Query): string {
   return key;
 }
 
-/** An ignored `tz` would run at the wrong time every day. `next` is accepted, so that a listed schedule can be saved. */
+/** An ignored `tz` would run at the wrong time every day. A listed schedule can be saved with its read-only fields. */
 function rejectUnknownFields(item: JsonMap): void {
-  const field = Object.keys(item).find((name) => name !== 'next' && !FIELD_NAMES.includes(name));
+  const readOnly = item['timezone'] === undefined ? ['next'] : ['next', 'zone'];
+  const field = Object.keys(item).find((name) => !readOnly.includes(name) && !FIELD_NAMES.includes(name));
   if (field === undefined) return;
   const shown = shorten(field, 60);
   throw invalidField(
@@ -123,8 +127,10 @@ function rejectMaskedSecrets(item: JsonMap): void {
 function readTiming(
   { backend, zones, clock }: ApiContext,
   queue: JobView,
-  fields: JsonMap,
+  { inherit = null, ...fields }: JsonMap,
 ): { readonly timing: Timing; readonly warnings: readonly string[] } {
+  if (inherit !== null && typeof inherit !== 'boolean')
+    throw invalidField('inherit', inherit, 'true or false', 'is not a boolean');
   const schedule = fields['schedule'] ?? '';
   if (typeof schedule === 'string' && /^\s*$|@(?:manually|reboot)/i.test(schedule))
     throw invalidField(
@@ -140,9 +146,17 @@ function readTiming(
     defaultZone: queue.zone,
     nowMs: clock.now(),
   };
-  const { job, warnings } = readJobDocument({ ...fields, name: 'schedule', executor: 'worker' }, checking);
+  const isGiven = (field: keyof Job): boolean => (fields[JOB_FIELDS[field].json] ?? '') !== '';
+  const inheritedFields = inherit ? INHERITED_FIELDS.filter((field) => field !== 'timezone' && !isGiven(field)) : [];
+  const inherited = writeDocument(fullJob({ name: 'schedule', ...pick(queue.job, inheritedFields) })) as JsonMap;
+  const { job, warnings } = readJobDocument(
+    { ...fields, ...inherited, name: 'schedule', executor: 'worker' },
+    checking,
+  );
+  // With `inherit`, an explicit default overrides the queue's setting, so it is stored.
+  const own = inherit ? { ...pick(job, TIMING_FIELDS.filter(isGiven)), inherit } : pick(shortJob(job), TIMING_FIELDS);
   return {
-    timing: { schedule: job.schedule, ...pick(shortJob(job), TIMING_FIELDS) },
+    timing: { schedule: job.schedule, ...own },
     warnings: [
       ...warnings.filter((warning) => !warning.startsWith(NO_WORKER_WARNING)),
       ...backend.schedules.calendarWarnings(job, checking.nowMs),

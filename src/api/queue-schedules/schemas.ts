@@ -45,6 +45,9 @@ export const RUN_TERMS = {
   retries: optional(integer(ENQUEUE_OPTIONS.retries.meaning)),
 };
 
+export const INHERIT_MEANING =
+  "follow the queue's time zone, calendars, DST rule, jitter and catch-up policy, except for those set here; if the queue's concurrency is forbid, skip a time while this schedule's previous run is active";
+
 const KEY = text('identifies the schedule within its queue: any text of up to 255 bytes');
 
 export const SCHEDULE_FIELDS = {
@@ -52,6 +55,7 @@ export const SCHEDULE_FIELDS = {
   ...TIMING,
   payload: optional(anything('the payload of each run, at most 64 KiB; it never refers to secrets')),
   ...RUN_TERMS,
+  inherit: optional(bool(INHERIT_MEANING)),
 };
 
 const SCHEDULE_DOCUMENT = object(SCHEDULE_FIELDS, 'ScheduleDocument');
@@ -71,7 +75,8 @@ export type SavedSchedules = ValueOf<typeof SAVED_SCHEDULES>;
 const QUEUE_SCHEDULE = object(
   {
     ...SCHEDULE_FIELDS,
-    timezone: text('the time zone in effect'),
+    timezone: text('the time zone in effect; empty if it is inherited'),
+    zone: optional(text('with `inherit`, the time zone in effect')),
     next: orNull(time('the next scheduled time, without jitter; null if there is none')),
   },
   'QueueSchedule',

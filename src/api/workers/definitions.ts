@@ -105,6 +105,7 @@ const WORK = object(
     ),
     batch: optional(ENDED_BATCH),
     headers: optional(mapOf(text(), 'the headers that the run was enqueued with')),
+    schedule_key: optional(text('the key of the queue schedule that enqueued the run')),
     traceparent: optional(text('the W3C Trace Context parent for the spans of the handler')),
     retries: optional(integer('the `retries` of the run, or else of its job')),
     last_attempt: optional(bool('`true`: no retry follows if this attempt fails')),

@@ -141,5 +141,6 @@ function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
     grace_ms: task.graceMs,
     event,
     headers,
+    schedule_key: task.scheduleKey,
   };
 }

@@ -61,7 +61,7 @@ const RUN: Headings = {
 };
 
 const QUEUE_SCHEDULE: Headings = {
-  Schedule: ['schedule', 'timezone', 'clock-change', 'jitter', 'starts-at', 'expires-at', 'catch-up*'],
+  Schedule: ['schedule', 'inherit', 'timezone', 'clock-change', 'jitter', 'starts-at', 'expires-at', 'catch-up*'],
   Calendars: ['calendars', 'on-closed'],
   Runs: ['payload*', 'header', 'priority', 'concurrency-key', 'retries', 'attempt-timeout'],
   'Many schedules': ['file'],

@@ -142,6 +142,7 @@ export class Attempt {
     if (event !== undefined) context.event = event;
     if (workflow !== undefined) context.workflow = workflow;
     if (batch !== undefined) context.batch = batch;
+    if (task.schedule_key !== undefined) context.schedule_key = task.schedule_key;
     if (headers !== undefined) context.headers = headers;
     if (task.retries !== undefined) context.retries = task.retries;
     const traceparent = task.traceparent ?? headers?.['traceparent'];

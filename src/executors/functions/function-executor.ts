@@ -98,6 +98,7 @@ export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions>
     ...(parents === undefined ? {} : { parents }),
     ...(workflow === undefined ? {} : { workflow }),
     ...(batch === undefined ? {} : { batch }),
+    ...(task.scheduleKey === undefined ? {} : { scheduleKey: task.scheduleKey }),
     ...(task.headers === undefined ? {} : { headers: task.headers }),
   };
 }

@@ -172,6 +172,7 @@ async function callFunction(call: ThreadCall, abort: LazyAbort, callSink: Thread
       batch,
       event: call.event,
       headers: call.headers,
+      schedule_key: call.scheduleKey,
       // The raw input, which preserves numbers that JSON.parse rounds.
       inputText: call.input,
     });

@@ -52,6 +52,7 @@ export type FunctionCall = FunctionOptions &
     | 'workflow'
     | 'batch'
     | 'headers'
+    | 'scheduleKey'
   >;
 
 export type ToHost<Work> =

@@ -37,9 +37,10 @@ export function taskEnvironment(
     | 'workflow'
     | 'batch'
     | 'headers'
+    | 'scheduleKey'
   >,
 ): Readonly<Record<string, string>> {
-  const { parents = [] } = task;
+  const { parents = [], scheduleKey } = task;
   const parent = parents.at(-1);
   const subject = task.headers?.[SUBJECT_HEADER];
   return {
@@ -65,6 +66,7 @@ export function taskEnvironment(
     ...(task.batch && batchVariables(task.batch)),
     ...(task.headers && { CARILLON_HEADERS: JSON.stringify(task.headers) }),
     ...(subject === undefined || subject.includes('\0') ? {} : { CARILLON_SUBJECT: subject }),
+    ...(scheduleKey === undefined || scheduleKey.includes('\0') ? {} : { CARILLON_SCHEDULE_KEY: scheduleKey }),
     ...(task.event === undefined ? {} : { CARILLON_EVENT: task.event }),
     ...(task.traceparent === undefined ? {} : { TRACEPARENT: task.traceparent }),
   };

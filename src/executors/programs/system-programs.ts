@@ -86,7 +86,17 @@ export function programWorkOf(
   const { timeout: timeoutMs, mem_limit: memoryBytesMax, payload, ...own } = read.options as ProgramValues;
   const options = Object.fromEntries(Object.entries(own).filter(([, value]) => value !== null && value !== ''));
   const scheduledAt = scheduledAtMs === null ? null : writeInstant(scheduledAtMs);
-  const start = { job, run, execution, attempt, fence, scheduled_at: scheduledAt, options, payload };
+  const start = {
+    job,
+    run,
+    execution,
+    attempt,
+    fence,
+    scheduled_at: scheduledAt,
+    schedule_key: task.scheduleKey,
+    options,
+    payload,
+  };
   const inherited = user === '' ? nodeEnvironment : withoutUser(nodeEnvironment);
   return {
     ...{ execution, outputBytesMax, kept },

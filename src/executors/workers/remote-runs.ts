@@ -156,9 +156,18 @@ export class RemoteRuns {
       return (_variant, ended) => ended(failedEnding('bad configuration', text));
     }
     const { job, attempt, scheduledAtMs, parents = [], isTriedAgain = false, leaseMs = null } = task;
-    const { workflow, batch, headers, event, traceparent, retries, isLastAttempt } = task;
+    const { workflow, batch, headers, event, traceparent, retries, isLastAttempt, scheduleKey } = task;
     const { timeoutMs } = read.options;
-    const context = definedFields({ workflow, batch, headers, event, traceparent, retries, isLastAttempt });
+    const context = definedFields({
+      workflow,
+      batch,
+      headers,
+      event,
+      traceparent,
+      retries,
+      isLastAttempt,
+      scheduleKey,
+    });
     const terms = { ...task, timeoutMs };
     if (this.#kills) Object.assign(context, { graceMs: task.graceMs });
     return ({ execution, run, fence, input = read.options.input }, ended) => {

@@ -85,7 +85,7 @@ export interface WorkerAnswer {
 }
 
 export interface WorkerTask
-  extends Pick<Task, 'workflow' | 'batch' | 'headers' | 'traceparent' | 'retries' | 'isLastAttempt'> {
+  extends Pick<Task, 'workflow' | 'batch' | 'headers' | 'scheduleKey' | 'traceparent' | 'retries' | 'isLastAttempt'> {
   readonly execution: string;
   readonly run: string;
   readonly job: string;
@@ -126,7 +126,7 @@ export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] 
 /** Saves serializing a task that has nothing but an input. */
 function bytesAtMost(task: WorkerTask): number {
   const { input, parents, workflow, batch, headers, event } = task;
-  const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event) === undefined;
+  const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event ?? task.scheduleKey) === undefined;
   return isPlain ? 1_000 + 3 * input.length : Number.POSITIVE_INFINITY;
 }
 

@@ -16,7 +16,7 @@ export function describeSchedule(schedule: Schedule): string {
     case 'at':
       return `once, at ${writeInstant(schedule.atMs)}`;
     case 'every':
-      return `${every(schedule.intervalMs / 1_000)}, counted from when the job was first stored`;
+      return `${every(schedule.intervalMs / 1_000)}, counted from ${schedule.firstMs === undefined ? 'when the job was first stored' : writeInstant(schedule.firstMs)}`;
     case 'cron':
       return schedule.lines.map(describeCron).join('; ');
     default:

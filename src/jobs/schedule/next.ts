@@ -49,8 +49,8 @@ export function nextInstant(schedule: Schedule, context: ScheduleContext, afterM
     case 'at':
       return schedule.atMs > afterMs ? schedule.atMs : null;
     case 'every': {
-      const passed = Math.max(0, Math.floor((afterMs - context.anchorMs) / schedule.intervalMs));
-      return context.anchorMs + (passed + 1) * schedule.intervalMs;
+      const { intervalMs, firstMs = context.anchorMs + intervalMs } = schedule;
+      return firstMs + Math.max(0, Math.floor((afterMs - firstMs) / intervalMs) + 1) * intervalMs;
     }
     case 'cron':
       return nextCronTime(schedule.lines, context, afterMs);
@@ -67,8 +67,8 @@ export function previousInstant(schedule: Schedule, context: ScheduleContext, un
     case 'at':
       return schedule.atMs <= untilMs ? schedule.atMs : null;
     case 'every': {
-      const passed = Math.floor((untilMs - context.anchorMs) / schedule.intervalMs);
-      return passed >= 1 ? context.anchorMs + passed * schedule.intervalMs : null;
+      const { intervalMs, firstMs = context.anchorMs + intervalMs } = schedule;
+      return untilMs < firstMs ? null : firstMs + Math.floor((untilMs - firstMs) / intervalMs) * intervalMs;
     }
     case 'cron':
       return previousCronTime(schedule.lines, context, untilMs);

@@ -5,7 +5,9 @@ import type { Job } from '../job.ts';
 import { triggersOf } from '../triggers.ts';
 import { CATCH_UP_WINDOW_MS } from './catch-up.ts';
 import type { Cron } from './cron/cron.ts';
+import { withoutComments } from './cron/crontab-mistakes.ts';
 import { type CronList, countWallSeconds, nextWallSecond } from './cron/match-list.ts';
+import { SCHEDULE_LENGTH_MAX } from './cron/parse-cron.ts';
 import { nextInstant } from './next.ts';
 import { parseSchedule, readDkronAfter, type Schedule, usesExtendedSyntax } from './schedule.ts';
 import type { ScheduledJob } from './schedule-settings.ts';
@@ -39,7 +41,7 @@ export function zoneOf(schedule: Schedule, timezone: string, defaultZone: string
 }
 
 /**
- * Normalises the schedule to a form that all server versions can parse. A local `@at` time gets its UTC offset, so that
+ * Normalises the schedule to a form that all server versions can parse. A local time gets its UTC offset, so that
  * later zone changes do not move it. `@every 1d` becomes `@every 24h`, and Dkron's `@after` becomes `@at` with
  * `catch_up`.
  */
@@ -47,19 +49,23 @@ export function withStoredSchedule<Zoned extends Pick<Job, 'schedule' | 'timezon
   job: Zoned,
   context: Pick<TimingContext, 'zones' | 'defaultZone'>,
 ): Zoned {
+  // Validation rejects it, and the patterns below are slow on long texts.
+  if (job.schedule.length > SCHEDULE_LENGTH_MAX) return job;
   const after = readDkronAfter(job.schedule);
   if (after !== undefined) return { ...job, ...after };
-  const [, before = '', interval = ''] = EVERY.exec(job.schedule) ?? [];
+  const [, before = '', interval = '', from = ''] = EVERY.exec(job.schedule) ?? [];
   const inGo = toGoDuration(interval);
-  if (inGo !== undefined && inGo !== interval) return { ...job, schedule: `${before}${inGo}` };
+  if (inGo !== undefined && inGo !== interval)
+    return withStoredSchedule({ ...job, schedule: `${before}${inGo}${from}` }, context);
   const { time, table } = localAtTime(job, context) ?? {};
   const atMs = table && readInstantIn(time ?? '', table);
   // Validation reports the error later.
   if (table === undefined || typeof atMs !== 'number') return job;
-  return { ...job, schedule: `@at ${writeInstantIn(atMs, table)}` };
+  const start = from === '' ? '@at' : `${before}${interval} from`;
+  return { ...job, schedule: `${start} ${writeInstantIn(atMs, table)}` };
 }
 
-/** Warns if a DST transition skips or repeats the local time of an `@at` schedule. */
+/** Warns if a DST transition skips or repeats the local time after `@at` or `from`. */
 export function dstAtWarnings(
   job: Pick<Job, 'schedule' | 'timezone'>,
   context: Pick<TimingContext, 'zones' | 'defaultZone'>,
@@ -79,8 +85,8 @@ function localAtTime(
   return { time, table: zones.table(prefix || timezone || defaultZone) };
 }
 
-const EVERY = /^(\s*(?:(?:CRON_)?TZ=\S+\s+)?@every\s+)(.*\S)\s*$/is;
-const AT = /^\s*(?:(?:CRON_)?TZ=(\S+)\s+)?@at\s+(.*\S)\s*$/is;
+const EVERY = /^(\s*(?:(?:CRON_)?TZ=\S+\s+)?@every\s+)(.*?\S)(\s+from\s.*\S)?\s*$/is;
+const AT = /^\s*(?:(?:CRON_)?TZ=(\S+)\s+)?(?:@at|@every\s.*?\sfrom)\s+(.*\S)\s*$/is;
 
 export function checkTiming(job: TimedJob, { zones, defaultZone }: TimingContext): Timing {
   const errors: ValidationError[] = [];
@@ -124,6 +130,13 @@ export function timingWarnings(job: TimedJob, timing: Timing, context: TimingCon
   // `@manually` is not meant to fire.
   if (schedule === null || schedule.type === 'manual') return [];
   const warnings = [neverFiresWarning(job, schedule, timing.zone, context.nowMs)];
+  if (isUnanchored(schedule) && job.startsAtMs !== null && job.startsAtMs > context.nowMs) {
+    const first = writeInstantIn(Math.ceil(job.startsAtMs / 1_000) * 1_000, timing.zone);
+    const anchored = `${withoutComments(job.schedule).trim()} from ${first}`;
+    warnings.push(
+      `the interval counts from when it was first saved, not from starts_at: to start it then, use '${anchored}'`,
+    );
+  }
   if (schedule.type === 'cron') {
     const zoneName = zoneOf(schedule, job.timezone, context.defaultZone);
     warnings.push(legacyZoneWarning(context.zones, zoneName) ?? misleadingZoneWarning(zoneName));
@@ -135,6 +148,10 @@ export function timingWarnings(job: TimedJob, timing: Timing, context: TimingCon
   return [...warnings.filter((warning) => warning !== undefined), ...scheduleWarnings(job.schedule, schedule)];
 }
 
+function isUnanchored(schedule: Schedule): boolean {
+  return schedule.type === 'every' && schedule.firstMs === undefined;
+}
+
 function neverFiresWarning(job: TimedJob, schedule: Schedule, zone: ZoneTable, nowMs: number): string | undefined {
   const atMs = schedule.type === 'at' ? schedule.atMs : Number.POSITIVE_INFINITY;
   if (atMs <= nowMs - CATCH_UP_WINDOW_MS)
@@ -143,7 +160,7 @@ function neverFiresWarning(job: TimedJob, schedule: Schedule, zone: ZoneTable, n
   const fromMs = Math.min(nowMs, atMs - 1);
   const afterMs = Math.max(fromMs, (job.startsAtMs ?? fromMs) - 1);
   // An interval always fires eventually, but its times are unknown until it has an anchor.
-  const nextMs = schedule.type === 'every' ? afterMs : nextInstant(schedule, { zone, anchorMs: 0 }, afterMs);
+  const nextMs = isUnanchored(schedule) ? afterMs : nextInstant(schedule, { zone, anchorMs: 0 }, afterMs);
   if (nextMs !== null && nextMs <= (job.expiresAtMs ?? nextMs)) return undefined;
   return `the schedule '${job.schedule}' never fires${nextMs === null ? '' : ' before expires_at'}`;
 }

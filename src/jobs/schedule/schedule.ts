@@ -10,8 +10,8 @@ import { parseInstant, readInstant } from './time/instant.ts';
 
 export type Schedule =
   | { readonly type: 'manual' /** `@reboot`. */; readonly isOnBoot?: true }
-  /** Counted from the anchor stored with the job. The interval is a whole number of seconds, at least one. */
-  | { readonly type: 'every'; readonly intervalMs: number }
+  /** Starts at `firstMs`, or else counts from the job's anchor. The interval is a whole number of seconds, at least one. */
+  | { readonly type: 'every'; readonly intervalMs: number; readonly firstMs?: number }
   | { readonly type: 'at'; readonly atMs: number }
   /** A cron expression, or a descriptor such as `@hourly`. `zone` is from the `TZ=` or `CRON_TZ=` prefix, or null. */
   | { readonly type: 'cron'; readonly lines: CronList; readonly zone: string | null };
@@ -34,6 +34,12 @@ export function parseSchedule(text: string, name = ''): ParsedSchedule {
   if (parsedTexts.size >= PARSED_TEXTS_MAX) parsedTexts.clear();
   parsedTexts.set(key, parsed);
   return parsed;
+}
+
+/** Whether the text is an interval with `from`, which older servers cannot parse and would never run. */
+export function isAnchored(text: string): boolean {
+  const parsed = parseSchedule(text);
+  return parsed.type === 'schedule' && 'firstMs' in parsed.schedule;
 }
 
 /** Whether the schedule uses `H` or `~`, whose values are derived from the job name. */
@@ -192,13 +198,20 @@ function suggestDescriptor(whole: string, text: string): ParsedSchedule | undefi
   return invalid(whole, DESCRIPTORS.has(descriptor) ? descriptor : SCHEDULE_SYNTAX, 'a descriptor must start with @');
 }
 
-function parseEvery(whole: string, argument: string): ParsedSchedule {
+function parseEvery(whole: string, text: string): ParsedSchedule {
+  const [, argument = text, from] = /^(.*?)\s+from\b\s*(.*)$/is.exec(text) ?? [];
   const allowed = '@every with a duration of at least 1s in whole seconds, such as 90s, 2m or 1h30m';
   const intervalMs = parseDuration(argument);
   if (intervalMs === undefined) return invalid(whole, allowed, `'${argument.slice(0, 40)}' is not a duration`);
   if (intervalMs < 1_000) return invalid(whole, allowed, 'the interval must be at least 1s');
   if (intervalMs % 1_000 !== 0) return invalid(whole, allowed, 'the interval must be whole seconds');
-  return { type: 'schedule', schedule: { type: 'every', intervalMs } };
+  if (from === undefined) return { type: 'schedule', schedule: { type: 'every', intervalMs } };
+  const firstMs = parseInstant(from);
+  if (firstMs === undefined || firstMs % 1_000 !== 0) {
+    const example = 'a date and a time in whole seconds, such as @every 14d from 2030-01-04T09:00';
+    return invalid(whole, example, `'${from.slice(0, 40)}' is not a valid first time`);
+  }
+  return { type: 'schedule', schedule: { type: 'every', intervalMs, firstMs } };
 }
 
 function parseAt(whole: string, argument: string): ParsedSchedule {

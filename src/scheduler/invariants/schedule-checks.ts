@@ -3,6 +3,7 @@ import { keys } from '../state/model/row-keys.ts';
 import { NEVER_MS } from '../state/model/rows.ts';
 import { partsOfTimer } from '../state/model/run-index.ts';
 import type { ScheduleRow, SchedulesRow } from '../state/model/schedule-rows.ts';
+import { calendarsOfSchedule } from '../state/model/schedule-rows.ts';
 import { timerId } from '../state/model/timer-kinds.ts';
 import { dueEntry, dueTimeOf } from '../state/stores/schedule-store.ts';
 import { countCalendarUse } from './cluster-checks.ts';
@@ -17,13 +18,15 @@ function checkSchedule(inspection: Inspection, row: ScheduleRow, uid: string): v
   inspection.expectEntry(keys.schedulesDue(uid), dueEntry(row));
   if (!inspection.hasJob(uid)) return;
   inspection.count(keys.schedules(uid), 'schedules');
-  for (const name of timing.calendars ?? []) inspection.count(keys.schedules(uid), `uses of calendar ${name}`);
+  if (timing.inherit) inspection.count(keys.schedules(uid), 'inheriting schedules');
+  for (const name of calendarsOfSchedule(row)) inspection.count(keys.schedules(uid), `uses of calendar ${name}`);
 }
 
 function checkSummary(inspection: Inspection, summary: SchedulesRow, uid: string): void {
   const { count, calendarUses, timerMs, backoffMs = 0 } = summary;
   inspection.count(keys.meta, 'queues with schedules');
   inspection.claim('schedules', count);
+  inspection.claim('inheriting schedules', summary.inheriting ?? 0);
   for (const [name, uses] of Object.entries(calendarUses)) {
     inspection.claim(`uses of calendar ${name}`, uses);
     countCalendarUse(inspection, name);

@@ -281,8 +281,9 @@ function completeSchedules(
   intent: Extract<Intent, { type: 'put-schedules' | 'remove-schedule' }>,
 ): Completed {
   const { uid } = queue;
-  if (!hasFeature(state, 'queue-schedules')) {
-    const message = 'queue schedules are available once all servers are upgraded';
+  const inherits = intent.type === 'put-schedules' && intent.schedules.some(({ timing }) => timing.inherit);
+  if (!hasFeature(state, inherits ? 'schedule-inheritance' : 'queue-schedules')) {
+    const message = `queue schedules${inherits ? ' with inherit' : ''} are available once all servers are upgraded`;
     return command({ type: 'refuse', nowMs, request, name: intent.name, uid, message });
   }
   if (intent.type === 'remove-schedule') return command({ ...intent, nowMs, request });

@@ -1,5 +1,5 @@
 /**
- * Replans queue schedules after calendars or time zone data change, as `replanner.ts` does for jobs. It has its own scan,
+ * Replans queue schedules after calendars, inherited settings or time zone data change. Its scan is separate from `replanner.ts`,
  * so that a million schedules do not hold up the jobs. A schedule that falls due first is replanned when it fires.
  *
  *   next outdated queue ──► page ──► replan-schedules ──► next page ──► … last: record what the queue was planned with
@@ -19,6 +19,7 @@ import {
   type SchedulesRow,
 } from '../state/model/schedule-rows.ts';
 import type { StateRow } from '../state/model/state-row.ts';
+import { isPlanOutdated } from '../state/stores/queue-edits.ts';
 import { afterRead, type Leader } from './leader.ts';
 import { planStep, workOf } from './planning/schedule-steps.ts';
 import type { Schedules } from './planning/schedules.ts';
@@ -69,10 +70,14 @@ export class ScheduleReplanner {
     const { version } = this.#schedules.zones;
     this.#read(from, QUEUES_END, (page, nextFrom) => {
       for (const { key, row } of page) {
-        const { zoneVersion, calendars } = row as SchedulesRow;
-        if (zoneVersion === version && !isOutdated(state, { calendars })) continue;
+        const { zoneVersion, calendars, edits, plannedEdits } = row as SchedulesRow;
+        if (zoneVersion === version && plannedEdits === edits?.count && !isOutdated(state, { calendars })) continue;
         const uid = keys.uidAtEnd(key);
-        const planned = { zoneVersion: version, calendars: currentVersions(state, Object.keys(calendars)) };
+        const planned = {
+          zoneVersion: version,
+          calendars: currentVersions(state, Object.keys(calendars)),
+          ...(edits && { plannedEdits: edits.count }),
+        };
         const hasNewZones = zoneVersion !== version && !isNewerData(zoneVersion, version);
         return this.#scanPage({ uid, planned, hasNewZones }, keys.schedule(uid, ''));
       }
@@ -116,7 +121,7 @@ export class ScheduleReplanner {
       if (work >= SCHEDULES_PER_ENTRY) return { steps, restFrom: found.key };
       const row = found.row as ScheduleRow;
       const isDue = row.nextMs !== null && row.nextMs <= nowMs;
-      if (isDue || !(hasNewZones || isOutdated(state, row.exceptions))) continue;
+      if (isDue || !(hasNewZones || isPlanOutdated(state, queue, row.timing, row))) continue;
       const step = planStep({ state, schedules: this.#schedules, queue, nowMs }, row);
       if (step.opening === undefined && step.nextMs === row.nextMs) continue;
       steps.push(step);

@@ -82,11 +82,13 @@ test("saving schedules warns once about each of the queue's fields that they ign
   const own = { calendars: ['weekends'], catch_up: 'newest', concurrency_key: 'c' };
 
   assert.deepEqual(await schedule(own, {}, {}), [
-    "the queue's concurrency has no effect on queue schedules: set concurrency_key in each schedule",
-    "the queue's catch_up has no effect on queue schedules: set catch_up in each schedule",
-    "the queue's calendars has no effect on queue schedules: set calendars in each schedule",
+    "the queue's concurrency has no effect on queue schedules: set inherit or concurrency_key in each schedule",
+    "the queue's catch_up has no effect on queue schedules: set inherit or catch_up in each schedule",
+    "the queue's calendars has no effect on queue schedules: set inherit or calendars in each schedule",
   ]);
   assert.deepEqual(await schedule(own, own), []);
+  assert.deepEqual(await schedule(own, { inherit: true, catch_up: 'none' }), []);
+  assert.match(String(await schedule({ inherit: true })), /^catch_up: all with concurrency: forbid skips/);
 });
 
 test('a field that is added to a queue after its schedules causes a warning too', async () => {
@@ -96,7 +98,10 @@ test('a field that is added to a queue after its schedules causes a warning too'
 
   const warnings = await warningsOf('PUT', '/v1/queues/mail', { calendars: 'weekends' });
 
-  assert.match(warnings.join(), /^calendars has no effect on queue schedules and manual or enqueued runs/);
+  assert.match(
+    warnings.join(),
+    /^calendars has no effect on manual or enqueued runs, or on queue schedules without inherit/,
+  );
 });
 
 test('a backfill warns only if its runs can overlap although the job forbids that', async () => {

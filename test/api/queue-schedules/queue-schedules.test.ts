@@ -1,6 +1,7 @@
 /** The operations on a queue's schedules, against a real server on a virtual clock. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { describeTriggers, nextRunTime } from '../../../src/jobs/dependencies.ts';
 import { responseMismatches } from '../../helpers/response-schema.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
@@ -52,6 +53,65 @@ test('a listed schedule has every field that was saved, and saving it again chan
   assert.deepEqual(Object.keys((await get('', 'items.0')) as object), ['key', 'schedule', 'timezone', 'next']);
   assert.equal(await get('', 'items.0.timezone'), 'Europe/Berlin');
   assert.deepEqual(pluck((await send('GET', '/v1/jobs')).json, 'name'), ['mail']);
+});
+
+test('an exported schedule keeps inheriting, and keeps the defaults with which it overrides its queue', async () => {
+  const { send, put, get } = await setup();
+  await send('PUT', '/v1/calendars/weekends', { closed: ['sat-sun'] });
+  await send('PUT', '/v1/queues/mail', {
+    timezone: 'Asia/Tokyo',
+    calendars: ['weekends'],
+    catch_up: 'all',
+    jitter: '1m',
+  });
+  const plain = { ...DAILY, inherit: true, starts_at: '2040-01-07T00:00:00Z' };
+  const own = { ...plain, key: 'b', calendars: [], catch_up: 'newest', jitter: '0s' };
+
+  const saved = await put([plain, own]);
+  const listed = await get('', 'items');
+
+  assert.deepEqual([saved.status, saved.headers['carillon-warning']], [200, undefined], saved.text);
+  assert.deepEqual(listed, [
+    { ...plain, timezone: '', zone: 'Asia/Tokyo', next: '2040-01-08T23:00:00Z' },
+    { ...own, timezone: '', zone: 'Asia/Tokyo', next: '2040-01-07T23:00:00Z' },
+  ]);
+  assert.deepEqual(pluck(at((await put(listed)).json, 'schedules'), 'outcome'), ['unchanged', 'unchanged']);
+  for (const typo of [{ inherit: 'false' }, { inherits: true }, { zone: 'Asia/Tokyo' }])
+    assert.equal((await put([{ ...DAILY, ...typo }])).status, 400);
+});
+
+test('an interval with from starts at that time in jobs and in copied schedules, and starts_at alone gets a warning', async () => {
+  const { cluster, send, put, get } = await setup();
+  const schedule = '@every 14d from 2040-01-04 09:00';
+
+  const loose = await put([{ key: 'a', schedule: '@every 14d', starts_at: '2040-01-04 09:00' }]);
+  await put([{ key: 'a', schedule }]);
+  await cluster.runFor(3_000);
+  await put([{ ...((await get('', 'items.0')) as object), key: 'b', starts_at: '2040-01-05T00:00:00Z' }]);
+  const job = await send('POST', '/v1/jobs', { name: 'pay', command: 'true', schedule, timezone: 'Asia/Tokyo' });
+
+  assert.match(String(loose.headers['carillon-warning']), /use '@every 336h from 2040-01-04T09:00:00\+01:00'/);
+  assert.deepEqual(pluck(await get('', 'items'), 'next'), ['2040-01-04T08:00:00Z', '2040-01-18T08:00:00Z']);
+  assert.deepEqual(
+    [at(job.json, 'schedule'), at(job.json, 'next')],
+    ['@every 336h from 2040-01-04T09:00:00+09:00', '2040-01-04T00:00:00Z'],
+  );
+  for (const end of ['from', 'from monday', 'form 2040-01-04T09:00:00Z', 'from 2040-01-04T09:00:00.5Z'])
+    assert.equal((await put([{ key: 'a', schedule: `@every 1h ${end}` }])).status, 400, end);
+});
+
+test('a job that is not a queue shows its queue schedules, and doctor reports them', async () => {
+  const { send, put } = await setup();
+  await send('POST', '/v1/jobs', { name: 'pay', command: 'true', schedule: '@monthly' });
+  await put([DAILY]);
+
+  await send('PUT', '/v1/queues/pay/schedules', { schedules: [FREQUENT] });
+
+  const job = (await send('GET', '/v1/jobs/pay?consistent=true&queue_schedules=true')).json as Record<string, unknown>;
+  assert.doesNotMatch((await send('GET', '/v1/jobs')).text, /queue_schedules/);
+  assert.equal(describeTriggers(job), '@monthly, 1 queue schedule');
+  assert.equal(nextRunTime(job), at((await send('GET', '/v1/queues/pay/schedules')).json, 'items.0.next'));
+  assert.match((await send('GET', '/v1/doctor')).text, /jobs that are not queues: pay"/);
 });
 
 test('a schedule key may contain any characters, and pagination lists each key exactly once', async () => {

@@ -1,7 +1,7 @@
 /** The rules for queue schedules that fall due. Times are from the wall clock. */
 import { type Finding, groupBy } from './ledger.ts';
 
-/** An attempt as its handler saw it. A handler does not receive the key, so the payload identifies the schedule. */
+/** An attempt as its handler saw it. Older builds do not pass the key, so the payload identifies the schedule. */
 export interface ScheduledDelivery {
   readonly run: string;
   readonly scheduledAtMs: number;

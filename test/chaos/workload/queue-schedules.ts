@@ -15,12 +15,18 @@ const SCHEDULES = ['*/2 * * * * *', '@every 3s'].map((schedule, index) => {
   return { key, schedule, payload: { text: textOf(key, { fill: FILLS.join(''), bytes: 200, isEscaped: true }) } };
 });
 
-export async function startQueueSchedules({ admin, directory }: World): Promise<void> {
+export async function startQueueSchedules({ admin, directory, hasOldNodes, rollbackBuild }: World): Promise<void> {
   const file = join(directory, FILE);
   const line = `'{"run":"%s","scheduled_at":"%s","payload":%s}\\n' "$CARILLON_RUN" "$CARILLON_SCHEDULED_AT" "$payload"`;
   await writeFile(file, '');
-  await admin.require(`PUT ${QUEUE}`, { command: `payload=$(cat) && printf ${line} >>'${file}'`, tags: SHELL_TAGS });
+  const queue = { command: `payload=$(cat) && printf ${line} >>'${file}'`, tags: SHELL_TAGS };
+  await admin.require(`PUT ${QUEUE}`, queue);
   await admin.require(`PUT ${QUEUE}/schedules`, { schedules: SCHEDULES });
+  if (hasOldNodes || rollbackBuild !== null) return;
+  // From feature level 13, one schedule opts in, and then follows an edit of its queue.
+  const inheriting = { ...SCHEDULES[1], schedule: '@every 3s from 2020-01-04T09:00:01Z', inherit: true };
+  await admin.require(`PUT ${QUEUE}/schedules`, { schedules: [inheriting] });
+  await admin.require(`PUT ${QUEUE}`, { ...queue, concurrency: 'forbid', jitter: '1s' });
 }
 
 /** Removes the schedules once they have fired again, so that the cluster can become idle. */

@@ -119,7 +119,7 @@ function timeText(minute: number): string {
 
 function drawSchedule(random: Random, nowMs: number): string {
   const draw = random();
-  if (draw < 0.5) return `@every ${randomInteger(random, 1, 7)}s`;
+  if (draw < 0.5) return `@every ${randomInteger(random, 1, 7)}s${draw < 0.45 ? '' : ' from 2020-01-04T09:00:01Z'}`;
   if (draw < 0.85) return pick(random, CRON_EXPRESSIONS);
   if (draw < 0.9) return `@at ${new Date(nowMs + randomInteger(random, -50_000, 20_000)).toISOString()}`;
   return '@manually';

@@ -18,6 +18,7 @@ type OptionalTiming = Omit<Required<Timing>, 'schedule' | 'expiresAtMs'>;
 const { blackout: _blackout, ...JOB_TIMING } = TIMES;
 const TIMING: { readonly [Field in keyof OptionalTiming]: (context: JobDrawContext) => OptionalTiming[Field] } = {
   ...JOB_TIMING,
+  inherit: () => true,
   timezone: ({ random }) => drawZone(random),
   startsAtMs: ({ random, nowMs }) => Math.floor(nowMs) + randomInteger(random, 0, 10_000),
   catchUp: ({ random }) => pick(random, ['none', 'all'] as const),

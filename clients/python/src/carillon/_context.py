@@ -81,6 +81,8 @@ class Context:
     fence: int
     """A fencing token that increases with each attempt."""
     scheduled_at: datetime | None
+    schedule_key: str | None
+    """The key of the queue schedule that enqueued the run."""
     event: str | None
     """The name of the webhook event that triggered the run."""
     parents: list[dict[str, Any]]
@@ -109,6 +111,7 @@ class Context:
         self.attempt = task["attempt"]
         self.fence = task["fence"]
         self.scheduled_at = parse_datetime(task["scheduled_at"]) if task.get("scheduled_at") else None
+        self.schedule_key = task.get("schedule_key")
         self.event = task.get("event")
         self.headers = task.get("headers", {})
         self.payload = task.get("input")

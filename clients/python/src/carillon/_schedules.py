@@ -35,6 +35,7 @@ class ScheduleOptions(TypedDict, total=False):
     headers: Mapping[str, str] | None
     attempt_timeout: Duration | None
     retries: int | None
+    inherit: bool | None
 
 
 class Schedule(Generic[P_co]):

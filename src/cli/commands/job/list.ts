@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
 import { fetchList, fetchPages, isNoBacklog } from '../../../client/pagination.ts';
-import { describeTriggers } from '../../../jobs/dependencies.ts';
+import { describeTriggers, nextRunTime } from '../../../jobs/dependencies.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, relativeTime, table } from '../common/output.ts';
 import { isPaused, shortPauseText } from '../common/pause-text.ts';
@@ -58,7 +58,11 @@ export function addListCommand(job: Command): void {
     const { ask, isJson, print } = session;
     const start = wholeNumber('--start', flags.start ?? '0');
     const end = flags.limit === undefined ? undefined : start + wholeNumber('--limit', flags.limit);
-    const reply = await fetchList(session, { operation: 'list', query: listQuery(flags) }, { start, end });
+    const reply = await fetchList(
+      session,
+      { operation: 'list', query: { ...listQuery(flags), ...schedulesQuery(isJson) } },
+      { start, end },
+    );
     if (isJson) {
       print(`${reply.text}\n`);
       return 0;
@@ -71,7 +75,7 @@ export function addListCommand(job: Command): void {
       cellText(describeTriggers(item)),
       stateText(item, active.get(item['name'])),
       // A paused or quarantined job still has a next time, at which it will not run.
-      relativeTime(isPaused(item['paused'], nowMs) || 'quarantine' in item ? undefined : item['next'], nowMs),
+      relativeTime(isPaused(item['paused'], nowMs) || 'quarantine' in item ? undefined : nextRunTime(item), nowMs),
       relativeTime(later(item['last_success'], item['last_error']), nowMs),
       cellText(item['success_count']),
       cellText(item['error_count']),
@@ -131,6 +135,11 @@ function listQuery(flags: ListFlags): Readonly<Record<string, string>> {
   return { ...query, ...metadataQuery([...label, ...metadata]) };
 }
 
+/** JSON output is saved again, perhaps by a CLI that does not know the field. */
+function schedulesQuery(isJson: boolean): Readonly<Record<string, string>> {
+  return isJson ? {} : { queue_schedules: 'true' };
+}
+
 function later(left: unknown, right: unknown): unknown {
   if (typeof left !== 'string') return right;
   if (typeof right !== 'string') return left;
@@ -140,12 +149,12 @@ function later(left: unknown, right: unknown): unknown {
 export function addGet(job: Command): void {
   requestAction(
     job.command('get').description('show a job').argument('<name>', 'job name'),
-    (_flags, name) => ({ operation: 'get', name }),
+    (flags, name) => ({ operation: 'get', name, query: schedulesQuery(flags.json === true) }),
     (reply) => {
       const nowMs = Date.now();
       const job = parseReply(reply, parseExactly);
       const isPausedNow = isPaused(job['paused'], nowMs);
-      const rows = Object.entries(job)
+      const rows = Object.entries({ ...job, next: nextRunTime(job) })
         .filter(([key, value]) => key !== 'id' && value !== null && value !== '' && !(isPausedNow && key === 'next'))
         .map(([key, value]) => [key, TIME_FIELDS.has(key) ? relativeTime(value, nowMs, job['zone']) : cellText(value)]);
       return table(['FIELD', 'VALUE'], rows, '');

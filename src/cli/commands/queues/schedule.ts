@@ -1,6 +1,7 @@
 /** `carillon queue schedule`: saves one schedule from flags, or any number from a file. */
 import type { Command } from 'commander';
 import {
+  INHERIT_MEANING,
   type QueueSchedules,
   RUN_TERMS,
   type SavedSchedules,
@@ -20,7 +21,10 @@ import { type ClientFlags, readText, type Session, sessionAction } from '../comm
 import { addEnqueueFlags, type EnqueueFlags, enqueueFields } from '../job/enqueue-flags.ts';
 import { addJobOptions, fieldsOf, type JobFlags } from '../job/put-options.ts';
 
-type ScheduleFlags = ClientFlags & JobFlags & EnqueueFlags & PayloadFlags & { readonly file?: string };
+type ScheduleFlags = ClientFlags &
+  JobFlags &
+  EnqueueFlags &
+  PayloadFlags & { readonly file?: string; readonly inherit?: true };
 type Saved = SavedSchedules['schedules'];
 
 /** Replaces the descriptions that apply only to jobs. */
@@ -41,6 +45,7 @@ export function addQueueSchedule(queue: Command): void {
     .argument('<name>', 'queue name')
     .argument('[key]', 'any text that identifies the schedule')
     .option('-f, --file <file>', 'read schedules as JSON, one per line, from a file, or from standard input with -')
+    .option('--inherit', INHERIT_MEANING)
     .option('--payload <text>', 'payload of each run')
     .option('--payload-file <file>', 'read the payload from a file, or from standard input with -');
   addJobOptions(schedule, Object.keys(TIMING));
@@ -50,7 +55,7 @@ export function addQueueSchedule(queue: Command): void {
     'after',
     `
 Examples:
-  carillon queue schedule reports customer-7 --schedule '0 8 * * *' --timezone Asia/Tokyo --payload '{"customer": 7}'
+  carillon queue schedule reports customer-7 --inherit --schedule '0 8 * * *' --timezone Asia/Tokyo --payload '{"customer": 7}'
   echo '{"key": "customer-8", "schedule": "@daily", "payload": {"customer": 8}}' | carillon queue schedule reports -f -
   carillon queue schedules reports --limit 10000 --json | carillon queue schedule reports-v2 -f -`,
   );
@@ -72,7 +77,7 @@ async function readSchedules(
 ): Promise<readonly string[]> {
   const { file, payload } = flags;
   const job = payload === undefined ? {} : parseReply(await ask({ operation: 'get', name }));
-  const fields = { ...(fieldsOf(flags) as JsonMap), ...enqueueFields(flags), key };
+  const fields = { ...(fieldsOf(flags) as JsonMap), ...enqueueFields(flags), key, inherit: flags.inherit };
   const { body } = overridesOf({ ...flags, payload: payloadFor(job['executor'], flags, warn) }, fields);
   if (file === undefined && key !== undefined && body !== undefined) return [body];
   if (file === undefined || body !== undefined)
@@ -115,5 +120,7 @@ function countsText(saved: Saved): string {
 async function nextText({ ask }: Session, name: string, key: string): Promise<string> {
   const reply = await ask({ operation: 'queue-schedules', name, query: { key, consistent: 'true' } });
   const [item] = (parseReply(reply) as QueueSchedules).items;
-  return item?.next ? `next: ${relativeTime(item.next, Date.now(), item.timezone)}` : 'it has no next time';
+  return item?.next
+    ? `next: ${relativeTime(item.next, Date.now(), item.zone ?? item.timezone)}`
+    : 'it has no next time';
 }

@@ -49,9 +49,9 @@ export function addQueueSchedules(queue: Command): void {
 function rowsOf(page: string): readonly (readonly string[])[] {
   const nowMs = Date.now();
   return partsOf(membersOf(page).get('items') ?? '[]').map((text) => {
-    const { key, schedule, timezone, next } = JSON.parse(text) as QueueSchedule;
+    const { key, schedule, timezone, zone = timezone, next } = JSON.parse(text) as QueueSchedule;
     const payload = shorten(membersOf(text).get('payload') ?? '-', PAYLOAD_LENGTH_MAX);
-    return [key, schedule, timezone, relativeTime(next, nowMs, timezone), payload];
+    return [key, schedule, zone, relativeTime(next, nowMs, zone), payload];
   });
 }
 
@@ -87,7 +87,7 @@ export function addQueueFires(queue: Command): void {
       const found = parseReply(
         await session.ask({ operation: 'queue-schedules', name, query: { key } }),
       ) as QueueSchedules;
-      session.print(firesTable(items, found.items[0]?.timezone, 'no outcomes are recorded'));
+      session.print(firesTable(items, found.items[0]?.zone ?? found.items[0]?.timezone, 'no outcomes are recorded'));
     }
     if (next !== null) noteMore(session, 'there are more; --limit shows them', limit);
     return 0;

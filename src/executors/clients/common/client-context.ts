@@ -21,6 +21,7 @@ export interface ClientWork {
     | 'workflow'
     | 'batch'
     | 'headers'
+    | 'scheduleKey'
     | 'masked'
   >;
 }

@@ -1,12 +1,14 @@
 /** Plans queue schedules by the rules for jobs (`chain.ts`). Nothing about a schedule is kept between two entries. */
 
+import { definedFields } from '../../../base/defined-fields.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { type FireSource, nextDue } from '../../../jobs/schedule/catch-up.ts';
+import { inheritedFrom } from '../../../jobs/schedule/inheritance.ts';
 import { nextInstant } from '../../../jobs/schedule/next.ts';
 import { zoneOf } from '../../../jobs/schedule/schedule-check.ts';
 import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
-import { currentVersions, isOutdated } from '../../state/cluster/records.ts';
+import { currentVersions } from '../../state/cluster/records.ts';
 import type { State } from '../../state/core/state.ts';
 import { keys } from '../../state/model/row-keys.ts';
 import type { JobRow } from '../../state/model/rows.ts';
@@ -22,6 +24,7 @@ import {
   type ScheduleRow,
   type ScheduleStep,
 } from '../../state/model/schedule-rows.ts';
+import { isPlanOutdated } from '../../state/stores/queue-edits.ts';
 import { dueTimeOf, weightOf } from '../../state/stores/schedule-store.ts';
 import { delayMs, isRecentTime, planDue, undecided, utcOffsetOf } from './chain.ts';
 import type { Schedules } from './schedules.ts';
@@ -34,23 +37,26 @@ export interface Planning {
 }
 
 /**
- * Plans a schedule's times up to now. If one of its calendars has changed, the step instead ends at the time of that
- * change and opens a generation, so the result does not depend on when the leader gets to the schedule.
+ * Plans a schedule's times up to now. If a calendar or an inherited setting has changed, the step instead ends at the
+ * time of that change and opens a generation, so the result does not depend on when the leader gets to the schedule.
  */
 export function planStep(planning: Planning, row: ScheduleRow): KeyedStep {
   const { state, queue, nowMs } = planning;
-  const { key, generation, cursorMs, exceptions, zone } = row;
+  const { key, generation, cursorMs, timing, zone } = row;
   const job = jobOfSchedule(queue.job.name, row);
   const source = sourceOf(planning, job, row);
+  const editedMs = (timing.inherit && scheduleSummary(state, queue.uid)?.edits?.lastMs) ?? 0;
   // A calendar's version is the time of its change.
-  const changes = isOutdated(state, exceptions) ? Object.values(currentVersions(state, job.calendars ?? [])) : null;
+  const changes = isPlanOutdated(state, queue, timing, row)
+    ? [editedMs, ...Object.values(currentVersions(state, job.calendars ?? []))]
+    : null;
   const untilMs = changes === null ? nowMs : Math.min(nowMs, Math.max(cursorMs, ...changes));
   const { links, restMs } = linksUntil(planning, { job, source, row }, untilMs);
   const step = (next: NextTime): KeyedStep => ({ key, generation, cursorMs, links, ...next });
   if (changes === null) return step(nextTime(job, { ...source, cursorMs: links.at(-1)?.lastMs ?? source.cursorMs }));
   // It stays due even if the rest is skipped, because `apply` rejects a future time from the old calendar.
   if (restMs !== null) return step({ nextMs: restMs });
-  return step(open(planning, job, row, Math.max(untilMs, source.cursorMs), zone));
+  return step(open(planning, row, row, Math.max(untilMs, source.cursorMs), zone));
 }
 
 /** Plans as many puts as fit one entry. None fits if the first has so many overdue times that it must fire first. */
@@ -78,6 +84,7 @@ export function workOf(schedule: QueueSchedule, links: readonly ScheduleLink[]):
 /** A schedule without a time zone gets its queue's current one whenever it is saved. */
 function hasTiming({ schedules, queue }: Planning, row: ScheduleRow | undefined, wanted: QueueSchedule): boolean {
   if (row === undefined || !isSameJson(row.timing, wanted.timing)) return false;
+  if (row.timing.inherit) return true;
   const job = jobOfSchedule(queue.job.name, wanted);
   return row.zone === zoneOf(schedules.of(job), job.timezone, queue.zone);
 }
@@ -87,7 +94,7 @@ function planTiming(planning: Planning, wanted: QueueSchedule, row: ScheduleRow 
   if (row === undefined) return openAfter(planning, wanted, row, []);
   const job = jobOfSchedule(queue.job.name, row);
   // A time that a calendar has closed since must not run just because the schedule was not replanned yet.
-  const isOld = isOutdated(planning.state, row.exceptions);
+  const isOld = isPlanOutdated(planning.state, queue, row.timing, row);
   if (isOld && dueTimeOf(row) <= nowMs) return undefined;
   const { links, restMs } = linksUntil(planning, { job, source: sourceOf(planning, job, row), row }, nowMs);
   return restMs === null ? openAfter(planning, wanted, row, links) : undefined;
@@ -106,7 +113,7 @@ function openAfter(
   const schedule = schedules.of(job);
   const isRecent = schedule.type === 'at' && isRecentTime(schedule.atMs, nowMs, (links.at(-1) ?? fires.at(-1))?.lastMs);
   const fromMs = isRecent ? schedule.atMs - 1 : Math.max(nowMs, cursorMs);
-  return { generation, cursorMs, links, ...open(planning, job, row, fromMs, queue.zone) };
+  return { generation, cursorMs, links, ...open(planning, wanted, row, fromMs, queue.zone) };
 }
 
 function sourceOf({ schedules }: Planning, job: Job, row: ScheduleRow): FireSource {
@@ -137,14 +144,19 @@ function linksUntil(
 }
 
 function open(
-  { schedules }: Planning,
-  job: Job,
+  { schedules, queue }: Planning,
+  { key, timing }: QueueSchedule,
   before: ScheduleRow | undefined,
   fromMs: number,
   defaultZone: string,
 ): NextTime & Pick<ScheduleStep, 'opening'> {
+  const inheriting = definedFields({ inherited: inheritedFrom(queue, timing) });
+  const job = jobOfSchedule(queue.job.name, { key, timing, ...inheriting });
   const settings = schedules.readingOf(job, { nowMs: fromMs, anchorMs: before?.anchorMs, defaultZone, before });
-  return { opening: { fromMs, ...settings }, ...nextTime(job, schedules.sourceOf({ job, ...settings }, fromMs)) };
+  return {
+    opening: { fromMs, ...settings, ...inheriting },
+    ...nextTime(job, schedules.sourceOf({ job, ...settings }, fromMs)),
+  };
 }
 
 function nextTime(job: Job, source: FireSource): NextTime {

@@ -18,7 +18,7 @@ import { type Applied, type ApplyContext, refused } from '../core/apply-context.
 import { restoreResponse } from '../core/response-expiry.ts';
 import type { State } from '../core/state.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
-import { FORMAT_2_LEVEL, type WrittenRow } from '../model/feature-level.ts';
+import { FORMAT_2_LEVEL, hasFeature, type WrittenRow } from '../model/feature-level.ts';
 import {
   isPartial,
   PARTIAL_BACKUP_MESSAGE,
@@ -252,8 +252,12 @@ export function endRestore({ state, index, loggedMs, events }: ApplyContext): vo
   const { restoring, ...meta } = state.meta;
   if (restoring?.isComplete !== true) return;
   // A calendar of this cluster may have replaced one that a job was planned with.
+  // The backup may also have caught schedules before they followed an edit of their queue.
+  const mayInherit = (meta.scheduledQueues ?? 0) > 0 && hasFeature(state, 'schedule-inheritance');
   const calendars =
-    meta.records?.calendar === undefined ? {} : { calendarsChanged: nextCalendarVersion(meta, loggedMs) };
+    meta.records?.calendar === undefined && !mayInherit
+      ? {}
+      : { calendarsChanged: nextCalendarVersion(meta, loggedMs) };
   const subjects = meta.subjectsIndex === undefined ? {} : { subjectsIndex: index };
   const restored = { backup: restoring.backup, untilMs: loggedMs };
   state.meta = { ...meta, ...calendars, ...subjects, namesIndex: index, restored };

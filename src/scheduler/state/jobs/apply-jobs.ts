@@ -51,6 +51,7 @@ import { runOnCreate } from '../runs/apply-enqueue.ts';
 import { applyFireItem } from '../runs/apply-fires.ts';
 import { removeJob } from '../runs/purge.ts';
 import { scheduleRetention } from '../runs/retention.ts';
+import { noteQueueEdit } from '../stores/queue-edits.ts';
 import { tooManyBootJobs } from './boot-jobs.ts';
 
 /** Maximum children per job, since its status row lists them all. */
@@ -329,6 +330,7 @@ function reopenJob(
   markSubjectsChanged(applying, job);
   countCalendars(state, row.job, -1);
   countCalendars(state, job, 1);
+  noteQueueEdit(applying, before, jobRow(state, uid) as JobRow);
   applyKeyLimits(applying, jobRow(state, uid) as JobRow, row.job);
   scheduleRetention(applying, jobRow(state, uid) as JobRow);
 }

@@ -9,6 +9,7 @@ import { fullJob, type Job } from '../../../jobs/job.ts';
 import type { RunOverrides } from '../../../jobs/run.ts';
 import type { EnqueueOptions, RunOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { PlannedFire } from '../../../jobs/schedule/catch-up.ts';
+import type { Inherited } from '../../../jobs/schedule/inheritance.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { FireRow } from './rows.ts';
 import type { MissView } from './views.ts';
@@ -30,7 +31,13 @@ export const TIMING_FIELDS = [
   'catchUpWithinMs',
 ] as const satisfies readonly (keyof Job)[];
 
-export type Timing = Pick<Job, 'schedule'> & Partial<Pick<Job, (typeof TIMING_FIELDS)[number]>>;
+export type Timing = Pick<Job, 'schedule'> &
+  Partial<Pick<Job, (typeof TIMING_FIELDS)[number]>> & { readonly inherit?: true };
+
+export interface Inheriting {
+  /** The queue's settings with which the generation was planned. Only with `inherit`. */
+  readonly inherited?: Inherited;
+}
 
 export interface QueueSchedule {
   readonly key: string;
@@ -47,7 +54,7 @@ export interface NextTime {
 }
 
 /** `schedule/<uid>/<escaped key>`. `by` is the last editor. */
-export interface ScheduleRow extends QueueSchedule, ScheduleSettings, NextTime, Attributed {
+export interface ScheduleRow extends QueueSchedule, ScheduleSettings, Inheriting, NextTime, Attributed {
   readonly type: 'schedule';
   readonly createdMs: number;
   /** The index of the entry that last changed its timing or calendar versions, so a recreated key never repeats it. */
@@ -55,6 +62,8 @@ export interface ScheduleRow extends QueueSchedule, ScheduleSettings, NextTime, 
   readonly openedMs: number;
   /** Every scheduled time up to here is accounted for. */
   readonly cursorMs: number;
+  /** Only with `inherit`. The history may forget a run that is still active. */
+  readonly lastRun?: string;
   /** Oldest first. */
   readonly fires: readonly ScheduleFire[];
   /** The closed generations that still have fires. */
@@ -79,12 +88,18 @@ export interface ClosedGeneration extends ScheduleSettings {
 export interface PlannedWith {
   readonly zoneVersion: string;
   readonly calendars: Readonly<Record<string, number>>;
+  /** How many of the queue's `edits` they reflect. */
+  readonly plannedEdits?: number;
 }
 
 /** `schedules/<uid>`: exists while the job has schedules. */
 export interface SchedulesRow extends PlannedWith {
   readonly type: 'schedules';
   readonly count: number;
+  /** How many schedules have `inherit`. Absent if none. */
+  readonly inheriting?: number;
+  /** The edits of settings that schedules inherit. */
+  readonly edits?: { readonly count: number; readonly lastMs: number };
   /** How many schedules use each calendar. */
   readonly calendarUses: Readonly<Record<string, number>>;
   readonly timerMs: number | null;
@@ -110,7 +125,7 @@ export interface ScheduleStep extends NextTime {
   readonly cursorMs: number;
   readonly links: readonly ScheduleLink[];
   /** Starts a generation after the links. */
-  readonly opening?: ScheduleSettings & { readonly fromMs: number };
+  readonly opening?: ScheduleSettings & Inheriting & { readonly fromMs: number };
 }
 
 export type KeyedStep = ScheduleStep & Pick<QueueSchedule, 'key'>;
@@ -127,6 +142,14 @@ export interface SchedulesChanged {
 }
 
 /** Returns a job with the same scheduled times. Its name spreads jitter and `H` over the keys. */
-export function jobOfSchedule(queue: string, { key, timing }: Pick<QueueSchedule, 'key' | 'timing'>): Job {
-  return fullJob({ name: `${queue}/${key}`, ...timing });
+export function jobOfSchedule(
+  queue: string,
+  { key, timing, inherited }: Pick<ScheduleRow, 'key' | 'timing' | 'inherited'>,
+): Job {
+  const { inherit: _inherit, ...own } = timing;
+  return fullJob({ name: `${queue}/${key}`, ...inherited, ...own });
+}
+
+export function calendarsOfSchedule({ timing, inherited }: ScheduleRow): readonly string[] {
+  return timing.calendars ?? inherited?.calendars ?? [];
 }

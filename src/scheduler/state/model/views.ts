@@ -46,6 +46,8 @@ export interface JobView extends Attributed, ResultSummary {
   readonly streamCursor?: StreamCursor;
   readonly streamLedger?: StreamLedger;
   readonly natsProblem?: string;
+  /** Only in reads, and if the job has any. `nextMs` is when the earliest is due. */
+  readonly queueSchedules?: { readonly count: number; readonly nextMs: number | null };
   /** Kept failures that a count limit has dropped, and when the newest of them failed. */
   readonly dropped?: { readonly count: number; readonly untilMs: number };
   readonly purge?: QueuePurge;

@@ -81,8 +81,13 @@ function putSchedule(
   const { state, signature, loggedMs, index } = applying;
   const { uid } = queue;
   const before = findSchedule(state, uid, wanted.key);
-  const replace = ({ change: _change, terms: _terms, by: _by, ...kept }: ScheduleRow): ScheduleOutcome => {
-    storeSchedule(state, uid, before, { ...kept, ...wanted, ...signature });
+  const replace = ({ change: _change, terms: _terms, by: _by, lastRun, ...kept }: ScheduleRow): ScheduleOutcome => {
+    storeSchedule(state, uid, before, {
+      ...kept,
+      ...(wanted.timing.inherit && lastRun !== undefined && { lastRun }),
+      ...wanted,
+      ...signature,
+    });
     return 'updated';
   };
   const keepsZone = step === undefined || step.opening?.zone === before?.zone;
@@ -90,7 +95,7 @@ function putSchedule(
     const isSame = isSameJson(before.change, wanted.change) && isSameJson(before.terms, wanted.terms);
     return isSame ? 'unchanged' : replace(before);
   }
-  if (step?.opening === undefined || !isCurrent(applying, before, step)) return undefined;
+  if (step?.opening === undefined || !isCurrent(applying, queue, before, step, wanted.timing)) return undefined;
   if (before !== undefined) {
     const fires = closeGeneration(applying, queue, before, step);
     recorded.push(...fires);
@@ -117,10 +122,13 @@ function putSchedule(
 function closeGeneration(applying: ApplyContext, queue: JobRow, row: ScheduleRow, step: ScheduleStep): ScheduleFire[] {
   const own = { ...applying, signature: {}, cap: undefined };
   const { generation } = row;
-  return step.links.map((link) => {
+  const fires: ScheduleFire[] = [];
+  for (const link of step.links) {
     const { firstMs, lastMs, count } = link;
-    return fireLink(own, queue, row, link) ?? { generation, firstMs, lastMs, count, outcome: 'missed', reason: 'shed' };
-  });
+    const fire = fireLink(own, queue, row, link, fires);
+    fires.push(fire ?? { generation, firstMs, lastMs, count, outcome: 'missed', reason: 'shed' });
+  }
+  return fires;
 }
 
 function changed(outcomes: readonly ScheduleOutcome[]): Applied {

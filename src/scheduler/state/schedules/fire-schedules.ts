@@ -10,17 +10,26 @@ import { CAUSE } from '../../../jobs/run.ts';
 import { withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
 import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
-import { isOutdated } from '../cluster/records.ts';
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import type { Command } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { findRun } from '../model/run-lookup.ts';
+import { hasEnded } from '../model/run-row.ts';
 import { findSchedule, scheduleSummary } from '../model/schedule-lookup.ts';
-import type { KeyedStep, ScheduleFire, ScheduleLink, ScheduleRow, ScheduleStep } from '../model/schedule-rows.ts';
+import type {
+  KeyedStep,
+  ScheduleFire,
+  ScheduleLink,
+  ScheduleRow,
+  ScheduleStep,
+  Timing,
+} from '../model/schedule-rows.ts';
 import type { MissView } from '../model/views.ts';
 import { notifyMiss } from '../notifications/run-notifications.ts';
 import { MISSED_BY_RESTORE, policyOf } from '../runs/admission.ts';
 import { submitRun } from '../runs/apply-enqueue.ts';
+import { isPlanOutdated } from '../stores/queue-edits.ts';
 import { compactHistory } from '../stores/schedule-history.ts';
 import { armSchedules, dueTimeOf, storeSchedule } from '../stores/schedule-store.ts';
 
@@ -71,10 +80,10 @@ function applySteps(
   let [applied, isFull] = [0, false];
   for (const step of steps) {
     const row = findSchedule(state, uid, step.key);
-    if (row === undefined || !isCurrent(applying, row, step)) continue;
+    if (row === undefined || !isCurrent(applying, queue, row, step, row.timing)) continue;
     const fires: ScheduleFire[] = [];
     for (const link of step.links) {
-      const fire = fireLink(applying, queue, row, link);
+      const fire = fireLink(applying, queue, row, link, fires);
       if (fire === undefined) break;
       fires.push(fire);
     }
@@ -92,23 +101,27 @@ function applySteps(
   return { applied, isFull };
 }
 
-/** Whether the step continues the schedule's chain, and leaves no future time that was planned with an old calendar. */
+/** Whether the step continues the schedule's chain, and leaves no future time that was planned with old settings. */
 export function isCurrent(
   { state, loggedMs }: ApplyContext,
+  queue: JobRow,
   row: ScheduleRow | undefined,
   step: ScheduleStep,
+  timing: Timing,
 ): boolean {
   if (step.generation !== (row?.generation ?? 0) || step.cursorMs !== (row?.cursorMs ?? 0)) return false;
-  return dueTimeOf(step) <= loggedMs || !isOutdated(state, (step.opening ?? row)?.exceptions);
+  return dueTimeOf(step) <= loggedMs || !isPlanOutdated(state, queue, timing, step.opening ?? row);
 }
 
 /** Returns the link's outcome, after enqueueing its run if it has one; undefined if the backlog is full. */
 export function fireLink(
   applying: ApplyContext,
   queue: JobRow,
-  { key, generation, change, terms }: ScheduleRow,
+  row: ScheduleRow,
   { firstMs, lastMs, count, plan, reason, beginsMs, offsetMs }: ScheduleLink,
+  earlierInStep: readonly ScheduleFire[],
 ): ScheduleFire | undefined {
+  const { key, generation, change, terms } = row;
   const fire = (end: Pick<ScheduleFire, 'outcome' | 'reason' | 'run'>): ScheduleFire => {
     return { generation, firstMs, lastMs, count, ...end };
   };
@@ -119,6 +132,9 @@ export function fireLink(
   if (excluded !== undefined && !(excluded.reason === 'paused' && queue.job.onPause === 'hold')) return fire(excluded);
   // An edit has made the job require what a schedule cannot supply.
   if (queue.job.approveWithinMs !== null || requiredInputs(queue.job.inputs).length > 0) return fire(REFUSED);
+  const previousId = queue.job.concurrency === 'forbid' ? lastRunOf(row, earlierInStep) : undefined;
+  const previous = previousId === undefined ? undefined : findRun(applying.state, previousId);
+  if (previous !== undefined && !hasEnded(previous)) return fire({ outcome: 'skipped', reason: 'overlap' });
   // The queue's default key would merge the runs of different schedules.
   const defaults = { priority: queue.job.priority, key: '', delayMs: null };
   const outcome = submitRun(applying, queue, {
@@ -130,6 +146,12 @@ export function fireLink(
   });
   if (outcome.type === 'run') return fire({ outcome: 'ran', reason: '', run: outcome.run.id });
   return outcome.code === 'overloaded' ? undefined : fire(REFUSED);
+}
+
+/** Undefined without `inherit`. A schedule that has just opted in has its last run only in its history. */
+function lastRunOf({ timing, lastRun, fires }: ScheduleRow, added: readonly ScheduleFire[]): string | undefined {
+  if (timing.inherit !== true) return undefined;
+  return added.findLast(({ run }) => run)?.run ?? lastRun ?? fires.findLast(({ run }) => run)?.run;
 }
 
 /** Returns the row with the fires recorded, and in a new generation if the step opens one. */
@@ -148,8 +170,9 @@ export function advance(
     droppedUntilMs,
   });
   const moved = Object.assign({}, row, history, { nextMs, delayMs, cursorMs: added.at(-1)?.lastMs ?? row.cursorMs });
+  Object.assign(moved, definedFields({ lastRun: lastRunOf(row, added) }));
   if (opening === undefined) return moved;
-  const { exceptions: _exceptions, ...kept } = moved;
+  const { exceptions: _exceptions, inherited: _inherited, ...kept } = moved;
   const { fromMs, ...settings } = opening;
   return { ...kept, ...settings, generation: applying.index, openedMs: fromMs, cursorMs: fromMs };
 }

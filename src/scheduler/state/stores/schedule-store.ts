@@ -11,6 +11,7 @@ import { NEVER_MS } from '../model/rows.ts';
 import { partsOfTimer, timerEntry } from '../model/run-index.ts';
 import { findSchedule, scheduleSummary } from '../model/schedule-lookup.ts';
 import type { NextTime, QueueSchedule, ScheduleRow, SchedulesRow } from '../model/schedule-rows.ts';
+import { calendarsOfSchedule } from '../model/schedule-rows.ts';
 import { entriesOf } from '../model/sorted-index.ts';
 import { timerId } from '../model/timer-kinds.ts';
 
@@ -107,11 +108,16 @@ function deleteRow(state: State, uid: string, row: ScheduleRow): void {
 const NO_SCHEDULES = { type: 'schedules', count: 0, calendars: {}, calendarUses: {}, timerMs: null } as const;
 
 /** Returns the new count. All of a queue's schedules together count as one job that uses a calendar. */
-function countSchedule(state: State, uid: string, { timing, zoneVersion }: ScheduleRow, sign: 1 | -1): number {
+function countSchedule(state: State, uid: string, row: ScheduleRow, sign: 1 | -1): number {
+  const { timing, zoneVersion } = row;
   const known = scheduleSummary(state, uid);
   if (known === undefined) countInMeta(state, 'scheduledQueues', 1);
   let summary: SchedulesRow = known ?? { ...NO_SCHEDULES, zoneVersion };
-  for (const name of timing.calendars ?? []) {
+  if (timing.inherit) {
+    const { inheriting = 0, ...rest } = summary;
+    summary = inheriting + sign === 0 ? rest : { ...rest, inheriting: inheriting + sign };
+  }
+  for (const name of calendarsOfSchedule(row)) {
     const { [name]: _uses, ...calendarUses } = summary.calendarUses;
     const { [name]: _version, ...calendars } = summary.calendars;
     const before = Object.hasOwn(summary.calendarUses, name) ? (summary.calendarUses[name] as number) : 0;
