@@ -1,4 +1,5 @@
 /** Entry point of `npm run bench`. See `--help` and METHODS.md for the options. */
+
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { readArguments } from '../test/helpers/arguments.ts';
@@ -45,6 +46,7 @@ import { makeReport, type Section, writeMarkdown } from './report.ts';
 import { ROW_TARGETS, rows } from './rows.ts';
 import { runAndWait } from './run-and-wait.ts';
 import type { Scale } from './scale.ts';
+import { outage } from './schedules/outage.ts';
 import { SCHEDULE_TARGETS, schedules } from './schedules/schedules.ts';
 import { SEARCH_TARGETS, search } from './search.ts';
 import { measureWakeUp } from './wake-up.ts';
@@ -64,6 +66,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['backlog', backlog],
   ['reclaim', reclaim],
   ['schedules', schedules],
+  ['outage', outage],
   ['search', search],
   ['format-switch', formatSwitch],
   ['herd', herd],

@@ -57,3 +57,8 @@ export async function openBullMq([url = '']: readonly string[]): Promise<Schedul
 function keyOf(customer: number): string {
   return `customer-${customer}`;
 }
+
+export function dailyAt(dueMs: number, timezone: string): Omit<CustomerSchedule, 'customer'> {
+  const time = new Date(dueMs).toLocaleTimeString('en-GB', { timeZone: timezone, hourCycle: 'h23' });
+  return { schedule: `${time.split(':').map(Number).reverse().join(' ')} * * *`, timezone };
+}

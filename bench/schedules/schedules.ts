@@ -6,7 +6,7 @@ import { anonymousBytes, residentBytes } from '../processes.ts';
 import { CRON_LATENESS, CRON_SETTINGS, startCronJob } from '../production/cron-job.ts';
 import { Servers } from '../production/servers.ts';
 import { findSides, SIDE_NAMES, type Side } from '../queues/sides.ts';
-import { type CustomerSchedule, openBullMq, openCarillon, type Scheduler } from './schedulers.ts';
+import { type CustomerSchedule, dailyAt, openBullMq, openCarillon, type Scheduler } from './schedulers.ts';
 
 const ZONES = [
   'Europe/Berlin',
@@ -110,10 +110,7 @@ async function save(
   dueMs: number,
   endMs: number,
 ): Promise<readonly number[]> {
-  const timings = ZONES.map((timezone) => {
-    const time = new Date(dueMs).toLocaleTimeString('en-GB', { timeZone: timezone, hourCycle: 'h23' });
-    return { schedule: `${time.split(':').map(Number).reverse().join(' ')} * * *`, timezone };
-  });
+  const timings = ZONES.map((timezone) => dailyAt(dueMs, timezone));
   let sent = 0;
   const caller = async (): Promise<void> => {
     while (sent < customers.length && Date.now() < endMs) {

@@ -166,6 +166,7 @@ export const JOB_MISSED_TIMES = object(
     zone: text('the time zone of its schedule'),
     parent_job: text('the job whose success triggers this one; may be empty'),
     parents: listOf(text(), 'the jobs in `parent_job` or `after`'),
+    schedules: optional(integer('the number of its queue schedules, whose times `queue-schedule-missed` lists')),
     lacking_parents: listOf(
       text(),
       'jobs in `after` that have not completed as required since the day of the latest missed or skipped time',

@@ -36,6 +36,7 @@ export const FEATURES = {
   'row-parts': [13, 'A restore accepts a large row in parts'],
   'running-peaks': [13, 'Queue history does not count a run as running once its slot is reused'],
   'run-search': [12, 'Run search'],
+  'schedule-backfills': [13, 'Missed times of queue schedules need attention until they are backfilled'],
   'schedule-inheritance': [13, '`inherit` in queue schedules'],
   'sequenced-requests': [12, 'One stored response per producer'],
   'slot-offers': [12, 'The entry that enqueues or finishes a run also fills free worker slots'],

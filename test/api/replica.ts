@@ -31,6 +31,12 @@ export class Replica {
     };
   }
 
+  /** Call before the first entry if the server starts below the newest feature level. */
+  startAtLevel(featureLevel: number): void {
+    const { state } = this.#machine;
+    state.meta = { ...state.meta, featureLevel };
+  }
+
   /** Called after the server has applied an entry, also when it replays its log after a crash. */
   follow(server: State, entry: Entry, events: readonly StateEvent[]): void {
     const { state } = this.#machine;

@@ -5,7 +5,15 @@ import { pick } from '../helpers/seed.ts';
 import { chance } from '../sim/draw.ts';
 import type { ApiRequest } from './virtual-cluster.ts';
 
-const READ_SUFFIXES = ['?key', '?limit=1&prefix', '?cursor', '/fires?key', '/why?key', '/why?time=10s&key'];
+const READ_SUFFIXES = [
+  '/missed?key',
+  '?key',
+  '?limit=1&prefix',
+  '?cursor',
+  '/fires?key',
+  '/why?key',
+  '/why?time=10s&key',
+];
 
 /** `choices` draws the fields of jobs and runs, including `key`, `delay` and `at`. */
 export function drawScheduleRequest(
@@ -17,6 +25,7 @@ export function drawScheduleRequest(
   const draw = (field: string): string => String(choices[field]?.(queue));
   const key = encodeURIComponent(draw('key'));
   if (chance(random, 0.1)) return { method: 'DELETE', url: `${url}?key=${key}` };
+  if (chance(random, 0.15)) return { method: 'POST', url: `${url}/backfill?also=skipped,paused,restored` };
   if (chance(random, 0.4)) return { method: 'GET', url: `${url}${pick(random, READ_SUFFIXES)}=${key}` };
   const generators = {
     ...choices,

@@ -197,6 +197,18 @@ export const LARGEST: Entries = {
     overdueSchedules(machine);
     return commandFor(machine, schedulesAt('@hourly'));
   },
+  'backfill-schedules': (machine) => {
+    machine.put({ name: 'job', disabled: true });
+    machine.submit(schedulesAt('0 * * * * *'));
+    machine.nowMs += MINUTE_MS;
+    machine.submit(schedulesAt('@hourly'));
+    machine.put({ name: 'job' });
+    const rows = [...machine.rows().values()].filter((row) => row.type === 'schedule');
+    const slices = rows.flatMap(({ key, fires }) =>
+      fires.map((range) => ({ key, range, times: [[range.firstMs, 0] as const], nextMs: null })),
+    );
+    return commandFor(machine, { type: 'backfill-schedules', name: 'job', slices, next: null });
+  },
   'remove-schedule': (machine) => {
     overdueSchedules(machine);
     return commandFor(machine, { type: 'remove-schedule', name: 'job', key: '0' });

@@ -32,6 +32,8 @@ function requestedRuns(intent: Intent): number {
       return intent.action === 'retry' ? intent.runs.length : 0;
     case 'start-backfill':
       return Math.min(intent.parallel, intent.times.length);
+    case 'backfill-schedules':
+      return intent.slices.reduce((sum, { times }) => sum + times.length, 0);
     case 'put-job':
       return intent.runOnCreate ? 1 : 0;
     case 'put-jobs':

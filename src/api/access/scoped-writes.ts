@@ -104,6 +104,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'forget-runs':
     case 'promote-runs':
     case 'remove-schedule':
+    case 'backfill-schedules':
     case 'settle-ranges':
     case 'purge-queue':
     case 'stage-payload':

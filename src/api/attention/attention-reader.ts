@@ -127,10 +127,11 @@ export class AttentionReader implements AttentionReads {
         growth: (spanMs) => growth(job.uid, spanMs),
       });
       for (const problem of found) {
-        // Only an acknowledged problem costs another read.
+        // Only an acknowledged job costs another read.
         const taken =
-          acknowledgementOf(examined, problem, nowMs) &&
-          acknowledgementOf(examined, withErrorGroups(reader, job.uid, problem), nowMs);
+          (examined.taken ?? examined.takenProblems) === null
+            ? undefined
+            : acknowledgementOf(examined, withErrorGroups(reader, job.uid, problem), nowMs);
         problems.push({ ...problem, job, taken });
       }
     }

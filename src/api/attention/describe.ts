@@ -13,7 +13,7 @@ import { newestMiss, runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
-import { scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
+import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { StepRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow } from '../../scheduler/state/model/workflow-views.ts';
@@ -62,7 +62,7 @@ export async function describeProblem(
       return { summary: 'the latest run failed', cause: errorOf(reader, run).cause };
     case 'missed': {
       const { reason = '', lastMs = 0 } =
-        newestMiss(reader, job.uid, status.fireHead) ?? scheduleSummary(reader, job.uid)?.missed ?? {};
+        newestMiss(reader, job.uid, status.fireHead) ?? scheduleMisses(reader, job.uid).at(-1) ?? {};
       const missed = await missedRun(reader, job.uid, status, lastMs);
       const cause = describeMiss(
         reason,

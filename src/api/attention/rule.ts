@@ -4,6 +4,8 @@ import { MINUTE_MS } from '../../base/time-units.ts';
 import { ATTENTION_KINDS, type AttentionKind } from '../../jobs/attention.ts';
 import { type Blocker, isHeldBy } from '../../jobs/runs/blockers.ts';
 import { needsAttention, type StreamRange, sizeOf } from '../../jobs/runs/stream-ranges.ts';
+import { recentMisses } from '../../scheduler/state/model/schedule-misses.ts';
+import type { MissView } from '../../scheduler/state/model/views.ts';
 import { LONG_WAIT_MS } from '../../scheduler/state/notifications/sla-deadlines.ts';
 
 export interface Symptom {
@@ -24,6 +26,7 @@ export interface Symptoms {
   readonly workflow?: Symptom | undefined;
   readonly lastRun?: Symptom | undefined;
   readonly missed?: Symptom | undefined;
+  readonly scheduleMisses?: readonly MissView[];
   readonly ranges?: readonly StreamRange[];
   readonly kept?: Symptom | undefined;
   readonly approvals?: Symptom | undefined;
@@ -52,7 +55,7 @@ const GROWING_MS = 120_000;
 
 /** Most urgent first. A pause explains a backlog, but not a failure: `pause_after` pauses a job because it fails. */
 export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): readonly Problem[] {
-  const { quarantine, source, attempts, backlog, workflow, lastRun, missed, kept } = symptoms;
+  const { quarantine, source, attempts, backlog, workflow, lastRun, kept } = symptoms;
   const { nowMs, isDisabled, isPaused } = circumstances;
   if (quarantine !== undefined) return [{ ...quarantine, kind: 'quarantined' }];
   if (isDisabled) return [];
@@ -67,13 +70,20 @@ export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): re
     'failing-attempts': isFailing ? attempts : undefined,
     'failed-workflow': workflow,
     'failed-run': lastRun,
-    missed,
+    missed: missedTimes(symptoms, nowMs),
     'missed-messages': missedMessages(symptoms, nowMs),
     'unretried-failures': kept,
     'pending-approval': symptoms.approvals,
     ...(backlogKind && { [backlogKind]: backlog }),
   };
   return ATTENTION_KINDS.flatMap((kind) => (found[kind] === undefined ? [] : { ...found[kind], kind }));
+}
+
+function missedTimes({ missed, scheduleMisses = [] }: Symptoms, nowMs: number): Symptom | undefined {
+  const recent = recentMisses(scheduleMisses, nowMs);
+  if (recent === undefined) return missed;
+  const { count = 0, sinceMs = recent.firstMs } = missed ?? {};
+  return { count: count + recent.count, sinceMs: Math.min(sinceMs, recent.firstMs) };
 }
 
 function missedMessages({ ranges = [] }: Symptoms, nowMs: number): Symptom | undefined {

@@ -10,7 +10,7 @@ import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import { idsIn, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
-import { scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
+import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
 import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/model/status-row.ts';
 import { findWorkflow, ownStateOf } from '../../scheduler/state/model/workflow-views.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
@@ -20,12 +20,13 @@ import type { Symptoms } from './rule.ts';
 
 export async function readSymptoms(reader: DiskReader, uid: string, status: StatusRow): Promise<Symptoms> {
   const { quarantine, natsProblem, natsProblemMs, approvals } = status;
-  const miss = newestMiss(reader, uid, status.fireHead) ?? scheduleSummary(reader, uid)?.missed;
+  const miss = newestMiss(reader, uid, status.fireHead) ?? undefined;
   return {
     quarantine: quarantine === null ? undefined : { count: 1, sinceMs: quarantine.sinceMs },
     source: natsProblem === null ? undefined : { count: 1, sinceMs: natsProblemMs },
     ranges: visibleRanges(status.streamLedger),
     missed: miss && { count: miss.count, sinceMs: miss.firstMs },
+    scheduleMisses: scheduleMisses(reader, uid),
     attempts: failedAttempts(reader, uid, status),
     kept: keptFailures(reader, uid, status),
     workflow: status.children.length === 0 ? undefined : failedWorkflow(reader, uid),

@@ -122,7 +122,12 @@ const NOTHING: MissedTimes = {
 };
 
 /** Undefined if the time ran, may still run, or has been or is being backfilled. */
-function kindOf({ outcome, reason, isMadeUp, fills }: FireRow): Found['kind'] | undefined {
+export function kindOf({
+  outcome,
+  reason,
+  isMadeUp,
+  fills,
+}: Pick<FireRow, 'outcome' | 'reason' | 'isMadeUp' | 'fills'>): Found['kind'] | undefined {
   if (isMadeUp === true || fills !== undefined || outcome === 'ran' || outcome === 'open') return undefined;
   // A backfill would run the job without its parent's result. Retrying the workflow run is the remedy.
   if (reason === 'upstream-failed') return undefined;

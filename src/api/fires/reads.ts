@@ -1,7 +1,8 @@
 /** Reads schedule outcomes ("fires"), and the counts for the timeline. */
 
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
-import type { FireView, RunView } from '../../scheduler/state/model/views.ts';
+import { scheduleMisses, scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
+import type { FireView, MissView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Page } from '../state/page.ts';
 import type { StoredState } from '../state/stored-state.ts';
 import { countFinished, countStarts, type StartsRange } from './count-starts.ts';
@@ -15,7 +16,16 @@ interface FiresPage extends Page<FireView> {
   readonly unplanned?: readonly RunView[];
 }
 
+/** Present if the job has queue schedules, which record their own outcomes. */
+export interface KeyedSchedules {
+  readonly keyed?: { readonly count: number; readonly misses: readonly MissView[] };
+}
+
 export function fireReads({ reader, jobIndex, stored, indexed, ofJob }: StoredState, schedules: Schedules) {
+  const keyedOf = (uid: string): KeyedSchedules => {
+    const count = scheduleSummary(reader, uid)?.count;
+    return count === undefined ? {} : { keyed: { count, misses: scheduleMisses(reader, uid) } };
+  };
   return {
     list: (job: string, range: FireRange) =>
       ofJob(job, async (row): Promise<FiresPage> => {
@@ -24,9 +34,11 @@ export function fireReads({ reader, jobIndex, stored, indexed, ofJob }: StoredSt
         return { items, unplanned, next, total: items.length };
       }),
     /** If `atMs` is null, returns the latest scheduled time that has an outcome. */
-    at: (job: string, atMs: number | null) => ofJob(job, (row) => readScheduledTime(reader, schedules, row, atMs)),
+    at: (job: string, atMs: number | null) =>
+      ofJob(job, async (row) => ({ ...(await readScheduledTime(reader, schedules, row, atMs)), ...keyedOf(row.uid) })),
     /** Scheduled times that did not run and have not been backfilled. */
-    missed: (job: string, range: MissedRange) => ofJob(job, (row) => readMissed(reader, schedules, row, range)),
+    missed: (job: string, range: MissedRange) =>
+      ofJob(job, async (row) => ({ ...(await readMissed(reader, schedules, row, range)), ...keyedOf(row.uid) })),
     starts: (range: StartsRange, nowMs: number) =>
       indexed(async (index) => ({
         counts: await countStarts(reader, schedules, await jobIndex.entries(index), range, nowMs),

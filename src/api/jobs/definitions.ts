@@ -249,6 +249,7 @@ export const JOB_OPERATIONS = {
       ),
       limit: param(numberUpTo(FIRES_MAX), 'ranges per job, at most 1000; default: 100'),
       times: param(numberUpTo(FIRES_MAX, 0), 'times to list individually per job, at most 1000; default: 0'),
+      schedules: param(yesOrNo, '`true`: include every job with queue schedules, not only those with recent misses'),
     },
     answer: MISSED,
     isRead: true,

@@ -1,5 +1,6 @@
 /** The `why` operation: explains what happened at one scheduled time of a job, or why the job did not run. */
 
+import { pluralize } from '../../base/text/pluralize.ts';
 import { byCallerSuffix } from '../../jobs/caller.ts';
 import { BLACKOUT } from '../../jobs/execution.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -21,7 +22,9 @@ import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { type WallClock, writeInstant, writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { describeParents, triggersOf } from '../../jobs/triggers.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
+import { recentMisses } from '../../scheduler/state/model/schedule-misses.ts';
 import type { ExecutionView, JobView } from '../../scheduler/state/model/views.ts';
+import type { KeyedSchedules } from '../fires/reads.ts';
 import type { ScheduledTime } from '../fires/scheduled-time.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
@@ -51,6 +54,7 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
   const why = await writeWhy(context, subject, { ...time, run, askedMs }, explainer);
   const answer = [
     why.answer,
+    keyedSchedulesText(request.name, time, clock.nowMs),
     view.natsProblem === undefined ? '' : `; ${view.natsProblem}`,
     rangesClause(request.name, view.streamLedger, clock.nowMs),
     await stuckRunText(context, request.name),
@@ -59,6 +63,14 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
   ].join('');
   const body = { ...why, answer, ...writeDeliveries(view, clock.nowMs) };
   return { status: 200, headers: indexHeader(time.index), body };
+}
+
+function keyedSchedulesText(name: string, { keyed }: KeyedSchedules, nowMs: number): string {
+  if (keyed === undefined) return '';
+  const text = `; it has ${pluralize(keyed.count, 'queue schedule')} (carillon job why ${name} --key KEY)`;
+  const missed = recentMisses(keyed.misses, nowMs);
+  if (missed === undefined) return text;
+  return `${text}, which missed ${pluralize(missed.count, 'time')}: carillon job missed ${name} --since ${writeInstant(missed.firstMs)}`;
 }
 
 /** Scheduled times are displayed and queried in whole seconds. Null asks for the latest. */
@@ -188,7 +200,7 @@ function streamText({ natsStream, natsSubjects }: ExplainContext['view']['job'])
   return `; it runs for each message in stream ${natsStream}${filter}`;
 }
 
-function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: WaitContext): string {
+function describeOutcome(subject: ExplainContext, time: ScheduledTime & KeyedSchedules, lacking: WaitContext): string {
   const { atMs, outcome, reason, run } = time;
   const { job, createdMs, paused } = subject.view;
   const { nowMs } = subject.clock;
@@ -198,7 +210,7 @@ function describeOutcome(subject: ExplainContext, time: ScheduledTime, lacking: 
     return `${rule}${arrivedText(subject)}${whyNoChild(subject)}${triggersWithoutRun(subject)}${joins}${newestText(subject, run, lacking)}`;
   }
   if (UNTIMED_SCHEDULES.has(job.schedule))
-    return `it has no scheduled times: its schedule is ${job.schedule}${streamText(job)}${newestText(subject, run, lacking)}`;
+    return `${time.keyed ? 'its own' : 'it has no scheduled times: its'} schedule is ${job.schedule}${streamText(job)}${newestText(subject, run, lacking)}`;
   if (atMs === null && time.nextMs === null && wasCreatedTooLate(subject.view))
     return `it will not run: its time (${job.schedule}) had already passed when the job was created`;
   if (atMs === null) return `it has not been due yet${blockedText(subject)}${nearest(subject, time)}`;

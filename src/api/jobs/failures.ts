@@ -156,6 +156,7 @@ async function missedTimesByJob(
     also = [],
     limit = RANGES_DEFAULT,
     times: timesMax = 0,
+    schedules,
   } = readFields(OPERATIONS.missed.query, query);
   const toMs = to?.(clock) ?? clock.nowMs;
   const fromMs = from?.(clock) ?? toMs - DAY_MS;
@@ -163,9 +164,11 @@ async function missedTimesByJob(
   const missedTimesOf = async ({ job, zone, paused }: JobView): Promise<readonly JsonOut[]> => {
     const found = await context.backend.fires.missed(job.name, { fromMs, toMs, also, timesMax });
     if (found === undefined) return [];
-    const { stretches, times, others, lackingParents } = found;
+    const { stretches, times, others, lackingParents, keyed } = found;
     const count = stretches.reduce((sum, range) => sum + range.count, 0);
-    if (count + others.paused + others.restored + others.skipped === 0) return [];
+    const isKeyed =
+      keyed && (schedules === 'true' || keyed.misses.some((miss) => miss.lastMs >= fromMs && miss.firstMs <= toMs));
+    if (!isKeyed && count + others.paused + others.restored + others.skipped === 0) return [];
     const shown = stretches.slice(0, limit).map(({ firstMs, lastMs, ...range }) => ({
       first: writeInstant(firstMs),
       last: writeInstant(lastMs),
@@ -186,6 +189,7 @@ async function missedTimesByJob(
         stretches: shown,
         times: times.map(writeInstant),
         others: { ...others },
+        ...(keyed && { schedules: keyed.count }),
       },
     ];
   };

@@ -1,13 +1,31 @@
 /** Operations on the schedules of a queue. A key is arbitrary text, such as `..` or `a/b`, so it is never in a path. */
+
 import { levelOf } from '../../base/features.ts';
 import { pageOf } from '../common-schemas.ts';
 import { PAST_FIRE, WHY } from '../job-schemas.ts';
 import { JOB_OPERATIONS } from '../jobs/definitions.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, plain, runKey } from '../query-parsers.ts';
-import { QUEUE_SCHEDULES, REMOVED_SCHEDULE, SAVED_SCHEDULES, SCHEDULE_LIST, SCHEDULES_MAX } from './schemas.ts';
+import {
+  BACKFILLED_SCHEDULES,
+  MISSED_SCHEDULES,
+  QUEUE_SCHEDULES,
+  REMOVED_SCHEDULE,
+  SAVED_SCHEDULES,
+  SCHEDULE_LIST,
+  SCHEDULES_MAX,
+} from './schemas.ts';
 
 export const SCHEDULE_KEY = { key: param(runKey, 'the key of the schedule; required') };
+
+const { from, to, also } = JOB_OPERATIONS.missed.query;
+export const MISSED_SELECTOR = {
+  key: param(runKey, 'only the schedule with this key'),
+  from,
+  to,
+  also,
+  cursor: param(runKey, 'the `next` of the previous response'),
+};
 
 export const QUEUE_SCHEDULE_OPERATIONS = {
   'queue-schedule': {
@@ -64,5 +82,31 @@ export const QUEUE_SCHEDULE_OPERATIONS = {
     answer: WHY,
     isRead: true,
     level: levelOf('queue-schedules'),
+  },
+  'queue-schedule-missed': {
+    does: "lists the times of a queue's schedules that did not run and have not been backfilled",
+    role: 'viewer',
+    http: ['GET /v1/queues/:job/schedules/missed'],
+    nats: 'queue.schedule-missed',
+    query: {
+      ...MISSED_SELECTOR,
+      limit: param(
+        numberUpTo(SCHEDULES_MAX),
+        'a page ends with the schedule that reaches this many ranges; default: 100',
+      ),
+    },
+    answer: MISSED_SCHEDULES,
+    isRead: true,
+    level: levelOf('queue-schedules'),
+  },
+  'queue-schedule-backfill': {
+    does: 'enqueues up to 100 of the times that `queue-schedule-missed` lists, each once; repeat it until `next` is null',
+    role: 'runner',
+    http: ['POST /v1/queues/:job/schedules/backfill'],
+    nats: 'queue.schedule-backfill',
+    query: MISSED_SELECTOR,
+    answer: BACKFILLED_SCHEDULES,
+    changes: 'jobs',
+    level: levelOf('schedule-backfills'),
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -1,11 +1,12 @@
 /** Handlers that list, remove and explain the schedules of a queue. */
+
 import { CodedError } from '../../base/errors.ts';
 import { jobOfSchedule, type ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { readAskedTime, writeWhy } from '../jobs/explain-time.ts';
 import { writePast } from '../jobs/timeline.ts';
 import { type JsonOut, RawJson } from '../json.ts';
-import { quotedName, unknownJob } from '../problem.ts';
+import { quotedName } from '../problem.ts';
 import { readFields, readFiresQuery } from '../query.ts';
 import {
   type ApiContext,
@@ -19,9 +20,10 @@ import { RunExplainer } from '../runs/run-explainer.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeInstantOrNull, writeRunOptions } from '../view-json.ts';
 import { QUEUE_SCHEDULE_OPERATIONS } from './definitions.ts';
+import { backfillMissedTimes, listMissedTimes } from './missed-handlers.ts';
 import { putSchedules } from './put-schedules.ts';
 import { readKey } from './read-request.ts';
-import type { ScheduleReads } from './reads.ts';
+import { readsOf, requireSchedule } from './require-schedule.ts';
 import { writeTiming } from './write-timing.ts';
 
 export const QUEUE_SCHEDULE_HANDLERS = {
@@ -30,6 +32,8 @@ export const QUEUE_SCHEDULE_HANDLERS = {
   'queue-unschedule': removeSchedule,
   'queue-schedule-fires': listFires,
   'queue-schedule-why': explainTime,
+  'queue-schedule-missed': listMissedTimes,
+  'queue-schedule-backfill': backfillMissedTimes,
 };
 
 async function listSchedules(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -109,20 +113,4 @@ function asJob({ paused, ...queue }: JobView, row: ScheduleRow): JobView {
   const { name, disabled, retries, retry, onLost, onPause } = queue.job;
   const job = { ...jobOfSchedule(name, row), name, disabled, retries, retry, onLost };
   return { ...queue, job, zone: row.zone, createdMs: row.createdMs, ...(paused && onPause !== 'hold' && { paused }) };
-}
-
-async function readsOf(
-  { backend }: ApiContext,
-  { name }: ApiRequest,
-): Promise<ScheduleReads & { readonly index: number }> {
-  const reads = await backend.queueSchedules.of(name);
-  if (reads === undefined) throw unknownJob(name);
-  return reads;
-}
-
-function requireSchedule(reads: ScheduleReads, { name, query }: ApiRequest): ScheduleRow {
-  const key = readKey(query);
-  const row = reads.find(key);
-  if (row === undefined) throw new CodedError('not-found', `queue ${name} has no schedule ${quotedName(key)}`);
-  return row;
 }

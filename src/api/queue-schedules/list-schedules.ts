@@ -64,7 +64,7 @@ export function historyOfSchedule(
     *newest(untilMs) {
       const lastIndex = reader.get(keys.meta)?.appliedIndex ?? 0;
       for (const { run, ...fire } of fires.filter(({ firstMs }) => firstMs <= untilMs).reverse()) {
-        const isOpen = run !== undefined && isUnstarted(findRun(reader, run));
+        const isOpen = fire.outcome === 'ran' && run !== undefined && isUnstarted(findRun(reader, run));
         yield { ...fire, outcome: isOpen ? 'open' : fire.outcome, lastIndex };
       }
     },

@@ -10,6 +10,7 @@ import { readScheduledTime } from '../fires/scheduled-time.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { StoredState } from '../state/stored-state.ts';
 import { historyOfSchedule, listSchedules } from './list-schedules.ts';
+import { listMissed, type MissedSelector, planBackfill } from './missed-schedules.ts';
 
 export type ScheduleReads = ReturnType<typeof scheduleReads>;
 
@@ -19,6 +20,9 @@ export function queueScheduleReads({ reader, ofJob }: StoredState, schedules: Sc
 
 function scheduleReads(reader: DiskReader, schedules: Schedules, queue: JobRow) {
   const summary = scheduleSummary(reader, queue.uid);
+  const timesOf = (row: ScheduleRow, generation: number) =>
+    historyOfSchedule(reader, schedules, queue, row).timesOf(generation);
+  const source = { reader, uid: queue.uid, timesOf };
   return {
     queue: jobView(reader, queue),
     total: summary?.count ?? 0,
@@ -27,6 +31,8 @@ function scheduleReads(reader: DiskReader, schedules: Schedules, queue: JobRow) 
     list: (page: Parameters<typeof listSchedules>[2]) => listSchedules(reader, queue.uid, page),
     fires: (row: ScheduleRow, range: FireRange) =>
       readFires(reader, schedules, queue, range, historyOfSchedule(reader, schedules, queue, row)),
+    missed: (selector: MissedSelector, limit: number) => listMissed(source, selector, limit),
+    planBackfill: (selector: MissedSelector) => planBackfill(source, selector),
     /** Null selects the latest time with an outcome. */
     time: (row: ScheduleRow, askedMs: number | null) =>
       readScheduledTime(reader, schedules, queue, askedMs, historyOfSchedule(reader, schedules, queue, row)),

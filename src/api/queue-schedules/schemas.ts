@@ -98,3 +98,43 @@ export const REMOVED_SCHEDULE = object(
   'RemovedSchedule',
 );
 export type RemovedSchedule = ValueOf<typeof REMOVED_SCHEDULE>;
+
+const NEXT_STEP = orNull(text('the `cursor` of the next request, even if this one found nothing; null at the end'));
+
+export const MISSED_SCHEDULES = object(
+  {
+    items: listOf(
+      object({
+        key: KEY,
+        first: time('the first scheduled time of the range'),
+        last: time('its last scheduled time'),
+        count: integer('the number of times'),
+        outcome: word(['missed', 'skipped'], 'their outcome'),
+        reason: text('why they did not run'),
+      }),
+      'ordered by key, then newest first',
+    ),
+    next: NEXT_STEP,
+    from: time('the start of the period'),
+    to: time('the end of the period'),
+    others: object({
+      paused: integer('times that `also=paused` would add to this page'),
+      restored: integer('times that `also=restored` would add'),
+      skipped: integer('times that `also=skipped` would add'),
+      earlier: integer('missed times before the period'),
+      dropped: integer('missed times that were dropped from histories that no longer cover the period'),
+    }),
+  },
+  'MissedSchedules',
+);
+export type MissedSchedules = ValueOf<typeof MISSED_SCHEDULES>;
+
+export const BACKFILLED_SCHEDULES = object(
+  {
+    enqueued: integer('the number of runs that this request enqueued'),
+    next: NEXT_STEP,
+    full: orNull(text('why there is no room for more runs now; wait before the next request')),
+  },
+  'BackfilledSchedules',
+);
+export type BackfilledSchedules = ValueOf<typeof BACKFILLED_SCHEDULES>;

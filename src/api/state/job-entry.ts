@@ -14,7 +14,7 @@ import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
-import { scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
+import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
 import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { WorkflowListsRow } from '../../scheduler/state/model/workflow-rows.ts';
 import type { DiskReader } from './disk-reader.ts';
@@ -124,7 +124,7 @@ export class JobEntries {
       fire?.outcome === 'open'
         ? newestMiss(this.#reader, uid, fireHead) !== null
         : fire?.outcome === 'missed' && fire.isMadeUp !== true;
-    const hasMissedSchedule = isQueue(job) && scheduleSummary(this.#reader, uid)?.missed !== undefined;
+    const hasMissedSchedule = scheduleMisses(this.#reader, uid).length > 0;
     const lists = status.children.length === 0 ? undefined : this.#reader.get(keys.workflows(uid));
     const isRoot = lists !== undefined || (status.children.length > 0 && triggersOf(job).parents.length === 0);
     const acknowledged = acknowledgedKinds(status);

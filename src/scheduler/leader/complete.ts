@@ -101,6 +101,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'stage-payload':
     case 'note-stream':
     case 'settle-ranges':
+    case 'backfill-schedules':
     case 'discard-upload':
     case 'note-results':
     case 'forget-runs':

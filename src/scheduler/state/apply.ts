@@ -55,6 +55,7 @@ import { settleFailures } from './runs/settle-failures.ts';
 import { notifyChildren } from './runs/start-children.ts';
 import { stageResult } from './runs/stored-results.ts';
 import { putSchedules, removeSchedule } from './schedules/apply-schedules.ts';
+import { backfillSchedules } from './schedules/backfill-schedules.ts';
 import { replanSchedules } from './schedules/fire-schedules.ts';
 import { markStep } from './workflow-repairs/mark-step.ts';
 import { retryWorkflow } from './workflow-repairs/retry-workflow.ts';
@@ -134,6 +135,7 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
     case 'promote-runs':
     case 'act-on-runs':
     case 'remove-schedule':
+    case 'backfill-schedules':
     case 'purge-queue':
     case 'stage-payload':
     case 'note-stream':
@@ -204,6 +206,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return putSchedules(applying, command);
     case 'remove-schedule':
       return removeSchedule(applying, command.name, command.key);
+    case 'backfill-schedules':
+      return backfillSchedules(applying, command);
     case 'drain-node':
       return drainNode(applying, command);
     case 'set-pause':

@@ -23,11 +23,11 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     fires missed why preview score starts calendars calendar
     runs run-list run-search run-find run-count run-get logs failures executions execution busy batch batch-results
     queues queue queue-history queue-failures queue-retrying attention queue-purge-get ranges workflows workflow
-    queue-schedules queue-schedule-fires queue-schedule-why
+    queue-schedules queue-schedule-fires queue-schedule-why queue-schedule-missed
     members leader isleader cluster health doctor disk-usage settings limits stats events message-list
     backfills backfill openapi whoami sign-out`),
   runner: words(`
-    run run-many enqueue stream queue-put queue-schedule queue-unschedule take run-stop workflow-cancel
+    run run-many enqueue stream queue-put queue-schedule queue-unschedule queue-schedule-backfill take run-stop workflow-cancel
     work work-socket work-stream work-heartbeat backfill-start backfill-cancel`),
   operator: words(`
     put put-list apply delete version-restore enable disable toggle pause resume unquarantine

@@ -254,7 +254,7 @@ test("a runner token cannot read a password in a schedule's payload, or overwrit
   assert.match((await put(listed, runner)).text, /payload.password: contains a masked secret/);
 });
 
-test('scheduled times missed because the queue requires an input are listed as a problem until a later scheduled time runs', async () => {
+test('scheduled times missed because the queue requires an input are listed as a problem even after a later scheduled time runs', async () => {
   const { cluster, send, put } = await setup({ command: 'true' });
   const problems = async () => pluck(at((await send('GET', '/v1/attention')).json, 'items'), 'summary');
   await put([{ ...FREQUENT, payload: { customer: 7 } }]);
@@ -265,5 +265,5 @@ test('scheduled times missed because the queue requires an input are listed as a
   await send('PUT', '/v1/queues/mail', { inputs: null });
   await cluster.runFor(10_000);
 
-  assert.deepEqual([before, await problems()], [['missed 2 scheduled times'], []]);
+  assert.deepEqual([before, await problems()], Array(2).fill(['missed 2 scheduled times']));
 });

@@ -1,4 +1,5 @@
 /** Queue schedules that fall due throughout a seed. Their handler appends each attempt to a file. */
+import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checkQueueSchedules, type QueueScheduleHistory, silentSchedules } from '../checks/check-queue-schedules.ts';
@@ -21,12 +22,27 @@ export async function startQueueSchedules({ admin, directory, hasOldNodes, rollb
   await writeFile(file, '');
   const queue = { command: `payload=$(cat) && printf ${line} >>'${file}'`, tags: SHELL_TAGS };
   await admin.require(`PUT ${QUEUE}`, queue);
-  await admin.require(`PUT ${QUEUE}/schedules`, { schedules: SCHEDULES });
+  // The times before the start are skipped, which leaves some to backfill.
+  const startsAt = new Date(Date.now() + 7_000).toISOString();
+  await admin.require(`PUT ${QUEUE}/schedules`, {
+    schedules: SCHEDULES.map((one) => ({ ...one, starts_at: startsAt })),
+  });
   if (hasOldNodes || rollbackBuild !== null) return;
   // From feature level 13, one schedule opts in, and then follows an edit of its queue.
   const inheriting = { ...SCHEDULES[1], schedule: '@every 3s from 2020-01-04T09:00:01Z', inherit: true };
   await admin.require(`PUT ${QUEUE}/schedules`, { schedules: [inheriting] });
   await admin.require(`PUT ${QUEUE}`, { ...queue, concurrency: 'forbid', jitter: '1s' });
+}
+
+export function hasScheduleBackfills({ hasOldNodes, rollbackBuild, build }: World): boolean {
+  return (
+    !hasOldNodes && rollbackBuild === null && existsSync(join(build, 'src/api/queue-schedules/missed-handlers.ts'))
+  );
+}
+
+/** Two backfills race for the same times, and the check of the deliveries finds any time that ran twice. */
+export async function backfillQueueSchedules({ admin }: World): Promise<void> {
+  await Promise.all([1, 2].map(() => admin.send(`POST ${QUEUE}/schedules/backfill?also=skipped`)));
 }
 
 /** Removes the schedules once they have fired again, so that the cluster can become idle. */

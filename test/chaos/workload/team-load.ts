@@ -1,10 +1,12 @@
 /** Deals the steps to the teams, and takes them through the phases of a seed. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { chance, streamFor } from '../../sim/draw.ts';
 import { type Finding, findingFor } from '../checks/ledger.ts';
 import { shuffle } from '../faults/plan.ts';
 import { untilIdle } from './drain.ts';
 import { QUEUES } from './jobs.ts';
+import { hasScheduleBackfills } from './queue-schedules.ts';
 import { addBystanders } from './set-up.ts';
 import { edit } from './steps/administration.ts';
 import { STEPS } from './steps/all-steps.ts';
@@ -72,6 +74,7 @@ export class TeamLoad {
     return Object.entries(STEPS).flatMap(([name, { operations = [], routes = [], commands = [] }]) => {
       if (operations.some((operation) => operation.startsWith('ranges-')) && !recordsRanges(this.#world)) return [];
       if (name.endsWith('-by-selector') && !hasBulkActions(this.#world)) return [];
+      if (name === 'schedule-backfill' && !hasScheduleBackfills(this.#world)) return [];
       const missing = [
         ...coverage.missing('steps', [name]),
         ...coverage.missing('operations', operations),

@@ -37,7 +37,7 @@ import { RUN_KEYS } from './job-field-draws.ts';
 import { drawPromotion } from './promotion-draws.ts';
 import { RANGE_DRAWS } from './range-draws.ts';
 import { drawWorkflow } from './recent-workflow.ts';
-import { drawSchedules, drawUnschedule } from './schedule-draws.ts';
+import { drawScheduleBackfill, drawSchedules, drawUnschedule } from './schedule-draws.ts';
 import { UPLOAD_DRAWS } from './upload-draws.ts';
 
 export interface DrawContext extends JobDrawContext {
@@ -185,6 +185,7 @@ const INTENTS: IntentDraws = {
   'promote-runs': { weight: 5, level: 12, draw: drawPromotion },
   'act-on-runs': { weight: 8, level: 13, draw: drawBulkAction },
   'put-schedules': { weight: 6, level: 12, draw: drawSchedules },
+  'backfill-schedules': { weight: 4, level: 13, draw: drawScheduleBackfill },
   'remove-schedule': { weight: 2, level: 12, draw: drawUnschedule },
   'drain-node': { weight: 1, draw: ({ random, nodes }) => ({ type: 'drain-node', name: pick(random, nodes) }) },
   'start-backfill': {

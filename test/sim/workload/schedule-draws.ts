@@ -57,3 +57,28 @@ export function drawSchedules(context: JobDrawContext): Extract<Intent, { type: 
 export function drawUnschedule({ random }: JobDrawContext): Extract<Intent, { type: 'remove-schedule' }> {
   return { type: 'remove-schedule', name: drawName(random), key: pick(random, KEYS) };
 }
+
+/** Takes the first, the last or no time of each range, since those need no schedule engine. */
+export function drawScheduleBackfill({
+  random,
+  state,
+}: JobDrawContext): Extract<Intent, { type: 'backfill-schedules' }> {
+  const name = drawName(random);
+  const uid = jobNamed(state, name)?.uid;
+  const slices = KEYS.flatMap((key) =>
+    ((uid === undefined ? undefined : findSchedule(state, uid, key))?.fires ?? [])
+      .filter(({ outcome, isMadeUp }) => chance(random, outcome === 'ran' || isMadeUp ? 0.05 : 0.8))
+      .map(({ generation, firstMs, lastMs, count }) => {
+        const stepMs = Math.floor((lastMs - firstMs) / (count - 1));
+        const isLast = count > 1 && chance(random, 0.5);
+        return {
+          key,
+          range: { generation, firstMs, lastMs, count },
+          ...(isLast && { before: { lastMs: lastMs - stepMs, count: count - 1 } }),
+          times: [[isLast ? lastMs : firstMs, pick(random, [0, 3_600_000])] as const],
+          nextMs: isLast || count === 1 ? null : firstMs + stepMs,
+        };
+      }),
+  );
+  return { type: 'backfill-schedules', name, slices, next: pick(random, [null, ...KEYS]) };
+}

@@ -1,4 +1,5 @@
 /** `carillon job backfill`: runs jobs for their scheduled times in a past period. */
+
 import type { Command } from 'commander';
 import type { BackfillTimeJson } from '../../../api/backfills/schemas.ts';
 import { past } from '../../../api/query-parsers.ts';
@@ -24,6 +25,7 @@ import {
 import { withRetries } from '../run/wait.ts';
 import { backfillAll } from './backfill-all.ts';
 import { backfillTimes, notAwaitedText, recordedTimes, scheduledTimes, stoppedText } from './backfill-runs.ts';
+import { backfillMissing } from './backfill-schedules.ts';
 import { printTime } from './follow-backfill.ts';
 import { addMissedOptions, excludedText, fetchMissed, type MissedFlags } from './missed-times.ts';
 
@@ -73,6 +75,8 @@ const HELP = `
 Without --missing, every time in the job's current schedule is run, even if it has already succeeded. --paused,
 --restored and --skipped apply to --missing; with a job name, --skipped also adds times before the job was created.
 
+--missing also enqueues the missed times of queue schedules, however many, as ordinary runs, and does not wait for them.
+
 With --all or --label, parents run first, and jobs that are paused or have an unmet dependency (after) are skipped.
 
 Each run gets its time in CARILLON_SCHEDULED_AT and has the lowest priority. Ctrl-C or pausing the job stops further runs.
@@ -90,11 +94,31 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
   const [first, last] = [readTime('--from', from ?? (missing === true ? '24h' : '')), to && readTime('--to', to)];
   if (/^(\d{4}-\d\d-\d\d|yesterday|today)$/i.test(to ?? '') && !session.isJson)
     session.note(`--to ${to} means 00:00; to include that day, use --to '${to} 23:59'`);
+  if (flags.key !== undefined && missing !== true) throw new CodedError('invalid', '--key requires --missing');
+  const query = { ...flags, name, from: from ?? '24h' };
   if (name === undefined) {
     if (flags.detach === true) throw new CodedError('invalid', '--detach requires a job name');
-    if (missing === true) return backfillAll(session, flags, parallel ?? 10);
+    if (missing === true) return backfillMissing(session, query, () => backfillAll(session, flags, parallel ?? 10));
     throw new CodedError('invalid', '--all and --label require --missing');
   }
+  const ownTimes = (): Promise<number> =>
+    backfillJob(session, name, flags, { first, last: last || undefined, parallel });
+  return missing === true ? backfillMissing(session, query, ownTimes) : ownTimes();
+}
+
+interface ParsedFlags {
+  readonly first: (clock: WallClock) => number;
+  readonly last: ((clock: WallClock) => number) | undefined;
+  readonly parallel: number | undefined;
+}
+
+async function backfillJob(
+  session: Session,
+  name: string,
+  flags: BackfillFlags,
+  { first, last, parallel }: ParsedFlags,
+): Promise<number> {
+  const { missing, from, to } = flags;
   const document = parseReply(await session.ask({ operation: 'get', name }));
   const { zone, created_at: created } = document;
   const nowMs = Date.now();

@@ -1,10 +1,12 @@
 /** `carillon job missed` lists scheduled times that did not run. `job backfill --missing` uses the same query. */
+
 import type { Command } from 'commander';
 import type { MissedLine } from '../../../api/job-schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
 import { parseItems } from '../../../client/client.ts';
 import { isTooLarge } from '../../../client/pagination.ts';
 import { metadataQuery } from '../common/name-values.ts';
-import { pastTime, relativeTime, table } from '../common/output.ts';
+import { oneLine, pastTime, relativeTime, table } from '../common/output.ts';
 import {
   type ClientFlags,
   definedFields,
@@ -13,9 +15,11 @@ import {
   sessionAction,
   wholeNumber,
 } from '../common/session.ts';
+import { noteUnlisted, type ScheduleMisses, scanScheduleMisses } from './schedule-misses.ts';
 
 export interface MissedFlags {
   readonly label?: string;
+  readonly key?: string;
   readonly paused?: boolean;
   readonly restored?: boolean;
   readonly skipped?: boolean;
@@ -30,6 +34,7 @@ export interface MissedQuery extends MissedFlags {
 
 export function addMissedOptions(command: Command): Command {
   return command
+    .option('--key <key>', 'only the queue schedule with this key')
     .option('--paused', 'include times skipped by a pause')
     .option('--restored', 'include times between a backup and its restore, although the old cluster may have run them')
     .option(
@@ -65,6 +70,27 @@ export async function fetchMissed(
   return lines;
 }
 
+/** Also returns the jobs with queue schedules, whose times take further requests. */
+export async function fetchWithSchedules(
+  session: Session,
+  query: MissedQuery,
+  limit: number,
+): Promise<readonly MissedLine[]> {
+  const { name, key } = query;
+  if (key === '') throw new CodedError('invalid', '--key is empty');
+  if (key !== undefined && name === undefined) throw new CodedError('invalid', '--key requires a job name');
+  // With a key, the period is in the schedule's time zone, and may be invalid in the job's.
+  const period = key === undefined ? query : { name, from: '1s' };
+  const lines = await fetchMissed(session, period, { limit: String(limit), schedules: 'true' });
+  if (key !== undefined && lines[0]?.schedules === undefined)
+    throw new CodedError('not-found', `job ${name} has no queue schedules, or the server is too old for --key`);
+  return lines;
+}
+
+export function scheduleSelector({ key, from, to, ...flags }: MissedQuery): ScheduleMisses['query'] {
+  return definedFields({ key, from, to, also: alsoOf(flags) });
+}
+
 function parseLines(reply: Parameters<typeof parseItems>[0]): readonly MissedLine[] {
   return parseItems(reply) as readonly unknown[] as readonly MissedLine[];
 }
@@ -77,7 +103,7 @@ function alsoOf({ paused, restored, skipped }: MissedFlags): string | undefined 
 }
 
 /** Describes the excluded times and the flags that would include them. Returns '' if there are none. */
-export function excludedText(lines: readonly MissedLine[]): string {
+export function excludedText(lines: readonly Pick<MissedLine, 'others'>[]): string {
   const sum = (kind: keyof MissedLine['others']) => lines.reduce((total, { others }) => total + others[kind], 0);
   const texts = [
     [sum('paused'), '--paused', 'skipped by a pause'],
@@ -87,13 +113,14 @@ export function excludedText(lines: readonly MissedLine[]): string {
   return texts.flatMap(([count, flag, which]) => (count === 0 ? [] : [`${flag} adds ${count} ${which}`])).join('; ');
 }
 
-export function whyText({ outcome, reason }: Pick<MissedLine['stretches'][number], 'outcome' | 'reason'>): string {
+export function whyText({ outcome, reason }: Pick<ListedRange, 'outcome' | 'reason'>): string {
   if (outcome === 'lost') return 'lost with its node';
   return `${outcome}: ${reason}`;
 }
 
 interface ListFlags extends ClientFlags, MissedFlags {
   readonly since: string;
+  readonly until?: string;
   readonly limit?: string;
 }
 
@@ -105,36 +132,67 @@ export function addMissed(job: Command): void {
     .description('list scheduled times that did not run and have not been backfilled, newest first')
     .argument('[name]', 'job name (default: all jobs)')
     .option('--label <name=value>', 'filter by label')
-    .option('--since <time>', 'start of the period: 24h, 18:00 (cluster time zone) or RFC 3339', '24h');
+    .option('--since <time>', 'start of the period: 24h, 18:00 (cluster time zone) or RFC 3339', '24h')
+    .option('--until <time>', 'end of the period (default: now)');
   addMissedOptions(missed)
     .option('--limit <n>', `maximum number of entries (default: ${LIMIT})`)
     .addHelpText('after', '\nTo run the listed times: carillon job backfill --all --missing, with the same flags');
-  sessionAction<ListFlags>(missed, async (session, { since, limit, ...flags }, name) => {
-    const { isJson, note, print } = session;
-    const most = wholeNumber('--limit', limit ?? LIMIT);
-    const from = pastTime('--since', since);
-    const lines = await fetchMissed(session, { ...flags, name, from }, { limit: String(Math.min(most + 1, 1_000)) });
-    const stretches = lines
-      .flatMap(({ job: own, stretches: ofJob }) => ofJob.map((stretch) => ({ job: own, ...stretch })))
-      .sort((left, right) => Date.parse(right.last) - Date.parse(left.last));
-    const newest = stretches.slice(0, most);
-    if (isJson) for (const time of newest) print(`${JSON.stringify(time)}\n`);
-    else print(missedText(newest));
-    if (stretches.length > most) noteMore(session, `${most} of ${stretches.length}; --limit shows more`, limit);
-    const others = excludedText(lines);
-    if (others !== '' && !isJson) note(others);
-    return 0;
-  });
+  sessionAction(missed, listMissed);
 }
 
-function missedText(times: readonly ({ readonly job: string } & MissedLine['stretches'][number])[]): string {
+type ListedRange = Pick<MissedLine['stretches'][number], 'first' | 'last' | 'count' | 'outcome'> & {
+  readonly job: string;
+  readonly key?: string;
+  readonly reason: string;
+};
+
+async function listMissed(
+  session: Session,
+  { since, until, limit, ...flags }: ListFlags,
+  name?: string,
+): Promise<number> {
+  const { isJson, note, print } = session;
+  const most = wholeNumber('--limit', limit ?? LIMIT);
+  const to = until === undefined ? undefined : pastTime('--until', until);
+  const query = { ...flags, name, from: pastTime('--since', since), to };
+  const lines = await fetchWithSchedules(session, query, Math.min(most + 1, 1_000));
+  const own = flags.key === undefined ? lines : [];
+  let ranges: ListedRange[] = own.flatMap(({ job, stretches }) => stretches.map((range) => ({ job, ...range })));
+  let total = ranges.length;
+  const newest = (): ListedRange[] =>
+    ranges.sort((left, right) => Date.parse(right.last) - Date.parse(left.last)).slice(0, most);
+  const keyed = new Map<string, ScheduleMisses>();
+  for (const { job } of lines.filter(({ schedules }) => schedules !== undefined)) {
+    const misses = await scanScheduleMisses(session, job, scheduleSelector(query), (items) => {
+      total += items.length;
+      if (ranges.push(...items.map((item) => ({ job, ...item }))) > 2 * most) ranges = newest();
+    });
+    keyed.set(job, misses);
+  }
+  const hasUnlisted = [...keyed.values()].some(({ others }) => others.earlier + others.dropped > 0);
+  if (isJson) for (const range of newest()) print(`${JSON.stringify(range)}\n`);
+  else if (total > 0 || !hasUnlisted) print(missedText(newest()));
+  if (total > most) noteMore(session, `${most} of ${total}; --limit shows more`, limit);
+  const others = excludedText([...own, ...keyed.values()]);
+  if (others !== '' && !isJson) note(others);
+  for (const [job, misses] of keyed) noteUnlisted(session, job, misses, '--since');
+  return 0;
+}
+
+function missedText(ranges: readonly ListedRange[]): string {
   const nowMs = Date.now();
-  const rows = times.map(({ job, first, last, count, ...why }) => [
+  const hasKeys = ranges.some(({ key }) => key !== undefined);
+  const rows = ranges.map(({ job, key = '-', first, last, count, ...why }) => [
     job,
+    ...(hasKeys ? [oneLine(key)] : []),
     relativeTime(first, nowMs),
     last === first ? '-' : relativeTime(last, nowMs),
     String(count),
     whyText(why),
   ]);
-  return table(['JOB', 'SCHEDULED', 'UNTIL', 'COUNT', 'WHY'], rows, 'no times were missed');
+  return table(
+    ['JOB', ...(hasKeys ? ['KEY'] : []), 'SCHEDULED', 'UNTIL', 'COUNT', 'WHY'],
+    rows,
+    'no times were missed',
+  );
 }

@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import type { Run } from '../../../api/runs/schemas.ts';
 import { parseItems, parseReply } from '../../../client/client.ts';
-import { formatTime, staleCaveat } from '../common/output.ts';
-import { cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
+import { formatTime, oneLine, staleCaveat } from '../common/output.ts';
+import { type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
 
 interface Why {
   readonly time: string | null;
@@ -25,8 +25,10 @@ export function addWhy(job: Command): void {
       '[time...]',
       "a timestamp, or 03:00 for the most recent 03:00 in the job's time zone (default: the latest scheduled time)",
     )
+    .option('--key <key>', 'explain the queue schedule with this key')
     .addHelpText('after', '\nExamples:\n  carillon job why backup\n  carillon job why backup 03:00');
-  sessionAction(why, async (session, _flags, name = '', ...words) => {
+  sessionAction<ClientFlags & { readonly key?: string }>(why, async (session, { key }, name = '', ...words) => {
+    if (key !== undefined) return explainSchedule(session, name, key, words);
     const time = words.length === 0 ? undefined : words.join(' ').replace(STEP_TIME, '$1');
     const reply = await ask(session, name, time);
     if (session.isJson) session.print(`${reply.text}\n`);
@@ -38,6 +40,22 @@ export function addWhy(job: Command): void {
     }
     return 0;
   });
+}
+
+export async function explainSchedule(
+  session: Session,
+  name: string,
+  key: string,
+  time: readonly string[],
+): Promise<number> {
+  const reply = await session.ask({ operation: 'queue-schedule-why', name, query: { key, time: time.join(' ') } });
+  const why = parseReply(reply) as unknown as Why;
+  session.print(
+    session.isJson
+      ? `${reply.text}\n`
+      : `${answerText(`schedule ${oneLine(key)}`, why)}${staleCaveat(reply, why.zone)}`,
+  );
+  return 0;
 }
 
 /** Matches a time pasted from this command's output, to strip the milliseconds that scheduled times never have. */
@@ -80,7 +98,7 @@ async function runAt(session: Session, name: string, time: string): Promise<Run 
   );
 }
 
-export function answerText(subject: string, { time, zone = 'UTC', answer, steps, run }: Why, aside = ''): string {
+function answerText(subject: string, { time, zone = 'UTC', answer, steps, run }: Why, aside = ''): string {
   const about = time === null ? '' : formatTime(Date.parse(time), zone);
   const lines = steps.map(({ at, text }) => `  ${stepTime(Date.parse(at), zone, about)}  ${text}`);
   const id = run === null ? [] : [`  run ${run}`];

@@ -1,12 +1,11 @@
 /** Commands that list, remove and explain the schedules of a queue. */
 import type { Command } from 'commander';
-import type { Why } from '../../../api/job-schemas.ts';
 import { shorten } from '../../../api/json.ts';
 import type { QueueSchedule, QueueSchedules, RemovedSchedule } from '../../../api/queue-schedules/schemas.ts';
 import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
 import { parseReply } from '../../../client/client.ts';
 import { fetchPages } from '../../../client/pagination.ts';
-import { oneLine, relativeTime, staleCaveat, table } from '../common/output.ts';
+import { oneLine, relativeTime, table } from '../common/output.ts';
 import {
   type ClientFlags,
   definedFields,
@@ -16,7 +15,7 @@ import {
   wholeNumber,
 } from '../common/session.ts';
 import { firesTable } from '../job/history.ts';
-import { answerText } from '../job/why.ts';
+import { explainSchedule } from '../job/why.ts';
 
 interface ListFlags extends ClientFlags {
   readonly prefix?: string;
@@ -104,14 +103,5 @@ export function addQueueWhy(queue: Command): void {
       '[time...]',
       "a timestamp, or 08:00 for the most recent 08:00 in the schedule's time zone (default: the latest scheduled time)",
     );
-  sessionAction(why, async ({ ask, isJson, print }, _flags, name, key, ...words) => {
-    const reply = await ask({ operation: 'queue-schedule-why', name, query: { key, time: words.join(' ') } });
-    const answer = parseReply(reply) as Why;
-    print(
-      isJson
-        ? `${reply.text}\n`
-        : `${answerText(`schedule ${oneLine(key)}`, answer)}${staleCaveat(reply, answer.zone)}`,
-    );
-    return 0;
-  });
+  sessionAction(why, (session, _flags, name, key, ...words) => explainSchedule(session, name, key, words));
 }

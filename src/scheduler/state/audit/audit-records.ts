@@ -55,6 +55,10 @@ export function changesOf(
     const after = changed.length === 1 ? { key: changed[0]?.key } : { schedules: changed.length };
     return changed.length === 0 ? [] : [{ operation: operationOf(command), about: command.name, after }];
   }
+  if (command.type === 'backfill-schedules' && result.type === 'schedules') {
+    const times = result.backfill?.enqueued ?? 0;
+    return times === 0 ? [] : [{ operation: operationOf(command), about: command.name, after: { times } }];
+  }
   if (command.type === 'settle-ranges' && result.type === 'job') {
     const range = command.from === undefined ? 'all' : `${command.from}-${command.to}`;
     return [{ operation: operationOf(command), about: command.name, after: { range } }];
@@ -282,6 +286,8 @@ function operationOf(command: ClientCommand): string {
       return 'queue-schedule';
     case 'remove-schedule':
       return 'queue-unschedule';
+    case 'backfill-schedules':
+      return 'queue-schedule-backfill';
     case 'settle-ranges':
       return `ranges-${command.action}`;
     case 'purge-queue':

@@ -39,6 +39,7 @@ const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['
   'act-on-runs',
   'put-schedules',
   'remove-schedule',
+  'backfill-schedules',
   'settle-failures',
   'cancel-workflow',
   'retry-workflow',

@@ -3,18 +3,18 @@
  *
  * - Most problems keep their start time while they last, so a later start time is a recurrence.
  * - A backlog or a list of failures dates from its oldest run, which changes. The entry that empties it ends it.
- * - A kept failure of another error group is a new problem.
+ * - A kept failure of another error group is a new problem, as is a queue schedule's miss on another day.
  * - The leader reports problems that have ended without a change to any row (`attention-notes.ts`).
  */
 
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import type { AttentionKind } from '../../../jobs/attention.ts';
-import { keys } from '../model/row-keys.ts';
-import type { RowLookup } from '../model/state-row.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Intent } from '../model/intent.ts';
+import { keys } from '../model/row-keys.ts';
 import { runCounts } from '../model/run-counts.ts';
+import type { RowLookup } from '../model/state-row.ts';
 import type { Acknowledgement, Occurrence, StatusRow } from '../model/status-row.ts';
 import {
   type Applied,
@@ -73,6 +73,8 @@ export function acknowledgeJob(
 }
 
 export function withErrorGroups(source: RowLookup, uid: string, problem: Occurrence): Occurrence {
+  const days = problem.kind === 'missed' ? source.get(keys.schedules(uid))?.missedDays : undefined;
+  if (days !== undefined) return { ...problem, groups: days.map(({ day }) => String(day)) };
   if (problem.kind !== 'unretried-failures') return problem;
   return { ...problem, groups: source.get(keys.errors(uid))?.groups.map(({ id }) => id) ?? [] };
 }
@@ -83,7 +85,9 @@ export function acknowledgementOf(
   nowMs: number,
 ): Acknowledgement | undefined {
   const isSame = (one: Occurrence): boolean =>
-    one.kind === kind && (kind in SIZES || sinceMs <= one.sinceMs) && groups.every((id) => one.groups?.includes(id));
+    one.kind === kind &&
+    (kind in SIZES || groups.length > 0 || sinceMs <= one.sinceMs) &&
+    groups.every((id) => one.groups?.includes(id));
   return listOf(all).find(({ untilMs, problems }) => untilMs > nowMs && (problems?.some(isSame) ?? true));
 }
 

@@ -54,6 +54,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'toggle-job':
       return intent.disabled !== true && jobNamed(state, intent.name)?.job.disabled === true;
     case 'put-schedules':
+    case 'backfill-schedules':
     case 'start-backfill':
     case 'run-job':
     case 'run-jobs':

@@ -22,6 +22,7 @@ import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { AttentionNote } from './notification-rows.ts';
 import type { Promoted, PromoteRuns } from './promotion.ts';
 import type { RecordChange } from './record-rows.ts';
+import type { BackfillSchedules } from './schedule-misses.ts';
 import type { QueueSchedule, SchedulesChanged } from './schedule-rows.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { Occurrence, ResultSummary } from './status-row.ts';
@@ -109,6 +110,7 @@ export type DirectIntent =
   | { readonly type: 'note-deliveries'; readonly jobs: readonly NotedDeliveries[] }
   | NoteStream
   | SettleRanges
+  | BackfillSchedules
   | ({ readonly type: 'stage-payload' } & StagedPart)
   /** Deletes the staged parts of a payload, unless a run uses it. From feature level 13. */
   | { readonly type: 'discard-upload'; readonly name: string; readonly id: string }

@@ -12,6 +12,7 @@ import type { PlannedFire } from '../../../jobs/schedule/catch-up.ts';
 import type { Inherited } from '../../../jobs/schedule/inheritance.ts';
 import type { ScheduleSettings } from '../../../jobs/schedule/schedule-settings.ts';
 import type { FireRow } from './rows.ts';
+import type { BackfillProgress, MissedDay } from './schedule-misses.ts';
 import type { MissView } from './views.ts';
 
 export const SCHEDULES_PER_ENTRY = 200;
@@ -70,11 +71,15 @@ export interface ScheduleRow extends QueueSchedule, ScheduleSettings, Inheriting
   readonly earlier?: readonly ClosedGeneration[] | undefined;
   /** The last time that retention has removed from `fires`. */
   readonly droppedUntilMs?: number | undefined;
+  /** How many of the removed times were missed and not backfilled. */
+  readonly droppedMisses?: number | undefined;
+  /** It has misses, and they are in the queue's `missedDays`. */
+  readonly isTallied?: true | undefined;
 }
 
 /** An enqueued time is stored as `ran`, and corrected if its run never starts. */
 export interface ScheduleFire
-  extends Pick<FireRow, 'generation' | 'firstMs' | 'lastMs' | 'count' | 'outcome' | 'reason'> {
+  extends Pick<FireRow, 'generation' | 'firstMs' | 'lastMs' | 'count' | 'outcome' | 'reason' | 'isMadeUp'> {
   /** The run of a single time, until that is merged into a range. */
   readonly run?: string;
 }
@@ -103,8 +108,10 @@ export interface SchedulesRow extends PlannedWith {
   /** How many schedules use each calendar. */
   readonly calendarUses: Readonly<Record<string, number>>;
   readonly timerMs: number | null;
-  /** The times that were missed without a run. Absent once any schedule has enqueued a later time. */
+  /** The latest misses from below feature level 13, where a later run of any schedule clears them. */
   readonly missed?: MissView | undefined;
+  /** The missed times that have not been backfilled, oldest first. */
+  readonly missedDays?: readonly MissedDay[] | undefined;
   /** Since when a full backlog has held back due schedules. Absent once none is due. */
   readonly fullSinceMs?: number | undefined;
   /** The timer's current backoff, while it makes no progress. */
@@ -139,6 +146,7 @@ export interface SchedulesChanged {
   readonly type: 'schedules';
   /** In request order. Schedules that did not fit into the entry have no outcome. */
   readonly outcomes: readonly ScheduleOutcome[];
+  readonly backfill?: BackfillProgress;
 }
 
 /** Returns a job with the same scheduled times. Its name spreads jitter and `H` over the keys. */

@@ -17,6 +17,7 @@ import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { type Ending, hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
+import { linkRetry } from '../stores/schedule-history.ts';
 import { type Lineage, updateWorkflowInputs } from '../workflows/membership.ts';
 import { retryStepRun } from '../workflows/retry-step.ts';
 import { jobToRun, submitRun, unpurgedRunWithKey } from './apply-enqueue.ts';
@@ -175,6 +176,7 @@ export function submitRetry(
     },
   );
   if (outcome.type === 'refused') return outcome;
+  if (run.type === 'run') linkRetry(applying, row.uid, run, outcome.run.id);
   if (outcome.isRepeated !== true) return { type: 'retried', run: outcome.run.id, state: outcome.run.state };
   // The other run may have another payload, so the failure stays.
   const { id, key = '' } = outcome.run;

@@ -12,6 +12,7 @@ import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts'
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
 import type { Command } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -121,7 +122,7 @@ export function fireLink(
   { firstMs, lastMs, count, plan, reason, beginsMs, offsetMs }: ScheduleLink,
   earlierInStep: readonly ScheduleFire[],
 ): ScheduleFire | undefined {
-  const { key, generation, change, terms } = row;
+  const { generation } = row;
   const fire = (end: Pick<ScheduleFire, 'outcome' | 'reason' | 'run'>): ScheduleFire => {
     return { generation, firstMs, lastMs, count, ...end };
   };
@@ -135,15 +136,7 @@ export function fireLink(
   const previousId = queue.job.concurrency === 'forbid' ? lastRunOf(row, earlierInStep) : undefined;
   const previous = previousId === undefined ? undefined : findRun(applying.state, previousId);
   if (previous !== undefined && !hasEnded(previous)) return fire({ outcome: 'skipped', reason: 'overlap' });
-  // The queue's default key would merge the runs of different schedules.
-  const defaults = { priority: queue.job.priority, key: '', delayMs: null };
-  const outcome = submitRun(applying, queue, {
-    targets: [],
-    schedule: key,
-    scheduledAtMs: firstMs,
-    terms: withEnqueueDefaults(defaults, beginsMs === undefined ? terms : { atMs: beginsMs, ...terms }),
-    ...definedFields({ change, offsetMs }),
-  });
+  const outcome = enqueueTime(applying, queue, row, { firstMs, ...definedFields({ beginsMs, offsetMs }) });
   if (outcome.type === 'run') return fire({ outcome: 'ran', reason: '', run: outcome.run.id });
   return outcome.code === 'overloaded' ? undefined : fire(REFUSED);
 }
@@ -162,11 +155,12 @@ export function advance(
   added: readonly ScheduleFire[],
   { nextMs, delayMs, opening }: Pick<ScheduleStep, 'nextMs' | 'delayMs' | 'opening'>,
 ): ScheduleRow {
-  const { key, generation, timing, earlier = [], droppedUntilMs } = row;
+  const { key, generation, timing, earlier = [], droppedUntilMs, droppedMisses } = row;
   for (const fire of added) applying.events.push({ type: 'schedule-fired', uid, key, ...fire });
   const history = compactHistory(applying, {
     fires: [...row.fires, ...added],
     earlier: opening ? [...earlier, { generation, schedule: timing.schedule, ...scheduleSettingsOf(row) }] : earlier,
+    droppedMisses,
     droppedUntilMs,
   });
   const moved = Object.assign({}, row, history, { nextMs, delayMs, cursorMs: added.at(-1)?.lastMs ?? row.cursorMs });
@@ -177,6 +171,23 @@ export function advance(
   return { ...kept, ...settings, generation: applying.index, openedMs: fromMs, cursorMs: fromMs };
 }
 
+export function enqueueTime(
+  applying: ApplyContext,
+  queue: JobRow,
+  { key, change, terms }: ScheduleRow,
+  { firstMs, beginsMs, offsetMs }: Pick<ScheduleLink, 'firstMs' | 'beginsMs' | 'offsetMs'>,
+): ReturnType<typeof submitRun> {
+  // The queue's default key would merge the runs of different schedules.
+  const defaults = { priority: queue.job.priority, key: '', delayMs: null };
+  return submitRun(applying, queue, {
+    targets: [],
+    schedule: key,
+    scheduledAtMs: firstMs,
+    terms: withEnqueueDefaults(defaults, beginsMs === undefined ? terms : { atMs: beginsMs, ...terms }),
+    ...definedFields({ change, offsetMs }),
+  });
+}
+
 /** One notification for each reason, however many schedules have missed a time. */
 export function reportMisses(applying: ApplyContext, queue: JobRow, fires: readonly ScheduleFire[]): void {
   for (const reason of MISS_REASONS) {
@@ -185,6 +196,7 @@ export function reportMisses(applying: ApplyContext, queue: JobRow, fires: reado
     const lastMs = Math.max(...missed.map((fire) => fire.lastMs));
     if (count > 0) notifyMiss(applying, queue, { lastMs, count, reason }, applying.state.meta.messages?.next ?? 0);
   }
+  if (hasFeature(applying.state, 'schedule-backfills')) return;
   const summary = scheduleSummary(applying.state, queue.uid);
   const missed = fires.reduce(missedAfter, summary?.missed);
   if (summary !== undefined && missed !== summary.missed)

@@ -14,6 +14,7 @@ import type { NextTime, QueueSchedule, ScheduleRow, SchedulesRow } from '../mode
 import { calendarsOfSchedule } from '../model/schedule-rows.ts';
 import { entriesOf } from '../model/sorted-index.ts';
 import { timerId } from '../model/timer-kinds.ts';
+import { tallyMisses } from './miss-tally.ts';
 
 const BYTES_PER_WEIGHT = 4_096;
 
@@ -24,7 +25,8 @@ export function storeSchedule(state: State, uid: string, before: ScheduleRow | u
   if (from !== to && from !== undefined) index.delete(from);
   if (from !== to) index.add(to);
   const key = keys.schedule(uid, row.key);
-  state.put(key, row);
+  const isTallied = tallyMisses(state, uid, before, row.fires);
+  state.put(key, isTallied === row.isTallied ? row : { ...row, isTallied });
   // It is not read again before its next time, so it need not stay in the cache.
   state.seal(key);
   if (before?.generation === row.generation) return;
@@ -34,6 +36,7 @@ export function storeSchedule(state: State, uid: string, before: ScheduleRow | u
 
 export function deleteSchedule(applying: ApplyContext, uid: string, row: ScheduleRow): void {
   deleteRow(applying.state, uid, row);
+  tallyMisses(applying.state, uid, row, []);
   if (countSchedule(applying.state, uid, row, -1) === 0) detachSchedules(applying, uid);
   else armSchedules(applying, uid);
 }

@@ -1,7 +1,9 @@
 /** Steps that edit jobs and the cluster while work is under way. */
+
 import { pick } from '../../../sim/draw.ts';
 import type { Target } from '../../checks/ledger.ts';
 import { QUEUES, SHELL_TAGS } from '../jobs.ts';
+import { backfillQueueSchedules, hasScheduleBackfills } from '../queue-schedules.ts';
 import { submit } from '../submit.ts';
 import type { Team } from '../team.ts';
 import { type Steps, times } from './step.ts';
@@ -40,6 +42,14 @@ export const ADMINISTRATION_STEPS: Steps = {
         await team.write(`PUT /v1/queues/${job}/schedules`, targets, { schedules });
       }
       await team.write(`DELETE /v1/queues/${job}/schedules?key=customer-1`, targets.slice(0, 1));
+    },
+  },
+  'schedule-backfill': {
+    operations: ['queue-schedule-backfill'],
+    async run(team) {
+      if (!hasScheduleBackfills(team.world)) return;
+      await team.write(`POST /v1/queues/${team.job('main')}/schedules/backfill?from=1h`, []);
+      await backfillQueueSchedules(team.world);
     },
   },
   definitions: {

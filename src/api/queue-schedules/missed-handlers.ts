@@ -1,0 +1,52 @@
+/** Handlers that list and backfill the missed times of a queue's schedules. */
+
+import { DAY_MS } from '../../base/time-units.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import type { BackfillProgress } from '../../scheduler/state/model/schedule-misses.ts';
+import { invalidField, readFields } from '../query.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
+import { expectResult, submit } from '../submit.ts';
+import { rejectUnknownFilters } from '../unknown-filters.ts';
+import { MISSED_SELECTOR, QUEUE_SCHEDULE_OPERATIONS } from './definitions.ts';
+import type { MissedSelector } from './missed-schedules.ts';
+import type { ScheduleReads } from './reads.ts';
+import { readsOf, requireSchedule } from './require-schedule.ts';
+
+export async function listMissedTimes(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const reads = await readsOf(context, request);
+  const { limit = 100 } = readFields(QUEUE_SCHEDULE_OPERATIONS['queue-schedule-missed'].query, request.query);
+  const selector = readSelector(context, request, reads);
+  const { items, next, others } = await reads.missed(selector, limit);
+  const body = {
+    items: items.map(({ key, firstMs, lastMs, count, outcome, reason }) => {
+      return { key, first: writeInstant(firstMs), last: writeInstant(lastMs), count, outcome, reason };
+    }),
+    next,
+    from: writeInstant(selector.fromMs),
+    to: writeInstant(selector.toMs),
+    others,
+  };
+  return { status: 200, headers: indexHeader(reads.index), body };
+}
+
+export async function backfillMissedTimes(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  rejectUnknownFilters({ ...request, name: '' }, MISSED_SELECTOR, { name: request.name }, 'key=customer-7');
+  // A lagging server would pass over times that another server has listed.
+  await context.backend.catchUp();
+  const reads = await readsOf(context, request);
+  const plan = await reads.planBackfill(readSelector(context, request, reads));
+  const intent = { type: 'backfill-schedules', name: request.name, ...plan } as const;
+  const body = JSON.stringify(Object.keys(MISSED_SELECTOR).map((field) => request.query[field]));
+  const { backfill } = expectResult(await submit(context, request, intent, { body }), 'schedules');
+  const { enqueued, next, full } = backfill as BackfillProgress;
+  return { status: 200, headers: {}, body: { enqueued, next, full } };
+}
+
+function readSelector(context: ApiContext, request: ApiRequest, reads: ScheduleReads): MissedSelector {
+  const { key, cursor, from, to, also = [] } = readFields(MISSED_SELECTOR, request.query);
+  const clock = wallClockIn(context, (key === undefined ? reads.queue : requireSchedule(reads, request)).zone);
+  const toMs = to?.(clock) ?? clock.nowMs;
+  const fromMs = from?.(clock) ?? toMs - DAY_MS;
+  if (fromMs > toMs) throw invalidField('from', request.query['from'], "a time before 'to'", "is later than 'to'");
+  return { key, cursor, fromMs, toMs, also };
+}

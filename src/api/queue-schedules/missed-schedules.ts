@@ -1,0 +1,130 @@
+/**
+ * Finds the times that a queue's schedules did not run. The list and the backfill share one scan, so a backfill runs
+ * exactly what the list shows. Each step reads a bounded number of rows, and returns the key at which to continue.
+ */
+
+import type { MissedKind } from '../../jobs/fire.ts';
+import type { ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
+import { countInstants, nextInstant } from '../../jobs/schedule/next.ts';
+import { offsetAt } from '../../jobs/schedule/time/zone.ts';
+import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { BackfillSchedules, BackfillSlice } from '../../scheduler/state/model/schedule-misses.ts';
+import type { ScheduleFire, ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
+import { weightOf } from '../../scheduler/state/stores/schedule-store.ts';
+import { endOfPrefix } from '../../store/storage.ts';
+import { kindOf, type MissedRange } from '../fires/missed-times.ts';
+import type { DiskReader } from '../state/disk-reader.ts';
+
+export interface MissedSelector extends Omit<MissedRange, 'timesMax'> {
+  readonly key: string | undefined;
+  /** The first key to read. */
+  readonly cursor: string | undefined;
+}
+
+export interface ScheduleSource {
+  readonly reader: DiskReader;
+  readonly uid: string;
+  timesOf(row: ScheduleRow, generation: number): ScheduleInContext;
+}
+
+export interface MissedPage {
+  readonly items: readonly (ScheduleFire & { readonly key: string })[];
+  readonly next: string | null;
+  readonly others: Readonly<Record<MissedKind | 'earlier' | 'dropped', number>>;
+}
+
+const ROWS_PER_READ = 100;
+const ROWS_PER_STEP = 5_000;
+const BYTES_PER_STEP = 16 * 1024 * 1024;
+/** In runs with small payloads. */
+const WORK_PER_ENTRY = 100;
+
+/** A page has all ranges of its last schedule, so it may exceed `limit`. */
+export async function listMissed(source: ScheduleSource, selector: MissedSelector, limit: number): Promise<MissedPage> {
+  const { fromMs, toMs, also } = selector;
+  const items: MissedPage['items'][number][] = [];
+  const others = { paused: 0, restored: 0, skipped: 0, earlier: 0, dropped: 0 };
+  const next = await scan(source, selector, (row) => {
+    if (items.length >= limit) return false;
+    if ((row.droppedUntilMs ?? 0) >= fromMs) others.dropped += row.droppedMisses ?? 0;
+    for (const fire of row.fires.toReversed()) {
+      const kind = kindOf(fire);
+      if (kind === undefined) continue;
+      if (kind === 'missed') others.earlier += partOf(source, row, fire, 0, fromMs - 1)?.count ?? 0;
+      const part = partOf(source, row, fire, fromMs, toMs);
+      if (part === undefined) continue;
+      if (kind === 'missed' || also.includes(kind)) items.push({ key: row.key, ...part });
+      else others[kind] += part.count;
+    }
+    return true;
+  });
+  return { items, next, others };
+}
+
+/** Plans one log entry, with each schedule's times oldest first. */
+export async function planBackfill(
+  source: ScheduleSource,
+  selector: MissedSelector,
+): Promise<Pick<BackfillSchedules, 'slices' | 'next'>> {
+  const { fromMs, toMs, also } = selector;
+  const slices: BackfillSlice[] = [];
+  let work = 0;
+  const next = await scan(source, selector, (row) => {
+    for (const fire of row.fires) {
+      const kind = kindOf(fire);
+      const part = kind && (kind === 'missed' || also.includes(kind)) && partOf(source, row, fire, fromMs, toMs);
+      if (!part) continue;
+      if (work >= WORK_PER_ENTRY) return false;
+      const { generation, firstMs, lastMs, count } = fire;
+      const { schedule, context } = source.timesOf(row, generation);
+      const times: [number, number][] = [];
+      let nextMs: number | null = part.firstMs;
+      for (; nextMs !== null && nextMs <= part.lastMs && work < WORK_PER_ENTRY; work += weightOf(row)) {
+        times.push([nextMs, offsetAt(context.zone, nextMs)]);
+        // New time zone data may have moved the times, but the range keeps its ends.
+        nextMs = nextMs === lastMs ? null : Math.min(lastMs, nextInstant(schedule, context, nextMs) ?? lastMs);
+      }
+      const head = partOf(source, row, fire, firstMs, part.firstMs - 1);
+      const before = head && { lastMs: head.lastMs, count: head.count };
+      slices.push({ key: row.key, range: { generation, firstMs, lastMs, count }, before, times, nextMs });
+      if (nextMs !== null && nextMs <= part.lastMs) return false;
+    }
+    return true;
+  });
+  return { slices, next };
+}
+
+/** Returns the key of the first row that `visit` has not finished, or null at the end. */
+async function scan(
+  { reader, uid }: ScheduleSource,
+  { key, cursor = '' }: MissedSelector,
+  visit: (row: ScheduleRow) => boolean,
+): Promise<string | null> {
+  const from = keys.schedule(uid, key ?? cursor);
+  const to = key === undefined ? endOfPrefix(keys.schedule(uid, '')) : `${from}\0`;
+  let [rows, bytes] = [0, 0];
+  for await (const page of reader.pages(from, to, ROWS_PER_READ))
+    for (const { value } of page) {
+      const row = decodeRow<ScheduleRow>(value);
+      if (rows >= ROWS_PER_STEP || bytes >= BYTES_PER_STEP || !visit(row)) return row.key;
+      rows += 1;
+      bytes += value.length;
+    }
+  return null;
+}
+
+function partOf(
+  source: ScheduleSource,
+  row: ScheduleRow,
+  fire: ScheduleFire,
+  fromMs: number,
+  toMs: number,
+): ScheduleFire | undefined {
+  if (fire.lastMs < fromMs || toMs < fire.firstMs) return undefined;
+  if (fromMs <= fire.firstMs && fire.lastMs <= toMs) return fire;
+  const { schedule, context } = source.timesOf(row, fire.generation);
+  const [afterMs, untilMs] = [Math.max(fromMs, fire.firstMs) - 1, Math.min(toMs, fire.lastMs)];
+  const { count, firstMs, lastMs } = countInstants(schedule, context, afterMs, untilMs);
+  return firstMs === null || lastMs === null ? undefined : { ...fire, firstMs, lastMs, count };
+}

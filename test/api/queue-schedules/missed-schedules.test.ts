@@ -1,0 +1,160 @@
+/** Missed times of queue schedules, against a real server on a virtual clock that starts at noon UTC. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { BackfilledSchedules, MissedSchedules } from '../../../src/api/queue-schedules/schemas.ts';
+import { DAY_MS, HOUR_MS } from '../../../src/base/time-units.ts';
+import { responseMismatches } from '../../helpers/response-schema.ts';
+import { at } from '../http-transport.ts';
+import { VirtualCluster } from '../virtual-cluster.ts';
+
+const PATH = '/v1/queues/mail/schedules';
+const HOURLY = { key: 'a', schedule: '30 * * * *', catch_up: 'none', payload: { customer: 7 } };
+
+async function afterOutage(schedules: readonly object[], hours: number, queue: object = {}, level?: number) {
+  const cluster = new VirtualCluster(1);
+  const newestLevel = cluster.server.knownLevel;
+  cluster.server.knownLevel = level ?? newestLevel;
+  cluster.replica.startAtLevel(cluster.server.knownLevel);
+  await cluster.start();
+  const send = async (method: string, url: string, body?: unknown, headers: Record<string, string> = {}) => {
+    const [reply = assert.fail()] = await cluster.send([{ method, url, body, headers }]);
+    if (reply.status === 200) assert.deepEqual(responseMismatches(method, url, reply.text), []);
+    return reply.json;
+  };
+  const outage = async (durationMs: number): Promise<void> => {
+    cluster.crash(cluster.server);
+    cluster.jump(durationMs);
+    await cluster.start();
+    await cluster.runFor(2_000);
+  };
+  const items = async (url: string) => at(await send('GET', url), 'items') as Record<string, unknown>[];
+  await send('PUT', '/v1/queues/mail', { timezone: 'UTC', ...queue });
+  await send('PUT', PATH, { schedules });
+  await outage(hours * HOUR_MS);
+  cluster.server.knownLevel = newestLevel;
+  const page = async (query = '') => (await send('GET', `${PATH}/missed?${query}`)) as MissedSchedules;
+  return {
+    ...{ cluster, send, outage, page },
+    missed: async (query = '') =>
+      (await page(query)).items.map(({ key, first, count }) => `${key} ${first.slice(11, 16)} ${count}`),
+    backfill: async (query = '', headers = {}) =>
+      (await send('POST', `${PATH}/backfill?${query}`, undefined, headers)) as BackfilledSchedules,
+    runs: async () =>
+      (await items('/v1/runs?job=mail&limit=500'))
+        .map((run) => `${run['schedule']} ${String(run['scheduled_at']).slice(11, 16)}`)
+        .sort(),
+    attention: async () =>
+      (await items('/v1/attention')).find(({ kind, taken }) => kind === 'missed' && !taken)?.['count'],
+  };
+}
+
+test("a missed time needs attention after another key's run, until each time has been backfilled once", async () => {
+  const { send, missed, backfill, runs, attention } = await afterOutage(
+    [HOURLY, { key: 'b', schedule: '45 16 * * *' }],
+    5,
+  );
+  assert.deepEqual([await missed(), await runs(), await attention()], [['a 12:30 5'], ['b 16:45'], 5]);
+  assert.match(String(at(await send('GET', '/v1/jobs/mail/why'), 'answer')), /^its own schedule.*missed 5 times/);
+
+  await backfill('key=a&from=13:00&to=15:00');
+  assert.deepEqual([await missed(), await attention()], [['a 15:30 2', 'a 12:30 1'], 3]);
+  const steps = [await backfill(), await backfill()];
+
+  assert.deepEqual(
+    steps.map(({ enqueued }) => enqueued),
+    [3, 0],
+  );
+  assert.deepEqual(await runs(), ['a 12:30', 'a 13:30', 'a 14:30', 'a 15:30', 'a 16:30', 'b 16:45']);
+  assert.deepEqual([await missed(), await attention()], [[], undefined]);
+  assert.equal(at(await send('GET', `${PATH}/why?key=a&time=14:30`), 'made_up'), true);
+});
+
+test('concurrent and repeated steps enqueue each time once, across a restart', async () => {
+  const { cluster, outage, backfill, runs } = await afterOutage([{ ...HOURLY, schedule: '* 13-16 * * *' }], 6);
+  const repeated = { 'idempotency-key': 'first' };
+  const request = { method: 'POST', url: `${PATH}/backfill` };
+
+  const first = await backfill('', repeated);
+  await outage(0);
+  assert.deepEqual([first, await backfill('', repeated)], Array(2).fill({ enqueued: 100, next: 'a', full: null }));
+  await cluster.send([request, request]);
+  await backfill();
+
+  const all = await runs();
+  assert.deepEqual([all.length, new Set(all).size], [240, 240]);
+});
+
+test('times that do not fit the backlog stay missed, and a mistyped key changes nothing', async () => {
+  const { missed, backfill, attention } = await afterOutage([HOURLY], 5, { max_backlog: 2 });
+
+  const typos = [await backfill('key=A'), await backfill('key='), await backfill('kee=a')];
+  const { enqueued, next, full } = await backfill();
+
+  assert.deepEqual(
+    typos.map((problem) => at(problem, 'status')),
+    [404, 400, 400],
+  );
+  assert.deepEqual([enqueued, next, typeof full], [2, 'a', 'string']);
+  assert.deepEqual([await missed(), await attention()], [['a 14:30 3'], 3]);
+});
+
+test('misses from feature level 12 are listed in pages, and can be backfilled or removed', async () => {
+  const { send, outage, page, missed, backfill, attention } = await afterOutage(
+    [HOURLY, { ...HOURLY, key: 'b/ü' }],
+    2,
+    {},
+    12,
+  );
+  await outage(0);
+
+  const { next } = await page('limit=1');
+  assert.deepEqual(await missed(`cursor=${encodeURIComponent(String(next))}`), ['b/ü 12:30 2']);
+  await backfill('key=a&to=13:00');
+  assert.equal(await attention(), 3);
+  await send('DELETE', `${PATH}?key=a`);
+  assert.equal(await attention(), 2);
+});
+
+test('a miss on another day ends an acknowledgement, and old misses age out but are still counted', async () => {
+  const { send, outage, page, attention } = await afterOutage([{ ...HOURLY, schedule: '30 12 1,2 * *' }], 1);
+
+  await send('POST', '/v1/jobs/mail/take?for=48h');
+  assert.equal(await attention(), undefined);
+  await outage(DAY_MS);
+  assert.equal(await attention(), 2);
+  await outage(14 * DAY_MS);
+  assert.deepEqual([await attention(), (await page()).others.earlier], [undefined, 2]);
+});
+
+test('missed times that the history has dropped are counted', async () => {
+  const { page } = await afterOutage(
+    [{ ...HOURLY, schedule: '* 13-15 * * *', catch_up: 'all', catch_up_within: '2h' }],
+    5,
+  );
+
+  const { items, others } = await page();
+
+  assert.deepEqual([items, others.dropped], [[], 121]);
+});
+
+test('a missed run is made up once, by a retry or by a backfill', async () => {
+  const schedules = ['a', 'b'].map((key) => ({ key, schedule: '30 12 * * *' }));
+  const { cluster, send, missed, backfill, runs } = await afterOutage(schedules, 1, { start_within: '10s' });
+  await cluster.runFor(15_000);
+  assert.deepEqual(await missed(), ['a 12:30 1', 'b 12:30 1']);
+
+  await backfill('key=a');
+  await send('POST', '/v1/queues/mail/failures/retry?all=true');
+  await backfill();
+
+  assert.deepEqual(await runs(), ['a 12:30', 'a 12:30', 'b 12:30', 'b 12:30']);
+});
+
+test('the backfilled runs of a schedule that inherits `forbid` take turns', async () => {
+  const { send, backfill } = await afterOutage([{ ...HOURLY, inherit: true }], 2, { concurrency: 'forbid' });
+
+  await backfill();
+
+  const page = await send('GET', '/v1/runs?job=mail');
+  assert.deepEqual([at(page, 'items.0.concurrency_key'), at(page, 'items.1.concurrency_key')], ['a', 'a']);
+});
