@@ -95,6 +95,7 @@ test('--prune counts the schedules of a renamed queue, and restore --schedules b
     calendars: ['bank'],
     payload: { n: 1 },
     priority: 3,
+    inherit: true,
   });
   const original = await read('ü/1');
   const folder = await temporaryDirectory();

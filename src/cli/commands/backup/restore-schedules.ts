@@ -30,6 +30,7 @@ export async function restoreSchedules(
 ): Promise<void> {
   const session = { ...given, ask: retrying(given.ask, given.retryPolicy) };
   const counts: Counts = { read: 0, restored: 0, kept: 0 };
+  let past = 0;
   let current: QueueRestore | undefined;
   for await (const rows of backup.rows())
     for (const { key, value } of rows) {
@@ -37,20 +38,31 @@ export async function restoreSchedules(
       const queue = jobs.get(keys.job(keys.uidAtEnd(key.split('/', 2).join('/'))));
       // The schedules of a deleted queue are purged gradually.
       if (queue === undefined) continue;
+      const row = decodeRow<ScheduleRow>(Buffer.from(value));
+      if (hasPassed(row)) {
+        past += 1;
+        continue;
+      }
       if (current?.queue !== queue) {
         await current?.flush();
         current = new QueueRestore(session, queue, counts, isReplacing);
       }
-      await current.add(decodeRow<ScheduleRow>(Buffer.from(value)));
+      await current.add(row);
       if (++counts.read % PROGRESS_EVERY === 0) session.note(`${counts.read} schedules so far`);
     }
   await current?.flush();
+  if (past > 0) session.warn(`omitted ${pluralize(past, '@at schedule')} whose time has passed`);
   const { read, restored, kept } = counts;
   const summary = `restored ${pluralize(restored, 'queue schedule')}${kept === 0 ? '' : `, and kept ${kept} that already existed`}`;
   if (session.isJson) session.note(summary);
   else session.print(`${summary}\n`);
   if (restored + kept < read)
     throw new CodedError('invalid', `${pluralize(read - restored - kept, 'queue schedule')} could not be restored`);
+}
+
+/** Saving a recent `@at` time would run it at once, although it may have run already. */
+function hasPassed({ timing, nextMs }: ScheduleRow): boolean {
+  return /@at\s/i.test(timing.schedule) && (nextMs ?? 0) <= Date.now();
 }
 
 type Counts = Record<'read' | 'restored' | 'kept', number>;
