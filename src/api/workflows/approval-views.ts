@@ -1,7 +1,6 @@
 /** The parts of a workflow run that an approver needs, even one whose token does not cover the root job. */
-import { MASK } from '../../base/text/mask.ts';
 import { uidKey } from '../../jobs/ids.ts';
-import { isWorkflowFinished, type StepCounts, type WorkflowState } from '../../jobs/workflows/workflow.ts';
+import { HIDDEN_ROOT, isWorkflowFinished, type StepCounts, type WorkflowState } from '../../jobs/workflows/workflow.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import { type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
@@ -45,7 +44,7 @@ export function restrictedView(
     ? own.reduce((last, step) => Math.max(last, step.endedMs ?? 0), createdMs)
     : null;
   return {
-    ...{ id, job: MASK, state, logicalMs, createdMs, endedMs, counts, retries: 0, continuedIn: [] },
+    ...{ id, job: HIDDEN_ROOT, state, logicalMs, createdMs, endedMs, counts, retries: 0, continuedIn: [] },
     ...(offsetMs !== undefined && { offsetMs }),
     ...(isBackfill && { isBackfill }),
     durationMs: endedMs === null ? null : endedMs - createdMs,

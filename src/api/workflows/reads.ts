@@ -3,11 +3,10 @@
  * covers or that need its approval.
  */
 import { pause } from '../../base/system-clock.ts';
-import { MASK } from '../../base/text/mask.ts';
 import { parseRunId, parseWorkflowId, partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
-import { logicalDateOf, NO_STEPS, stepKindOf, type WorkflowState } from '../../jobs/workflows/workflow.ts';
+import { HIDDEN_ROOT, logicalDateOf, NO_STEPS, stepKindOf, type WorkflowState } from '../../jobs/workflows/workflow.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
@@ -165,7 +164,7 @@ export class WorkflowReader {
     const recent = row === undefined ? [] : await readRecentSteps(this.#reader, row);
     return recent.flatMap(({ workflow, step }) => {
       if (fits?.(this.#rootOf(workflow)) !== false) return { workflow, step };
-      return step.awaitsApproval ? { workflow: { ...workflow, job: MASK }, step } : [];
+      return step.awaitsApproval ? { workflow: { ...workflow, job: HIDDEN_ROOT }, step } : [];
     });
   }
 

@@ -1,7 +1,6 @@
 /** What the command line and the web UI both derive from a workflow run's JSON. */
-import { MASK } from '../../base/text/mask.ts';
 import { readInstant } from '../schedule/time/instant.ts';
-import { describeMark, type MarkKind } from './workflow.ts';
+import { describeMark, HIDDEN_ROOT, type MarkKind } from './workflow.ts';
 
 interface Timed {
   readonly created_at: string;
@@ -44,7 +43,7 @@ export function objectionsTo({ rejections = [], superseded_by: later }: Conteste
 
 /** Whether the root job is outside the token's scope, so that the token can only approve or reject its own steps. */
 export function isHiddenRoot(job: string): boolean {
-  return job === MASK;
+  return job === HIDDEN_ROOT;
 }
 
 export function rootLabel(job: string): string {

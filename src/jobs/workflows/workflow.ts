@@ -67,6 +67,9 @@ export function describeMark(as: MarkKind): string {
   return as === 'succeeded' || as === 'skipped' ? `marked as ${as}` : as;
 }
 
+/** Replaces the name of a root job that is outside a token's scope. */
+export const HIDDEN_ROOT = '***';
+
 /** A step's history omits older runs. */
 export const STEP_HISTORY_MAX = 20;
 /** A step omits older rejections, which remain in the audit log. */
