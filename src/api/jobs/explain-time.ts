@@ -173,7 +173,11 @@ async function waitingRunText(
 async function overlappingRunText({ backend }: ApiContext, subject: ExplainContext, atMs: number): Promise<string> {
   const runs = (await backend.runs.ofJob(subject.view.job.name, { end: null }))?.items ?? [];
   const open = runs.find(
-    ({ cause, createdMs, finishedMs }) => cause !== CAUSE.backfill && createdMs <= atMs && (finishedMs ?? atMs) >= atMs,
+    ({ cause, schedule, createdMs, finishedMs }) =>
+      (subject.scheduleKey ?? schedule) === schedule &&
+      cause !== CAUSE.backfill &&
+      createdMs <= atMs &&
+      (finishedMs ?? atMs) >= atMs,
   );
   if (open === undefined) return '';
   const { id, createdMs, finishedMs } = open;
@@ -182,6 +186,8 @@ async function overlappingRunText({ backend }: ApiContext, subject: ExplainConte
 }
 
 interface ExplainContext {
+  /** Set if the times are those of a queue schedule, which overlaps only with its own runs. */
+  readonly scheduleKey?: string;
   readonly view: JobView;
   /** In the job's time zone. */
   readonly clock: WallClock;

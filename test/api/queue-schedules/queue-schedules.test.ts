@@ -80,6 +80,20 @@ test('an exported schedule keeps inheriting, and keeps the defaults with which i
     assert.equal((await put([{ ...DAILY, ...typo }])).status, 400);
 });
 
+test('a paused queue holds one run of each inheriting schedule, and a skipped time refers to that run', async () => {
+  const { cluster, send, put, get } = await setup({ concurrency: 'forbid' });
+  await send('POST', '/v1/jobs/mail/pause');
+  await put(['a', 'b'].map((key) => ({ ...FREQUENT, key, inherit: true })));
+
+  await cluster.runFor(35_000);
+
+  for (const key of ['a', 'b']) {
+    const runs = pluck(at((await send('GET', `/v1/runs?job=mail&schedule_key=${key}`)).json, 'items'), 'id');
+    assert.equal(runs.length, 1);
+    assert.match(String(await get(`/why?key=${key}`, 'answer')), new RegExp(`forbids overlaps: run ${runs[0]},`));
+  }
+});
+
 test('an interval with from starts at that time in jobs and in copied schedules, and starts_at alone gets a warning', async () => {
   const { cluster, send, put, get } = await setup();
   const schedule = '@every 14d from 2040-01-04 09:00';

@@ -45,7 +45,8 @@ export function planStep(planning: Planning, row: ScheduleRow): KeyedStep {
   const { key, generation, cursorMs, timing, zone } = row;
   const job = jobOfSchedule(queue.job.name, row);
   const source = sourceOf(planning, job, row);
-  const editedMs = (timing.inherit && scheduleSummary(state, queue.uid)?.edits?.lastMs) ?? 0;
+  const isEdited = !isSameJson(row.inherited, inheritedFrom(queue, timing));
+  const editedMs = isEdited ? (scheduleSummary(state, queue.uid)?.edits?.lastMs ?? 0) : 0;
   // A calendar's version is the time of its change.
   const changes = isPlanOutdated(state, queue, timing, row)
     ? [editedMs, ...Object.values(currentVersions(state, job.calendars ?? []))]
