@@ -8,6 +8,7 @@ export const FEATURES = {
   'anchored-intervals': [13, '`@every` with `from`'],
   approvals: [12, '`approve_within`, and approving or rejecting a step'],
   'attention-notifications': [12, '`attention` notifications'],
+  'backfill-repairs': [13, 'Backfills take inputs, can be resumed, and record steps that an overlap skipped'],
   backfills: [12, 'Backfills that the servers run'],
   'bulk-actions': [13, 'Bulk actions on selected runs, and "run now" keeps the order of runs without a key'],
   'clock-jumps': [13, 'A forward clock jump does not age idempotency keys, and a clock reset corrects delays'],

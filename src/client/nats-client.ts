@@ -287,7 +287,8 @@ function permissionError(url: string, cause: PermissionViolationError): CodedErr
 }
 
 function isRead(operation: ClientCall['operation']): boolean {
-  if (operation === 'ready' || operation === 'check' || operation === 'plan') return true;
+  if (operation === 'ready' || operation === 'check' || operation === 'plan' || operation === 'backfill-check')
+    return true;
   return OPERATIONS[operation].http[0].startsWith('GET ');
 }
 

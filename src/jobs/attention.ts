@@ -8,6 +8,7 @@ export const ATTENTION_KINDS = [
   'failed-run',
   'missed',
   'missed-messages',
+  'incomplete-backfill',
   'growing-backlog',
   'unretried-failures',
   'pending-approval',

@@ -173,6 +173,7 @@ export class FakeBackend implements Backend {
       case 'restore':
       case 'start-backfill':
       case 'cancel-backfill':
+      case 'resume-backfill':
       case 'change-agents':
       case 'cancel-workflow':
       case 'retry-workflow':
@@ -373,6 +374,8 @@ export class FakeBackend implements Backend {
   };
 
   backfills: Backend['backfills'] = {
+    overlaps: async () => [],
+    skippingJobs: async () => [],
     list: async () => ({ items: [], next: null, index: this.index }),
     get: async () => undefined,
   };

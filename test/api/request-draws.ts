@@ -196,6 +196,8 @@ export class RequestDraws {
       [6, () => post(`/v1/hooks/${this.#name()}?key=${SECRET}`, this.#one(undefined, 'a', { b: 1 }))],
       [1, () => post(`/v1/exec?${this.#waitParameter()}`, { command: 'true' })],
       [4, () => this.#bulkBackfill()],
+      [1, () => post(`/v1/backfills/${this.#one(...this.#backfills)}/resume`)],
+      [1, () => ({ ...this.#bulkBackfill(), url: `${this.#jobUrl()}/backfills/check` })],
       [1, () => post(`/v1/backfills/${this.#one(...this.#backfills)}/cancel`)],
       [
         1,

@@ -24,6 +24,7 @@ const VALIDATED: Readonly<Record<string, readonly [fields: string, rest?: object
   exec: ['node', { command: 'true' }],
   'queue-unschedule': ['key'],
   'backfill-start': ['from times'],
+  'backfill-check': ['from times'],
   'workflow-retry-many': ['date'],
   'workflow-mark': ['step'],
 };

@@ -11,7 +11,6 @@ import { RESULT_PART_LENGTH } from '../../src/executors/results/result-parts.ts'
 import type { Finish } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
-import { BACKFILL_TIMES_MAX } from '../../src/jobs/runs/backfill.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
 import { RANGES_MAX } from '../../src/jobs/runs/stream-ranges.ts';
 import { planStep } from '../../src/scheduler/leader/planning/schedule-steps.ts';
@@ -29,6 +28,7 @@ import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { SCHEDULES_PER_ENTRY } from '../../src/scheduler/state/model/schedule-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { newProgress } from '../helpers/stream-progress.ts';
+import { backfillChange, largestBackfill } from './largest-backfill.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL } from './machine.ts';
 import { settle } from './workflow-graph.ts';
 
@@ -232,10 +232,8 @@ export const LARGEST: Entries = {
     return commandFor(machine, { type: 'retry-workflow', workflow });
   },
   'start-backfill': (machine) => commandFor(machine, largestBackfill(machine)),
-  'cancel-backfill': (machine) => {
-    const { backfill } = machine.submit(largestBackfill(machine)) as { backfill: string };
-    return commandFor(machine, { type: 'cancel-backfill', backfill });
-  },
+  'resume-backfill': (machine) => commandFor(machine, backfillChange(machine, 'resume-backfill')),
+  'cancel-backfill': (machine) => commandFor(machine, backfillChange(machine, 'cancel-backfill')),
   'mark-step': (machine) => {
     const workflow = largeWorkflow(machine, 'failed');
     return commandFor(machine, { type: 'mark-step', workflow, step: 'parent', as: 'succeeded', reason: '' });
@@ -353,13 +351,6 @@ export const LARGEST: Entries = {
     return { type: 'purge', nowMs: machine.nowMs, uid };
   },
 };
-
-function largestBackfill(machine: Machine) {
-  addNodes(machine, 1);
-  machine.put({ name: 'job' });
-  const times = generate(BACKFILL_TIMES_MAX, (index) => machine.nowMs - BACKFILL_TIMES_MAX + index);
-  return { type: 'start-backfill', name: 'job', times, parallel: 100, waitsForWorkflows: true } as const;
-}
 
 /** The other large `end-delays` entry: each timer ends a backoff of a different job. */
 export function largestEndOfBackoffs(machine: Machine): Command {

@@ -31,6 +31,7 @@ export const REQUIRED_ROLES = {
   'queue-schedule': 'runner',
   'queue-unschedule': 'runner',
   'backfill-cancel': 'runner',
+  'backfill-resume': 'runner',
   'limit-set': 'operator',
   'calendar-put': 'operator',
   'calendar-delete': 'operator',

@@ -1,14 +1,16 @@
 /** The backfill dialog, the equivalent of `carillon job backfill`. */
-import type { UseQueryResult } from '@tanstack/react-query';
+import { type UseQueryResult, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
+import type { BackfillCheck } from '../../src/api/backfills/schemas.ts';
 import type { Job, MissedLine, Preview } from '../../src/api/job-schemas.ts';
 import { BACKFILL_PARALLEL_MAX } from '../../src/jobs/runs/backfill.ts';
-import { ApiError, encodeSegment, query } from '../api/client.ts';
+import { ApiError, encodeSegment, fetchJson, query } from '../api/client.ts';
 import { useApi, useWrites } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { count } from '../format/text.ts';
 import { formatTime, instantOf, localOf, precisionOf, useDebounced } from '../format/time.ts';
+import { InputField } from '../runs/payload-dialog.tsx';
 
 /** The most times that one response lists, for the schedule preview and for missed times. */
 const PREVIEW_MAX = 100;
@@ -45,9 +47,14 @@ export function BackfillDialog({ job, onClose }: BackfillDialogProps) {
   const [waitsForWorkflows, setWaitsForWorkflows] = useState(false);
   const starting = useWrites();
   const isWholePeriod = found.hasMore && !isMissingOnly;
+  const [inputs, setInputs] = useState<Readonly<Record<string, string>>>({});
+  const options = { parallel, wait_workflow: waitsForWorkflows, ...(Object.keys(inputs).length > 0 && { inputs }) };
+  const path = `/v1/jobs/${encodeSegment(job.name)}/backfills`;
+  const selection = isMissingOnly ? (times.length === 0 ? null : { times }) : rangeOf(period);
+  const warnings = useWarnings(path, selection && { ...selection, ...options });
   const start = (): void => {
-    const body = { ...(isWholePeriod ? rangeOf(period) : { times }), parallel, wait_workflow: waitsForWorkflows };
-    starting.mutate([{ method: 'POST', path: `/v1/jobs/${encodeSegment(job.name)}/backfills`, body }], {
+    const body = { ...(isWholePeriod ? rangeOf(period) : { times }), ...options };
+    starting.mutate([{ method: 'POST', path, body }], {
       onSuccess: onClose,
     });
   };
@@ -92,6 +99,15 @@ export function BackfillDialog({ job, onClose }: BackfillDialogProps) {
           </label>
         ),
       )}
+      {Object.entries(job.inputs ?? {}).map(([name, input]) => (
+        <InputField
+          key={name}
+          name={name}
+          input={input}
+          value={inputs[name] ?? String(input.default ?? '')}
+          onChange={(value) => setInputs({ ...inputs, [name]: value })}
+        />
+      ))}
       <label>
         Parallel runs
         <input
@@ -123,6 +139,11 @@ export function BackfillDialog({ job, onClose }: BackfillDialogProps) {
             ? ` These are the first ${times.length}; the backfill covers the whole period.`
             : ` This covers only the last ${times.length}. Backfill the rest afterwards.`)}
       </p>
+      {warnings.map((warning) => (
+        <p key={warning} role="note">
+          Warning: {warning}.
+        </p>
+      ))}
       <ErrorMessage error={found.error ?? starting.error} />
       {needsUpgrade(starting.error) && (
         <p>
@@ -131,6 +152,19 @@ export function BackfillDialog({ job, onClose }: BackfillDialogProps) {
       )}
     </Dialog>
   );
+}
+
+/** A failed check shows nothing, because starting the backfill reports the same error. */
+function useWarnings(path: string, request: object | null): readonly string[] {
+  const text = useDebounced(JSON.stringify(request));
+  const { data } = useQuery({
+    queryKey: [`${path}/check`, text],
+    queryFn: () => fetchJson<BackfillCheck>(`${path}/check`, { method: 'POST', body: JSON.parse(text) }),
+    enabled: text !== 'null',
+    retry: false,
+    gcTime: 0,
+  });
+  return data?.body.warnings.concat(data.body.refusal ?? []) ?? [];
 }
 
 /** An older server lacks the route, and a newer one refuses the operation during a rolling upgrade. */

@@ -24,6 +24,9 @@ const STATES: Readonly<Record<BackfillState, readonly [Status, string]>> = {
   cancelled: ['skip', 'was cancelled'],
 };
 
+const CANCEL = ['cancel', 'Cancel backfill', 'Starts no more runs. Active runs continue.'] as const;
+const RESUME = ['resume', 'Resume backfill', 'Runs the times that have not started.'] as const;
+
 /** Without a job, shows only active backfills. Shows nothing if an older server lacks the route. */
 export function BackfillsCard({ job }: { readonly job: string }): ReactNode {
   const path = `/v1/backfills${query(job === '' ? { active: 'true' } : { job })}`;
@@ -42,9 +45,10 @@ export function BackfillsCard({ job }: { readonly job: string }): ReactNode {
 }
 
 function Progress({ backfill }: { readonly backfill: Backfill }): ReactNode {
-  const { id, job, state, first, last, total, counts, problem } = backfill;
+  const { id, job, state, first, last, total, counts, incomplete, problem } = backfill;
   const zone = useZone(backfill.zone);
-  const cancelling = useWrites();
+  const writes = useWrites();
+  const [action, label, hint] = state === 'cancelled' ? RESUME : CANCEL;
   const [kind, verb] = STATES[state];
   const period = [...new Set([first, last])]
     .map(Date.parse)
@@ -52,27 +56,32 @@ function Progress({ backfill }: { readonly backfill: Backfill }): ReactNode {
   return (
     <div className="backfill">
       <div>
-        <StatusLabel kind={kind}>{`Backfill of ${job} ${verb} (${count(total, 'run')}).`}</StatusLabel>
+        <StatusLabel
+          kind={incomplete && kind === 'ok' ? 'missed' : kind}
+        >{`Backfill of ${job} ${verb} (${count(total, 'run')}).`}</StatusLabel>
         <p className="soft">
-          {period.join(' to ')} · {describeProgress(counts)}
+          {period.join(' to ')} · {describeProgress(counts, incomplete)}
           {problem !== undefined && ` · ${problem.detail}`}
         </p>
-        <ErrorMessage error={cancelling.error} />
+        <ErrorMessage error={writes.error} />
       </div>
       <div className="act">
-        <Link className="btn small" href={`/${backfill.wait_workflow ? 'workflows' : 'runs'}${query({ job })}`}>
+        <Link
+          className="btn small"
+          href={`/${backfill.wait_workflow || incomplete ? 'workflows' : 'runs'}${query({ job })}`}
+        >
           View runs
         </Link>
-        {counts.left > 0 && state !== 'cancelled' && (
-          <Allowed to="backfill-cancel">
+        {counts.left > 0 && (
+          <Allowed to={`backfill-${action}`}>
             <button
               type="button"
               className="small"
-              title="Starts no more runs. Active runs continue."
-              disabled={cancelling.isDisabled}
-              onClick={() => cancelling.mutate([{ method: 'POST', path: `/v1/backfills/${encodeSegment(id)}/cancel` }])}
+              title={hint}
+              disabled={writes.isDisabled}
+              onClick={() => writes.mutate([{ method: 'POST', path: `/v1/backfills/${encodeSegment(id)}/${action}` }])}
             >
-              Cancel backfill
+              {label}
             </button>
           </Allowed>
         )}

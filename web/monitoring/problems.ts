@@ -21,6 +21,7 @@ const APPEARANCES: Readonly<Record<AttentionKind, Appearance>> = {
   'failed-run': { status: 'bad', category: 'Failed' },
   missed: { status: 'missed', category: 'Missed' },
   'missed-messages': { status: 'missed', category: 'Missed' },
+  'incomplete-backfill': { status: 'missed', category: 'Workflows' },
   'growing-backlog': { status: 'late', category: 'Backlog' },
   'pending-approval': { status: 'wait', category: 'Approvals' },
   'unretried-failures': { status: 'bad', category: 'Failed' },
@@ -80,6 +81,8 @@ export function repairPath({
       return `${queuePath(job)}?state=retrying`;
     case 'unretried-failures':
       return `${queuePath(job)}?state=failed`;
+    case 'incomplete-backfill':
+      return `/workflows/grid/${encodeURIComponent(job)}`;
     case 'unattended-backlog':
     case 'growing-backlog':
       return queuePath(job);

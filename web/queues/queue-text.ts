@@ -44,6 +44,7 @@ const PROBLEMS: Readonly<Record<AttentionKind, QueueState>> = {
   'failed-workflow': { kind: 'bad', text: 'workflow failed' },
   'failed-run': { kind: 'bad', text: 'has failures' },
   missed: { kind: 'late', text: 'missed runs' },
+  'incomplete-backfill': { kind: 'late', text: 'incomplete backfill' },
   'missed-messages': { kind: 'late', text: 'missed messages' },
   'growing-backlog': { kind: 'late', text: 'behind' },
   'unretried-failures': { kind: 'bad', text: 'has failures' },

@@ -117,7 +117,7 @@ interface InputFieldProps {
   readonly onChange: (value: string) => void;
 }
 
-function InputField({ name, input, value, onChange }: InputFieldProps) {
+export function InputField({ name, input, value, onChange }: InputFieldProps) {
   const { type, allowed = type === 'boolean' ? [true, false] : undefined } = input;
   const id = useId();
   return (

@@ -201,12 +201,20 @@ export function scopedBackend(
       },
     },
     backfills: {
+      async overlaps(wanted) {
+        await job('name' in wanted ? wanted.name : wanted.job);
+        return unscoped.backfills.overlaps(wanted);
+      },
+      async skippingJobs(name) {
+        await job(name);
+        return unscoped.backfills.skippingJobs(name, own);
+      },
       async list(filter) {
         if (filter.job !== null) await job(filter.job);
         return unscoped.backfills.list({ ...filter, ...own });
       },
       async get(id, skipped) {
-        const found = await unscoped.backfills.get(id, skipped);
+        const found = await unscoped.backfills.get(id, skipped, own);
         if (found !== undefined) mustBelong(found.job, `backfill ${id}`);
         return found;
       },

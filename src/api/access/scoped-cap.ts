@@ -21,6 +21,7 @@ function requestedRuns(intent: Intent): number {
   switch (intent.type) {
     case 'run-job':
     case 'retry-workflow':
+    case 'resume-backfill':
       return 1;
     case 'mark-step':
       return intent.as === 'rejected' ? 0 : 1;

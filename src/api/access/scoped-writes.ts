@@ -98,7 +98,17 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       // Throws if its job is out of scope.
       await backend.backfills.get(intent.backfill);
       return intent;
-    case 'start-backfill':
+    case 'resume-backfill': {
+      const row = (await backend.backfills.get(intent.backfill))?.row;
+      const stored = row && (await ownJob(check, row.job));
+      if (stored !== undefined) authorizeRun(check, stored.job, row?.change);
+      return intent;
+    }
+    case 'start-backfill': {
+      const stored = await ownJob(check, intent.name);
+      if (stored !== undefined) authorizeRun(check, stored.job, intent.change);
+      return intent;
+    }
     case 'take-job':
     case 'unquarantine-job':
     case 'forget-runs':

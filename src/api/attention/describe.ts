@@ -56,6 +56,13 @@ export async function describeProblem(
       return { summary: `behind, with ${pluralize(count, 'run')} waiting`, cause: await waitOf(explainer, run) };
     case 'failed-workflow':
       return describeWorkflow(reader, problem.workflow ?? '', scope);
+    case 'incomplete-backfill': {
+      const dates = reader.get(keys.backfills(job.uid))?.incomplete?.dates.join('..');
+      return {
+        summary: `${pluralize(count, 'backfilled time')} with skipped steps`,
+        cause: dates === undefined ? '' : `overlaps in ${dates}; use workflow retry --state incomplete`,
+      };
+    }
     case 'pending-approval':
       return { summary: `${pluralize(count, 'step')} waiting for approval`, cause: '' };
     case 'failed-run':

@@ -4,6 +4,7 @@ import { MINUTE_MS } from '../../base/time-units.ts';
 import { ATTENTION_KINDS, type AttentionKind } from '../../jobs/attention.ts';
 import { type Blocker, isHeldBy } from '../../jobs/runs/blockers.ts';
 import { needsAttention, type StreamRange, sizeOf } from '../../jobs/runs/stream-ranges.ts';
+import { type IncompleteTimes, isRecent } from '../../scheduler/state/model/backfill-rows.ts';
 import { recentMisses } from '../../scheduler/state/model/schedule-misses.ts';
 import type { MissView } from '../../scheduler/state/model/views.ts';
 import { LONG_WAIT_MS } from '../../scheduler/state/notifications/sla-deadlines.ts';
@@ -28,6 +29,7 @@ export interface Symptoms {
   readonly missed?: Symptom | undefined;
   readonly scheduleMisses?: readonly MissView[];
   readonly ranges?: readonly StreamRange[];
+  readonly backfill?: IncompleteTimes | undefined;
   readonly kept?: Symptom | undefined;
   readonly approvals?: Symptom | undefined;
 }
@@ -72,6 +74,7 @@ export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): re
     'failed-run': lastRun,
     missed: missedTimes(symptoms, nowMs),
     'missed-messages': missedMessages(symptoms, nowMs),
+    'incomplete-backfill': incompleteBackfill(symptoms, nowMs),
     'unretried-failures': kept,
     'pending-approval': symptoms.approvals,
     ...(backlogKind && { [backlogKind]: backlog }),
@@ -90,6 +93,11 @@ function missedMessages({ ranges = [] }: Symptoms, nowMs: number): Symptom | und
   const open = ranges.filter((range) => needsAttention(range, nowMs));
   if (open.length === 0) return undefined;
   return { count: sizeOf(open), sinceMs: Math.min(...open.map(({ recordedMs }) => recordedMs)) };
+}
+
+function incompleteBackfill({ backfill }: Symptoms, nowMs: number): Symptom | undefined {
+  if (backfill === undefined || !isRecent(backfill, nowMs)) return undefined;
+  return { count: backfill.hashes.length + backfill.omitted, sinceMs: backfill.sinceMs };
 }
 
 function kindOfBacklog(

@@ -23,7 +23,7 @@ export const ATTENTION_ITEM = object(
     is_queue: bool('whether the job is a queue'),
     is_workflow: bool('whether the job is the root of a workflow'),
     count: integer(
-      'by kind: failed attempts, waiting runs, failed steps, missed times in a row, stream messages, pending approvals, or kept failures; otherwise 1',
+      'by kind: failed attempts, waiting runs, failed steps, missed times in a row, stream messages, backfilled times, pending approvals, or kept failures; otherwise 1',
     ),
     since: time('when the problem began'),
     summary: text('the problem in one line, without the job name and the cause'),

@@ -30,6 +30,7 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
     attempts: failedAttempts(reader, uid, status),
     kept: keptFailures(reader, uid, status),
     workflow: status.children.length === 0 ? undefined : failedWorkflow(reader, uid),
+    backfill: status.children.length === 0 ? undefined : reader.get(keys.backfills(uid))?.incomplete,
     approvals:
       approvals === null
         ? undefined

@@ -54,6 +54,7 @@ const JOB_OPERATION_NAMES: ReadonlySet<string> = new Set([
   'run-retry',
   ...BULK_ACTIONS.map((action) => `runs-${action}`),
   'backfill-cancel',
+  'backfill-resume',
   'run-stop',
   'workflow-cancel',
   'workflow-retry',

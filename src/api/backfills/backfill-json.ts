@@ -25,18 +25,26 @@ export function writeBackfill({ row, zone }: FoundBackfill): Backfill {
     finished_at: writeInstantOrNull(row.endedMs),
     ...definedFields({
       problem: problemOf(row),
+      incomplete: row.incomplete || undefined,
       by: by && formatCaller(by),
       cancelled_by: cancelled?.by && formatCaller(cancelled.by),
     }),
   };
 }
 
-export function writeBackfillTime({ atMs, run, state, workflow, workflowState }: BackfillTime): BackfillTimeJson {
+export function writeBackfillTime({
+  atMs,
+  run,
+  state,
+  workflow,
+  workflowState,
+  skippedSteps,
+}: BackfillTime): BackfillTimeJson {
   return {
     scheduled_at: writeInstant(atMs),
     run,
     state: state ?? 'active',
-    ...definedFields({ workflow, workflow_state: workflowState }),
+    ...definedFields({ workflow, workflow_state: workflowState, skipped_steps: skippedSteps }),
   };
 }
 

@@ -4,9 +4,9 @@ import { listOf, time } from '../../base/json/shape.ts';
 import { parseBackfillId } from '../../jobs/ids.ts';
 import { BACKFILL_PARALLEL_MAX, BACKFILL_TIMES_MAX } from '../../jobs/runs/backfill.ts';
 import { pageOf } from '../common-schemas.ts';
-import { type OperationDefinition, param } from '../operation-definition.ts';
+import { type OperationDefinition, OVERRIDE_PARAMS, param } from '../operation-definition.ts';
 import { numberUpTo, past, plain, type QueryParser, shortWait, wholeNumber, yesOrNo } from '../query-parsers.ts';
-import { BACKFILL, WHOLE_BACKFILL } from './schemas.ts';
+import { BACKFILL, BACKFILL_CHECK, WHOLE_BACKFILL } from './schemas.ts';
 
 const backfillCursor: QueryParser<string> = {
   allowed: 'the `next` of an earlier response',
@@ -19,19 +19,22 @@ const timeList: QueryParser<string> = {
   schema: listOf(time()).schema,
 };
 
+const FIELDS = {
+  from: param(past, 'run all times of the current schedule since this time, inclusive'),
+  to: param(past, 'the end of that period, inclusive; default: now'),
+  times: param(timeList, 'run these times instead, such as those that `missed` lists'),
+  parallel: param(numberUpTo(BACKFILL_PARALLEL_MAX), 'how many times may be active at once; default: 1'),
+  wait_workflow: param(yesOrNo, '`true`: a time is active until its whole workflow run has finished'),
+  inputs: OVERRIDE_PARAMS.inputs,
+} as const;
+
 export const BACKFILL_OPERATIONS = {
   'backfill-start': {
     does: 'starts a backfill: the cluster runs the job once for each time, oldest first, at the lowest priority',
     role: 'runner',
     http: ['POST /v1/jobs/:job/backfills'],
     nats: 'backfill.start',
-    fields: {
-      from: param(past, 'run all times of the current schedule since this time, inclusive'),
-      to: param(past, 'the end of that period, inclusive; default: now'),
-      times: param(timeList, 'run these times instead, such as those that `missed` lists'),
-      parallel: param(numberUpTo(BACKFILL_PARALLEL_MAX), 'how many times may be active at once; default: 1'),
-      wait_workflow: param(yesOrNo, '`true`: a time is active until its whole workflow run has finished'),
-    },
+    fields: FIELDS,
     answer: BACKFILL,
     status: 202,
     changes: 'runs',
@@ -71,5 +74,23 @@ export const BACKFILL_OPERATIONS = {
     answer: BACKFILL,
     changes: 'runs',
     level: levelOf('backfills'),
+  },
+  'backfill-resume': {
+    does: 'resumes a cancelled backfill with the times that it has not started',
+    role: 'runner',
+    http: ['POST /v1/backfills/:id/resume'],
+    nats: 'backfill.resume',
+    answer: BACKFILL,
+    changes: 'runs',
+    level: levelOf('backfill-repairs'),
+  },
+  'backfill-check': {
+    does: 'returns the warnings for a backfill without starting it',
+    role: 'runner',
+    http: ['POST /v1/jobs/:job/backfills/check'],
+    nats: 'backfill.check',
+    fields: FIELDS,
+    answer: BACKFILL_CHECK,
+    isRead: true,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -1,9 +1,11 @@
-/** Handlers that start, list, show and cancel backfills. */
+/** Handlers that check, start, list, show, cancel and resume backfills. */
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
-import { backfillWarnings } from '../../jobs/field-warnings.ts';
+import { levelOf } from '../../base/features.ts';
 import { fullJob } from '../../jobs/job.ts';
 import { KEPT_BACKFILLS_MAX } from '../../jobs/runs/backfill.ts';
+import { backfillRefusal } from '../../jobs/runs/backfill-rules.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { type JsonOut, parseJson } from '../json.ts';
 import { readAfterWrite } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
@@ -14,20 +16,24 @@ import {
   type ApiResponse,
   indexHeader,
   type Query,
+  requireFeatureLevel,
   whileWaiting,
   withWarnings,
 } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { stateOfBackfill, writeBackfill, writeBackfillTime } from './backfill-json.ts';
 import { BACKFILL_OPERATIONS } from './definitions.ts';
-import { readBackfillRequest } from './read-request.ts';
+import { type BackfillPlan, readBackfillRequest } from './read-request.ts';
 import type { BackfillReads } from './reads.ts';
+import { overlapWarning, planWarnings } from './warnings.ts';
 
 export const BACKFILL_HANDLERS = {
   'backfill-start': startBackfill,
   backfills: listBackfills,
   backfill: getBackfill,
   'backfill-cancel': cancelBackfill,
+  'backfill-resume': resumeBackfill,
+  'backfill-check': checkBackfill,
 };
 
 const PAGE_DEFAULT = 100;
@@ -35,20 +41,64 @@ const POLL_MS = 100;
 
 type Found = NonNullable<Awaited<ReturnType<BackfillReads['get']>>>;
 
-async function startBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+async function readPlan(context: ApiContext, request: ApiRequest): Promise<BackfillPlan & { readonly sent: Query }> {
   const sent = request.body.byteLength === 0 ? {} : parseJson(request.body);
   await context.backend.catchUp();
   const view = (await context.backend.jobs.get(request.name))?.job;
   if (view === undefined) throw unknownJob(request.name);
-  const intent = { type: 'start-backfill', ...readBackfillRequest(context, view, sent) } as const;
-  // The fields as sent: by the time of a retry, `24h` means other times.
-  const body = JSON.stringify(
-    Object.keys(BACKFILL_OPERATIONS['backfill-start'].fields).map((field) => (sent as Query)[field]),
+  return { ...readBackfillRequest(context, request, view, sent), sent: sent as Query };
+}
+
+async function checkBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const plan = await readPlan(context, request);
+  const overlaps = await context.backend.backfills.overlaps(plan.wanted);
+  const warnings = [...(await planWarnings(context, plan)), ...overlaps.map(overlapWarning)];
+  const refusal = backfillRefusal(fullJob(plan.view.job), plan.wanted.change)?.message ?? null;
+  return { status: 200, headers: {}, body: { total: plan.wanted.times.length, warnings, refusal } };
+}
+
+async function startBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const plan = await readPlan(context, request);
+  const { wanted, period, omissions, sent } = plan;
+  if (period !== undefined && wanted.times.length === 0) {
+    const none = `job '${wanted.name}' has no scheduled time from ${writeInstant(period.fromMs)} to ${writeInstant(period.toMs)}`;
+    throw new CodedError('invalid', [none, ...omissions].join('; '));
+  }
+  if (wanted.change !== undefined)
+    await requireFeatureLevel(context, 'inputs in a backfill', levelOf('backfill-repairs'));
+  const warnings = await planWarnings(context, plan);
+  // The fields as sent: by the time of a retry, `24h` means other times. Released builds hash no inputs.
+  const fields = Object.keys(BACKFILL_OPERATIONS['backfill-start'].fields).filter(
+    (field) => field !== 'inputs' || wanted.change !== undefined,
   );
-  const result = await submit(context, request, intent, { body, callerKey: request.requestId });
+  const body = JSON.stringify(fields.map((field) => sent[field]));
+  const result = await submit(
+    context,
+    request,
+    { type: 'start-backfill', ...wanted },
+    { body, callerKey: request.requestId },
+  );
   const { backfill } = expectResult(result, 'backfill');
-  const warnings = backfillWarnings(fullJob(view.job), Math.min(intent.parallel, intent.times.length));
-  return withWarnings(await changed(context, backfill, 202), warnings);
+  // Read after the write, so that one of two simultaneous requests sees the other.
+  const overlaps = (await readAfterWrite(context.backend.backfills.overlaps(wanted))).filter(
+    ({ id }) => id !== backfill,
+  );
+  return changed(context, backfill, 202, [...warnings, ...overlaps.map(overlapWarning)]);
+}
+
+async function resumeBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  await context.backend.catchUp();
+  const { row } = await readBackfill(context, request.id);
+  const { id, cancelled } = row;
+  const warnings = cancelled === undefined ? [] : (await context.backend.backfills.overlaps(row)).map(overlapWarning);
+  if (cancelled?.isRestored) warnings.push('the cluster that made the backup may have run the remaining times');
+  const { times } = expectResult(await submit(context, request, { type: 'resume-backfill', backfill: id }), 'backfill');
+  return changed(
+    context,
+    id,
+    200,
+    times === 0 ? [`backfill ${id} is not cancelled, so nothing has changed`] : warnings,
+  );
 }
 
 async function cancelBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -58,8 +108,17 @@ async function cancelBackfill(context: ApiContext, request: ApiRequest): Promise
   return changed(context, id, 200);
 }
 
-async function changed(context: ApiContext, id: string, status: number): Promise<ApiResponse> {
-  return { status, headers: {}, body: writeBackfill(await readAfterWrite(readBackfill(context, id))) as JsonOut };
+async function changed(
+  context: ApiContext,
+  id: string,
+  status: number,
+  warnings: readonly string[] = [],
+): Promise<ApiResponse> {
+  const body = {
+    ...writeBackfill(await readAfterWrite(readBackfill(context, id))),
+    ...(warnings.length > 0 && { warnings }),
+  };
+  return withWarnings({ status, headers: {}, body: body as JsonOut }, warnings);
 }
 
 async function listBackfills({ backend }: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {

@@ -1,7 +1,11 @@
 /** Reads backfills and their results. */
 
+import { isSameJson } from '../../base/json/same-json.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
-import { backfillsOf, findBackfill, keyOfPart } from '../../scheduler/state/model/backfill-lookup.ts';
+import { forbidsOverlap } from '../../jobs/job.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
+import { asVariables, defaultInputs } from '../../jobs/values/inputs.ts';
+import { backfillsOf, findBackfill, keyOfPart, partsOf } from '../../scheduler/state/model/backfill-lookup.ts';
 import {
   type BackfillListRow,
   type BackfillRow,
@@ -9,9 +13,10 @@ import {
   resultCount,
   TIMES_PER_PART,
 } from '../../scheduler/state/model/backfill-rows.ts';
+import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobScope, JobScopeFields } from '../state/job-filters.ts';
-import type { StoredState } from '../state/stored-state.ts';
+import { jobNamed, type StoredState } from '../state/stored-state.ts';
 
 export interface BackfillFilter extends JobScope {
   readonly job: string | null;
@@ -29,7 +34,14 @@ export interface FoundBackfill {
 
 export type BackfillReads = ReturnType<typeof backfillReads>;
 
+export interface Overlap {
+  readonly id: string;
+  readonly count: number;
+}
+
 const RESULTS_MAX = 1_000;
+/** More distant descendants cause no warning. */
+const DESCENDANTS_MAX = 1_000;
 
 export function backfillReads({ reader, stored }: StoredState) {
   const find = (id: string): FoundBackfill | undefined => {
@@ -61,7 +73,7 @@ export function backfillReads({ reader, stored }: StoredState) {
       };
     },
     /** With up to 1000 results, without the first `skipped`. */
-    async get(id: string, skipped = Number.POSITIVE_INFINITY) {
+    async get(id: string, skipped = Number.POSITIVE_INFINITY, { fits }: JobScope = {}) {
       const index = await stored();
       const found = find(id);
       if (found === undefined) return undefined;
@@ -69,7 +81,55 @@ export function backfillReads({ reader, stored }: StoredState) {
       const results: BackfillTime[] = [];
       for (let at = skipped; at < end; at += TIMES_PER_PART - (at % TIMES_PER_PART))
         results.push(...(reader.get(keyOfPart(id, at))?.results.slice(at % TIMES_PER_PART) ?? []));
-      return { ...found, results: results.slice(0, end - skipped), index };
+      const isVisible = (name: string): boolean => {
+        const job = jobNamed(reader, name)?.job;
+        return job !== undefined && fits?.(job) !== false;
+      };
+      const inScope = (time: BackfillTime): BackfillTime =>
+        fits && time.skippedSteps ? { ...time, skippedSteps: time.skippedSteps.filter(isVisible) } : time;
+      const row = { ...found.row, active: found.row.active.map(inScope) };
+      return { ...found, row, results: results.slice(0, end - skipped).map(inScope), index };
+    },
+    /**
+     * The active backfills that run some of the wanted times with the same inputs. For a cancelled backfill, also those
+     * that have run its remaining times since it was created.
+     */
+    async overlaps(wanted: BackfillRequest | BackfillRow): Promise<readonly Overlap[]> {
+      await stored();
+      const timesOf = (row: BackfillRow): number[] => partsOf(reader, row).flatMap((part) => part.times);
+      const [name, times, sinceMs] =
+        'name' in wanted
+          ? [wanted.name, new Set(wanted.times), Number.POSITIVE_INFINITY]
+          : [wanted.job, new Set(timesOf(wanted).slice(wanted.started)), wanted.createdMs];
+      const owner = jobNamed(reader, name);
+      if (owner === undefined) return [];
+      const inputsOf = ({ change }: typeof wanted) =>
+        asVariables({ ...defaultInputs(owner.job.inputs), ...change?.inputValues });
+      const { active, ended } = backfillsOf(reader, owner.uid);
+      return [...active, ...ended].flatMap((id) => {
+        const row = findBackfill(reader, id);
+        if (row === undefined || (row.endedMs ?? sinceMs) < sinceMs || !isSameJson(inputsOf(row), inputsOf(wanted)))
+          return [];
+        const covered = timesOf(row).slice(0, row.cancelled === undefined ? row.total : row.started);
+        const count = covered.filter((atMs) => times.has(atMs)).length;
+        return count === 0 ? [] : { id, count };
+      });
+    },
+    /** The job's descendants whose `concurrency` drops overlapping runs. Those outside the scope are null. */
+    async skippingJobs(name: string, { fits }: JobScope = {}): Promise<readonly (string | null)[]> {
+      await stored();
+      const root = jobNamed(reader, name);
+      const uids = new Set(root && reader.get(keys.status(root.uid))?.children);
+      const names: (string | null)[] = [];
+      let left = DESCENDANTS_MAX;
+      for (const uid of uids) {
+        if (left-- === 0) break;
+        const job = reader.get(keys.job(uid))?.job;
+        if (job === undefined || job.disabled || triggersOf(job).isScheduled) continue;
+        if (forbidsOverlap(job)) names.push(fits?.(job) === false ? null : job.name);
+        for (const child of reader.get(keys.status(uid))?.children ?? []) uids.add(child);
+      }
+      return names;
     },
   };
 }

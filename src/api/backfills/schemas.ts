@@ -11,7 +11,7 @@ import {
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { BACKFILL_STATES } from '../../jobs/runs/backfill.ts';
+import { BACKFILL_STATES, SKIPPED_STEPS_MAX } from '../../jobs/runs/backfill.ts';
 
 const COUNTS = object({
   succeeded: integer('times whose run succeeded, and with `wait_workflow` also its workflow run'),
@@ -42,6 +42,8 @@ const BACKFILL_FIELDS = {
   finished_at: orNull(time('when it finished; a cancelled backfill finishes with its active times')),
   by: optional(text('who started it, if known')),
   cancelled_by: optional(text('who cancelled it')),
+  incomplete: optional(integer('how many times have `skipped_steps`; it can change after the backfill has finished')),
+  warnings: optional(listOf(text(), 'when it is started or resumed: work that it will omit or repeat')),
 };
 
 export const BACKFILL = object(BACKFILL_FIELDS, 'Backfill');
@@ -54,6 +56,9 @@ const BACKFILL_TIME = object(
     state: text('the final state of the run, or `active`'),
     workflow: optional(text('the ID of its workflow run')),
     workflow_state: optional(text('with `wait_workflow`: the state in which the workflow run was counted')),
+    skipped_steps: optional(
+      listOf(text(), `up to ${SKIPPED_STEPS_MAX} jobs that an overlap has skipped, until they are retried or marked`),
+    ),
   },
   'BackfillTime',
 );
@@ -68,3 +73,13 @@ export const WHOLE_BACKFILL = object(
   'WholeBackfill',
 );
 export type WholeBackfill = ValueOf<typeof WHOLE_BACKFILL>;
+
+export const BACKFILL_CHECK = object(
+  {
+    total: integer('the number of times'),
+    warnings: listOf(text(), 'work that the backfill would omit or repeat'),
+    refusal: orNull(text("why the job's settings do not allow it")),
+  },
+  'BackfillCheck',
+);
+export type BackfillCheck = ValueOf<typeof BACKFILL_CHECK>;

@@ -131,6 +131,10 @@ export const WORKFLOW_OPERATIONS = {
     nats: 'workflow.retry-many',
     query: {
       date: param(dates, 'a logical date, or an inclusive period; required'),
+      state: param(
+        oneOf('failed', 'incomplete'),
+        '`incomplete`: instead, those in which an overlap or a pause skipped a step',
+      ),
       preview: PREVIEW,
       cursor: param(workflowCursor, 'the `next` of the previous response'),
     },

@@ -1,4 +1,4 @@
-/** Retries a page of a root job's failed workflow runs. Each is authorized, audited and refused on its own. */
+/** Retries a page of a root job's failed or incomplete workflow runs. Each is authorized, audited and refused alone. */
 import { sha256Hex } from '../../base/hash.ts';
 import { isSameJson } from '../../base/json/same-json.ts';
 import { logicalDateOf } from '../../jobs/workflows/workflow.ts';
@@ -20,13 +20,13 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
   const { query } = WORKFLOW_OPERATIONS['workflow-retry-many'];
   const { name: job } = request;
   rejectUnknownFilters({ ...request, name: '' }, query, { name: job });
-  const { date, preview, cursor = null } = readFields(query, request.query);
+  const { date, state = 'failed', preview, cursor = null } = readFields(query, request.query);
   if (date === undefined) throw invalidField('date', '', query.date.allowed, 'is required');
   const requestId = requestIdOf(context, request);
   await context.backend.catchUp();
-  const page = await context.backend.workflows.list({ ...FAILED, job, date, cursor });
+  const page = await context.backend.workflows.list({ ...FAILED, states: [state], job, date, cursor });
   if (page === undefined) throw unknownJob(job);
-  const backfills = await laterBackfills(context, job, date, page.items);
+  const backfills = await laterBackfills(context, job, date, state, page.items);
   const items: RetriedWorkflow[] = [];
   for (const workflow of page.items.toSorted((one, other) => one.logicalMs - other.logicalMs)) {
     const { id } = workflow;
@@ -65,11 +65,19 @@ async function laterBackfills(
   { backend }: ApiContext,
   job: string,
   date: DateRange,
+  state: 'failed' | 'incomplete',
   failed: readonly ReadWorkflow[],
 ): Promise<readonly ReadWorkflow[]> {
   const sinceMs = failed.at(-1)?.createdMs;
   if (sinceMs === undefined) return [];
-  const page = await backend.workflows.list({ ...SUPERSEDING, job, date, sinceMs, cursor: null });
+  const page = await backend.workflows.list({
+    ...SUPERSEDING,
+    states: [...SUPERSEDING.states, state],
+    job,
+    date,
+    sinceMs,
+    cursor: null,
+  });
   return page?.items.filter((workflow) => workflow.isBackfill === true && workflow.job === job) ?? [];
 }
 

@@ -6,6 +6,8 @@ export const BACKFILL_PARALLEL_MAX = 100;
 export const ACTIVE_BACKFILLS_MAX = 5;
 /** Per job, including the active ones. A further backfill replaces the oldest finished one. */
 export const KEPT_BACKFILLS_MAX = 20;
+/** Per time. Its workflow run shows any further ones. */
+export const SKIPPED_STEPS_MAX = 10;
 
 export const BACKFILL_STATES = ['running', 'paused', 'blocked', 'succeeded', 'failed', 'cancelled'] as const;
 export type BackfillState = (typeof BACKFILL_STATES)[number];
@@ -19,13 +21,17 @@ export function countedAs(runState: string, workflowState = 'succeeded'): keyof 
 }
 
 /** For example, `2 succeeded, 1 active, 7 not started`. */
-export function describeProgress(counts: BackfillCounts & Readonly<Record<'active' | 'left', number>>): string {
+export function describeProgress(
+  counts: BackfillCounts & Readonly<Record<'active' | 'left', number>>,
+  incomplete = 0,
+): string {
   const parts = [
     [counts.succeeded, 'succeeded'],
     [counts.failed, 'failed'],
     [counts.waiting, 'waiting for other parents'],
     [counts.active, 'active'],
     [counts.left, 'not started'],
+    [incomplete, 'with skipped steps'],
   ] as const;
   return parts.flatMap(([count, label]) => (count === 0 ? [] : `${count} ${label}`)).join(', ');
 }

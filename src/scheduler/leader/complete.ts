@@ -91,6 +91,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
       return completeDrain(completing, request, intent.name, intent.type === 'drain-node');
     case 'set-pause':
     case 'cancel-backfill':
+    case 'resume-backfill':
     case 'take-job':
     case 'unquarantine-job':
     case 'set-limit':

@@ -91,7 +91,8 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
     change: ({ firstMs, lastMs, active }) => ({ firstMs, lastMs, active }),
     timer: ({ id, timerMs }) => [id, timerMs],
   }),
-  ...none('batchPart', 'backfills', 'backfillPart'),
+  backfills: rewrite({}),
+  ...none('batchPart', 'backfillPart'),
 
   workflow: rewrite({ timer: ({ id, timerMs }) => [id, timerMs] }),
   workflowStart: rewrite({ key: (at) => keys.workflowStart(timeOfKey(at), at.suffix) }),

@@ -6,7 +6,7 @@ import { changeAgents } from './agents/apply-agents.ts';
 import { closeSession, drainNode, forgetNodes, noteStalls, openSession, updateExecutors } from './apply-sessions.ts';
 import { endDelays } from './apply-timers.ts';
 import { addAuditNotes, audited, dropOldAudit } from './audit/audit.ts';
-import { cancelBackfill, startBackfill } from './backfills/apply-backfills.ts';
+import { cancelBackfill, resumeBackfill, startBackfill } from './backfills/apply-backfills.ts';
 import { idIndex, newLeaderMeta } from './cluster/id-index.ts';
 import { setRecord } from './cluster/records.ts';
 import { endRestore, isRestoring, RESTORING_MESSAGE, restore } from './cluster/restore.ts';
@@ -200,6 +200,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return stopRun(applying, command);
     case 'start-backfill':
       return startBackfill(applying, command);
+    case 'resume-backfill':
+      return resumeBackfill(applying, command.backfill);
     case 'cancel-backfill':
       return cancelBackfill(applying, command.backfill);
     case 'put-schedules':

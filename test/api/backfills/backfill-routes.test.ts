@@ -160,3 +160,99 @@ test('with `order=logical`, a backfill does not push the latest workflow run off
       '2025-03-01',
     ]);
 });
+
+const NIGHTS = { times: [1, 2, 3].map((day) => `2025-03-0${day} 03:00`) };
+
+async function withSkippedNights() {
+  const fixture = await start();
+  const { cluster, call, get } = fixture;
+  const loads: string[] = [];
+  cluster.fateOf = ({ job, run }) => {
+    if (job === 'load') loads.push(run);
+    return { runMs: job === 'load' ? 2_000 : 0, outcome: 'succeeded', outputBytes: 0 };
+  };
+  await call('POST', '/v1/jobs', { name: 'load', after: 'a', command: 'true', concurrency: 'forbid', targets: 1 });
+  const started = (await call('POST', BACKFILLS_URL, NIGHTS)).json;
+  await cluster.runFor(4_000);
+  const incompleteTimes = async () =>
+    (at(await get('/v1/attention'), 'items') as { kind: string; count: number }[]).find(
+      ({ kind }) => kind === 'incomplete-backfill',
+    )?.count;
+  return { ...fixture, loads, started, incompleteTimes, url: `/v1/backfills/${at(started, 'id')}` };
+}
+
+test('steps that an overlap skips in a backfill are announced, listed, and need attention until they are retried', async () => {
+  const { cluster, call, get, loads, started, incompleteTimes, url } = await withSkippedNights();
+  const { state, incomplete, results } = (await get(url)) as WholeBackfill;
+  assert.match(String(at(started, 'warnings')), /allow no overlap \(load\)/);
+  assert.deepEqual([state, incomplete, await incompleteTimes()], ['succeeded', 2, 2]);
+  assert.deepEqual(
+    results.map((time) => time.skipped_steps),
+    [undefined, ['load'], ['load']],
+  );
+
+  await call('POST', '/v1/jobs/a/workflows/retry?date=2025-03-01..2025-03-03&state=incomplete');
+  await cluster.runFor(6_000);
+
+  assert.deepEqual(
+    [loads.length, at(await get(url), 'incomplete'), await incompleteTimes()],
+    [3, undefined, undefined],
+  );
+});
+
+test('a skipped step needs no attention once its time is backfilled in full, or after a week', async () => {
+  const { cluster, backfill, incompleteTimes } = await withSkippedNights();
+
+  await backfill({ times: NIGHTS.times.slice(-1) });
+  await cluster.runFor(4_000);
+  assert.equal(await incompleteTimes(), 1);
+  cluster.jump(7 * 86_400_000);
+  await cluster.runFor(5_000);
+
+  assert.equal(await incompleteTimes(), undefined);
+});
+
+test("a backfill does not name skipped jobs outside a token's scope", async () => {
+  const { call, url } = await withSkippedNights();
+  const { json } = await call('POST', '/v1/tokens/team', { role: 'runner', jobs: ['a'] });
+  const token = { authorization: `Bearer ${at(json, 'token')}` };
+
+  const [shown, check] = [
+    await call('GET', url, undefined, token),
+    await call('POST', `${BACKFILLS_URL}/check`, NIGHTS, token),
+  ];
+
+  assert.deepEqual(at(shown.json, 'results.1.skipped_steps'), []);
+  assert.match(String(at(check.json, 'warnings')), /allow no overlap will/);
+});
+
+test('starting or resuming a backfill warns if another one covers its times with the same inputs', async () => {
+  const { cluster, call, backfill } = await start({ inputs: { city: 'Rome|Oslo' } });
+  cluster.fateOf = () => ({ runMs: 60_000, outcome: 'succeeded', outputBytes: 0 });
+  const warningsOf = async (url: string, body?: object) =>
+    String(at((await call('POST', url, body)).json, 'warnings') ?? '');
+  const id = await backfill(NIGHTS);
+  await cluster.runFor(500);
+
+  assert.equal((await call('POST', BACKFILLS_URL, { ...NIGHTS, inputs: { ctiy: 'Oslo' } })).status, 400);
+  assert.equal(await warningsOf(BACKFILLS_URL, { ...NIGHTS, inputs: { city: 'Oslo' } }), '');
+  assert.match(
+    await warningsOf(BACKFILLS_URL, { ...NIGHTS, inputs: { city: 'Rome' } }),
+    new RegExp(`${id} already covers 3 times`),
+  );
+  assert.match(await warningsOf(`/v1/backfills/${id}/resume`), /is not cancelled/);
+  await call('POST', `/v1/backfills/${id}/cancel`);
+  assert.match(await warningsOf(`/v1/backfills/${id}/resume`), /already covers 2 times/);
+});
+
+test("a check names the job's settings that shorten the period, and starts nothing", async () => {
+  const { call, get } = await start({
+    starts_at: '2025-03-03T00:00:00+09:00',
+    expires_at: '2025-03-05T00:00:00+09:00',
+  });
+  const check = async (from: string, to: string) => (await call('POST', `${BACKFILLS_URL}/check`, { from, to })).json;
+
+  assert.match(String(at(await check('2025-03-01', '2025-03-09'), 'warnings')), /starts_at omits.*expires_at omits/);
+  assert.deepEqual(await check('2025-03-02 04:00', '2025-03-05 02:00'), { total: 2, warnings: [], refusal: null });
+  assert.deepEqual(at(await get('/v1/backfills'), 'items'), []);
+});

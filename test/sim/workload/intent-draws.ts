@@ -13,7 +13,6 @@ import { PURGED_KINDS } from '../../../src/jobs/runs/queue-purge.ts';
 import { STEP_MARKS } from '../../../src/jobs/workflows/workflow.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
-import { backfillsOf } from '../../../src/scheduler/state/model/backfill-lookup.ts';
 import { hasFeature, isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
 import type {
   CheckedVersion,
@@ -30,9 +29,10 @@ import { findWorkflow, stepsOf } from '../../../src/scheduler/state/model/workfl
 import { openRunsOf } from '../checks/active-runs.ts';
 import { chance, pick } from '../draw.ts';
 import { drawAgentChange } from './agent-draws.ts';
+import { drawBackfillChange, drawBackfillInputs } from './backfill-draws.ts';
 import { drawBulkAction } from './bulk-action-draws.ts';
 import type { JobDrawContext } from './job-draw-types.ts';
-import { drawClosure, drawJob, drawName, drawTags, drawZone, JOB_NAMES, LIMITS, TEAMS } from './job-draws.ts';
+import { drawClosure, drawJob, drawName, drawTags, drawZone, LIMITS, TEAMS } from './job-draws.ts';
 import { RUN_KEYS } from './job-field-draws.ts';
 import { drawPromotion } from './promotion-draws.ts';
 import { RANGE_DRAWS } from './range-draws.ts';
@@ -191,22 +191,21 @@ const INTENTS: IntentDraws = {
   'start-backfill': {
     weight: 4,
     level: 12,
-    draw: ({ random, nowMs }) => {
+    draw: ({ random, nowMs, state }) => {
       const firstMs = Math.floor((nowMs - randomInteger(random, LIST_MAX * 1_000, PAST_MS_MAX)) / 1_000) * 1_000;
       const times = Array.from({ length: randomInteger(random, 1, LIST_MAX) }, (_, offset) => firstMs + offset * 1_000);
       const options = { parallel: randomInteger(random, 1, 3), waitsForWorkflows: chance(random, 0.5) };
-      return { type: 'start-backfill', name: drawName(random), times, ...options };
+      return {
+        type: 'start-backfill',
+        name: drawName(random),
+        times,
+        ...options,
+        ...drawBackfillInputs(random, state),
+      };
     },
   },
-  'cancel-backfill': {
-    weight: 2,
-    level: 12,
-    draw: ({ random, state }) => {
-      const lists = JOB_NAMES.flatMap((name) => jobNamed(state, name) ?? []).map(({ uid }) => backfillsOf(state, uid));
-      const ids = lists.flatMap(({ active, ended }) => [...active, ...ended.slice(-1)]);
-      return ids.length === 0 ? undefined : { type: 'cancel-backfill', backfill: pick(random, ids) };
-    },
-  },
+  'cancel-backfill': { weight: 2, level: 12, draw: (context) => drawBackfillChange('cancel-backfill', context) },
+  'resume-backfill': { weight: 2, level: 13, draw: (context) => drawBackfillChange('resume-backfill', context) },
   'undrain-node': { weight: 4, draw: ({ random, nodes }) => ({ type: 'undrain-node', name: pick(random, nodes) }) },
   'set-pause': {
     weight: 7,

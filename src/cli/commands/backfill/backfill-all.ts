@@ -9,6 +9,7 @@ import { CLIENT_FAILED, JOB_FAILED } from '../../exit-codes.ts';
 import { relativeTime, table } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
 import { backfillTimes, checkTimesLimit, notAwaitedText, recordedTimes, stoppedText } from './backfill-runs.ts';
+import { checkBackfill } from './check-backfill.ts';
 import { unmetParents, unmetParentsText, wavesOf } from './dependency-order.ts';
 import { excludedText, fetchMissed, type MissedFlags, whyText } from './missed-times.ts';
 
@@ -63,6 +64,9 @@ export async function backfillAll(session: Session, flags: Flags, parallel: numb
         return note(unmetParentsText(name, lacking));
       }
       const times = await recordedTimes(session, line, flags);
+      const check =
+        times.length > 1 ? await checkBackfill(session, name, { times, wait_workflow: waitWorkflow }) : undefined;
+      for (const warning of check?.warnings ?? []) session.warn(`job ${name}: ${warning}`);
       const outcome = await backfillTimes(session, name, times, { parallel: 1, waitWorkflow, onFinished });
       const { succeeded, failed, left, waiting } = outcome;
       if (failed + left > 0) exitCode ||= JOB_FAILED;

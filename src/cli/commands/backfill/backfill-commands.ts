@@ -1,4 +1,4 @@
-/** `carillon backfill`: lists, shows and cancels the backfills that run on the server. */
+/** `carillon backfill`: lists, shows, cancels and resumes the backfills that run on the server. */
 import type { Command } from 'commander';
 import type { Backfill, BackfillTimeJson } from '../../../api/backfills/schemas.ts';
 import { parseReply } from '../../../client/client.ts';
@@ -23,7 +23,7 @@ interface ListFlags extends ClientFlags {
 }
 
 export function backfillCommands(): Command {
-  const group = clientGroup('backfill', 'list, watch and cancel backfills; carillon job backfill starts one');
+  const group = clientGroup('backfill', 'list, watch, cancel and resume backfills; carillon job backfill starts one');
   const list = group
     .command('list')
     .description('list backfills, newest first')
@@ -46,6 +46,11 @@ export function backfillCommands(): Command {
     (_flags, id = '') => ({ operation: 'backfill-cancel', id }),
     (reply) => `${summaryOf(parseReply(reply) as unknown as Backfill)}\n`,
   );
+  requestAction(
+    withId('resume', 'continue a cancelled backfill with the times that have not started'),
+    (_flags, id = '') => ({ operation: 'backfill-resume', id }),
+    (reply) => `${summaryOf(parseReply(reply) as unknown as Backfill)}\n`,
+  );
   return group;
 }
 
@@ -53,12 +58,12 @@ async function listBackfills(session: Session, { active, limit }: ListFlags, job
   const query = definedFields({ job, limit, active: active?.toString() });
   const { items, next } = parseReply(await session.ask({ operation: 'backfills', query }));
   const backfills = items as readonly Backfill[];
-  const rows = backfills.map(({ id, job: name, state, first, last, zone, counts }) => [
+  const rows = backfills.map(({ id, job: name, state, first, last, zone, counts, incomplete }) => [
     id,
     name,
     ...[first, last].map((time) => formatTime(Date.parse(time), zone)),
     state,
-    describeProgress(counts),
+    describeProgress(counts, incomplete),
   ]);
   if (session.isJson) for (const backfill of backfills) session.print(`${JSON.stringify(backfill)}\n`);
   else session.print(table(['ID', 'JOB', 'FIRST', 'LAST', 'STATE', 'TIMES'], rows, 'no backfills'));
@@ -84,6 +89,6 @@ async function waitForBackfill(session: Session, _flags: ClientFlags, id = ''): 
   return state === 'succeeded' ? 0 : JOB_FAILED;
 }
 
-function summaryOf({ id, job, state, counts, problem }: Backfill): string {
-  return `backfill ${id} of job ${job}: ${state} (${describeProgress(counts)})${problem ? `: ${problem.detail}` : ''}`;
+function summaryOf({ id, job, state, counts, incomplete, problem }: Backfill): string {
+  return `backfill ${id} of job ${job}: ${state} (${describeProgress(counts, incomplete)})${problem ? `: ${problem.detail}` : ''}`;
 }

@@ -29,6 +29,7 @@ export interface Outcome {
 interface BackfillOptions {
   readonly parallel: number;
   readonly waitWorkflow: boolean;
+  readonly inputs?: object | undefined;
   onFinished(result: BackfillTimeJson): void;
 }
 
@@ -37,10 +38,10 @@ export async function backfillTimes(
   session: Session,
   name: string,
   times: readonly string[],
-  { parallel, waitWorkflow, onFinished }: BackfillOptions,
+  { parallel, waitWorkflow, inputs, onFinished }: BackfillOptions,
 ): Promise<Outcome> {
   const startedMs = Date.now();
-  if (times.length > 0) await checkJob(session, name, { isSingleRun: times.length === 1 });
+  if (times.length > 0) await checkJob(session, name, { inputValues: inputs, isSingleRun: times.length === 1 });
   const counts = { succeeded: 0, failed: 0, left: times.length, waiting: 0 };
   let isPaused = false;
   const next = times.values();
@@ -48,7 +49,7 @@ export async function backfillTimes(
     while (!isPaused) {
       const { value: time } = next.next();
       if (time === undefined) return;
-      const { job, ...filled } = await runFor(session, name, time);
+      const { job, ...filled } = await runFor(session, name, time, inputs);
       const { workflow } = filled;
       const whole = waitWorkflow && workflow !== undefined ? await workflowState(session, workflow) : undefined;
       counts.left -= 1;
@@ -98,8 +99,8 @@ export function stoppedText(name: string, { left }: Outcome): string {
   return `job ${name} was paused meanwhile, with ${pluralize(left, 'time')} left: repeat the command to continue`;
 }
 
-async function runFor(session: Session, name: string, time: string) {
-  const body = JSON.stringify({ scheduled_at: time });
+async function runFor(session: Session, name: string, time: string, inputs?: object) {
+  const body = JSON.stringify({ scheduled_at: time, inputs });
   // Start and wait in one request: retention (`keep_runs`) could delete the run before a second request reads it.
   const job = parseReply(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
   const { id, workflow, ...run } = job['run'] as RunResponse;

@@ -14,6 +14,7 @@ import { noteUnlisted, type ScheduleMisses, scanScheduleMisses } from './schedul
 interface Flags extends MissedQuery {
   readonly dryRun?: boolean;
   readonly parallel?: string;
+  readonly input?: readonly string[];
   readonly waitWorkflow?: boolean;
 }
 
@@ -32,6 +33,8 @@ export async function backfillMissing(
   for (const line of lines.filter(({ schedules }) => schedules !== undefined)) {
     try {
       const misses = await preview(session, line.job, flags);
+      if (misses.count > 0 && flags.input !== undefined)
+        throw new CodedError('invalid', '--input cannot be used for queue schedules, which have their own inputs');
       found += misses.count;
       if (misses.count === 0 || flags.dryRun === true) continue;
       if (line.paused !== null && flags.name === undefined)

@@ -8,15 +8,16 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';
 import { BACKFILL_PARALLEL_MAX, BACKFILL_TIMES_MAX } from '../../../jobs/runs/backfill.ts';
 import type { Period } from '../../../jobs/runs/backfill-rules.ts';
-import type { WallClock } from '../../../jobs/schedule/time/instant.ts';
+import { type WallClock, writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
 import { UTC } from '../../../jobs/schedule/time/zone.ts';
-import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { JOB_FAILED } from '../../exit-codes.ts';
+import { pairs } from '../common/name-values.ts';
 import { formatTime } from '../common/output.ts';
 import {
   type ClientFlags,
   cellText,
+  collect,
   type Document,
   type Session,
   sessionAction,
@@ -26,6 +27,7 @@ import { withRetries } from '../run/wait.ts';
 import { backfillAll } from './backfill-all.ts';
 import { backfillTimes, notAwaitedText, recordedTimes, scheduledTimes, stoppedText } from './backfill-runs.ts';
 import { backfillMissing } from './backfill-schedules.ts';
+import { checkBackfill, localWarnings } from './check-backfill.ts';
 import { printTime } from './follow-backfill.ts';
 import { addMissedOptions, excludedText, fetchMissed, type MissedFlags } from './missed-times.ts';
 
@@ -36,6 +38,7 @@ interface BackfillFlags extends ClientFlags, MissedFlags {
   readonly parallel?: string;
   readonly missing?: boolean;
   readonly detach?: boolean;
+  readonly input?: readonly string[];
   readonly dryRun?: boolean;
   readonly waitWorkflow?: boolean;
 }
@@ -62,6 +65,11 @@ export function addBackfill(job: Command): void {
     );
   addMissedOptions(backfill)
     .option('--wait-workflow', 'also wait for the jobs that depend on each run; --parallel then counts workflow runs')
+    .option(
+      '--input <name=value>',
+      "set one of the job's inputs for every run (repeatable); requires a job name",
+      collect,
+    )
     .option('--detach', 'print the ID of the backfill and exit, while the cluster runs it; requires a job name')
     .option('--dry-run', 'show what would run without running it')
     .addHelpText(
@@ -98,6 +106,7 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
   const query = { ...flags, name, from: from ?? '24h' };
   if (name === undefined) {
     if (flags.detach === true) throw new CodedError('invalid', '--detach requires a job name');
+    if (flags.input !== undefined) throw new CodedError('invalid', '--input requires a job name');
     if (missing === true) return backfillMissing(session, query, () => backfillAll(session, flags, parallel ?? 10));
     throw new CodedError('invalid', '--all and --label require --missing');
   }
@@ -133,6 +142,17 @@ async function backfillJob(
     missing === true
       ? await missingTimes(session, name, flags, { ...period, createdMs: Date.parse(String(created)) })
       : { times: await scheduledTimes(session, name, period), others: '' };
+  const { waitWorkflow = false, detach = false, dryRun = false } = flags;
+  const inputs = flags.input && pairs('--input', flags.input);
+  const selection = missing === true ? { times } : { from: writeInstant(fromMs), to: writeInstant(period.toMs) };
+  const options = { parallel: parallel ?? 1, wait_workflow: waitWorkflow, ...(inputs && { inputs }) };
+  const isEmpty = missing === true ? times.length === 0 : fromMs > nowMs;
+  const check = isEmpty ? undefined : await checkBackfill(session, name, { ...selection, ...options });
+  // Otherwise the server warns when it starts the backfill.
+  if (!detach || dryRun || times.length === 0)
+    for (const warning of check?.warnings ?? (await localWarnings(document, Math.min(options.parallel, times.length))))
+      session.warn(warning);
+  if (dryRun && check?.refusal && (detach || times.length > 1)) session.warn(check.refusal);
   if (times.length === 0 && others === '') {
     const none =
       missing === true ? `job ${name} has missed no time ${periodText}` : await noTimesText(session, name, periodText);
@@ -141,17 +161,19 @@ async function backfillJob(
   }
   const left = others === '' ? '' : `; ${others}`;
   if (!session.isJson) session.note(`to backfill: ${pluralize(times.length, 'time')} of job ${name}${left}`);
-  // The server warns when it starts a detached backfill.
-  if (flags.detach !== true || flags.dryRun === true)
-    await warnOfIgnoredFields(session, document, Math.min(parallel ?? 1, times.length));
   if (flags.dryRun === true) {
     for (const time of times) session.print(lineOf(session, { scheduled_at: time }, shown(Date.parse(time))));
     return 0;
   }
-  const { waitWorkflow = false } = flags;
   if (times.length === 0) return 0;
   if (flags.detach === true) {
-    const body = JSON.stringify({ times, parallel: parallel ?? 1, wait_workflow: waitWorkflow });
+    // An older server would ignore the inputs.
+    if (inputs !== undefined && check === undefined)
+      throw new CodedError(
+        'conflict',
+        'cannot check --input: with --detach, it requires the role runner and upgraded servers',
+      );
+    const body = JSON.stringify({ ...(check?.total === times.length ? selection : { times }), ...options });
     const started = parseReply(
       await session.ask({ operation: 'backfill-start', name, body, requestId: crypto.randomUUID() }),
     );
@@ -165,18 +187,15 @@ async function backfillJob(
     hasWorkflows ||= result.workflow !== undefined;
     printTime(session, result, String(zone));
   };
-  const outcome = await backfillTimes(session, name, times, { parallel: parallel ?? 1, waitWorkflow, onFinished });
+  const outcome = await backfillTimes(session, name, times, {
+    parallel: parallel ?? 1,
+    waitWorkflow,
+    inputs,
+    onFinished,
+  });
   if (hasWorkflows && !waitWorkflow && !session.isJson) session.note(notAwaitedText(session, name));
   if (outcome.left > 0) session.note(stoppedText(name, outcome));
   return outcome.failed + outcome.left === 0 ? 0 : JOB_FAILED;
-}
-
-/** Imports on demand, so that other commands do not load the job parser. */
-async function warnOfIgnoredFields({ warn }: Session, document: Document, runsAtOnce: number): Promise<void> {
-  const { readCheckedJob } = await import('../../../api/jobs/job-document.ts');
-  const { backfillWarnings } = await import('../../../jobs/field-warnings.ts');
-  const job = readCheckedJob(document as JsonMap, { zones: openZones(), defaultZone: 'UTC', nowMs: Date.now() });
-  for (const warning of backfillWarnings(job, runsAtOnce)) warn(warning);
 }
 
 function lineOf({ isJson }: Session, document: Document, text: string): string {

@@ -28,5 +28,11 @@ export async function followBackfill(
 export function printTime({ print, isJson }: Session, time: BackfillTimeJson, zone: string): void {
   const { scheduled_at: at, run, state, workflow, workflow_state: workflowState } = time;
   const whole = workflowState === undefined ? '' : `  workflow run ${workflow}: ${workflowState}`;
-  print(`${isJson ? JSON.stringify(time) : `${formatTime(Date.parse(at), zone)}  ${state}  ${run}${whole}`}\n`);
+  const skipped =
+    time.skipped_steps === undefined
+      ? ''
+      : `  skipped for an overlap: ${time.skipped_steps.join(', ') || 'other jobs'}`;
+  print(
+    `${isJson ? JSON.stringify(time) : `${formatTime(Date.parse(at), zone)}  ${state}  ${run}${whole}${skipped}`}\n`,
+  );
 }

@@ -24,6 +24,7 @@ interface RetryFlags extends WaitFlags {
   readonly only?: string;
   readonly job?: string;
   readonly date?: string;
+  readonly state?: string;
   readonly dryRun?: boolean;
 }
 
@@ -36,6 +37,7 @@ export function addRetry(workflow: Command): void {
     .option('--only <job>', 'retry only this job, without its descendants')
     .option('--job <root>', 'instead of an ID: retry the failed workflow runs of this root job')
     .option('--date <period>', 'with --job: their logical dates, such as 2026-12-01..2026-12-07')
+    .option('--state <state>', 'with --job: failed (default), or incomplete for those with skipped steps')
     .option('--dry-run', 'with --job: list the workflow runs that would be retried, and change nothing')
     .addHelpText('after', '\nThe jobs get the same logical time, inputs and parent results.');
   sessionAction<RetryFlags>(withWait(retry), async (session, flags, id) => {
@@ -43,7 +45,7 @@ export function addRetry(workflow: Command): void {
     readTimeout(flags.timeout);
     if ((id ?? from ?? only) === undefined && job !== undefined && date !== undefined)
       return retryPeriod(session, { ...flags, job, date });
-    if (id === undefined || (job ?? date) !== undefined)
+    if (id === undefined || (job ?? date ?? flags.state) !== undefined)
       throw new CodedError('invalid', 'specify either an ID, optionally with --from or --only, or --job and --date');
     if (flags.dryRun) throw new CodedError('invalid', '--dry-run can only be used with --job and --date');
     const reply = await session.ask({ operation: 'workflow-retry', id, query: definedFields({ from, only }) });
@@ -59,14 +61,14 @@ export function addRetry(workflow: Command): void {
 /** Exits with status 1 if a workflow run was refused or, with `--wait`, did not succeed. Superseded ones do not count. */
 async function retryPeriod(
   session: Session,
-  { job, date, wait, timeout, dryRun }: RetryFlags & { readonly job: string; readonly date: string },
+  { job, date, state, wait, timeout, dryRun }: RetryFlags & { readonly job: string; readonly date: string },
 ): Promise<number> {
   const startedMs = performance.now();
   const items: RetriedWorkflow[] = [];
   const call = {
     operation: 'workflow-retry-many',
     name: job,
-    query: { date, ...(dryRun && { preview: 'true' }) },
+    query: { date, ...definedFields({ state }), ...(dryRun && { preview: 'true' }) },
   } as const;
   for await (const page of stepsOf<AnswerOf<'workflow-retry-many'>>(session.ask, call)) {
     items.unshift(...page.items);
@@ -79,7 +81,7 @@ async function retryPeriod(
     item.logical_date,
     item.refused === null ? retriedText(item) : `not retried: ${item.refused}`,
   ]);
-  const text = table(['WORKFLOW RUN', 'DATE', 'RESULT'], rows, 'no failed workflow runs in this period');
+  const text = table(['WORKFLOW RUN', 'DATE', 'RESULT'], rows, `no ${state ?? 'failed'} workflow runs in this period`);
   session.print(session.isJson ? `${JSON.stringify({ items, next: null })}\n` : text);
   if (dryRun) {
     session.note(

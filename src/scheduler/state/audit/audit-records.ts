@@ -264,6 +264,8 @@ function operationOf(command: ClientCommand): string {
       return command.pause === null ? 'resume' : 'pause';
     case 'start-backfill':
       return 'backfill-start';
+    case 'resume-backfill':
+      return 'backfill-resume';
     case 'cancel-backfill':
       return 'backfill-cancel';
     case 'take-job':

@@ -33,6 +33,7 @@ const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['
   'run-job',
   'start-backfill',
   'cancel-backfill',
+  'resume-backfill',
   'run-jobs',
   'stop-run',
   'promote-runs',

@@ -1,5 +1,5 @@
 /**
- * Starts, advances and cancels backfills. The entry that creates a time's run also counts it as started, so no leader
+ * Starts, advances, cancels and resumes backfills. The entry that creates a time's run also counts it as started, so no leader
  * can repeat or skip a time.
  *
  *   start-backfill ──► timer ──► the leader locates the next time ──► end-delays creates its run
@@ -14,11 +14,13 @@ import { ACTIVE_BACKFILLS_MAX, KEPT_BACKFILLS_MAX } from '../../../jobs/runs/bac
 import { backfillRefusal } from '../../../jobs/runs/backfill-rules.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { type Applied, type ApplyContext, jobRow, nextRunOrder, refused } from '../core/apply-context.ts';
+import { refusedByQuarantine } from '../core/quarantine.ts';
 import { isRangeUnchanged } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import { backfillsOf, findBackfill, keyOfPart, timesLeft } from '../model/backfill-lookup.ts';
 import { type BackfillRow, hasTimesLeft, mayStartNext, TIMES_PER_PART } from '../model/backfill-rows.ts';
 import type { BackfillStep, Command } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { activePauses } from '../queue/pauses.ts';
@@ -28,18 +30,11 @@ import { dropBackfill, storeBackfill, withWorkflowResult } from '../stores/backf
 export function startBackfill(applying: ApplyContext, command: Extract<Command, { type: 'start-backfill' }>): Applied {
   const { state, loggedMs, signature } = applying;
   const { name, uid, times, parallel, waitsForWorkflows } = command;
-  const found = jobToRun(applying, command);
-  if ('result' in found) return found;
-  const refusal = backfillRefusal(found.job);
-  if (refusal !== undefined) return refused(refusal.code, refusal.message);
-  const { active, ended } = backfillsOf(state, uid);
-  if (active.length >= ACTIVE_BACKFILLS_MAX)
-    return refused('conflict', `job '${name}' has ${active.length} active backfills: wait for one, or cancel it`);
-  const runsAtOnce = Math.min(parallel, times.length);
-  const capped = capRefusal(applying, runsAtOnce);
-  if (capped !== undefined) return { result: capped, answer: capped };
-  countAdmitted(applying, runsAtOnce);
+  const change = hasFeature(state, 'backfill-repairs') ? command.change : undefined;
+  const refusal = admitBackfill(applying, { name, uid }, Math.min(parallel, times.length), change);
+  if (refusal !== undefined) return refusal;
 
+  const { active, ended } = backfillsOf(state, uid);
   if (active.length + ended.length >= KEPT_BACKFILLS_MAX) dropBackfill(applying, uid);
   const id = backfillIdOf(uid, nextRunOrder(applying, uid));
   state.put(keys.backfills(uid), { ...backfillsOf(state, uid), active: [...active, id] });
@@ -62,9 +57,53 @@ export function startBackfill(applying: ApplyContext, command: Extract<Command, 
     blocker: null,
     timerMs: null,
     ...signature,
+    ...definedFields({ change }),
   };
   storeBackfill(applying, row);
   return backfillChanged(row, row.total);
+}
+
+function admitBackfill(
+  applying: ApplyContext,
+  job: { readonly name: string; readonly uid: string },
+  runsAtOnce: number,
+  change: BackfillRow['change'],
+  resumedId?: string,
+): Applied | undefined {
+  const found = jobToRun(applying, job);
+  if ('result' in found) return found;
+  const refusal = backfillRefusal(found.job, change);
+  if (refusal !== undefined) return refused(refusal.code, refusal.message);
+  const others = backfillsOf(applying.state, job.uid).active.filter((id) => id !== resumedId);
+  if (others.length >= ACTIVE_BACKFILLS_MAX)
+    return refused('conflict', `job '${job.name}' has ${others.length} active backfills: wait for one, or cancel it`);
+  const capped = capRefusal(applying, runsAtOnce);
+  if (capped !== undefined) return { result: capped, answer: capped };
+  countAdmitted(applying, runsAtOnce);
+  return undefined;
+}
+
+/** Continues a cancelled backfill with the times that it has not started. */
+export function resumeBackfill(applying: ApplyContext, id: string): Applied {
+  const { state, loggedMs } = applying;
+  if (!hasFeature(state, 'backfill-repairs')) return refused('conflict', 'the cluster cannot resume backfills yet');
+  const [stored, [uid]] = [findBackfill(state, id), partsOfRun(id)];
+  if (stored === undefined || jobRow(state, uid) === undefined) return refused('not-found', noSuch('backfill', id));
+  const { cancelled, request, ...row } = stored;
+  if (cancelled === undefined) return backfillChanged(row, 0);
+  const quarantined = refusedByQuarantine(state, row.job);
+  if (quarantined !== undefined) return { result: quarantined, answer: quarantined };
+  const left = row.total - row.started;
+  const runsAtOnce = Math.min(row.parallel - row.active.length, left);
+  const refusal = admitBackfill(applying, { name: row.job, uid }, runsAtOnce, row.change, id);
+  if (refusal !== undefined) return refusal;
+
+  const list = backfillsOf(state, uid);
+  const [active, ended] = [[...new Set(list.active).add(id)], list.ended.filter((one) => one !== id)];
+  state.put(keys.backfills(uid), { ...list, active, ended });
+  // Its end has already released the stored response.
+  storeBackfill(applying, { ...row, ...(row.endedMs === null && definedFields({ request })), resumedMs: loggedMs });
+  return backfillChanged(row, left);
 }
 
 /** Drops the times that have not started. Active runs continue, and their results are recorded. */
@@ -94,18 +133,26 @@ export function onBackfillTimer(applying: ApplyContext, id: string, step: Backfi
 
 function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step?: BackfillStep): BackfillRow {
   const { state, loggedMs } = applying;
+  const { change, resumedMs: acceptedMs = row.createdMs } = row;
   // The cluster that made the backup may have run the remaining times.
-  if (state.meta.restoring !== undefined || row.createdMs <= (state.meta.restored?.untilMs ?? 0))
+  if (state.meta.restoring !== undefined || acceptedMs <= (state.meta.restored?.untilMs ?? 0))
     return { ...row, cancelled: { isRestored: true } };
   if (job.job.disabled && triggersOf(job.job).isScheduled)
     return { ...row, blocker: { code: 'not-found', message: `job '${row.job}' is disabled: enable it first` } };
   // Like a manual run, a backfill passes a pause that was already in effect.
-  if (activePauses(state, job.uid, loggedMs).some(({ sinceMs }) => sinceMs > row.createdMs))
+  if (activePauses(state, job.uid, loggedMs).some(({ sinceMs }) => sinceMs > acceptedMs))
     return { ...row, blocker: 'paused' };
+  // The job may have been edited since the backfill was accepted.
+  const blocker = hasFeature(state, 'backfill-repairs') ? backfillRefusal(job.job, change) : undefined;
+  if (blocker !== undefined) return { ...row, blocker };
   const [atMs] = timesLeft(state, row);
   if (step === undefined || step.scheduledAtMs !== atMs) return row;
   if (step.place !== undefined && !isRangeUnchanged(state, job.uid, step.place)) return row;
-  const outcome = submitRun({ ...applying, signature: definedFields({ by: row.by }) }, job, { ...step, targets: [] });
+  const outcome = submitRun({ ...applying, signature: definedFields({ by: row.by }) }, job, {
+    ...step,
+    ...definedFields({ change }),
+    targets: [],
+  });
   if (outcome.type === 'refused') return { ...row, blocker: { code: outcome.code, message: outcome.message } };
   const time = { atMs, run: outcome.run.id, ...definedFields({ workflow: outcome.run.workflow?.id }) };
   return { ...row, started: row.started + 1, active: [...row.active, time] };

@@ -182,7 +182,7 @@ function nameOf(intent: Intent): string {
   if (intent.type === 'stop-run') return intent.run;
   if ('workflow' in intent) return intent.workflow;
   if (intent.type === 'set-pause') return JSON.stringify(intent.of);
-  if (intent.type === 'cancel-backfill') return intent.backfill;
+  if ('backfill' in intent) return intent.backfill;
   if (intent.type === 'restore') return intent.backup;
   if (intent.type === 'set-record') return `${intent.kind}/${intent.name}`;
   if (intent.type === 'change-agents') return intent.action;

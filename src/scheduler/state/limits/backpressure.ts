@@ -56,6 +56,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'put-schedules':
     case 'backfill-schedules':
     case 'start-backfill':
+    case 'resume-backfill':
     case 'run-job':
     case 'run-jobs':
     case 'retry-workflow':

@@ -1,7 +1,13 @@
 /** Looks up backfills and their remaining times. */
 
 import { parseBackfillId } from '../../../jobs/ids.ts';
-import { type BackfillListRow, type BackfillRow, hasTimesLeft, TIMES_PER_PART } from './backfill-rows.ts';
+import {
+  type BackfillListRow,
+  type BackfillPartRow,
+  type BackfillRow,
+  hasTimesLeft,
+  TIMES_PER_PART,
+} from './backfill-rows.ts';
 import { type KeyOfKind, keys } from './row-keys.ts';
 import type { RowLookup } from './state-row.ts';
 
@@ -22,6 +28,11 @@ export function* timesLeft(source: RowLookup, row: BackfillRow): Iterable<number
   if (!hasTimesLeft(row)) return;
   for (let at = row.started; at < row.total; at += TIMES_PER_PART - (at % TIMES_PER_PART))
     yield* source.get(keyOfPart(row.id, at))?.times.slice(at % TIMES_PER_PART) ?? [];
+}
+
+export function partsOf(source: RowLookup, { id, total }: BackfillRow): readonly BackfillPartRow[] {
+  const count = Math.ceil(total / TIMES_PER_PART);
+  return Array.from({ length: count }, (_, number) => source.get(keys.backfillPart(id, number)) ?? []).flat();
 }
 
 /** The key of the part that holds the time or result at `position`. */

@@ -1,8 +1,9 @@
 /** The rows of backfills, from feature level 12. An ID is `<uid of the job>-f<key>`, and is also that of its timer. */
 
 import type { ErrorCode } from '../../../base/errors.ts';
+import { DAY_MS } from '../../../base/time-units.ts';
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
-import type { RunEnd } from '../../../jobs/run.ts';
+import type { RunEnd, RunOverrides } from '../../../jobs/run.ts';
 import type { BackfillCounts } from '../../../jobs/runs/backfill.ts';
 import type { WorkflowState } from '../../../jobs/workflows/workflow.ts';
 
@@ -29,6 +30,11 @@ export interface BackfillRow extends Attributed {
   /** The scope of the stored response that is kept until the backfill has ended. */
   readonly request?: string;
   readonly timerMs: number | null;
+  /** The inputs of every run. From feature level 13, as are the next fields. */
+  readonly change?: RunOverrides;
+  readonly resumedMs?: number;
+  /** How many of its times have `skippedSteps`. */
+  readonly incomplete?: number;
 }
 
 export interface BackfillTime {
@@ -39,6 +45,8 @@ export interface BackfillTime {
   readonly state?: RunEnd;
   /** Only if the backfill has waited for it. `unknown`: retention removed it first. */
   readonly workflowState?: WorkflowState | 'unknown';
+  /** The `overlaps` of its workflow run, which can change after the result, and outlast the workflow run. */
+  readonly skippedSteps?: readonly string[];
 }
 
 /** `backfill-part/<uid>/<key>/<n>`: a slice of the times, oldest first, and one of the results, in the order of their arrival. */
@@ -53,6 +61,25 @@ export interface BackfillListRow {
   readonly type: 'backfills';
   readonly active: readonly string[];
   readonly ended: readonly string[];
+  /** From feature level 13. Includes the backfills that a client runs, which have no ID. */
+  readonly incomplete?: IncompleteTimes;
+}
+
+/** The backfilled times of a root job in which an overlap has skipped a step. */
+export interface IncompleteTimes {
+  /** A hash of each time with its inputs. */
+  readonly hashes: readonly string[];
+  /** Times that arrived while the list was full. */
+  readonly omitted: number;
+  /** The logical dates of all these times are in this period. */
+  readonly dates: readonly [first: string, last: string];
+  readonly sinceMs: number;
+  /** When the newest was added. */
+  readonly recordedMs: number;
+}
+
+export function isRecent({ recordedMs }: Pick<IncompleteTimes, 'recordedMs'>, nowMs: number): boolean {
+  return nowMs - recordedMs < 7 * DAY_MS;
 }
 
 export type BackfillRows = BackfillRow | BackfillPartRow | BackfillListRow;

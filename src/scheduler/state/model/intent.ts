@@ -79,6 +79,8 @@ export type Intent =
 /** Intents that become commands as they are. */
 export type DirectIntent =
   | { readonly type: 'cancel-backfill'; readonly backfill: string }
+  /** From feature level 13. */
+  | { readonly type: 'resume-backfill'; readonly backfill: string }
   | { readonly type: 'stop-run'; readonly run: string }
   | ({ readonly type: 'set-pause' } & PauseChange)
   /** Acknowledges a job's problem until `untilMs`; null clears the acknowledgement. */
@@ -174,6 +176,8 @@ export interface BackfillRequest {
   readonly parallel: number;
   /** A time counts towards `parallel` until its whole workflow run has finished. */
   readonly waitsForWorkflows: boolean;
+  /** The inputs of every run. From feature level 13. */
+  readonly change?: RunOverrides;
 }
 
 export interface BackfillChange {

@@ -21,6 +21,7 @@ import { keys } from '../model/row-keys.ts';
 import type { EndedRun } from '../model/run-row.ts';
 import type { WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow, linkedWorkflows, ownStateOf, workflowView } from '../model/workflow-views.ts';
+import { removeIncompleteTime } from './backfill-skips.ts';
 
 /** Nothing reports the end of a blocker, or of a workflow run in which an awaited one has continued. */
 export const RECHECK_MS = 5_000;
@@ -68,6 +69,7 @@ export function onBackfillRunEnded(applying: ApplyContext, { id, phase, workflow
 export function onBackfillWorkflowChanged(applying: ApplyContext, workflow: WorkflowRow): void {
   const { state } = applying;
   if (isInProgress(workflow)) return;
+  if (ownStateOf(workflow) === 'succeeded') removeIncompleteTime(state, workflow);
   for (const row of activeBackfills(state, partsOfRun(workflow.id)[0])) {
     const time = row.active.find((one) => one.workflow === workflow.id);
     if (time !== undefined) storeBackfill(applying, withWorkflowResult(state, row, time));
@@ -104,7 +106,11 @@ export function dropBackfill(applying: ApplyContext, uid: string): number {
   const { state } = applying;
   const list = backfillsOf(state, uid);
   const [id, ...others] = [...list.ended, ...list.active];
-  if (id === undefined) return 0;
+  if (id === undefined) {
+    if (list.incomplete === undefined) return 0;
+    state.delete(keys.backfills(uid));
+    return 1;
+  }
   const { total, timerMs, endedMs, request } = findBackfill(state, id) as BackfillRow;
   if (timerMs !== null) removeTimer(applying, id, timerMs);
   if (endedMs === null && request !== undefined) releaseResponse(applying, request);

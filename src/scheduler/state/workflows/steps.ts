@@ -23,6 +23,7 @@ import type { ParentRunEnd } from '../model/status-row.ts';
 import { countedKindOf, keyOfStep, linkTo, runsOfStep } from '../model/workflow-branches.ts';
 import type { StepLink, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { contextOf, findWorkflow } from '../model/workflow-views.ts';
+import { trackSkip } from '../stores/backfill-skips.ts';
 import { onBackfillWorkflowChanged } from '../stores/backfill-store.ts';
 import { countApproval } from './pending-approvals.ts';
 import { listEndedWorkflow, trimWorkflows } from './workflow-retention.ts';
@@ -106,6 +107,7 @@ export function putSteps(
       countApproval(applying, before?.awaitsApproval ? before.uid : step.uid, id, change);
       row = { ...row, approvals: (row.approvals ?? 0) + change };
     }
+    row = trackSkip(applying, row, before, step);
     row = withDeadline(step, {
       ...row,
       counts,

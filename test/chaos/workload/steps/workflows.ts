@@ -37,11 +37,11 @@ export const WORKFLOW_STEPS: Steps = {
     },
   },
   backfill: {
-    operations: ['backfill-start', 'backfill-cancel'],
+    operations: ['backfill-start', 'backfill-cancel', 'backfill-resume'],
     routes: ['backfill'],
     async run(team) {
       const job = team.job('nightly');
-      for (const isCancelled of [false, true]) {
+      for (const actions of [[], ['cancel'], ['cancel', 'resume']]) {
         const key = `backfill-${team.nextSerial()}`;
         const past = times(3, () => new Date(Date.UTC(2024, 0, 1, 0, team.nextSerial())).toISOString());
         const order = { payload: { fill: 'x', bytes: 0, isEscaped: false }, options: { key } };
@@ -54,8 +54,11 @@ export const WORKFLOW_STEPS: Steps = {
           request,
         );
         for (const { item } of drafts) settle(item, outcome, undefined, text.slice(0, 200));
-        if (isCancelled && outcome === 'accepted')
-          await team.write(`POST /v1/backfills/${body.id}/cancel`, [{ effect: 'cancel', job, key }]);
+        for (const action of outcome === 'accepted' ? actions : [])
+          await team.write(
+            `POST /v1/backfills/${body.id}/${action}`,
+            action === 'cancel' ? [{ effect: 'cancel', job, key }] : [],
+          );
       }
     },
   },

@@ -273,3 +273,17 @@ test('`max_runs` does not shorten `job backfill`', async () => {
 
   assert.deepEqual(submittedTimes(), ['12:02', '12:04', '12:06']);
 });
+
+test('`job backfill --input` gives every run the input, and a mistyped one runs nothing', async () => {
+  const { cli, backend } = await setup();
+  const view = jobView('a');
+  backend.stored.set('a', { ...view, job: { ...view.job, inputs: { CITY: { type: 'text' } } } });
+
+  assert.match((await cli([...THREE_TIMES, '--input', 'CTIY=Oslo'])).error, /is not an input/);
+  await cli([...THREE_TIMES, '--input', 'CITY=Oslo']);
+
+  const cities = backend.submissions.map(
+    ({ intent }) => intent.type === 'run-job' && intent.change?.inputValues?.['CITY'],
+  );
+  assert.deepEqual(cities, ['Oslo', 'Oslo', 'Oslo']);
+});

@@ -5,6 +5,8 @@ import { ACTIVE_BACKFILLS_MAX, KEPT_BACKFILLS_MAX } from '../../../../src/jobs/r
 import { findBackfill } from '../../../../src/scheduler/state/model/backfill-lookup.ts';
 import type { BackfillRow } from '../../../../src/scheduler/state/model/backfill-rows.ts';
 import type { BackfillRequest } from '../../../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
+import { HASHES_MAX } from '../../../../src/scheduler/state/stores/backfill-skips.ts';
 import { RECHECK_MS } from '../../../../src/scheduler/state/stores/backfill-store.ts';
 import { MINUTE_MS, NOON_MS } from '../../machine.ts';
 import { DAY_MS, graph } from '../../workflow-graph.ts';
@@ -190,4 +192,53 @@ test('a backfill that waits for workflow runs also waits for their approvals, wi
   end('b');
 
   assert.deepEqual([running(), row().counts], [[1], { succeeded: 1, failed: 0, waiting: 0 }]);
+});
+
+test('a backfill that a restore has cancelled resumes at its next time, with its inputs', () => {
+  const { machine, backfill, running, active, end, submit } = setup({
+    a: { ...NIGHTLY, inputs: { CITY: { type: 'text' } } },
+  });
+  const change = { inputValues: { CITY: 'Oslo' }, acceptedFor: 'shell' };
+  const row = backfill({ change });
+  machine.state.meta = { ...machine.state.meta, restored: { backup: 'b', untilMs: machine.nowMs } };
+  end('a');
+
+  for (const _twice of [1, 2]) submit({ type: 'resume-backfill', backfill: row().id });
+
+  assert.deepEqual([running(), active('a')[0]?.change, row().endedMs], [[1], change, null]);
+});
+
+test('a backfill is not resumed beyond the limit of active backfills', () => {
+  const { backfill, end, submit } = setup();
+  const row = backfill();
+  submit({ type: 'cancel-backfill', backfill: row().id });
+  end('a');
+  for (let count = 0; count < ACTIVE_BACKFILLS_MAX; count += 1) backfill();
+  const before = row();
+
+  assert.deepEqual([submit({ type: 'resume-backfill', backfill: before.id }).type, row()], ['refused', before]);
+});
+
+test("skipped steps of a client's backfill are counted beyond the list's limit, and deleted with the root", () => {
+  const { machine, start, end, submit, uid } = setup({ a: NIGHTLY, b: { after: ['a'], concurrency: 'forbid' } });
+  const key = keys.backfills(uid('a'));
+  const hashes = Array.from({ length: HASHES_MAX - 1 }, (_, at) => String(at));
+  const incomplete = {
+    hashes,
+    omitted: 0,
+    dates: ['2025-01-01', '2025-01-02'],
+    sinceMs: NOON_MS,
+    recordedMs: NOON_MS,
+  } as const;
+  machine.state.put(key, { type: 'backfills', active: [], ended: [], incomplete });
+  const sizes = () => [machine.state.get(key)?.incomplete?.hashes.length, machine.state.get(key)?.incomplete?.omitted];
+
+  const workflows = TIMES.map((scheduledAtMs) => start('a', { scheduledAtMs }));
+  for (const workflow of workflows) end('a', 'succeeded', workflow);
+  assert.deepEqual(sizes(), [HASHES_MAX, 1]);
+  submit({ type: 'mark-step', workflow: workflows[2] as string, step: 'b', as: 'skipped', reason: '' });
+  assert.deepEqual(sizes(), [HASHES_MAX, 0]);
+  for (const name of ['b', 'a']) submit({ type: 'delete-job', name });
+
+  assert.equal(machine.state.get(key), undefined);
 });

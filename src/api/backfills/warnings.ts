@@ -1,0 +1,31 @@
+/** Warns about work that a backfill would omit or repeat. */
+import { pluralize } from '../../base/text/pluralize.ts';
+import { backfillWarnings } from '../../jobs/field-warnings.ts';
+import { fullJob } from '../../jobs/job.ts';
+import type { ApiContext } from '../request.ts';
+import type { BackfillPlan } from './read-request.ts';
+import type { Overlap } from './reads.ts';
+
+const NAMES_MAX = 3;
+
+export async function planWarnings(
+  { backend }: ApiContext,
+  { view, wanted, omissions }: BackfillPlan,
+): Promise<readonly string[]> {
+  const { name, times, parallel, waitsForWorkflows } = wanted;
+  const warnings = [...backfillWarnings(fullJob(view.job), Math.min(parallel, times.length)), ...omissions];
+  const isSerial = times.length <= 1 || (waitsForWorkflows && parallel === 1);
+  const jobs = isSerial ? [] : await backend.backfills.skippingJobs(name);
+  if (jobs.length === 0) return warnings;
+  const names = jobs.filter((job) => job !== null).slice(0, NAMES_MAX);
+  const which = names.length === 0 ? '' : ` (${names.join(', ')}${names.length < jobs.length ? ' and others' : ''})`;
+  const advice = 'wait for each workflow run (--wait-workflow, or wait_workflow in the API), with parallel 1';
+  return [
+    ...warnings,
+    `dependent jobs that allow no overlap${which} will not complete every time if they are busy: ${advice}`,
+  ];
+}
+
+export function overlapWarning({ id, count }: Overlap): string {
+  return `backfill ${id} already covers ${pluralize(count, 'time')} of this one, which will run twice`;
+}
