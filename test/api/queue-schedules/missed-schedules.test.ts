@@ -151,10 +151,18 @@ test('a missed run is made up once, by a retry or by a backfill', async () => {
 });
 
 test('the backfilled runs of a schedule that inherits `forbid` take turns', async () => {
-  const { send, backfill } = await afterOutage([{ ...HOURLY, inherit: true }], 2, { concurrency: 'forbid' });
+  const queue = { concurrency: 'forbid', command: 'true' };
+  const { cluster, backfill } = await afterOutage([{ ...HOURLY, inherit: true }], 2, queue);
+  let starts = 0;
+  cluster.fateOf = () => {
+    starts += 1;
+    return { runMs: 20_000, outcome: 'succeeded', outputBytes: 0 };
+  };
 
   await backfill();
 
-  const page = await send('GET', '/v1/runs?job=mail');
-  assert.deepEqual([at(page, 'items.0.concurrency_key'), at(page, 'items.1.concurrency_key')], ['a', 'a']);
+  await cluster.runFor(15_000);
+  assert.equal(starts, 1);
+  await cluster.runFor(20_000);
+  assert.equal(starts, 2);
 });
