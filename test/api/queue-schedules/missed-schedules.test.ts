@@ -118,7 +118,7 @@ test('misses from feature level 12 are listed in pages, and can be backfilled or
 test('a miss on another day ends an acknowledgement, and old misses age out but are still counted', async () => {
   const { send, outage, page, attention } = await afterOutage([{ ...HOURLY, schedule: '30 12 1,2 * *' }], 1);
 
-  await send('POST', '/v1/jobs/mail/take?for=48h');
+  await send('POST', '/v1/jobs/mail/take?until=48h');
   assert.equal(await attention(), undefined);
   await outage(DAY_MS);
   assert.equal(await attention(), 2);
@@ -143,7 +143,7 @@ test('a missed run is made up once, by a retry or by a backfill', async () => {
   await cluster.runFor(15_000);
   assert.deepEqual(await missed(), ['a 12:30 1', 'b 12:30 1']);
 
-  await backfill('key=a');
+  assert.equal((await backfill('key=a')).enqueued, 1);
   await send('POST', '/v1/queues/mail/failures/retry?all=true');
   await backfill();
 
