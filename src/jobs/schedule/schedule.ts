@@ -200,7 +200,8 @@ function suggestDescriptor(whole: string, text: string): ParsedSchedule | undefi
 
 function parseEvery(whole: string, text: string): ParsedSchedule {
   const [, argument = text, from] = /^(.*?)\s+from\b\s*(.*)$/is.exec(text) ?? [];
-  const allowed = '@every with a duration of at least 1s in whole seconds, such as 90s, 2m or 1h30m';
+  const allowed =
+    '@every with a duration of at least 1s in whole seconds, such as 90s, 2m or 1h30m, and optionally a start, as in @every 14d from 2030-01-04T09:00';
   const intervalMs = parseDuration(argument);
   if (intervalMs === undefined) return invalid(whole, allowed, `'${argument.slice(0, 40)}' is not a duration`);
   if (intervalMs < 1_000) return invalid(whole, allowed, 'the interval must be at least 1s');

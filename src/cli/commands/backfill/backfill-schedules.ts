@@ -12,6 +12,7 @@ import { excludedText, fetchWithSchedules, type MissedQuery, scheduleSelector } 
 import { noteUnlisted, type ScheduleMisses, scanScheduleMisses } from './schedule-misses.ts';
 
 interface Flags extends MissedQuery {
+  readonly detach?: boolean;
   readonly dryRun?: boolean;
   readonly parallel?: string;
   readonly input?: readonly string[];
@@ -65,6 +66,8 @@ async function preview(session: Session, job: string, flags: Flags): Promise<Sch
   noteUnlisted(session, job, misses, '--from');
   if (misses.count > 0 && (flags.parallel !== undefined || flags.waitWorkflow === true))
     warn(`--parallel and --wait-workflow do not apply to the schedules of ${job}, whose runs are only enqueued`);
+  if (misses.count > 0 && flags.detach === true)
+    warn(`--detach does not apply to the schedules of ${job}: this command enqueues their runs, without a backfill ID`);
   return misses;
 }
 

@@ -22,6 +22,7 @@ import {
   type Session,
   sessionAction,
   wholeNumber,
+  withoutWarnings,
 } from '../common/session.ts';
 import { withRetries } from '../run/wait.ts';
 import { backfillAll } from './backfill-all.ts';
@@ -29,7 +30,7 @@ import { backfillTimes, notAwaitedText, recordedTimes, scheduledTimes, stoppedTe
 import { backfillMissing } from './backfill-schedules.ts';
 import { checkBackfill, localWarnings } from './check-backfill.ts';
 import { printTime } from './follow-backfill.ts';
-import { addMissedOptions, excludedText, fetchMissed, type MissedFlags } from './missed-times.ts';
+import { addMissedOptions, excludedText, fetchMissed, fetchWithSchedules, type MissedFlags } from './missed-times.ts';
 
 interface BackfillFlags extends ClientFlags, MissedFlags {
   readonly all?: boolean;
@@ -234,7 +235,11 @@ async function missingTimes(
   return { times: [...earlier, ...recorded], others: line === undefined ? '' : excludedText([line]) };
 }
 
-async function noTimesText({ ask }: Session, name: string, period: string): Promise<string> {
-  const { meaning } = parseReply(await ask({ operation: 'preview', name }));
+async function noTimesText(session: Session, name: string, period: string): Promise<string> {
+  const [line] = await fetchWithSchedules(session, { name, from: '24h' }, 1);
+  if (line?.schedules !== undefined)
+    return `job ${name} has no scheduled time of its own ${period}; to run the missed times of its queue schedules, add --missing`;
+  // Listing the times has already printed the preview's warnings.
+  const { meaning } = parseReply(await withoutWarnings(session)({ operation: 'preview', name }));
   return `job ${name} has no scheduled time ${period}; it runs ${cellText(meaning)}`;
 }

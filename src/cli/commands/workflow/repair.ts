@@ -83,6 +83,8 @@ async function retryPeriod(
   ]);
   const text = table(['WORKFLOW RUN', 'DATE', 'RESULT'], rows, `no ${state ?? 'failed'} workflow runs in this period`);
   session.print(session.isJson ? `${JSON.stringify({ items, next: null })}\n` : text);
+  if (items.length === 0 && state === undefined && !session.isJson)
+    session.note('to retry workflow runs with skipped steps, add --state incomplete');
   if (dryRun) {
     session.note(
       `dry run: ${pluralize(items.filter(({ refused }) => refused === null).length, 'workflow run')} would be retried`,

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type OutgoingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { HOUR_MS } from '../../../../src/base/time-units.ts';
 import { VirtualCluster } from '../../../api/virtual-cluster.ts';
@@ -18,8 +19,12 @@ test("the commands report, explain and backfill the times that a queue's schedul
   cluster.jump(2 * HOUR_MS);
   await cluster.start();
   await cluster.runFor(2_000);
-  const server = createServer(async ({ method = '', url = '' }, response) => {
-    const [reply = assert.fail()] = await cluster.send([{ method, url }]);
+  const server = createServer(async (request, response) => {
+    const { method = '', url = '' } = request;
+    const body = await text(request);
+    const [reply = assert.fail()] = await cluster.send([
+      { method, url, ...(body !== '' && { body: JSON.parse(body) }) },
+    ]);
     response
       .writeHead(reply.status, { ...(reply.headers as OutgoingHttpHeaders), connection: 'close' })
       .end(reply.text);
@@ -38,7 +43,15 @@ test("the commands report, explain and backfill the times that a queue's schedul
   assert.match(await cli('job why mail 12:30 --key b'), /^schedule b .*did not run/);
   assert.match(await cli('job backfill --all --missing --dry-run'), /mail {2}c {2}2026-01-01T12:30:00Z/);
   assert.match(await cli('job backfill mail --missing --key B'), /has no schedule/);
-  assert.match(await cli('job backfill mail --missing --key b'), /^mail {2}1 run enqueued/);
+  assert.match(
+    await cli('job backfill mail --from 2026-01-01T00:00:00Z --to 2026-01-01T13:00:00Z'),
+    /^warning: [^\n]*\nnothing to backfill: .*add --missing\n$/,
+  );
+  assert.match(
+    await cli('job backfill mail --missing --key b --detach'),
+    /^mail {2}1 run enqueued.*--detach does not apply/s,
+  );
+  assert.match(await cli('workflow retry --job mail --date 2026-01-01'), /no failed .*--state incomplete/s);
   await cluster.send([{ method: 'POST', url: '/v1/jobs/mail/pause' }]);
   assert.match(await cli('job backfill --all --missing'), /paused and will be skipped/);
   assert.match(await cli('job backfill mail --missing'), /1 run enqueued.*repeat the command/s);
