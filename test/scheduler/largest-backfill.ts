@@ -10,7 +10,7 @@ export function largestBackfill(machine: Machine) {
   return { type: 'start-backfill', name: 'job', times, parallel: 100, waitsForWorkflows: true } as const;
 }
 
-export function backfillChange(machine: Machine, type: 'cancel-backfill' | 'resume-backfill') {
+export function backfillChange<Type extends 'cancel-backfill' | 'resume-backfill'>(machine: Machine, type: Type) {
   const { backfill } = machine.submit(largestBackfill(machine)) as { backfill: string };
   if (type === 'resume-backfill') machine.submit({ type: 'cancel-backfill', backfill });
   return { type, backfill };
