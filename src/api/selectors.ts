@@ -35,6 +35,8 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'runs-now': RUNS,
   'runs-discard': RUNS,
   take: ['kind'],
+  'carillon job acknowledge': ['--until'],
+  'carillon queue acknowledge': ['--until'],
   'ranges-run': ['range'],
   'queue-schedule-backfill': ['key', 'from', 'to', 'also', 'cursor'],
   'ranges-dismiss': ['range'],

@@ -13,6 +13,12 @@ export function fieldWarnings(job: Job): readonly string[] {
   );
 }
 
+/** The `fieldWarnings` that do not apply if all of the job's queue schedules have `inherit`. */
+export function inheritableWarnings(job: Job): readonly string[] {
+  const sources = sourcesOf(job);
+  return KEYS.filter((key) => isInheritable(job, key)).flatMap((key) => warningIfIgnored(job, key, sources));
+}
+
 /**
  * For queue schedules that are being saved. Users expect them to behave like the job's own schedule, and like enqueued
  * runs. `schedules` are as in the request, and `ownFields` are the JSON names of the job fields that they can set.

@@ -33,8 +33,13 @@ export class Replica {
 
   /** Call before the first entry if the server starts below the newest feature level. */
   startAtLevel(featureLevel: number): void {
+    this.patchMeta({ featureLevel });
+  }
+
+  /** Repeats a change that a test has made to the server's state. */
+  patchMeta(fields: Partial<State['meta']>): void {
     const { state } = this.#machine;
-    state.meta = { ...state.meta, featureLevel };
+    state.meta = { ...state.meta, ...fields };
   }
 
   /** Called after the server has applied an entry, also when it replays its log after a crash. */

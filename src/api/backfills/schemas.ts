@@ -57,7 +57,10 @@ const BACKFILL_TIME = object(
     workflow: optional(text('the ID of its workflow run')),
     workflow_state: optional(text('with `wait_workflow`: the state in which the workflow run was counted')),
     skipped_steps: optional(
-      listOf(text(), `up to ${SKIPPED_STEPS_MAX} jobs that an overlap has skipped, until they are retried or marked`),
+      listOf(
+        text(),
+        `up to ${SKIPPED_STEPS_MAX} jobs that an overlap has skipped or cancelled, until they are retried or marked`,
+      ),
     ),
   },
   'BackfillTime',

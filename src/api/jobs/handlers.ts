@@ -234,7 +234,7 @@ function rejectMisplacedUntil({ query, body }: Pick<ApiRequest, 'query' | 'body'
 }
 
 function writerFor(request: ApiRequest): typeof writeJob {
-  if (readFields(OPERATIONS.get.query, request.query).queue_schedules) return writeJobWithSchedules;
+  if (readFields(OPERATIONS.get.query, request.query).queue_schedules === 'true') return writeJobWithSchedules;
   return request.isCommandLine === true ? writeBriefJob : writeJob;
 }
 

@@ -1,10 +1,11 @@
 /** Prepares a job document for saving: validates it against the cluster's settings and collects warnings. */
 
-import { CodedError } from '../../base/errors.ts';
+import type { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
+import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
@@ -54,10 +55,8 @@ export async function prepareJob(
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
   const { job, warnings } = readJobDocument(document, checking, request.name === '' ? undefined : request.name);
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
-  if (level < levelOf('anchored-intervals') && isAnchored(job.schedule)) {
-    const message = `cannot use @every with from ${untilLevel(context, levelOf('anchored-intervals'))}`;
-    throw new CodedError('conflict', message, { reason: 'upgrade-pending' });
-  }
+  if (level < levelOf('anchored-intervals') && isAnchored(job.schedule))
+    await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
   if (level < levelOf('overlapping-subjects')) refuseOverlappingSubjects(context, job);
   // Older servers would run the job without an approval, or never run the cleanup.
   if (job.approveWithinMs !== null) await requireFeatureLevel(context, 'approve_within', levelOf('approvals'));
@@ -74,7 +73,7 @@ export async function prepareJob(
     unknownFieldCount: isJsonMap(document) ? unknownFields(withFieldNames(document)).length : 0,
     runOnCreate: isRunAsked && whyNot === undefined,
     warnings: [
-      ...warnings,
+      ...(warnings.length === 0 ? [] : await withoutInherited(context, job, warnings)),
       ...(job.limits === null ? [] : limitWarnings(assumed?.limits ?? backend.cluster.storedLimits(), job.limits)),
       ...(assumed ?? backend).schedules.calendarWarnings(job, checking.nowMs),
       ...channelWarnings(job, messages),
@@ -83,6 +82,18 @@ export async function prepareJob(
       ...notRun,
     ],
   };
+}
+
+async function withoutInherited(
+  { backend }: ApiContext,
+  job: Job,
+  warnings: readonly string[],
+): Promise<readonly string[]> {
+  const inheritable = inheritableWarnings(job);
+  // Unlike the read of its schedules, this lookup does not throw for a job outside the token's scope.
+  if (inheritable.length === 0 || (await backend.workflows.job(job.name)) === undefined) return warnings;
+  const schedules = await backend.queueSchedules.of(job.name);
+  return schedules?.isAllInheriting ? warnings.filter((warning) => !inheritable.includes(warning)) : warnings;
 }
 
 /** An approval precedes the creation of a run, so a new `approve_within` cannot hold existing runs back. */

@@ -4,7 +4,14 @@ import { DAY_MS } from '../../base/time-units.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { BackfillProgress } from '../../scheduler/state/model/schedule-misses.ts';
 import { invalidField, readFields } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  wallClockIn,
+  warningHeader,
+} from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { MISSED_SELECTOR, QUEUE_SCHEDULE_OPERATIONS } from './definitions.ts';
@@ -26,7 +33,11 @@ export async function listMissedTimes(context: ApiContext, request: ApiRequest):
     to: writeInstant(selector.toMs),
     others,
   };
-  return { status: 200, headers: indexHeader(reads.index), body };
+  const warning = restoreWarning(
+    reads,
+    items.map(({ firstMs }) => firstMs),
+  );
+  return { status: 200, headers: { ...indexHeader(reads.index), ...warning }, body };
 }
 
 export async function backfillMissedTimes(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -39,7 +50,17 @@ export async function backfillMissedTimes(context: ApiContext, request: ApiReque
   const body = JSON.stringify(Object.keys(MISSED_SELECTOR).map((field) => request.query[field]));
   const { backfill } = expectResult(await submit(context, request, intent, { body }), 'schedules');
   const { enqueued, next, full } = backfill as BackfillProgress;
-  return { status: 200, headers: {}, body: { enqueued, next, full } };
+  const planned = plan.slices.flatMap(({ times }) => times.map(([atMs]) => atMs));
+  return { status: 200, headers: restoreWarning(reads, planned), body: { enqueued, next, full } };
+}
+
+/** A restore loses the record of every backfill since the backup. */
+function restoreWarning(reads: ScheduleReads, times: readonly number[]): Record<string, string> {
+  const restoredMs = reads.restoredMs();
+  if (!times.some((atMs) => atMs <= restoredMs)) return {};
+  return warningHeader([
+    `the times of ${reads.queue.job.name} before the restore at ${writeInstant(restoredMs)} may already have run in the old cluster`,
+  ]);
 }
 
 function readSelector(context: ApiContext, request: ApiRequest, reads: ScheduleReads): MissedSelector {

@@ -2,6 +2,7 @@
 
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { jobView } from '../../scheduler/state/model/reader.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { findSchedule, scheduleSummary } from '../../scheduler/state/model/schedule-lookup.ts';
 import type { ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
@@ -26,6 +27,8 @@ function scheduleReads(reader: DiskReader, schedules: Schedules, queue: JobRow) 
   return {
     queue: jobView(reader, queue),
     total: summary?.count ?? 0,
+    isAllInheriting: summary !== undefined && summary.inheriting === summary.count,
+    restoredMs: (): number => reader.get(keys.meta)?.restored?.untilMs ?? 0,
     isBacklogFull: summary?.fullSinceMs !== undefined,
     find: (key: string) => findSchedule(reader, queue.uid, key),
     list: (page: Parameters<typeof listSchedules>[2]) => listSchedules(reader, queue.uid, page),

@@ -41,6 +41,8 @@ export interface StepsWanted extends JobScope {
 }
 
 export interface WorkflowFilter extends StepsWanted {
+  /** In addition to `states`, selects backfilled workflow runs that `concurrency: replace` has left undone. */
+  readonly includesReplaced?: boolean;
   /** The root, or a job that the workflow run has reached. */
   readonly job: string | null;
   readonly states: readonly WorkflowState[] | null;
@@ -194,15 +196,26 @@ export class WorkflowReader {
       }
   }
 
-  #matches(row: WorkflowRow, job: JobRow | null, { untilMs, date, states, fits }: WorkflowFilter): boolean {
+  #matches(
+    row: WorkflowRow,
+    job: JobRow | null,
+    { untilMs, date, states, includesReplaced, fits }: WorkflowFilter,
+  ): boolean {
     return (
       row.createdMs <= (untilMs ?? row.createdMs) &&
       (date === null || (logicalDateOf(row) >= date.first && logicalDateOf(row) <= date.last)) &&
       (job === null || this.#reader.get(keys.step(row.id, job.job.name)) !== undefined) &&
       (fits?.(this.#rootOf(row)) === false
         ? (row.approvals ?? 0) > 0
-        : states === null || states.includes(workflowView(this.#reader, row).state))
+        : states === null ||
+          states.includes(workflowView(this.#reader, row).state) ||
+          (includesReplaced === true && this.#hasReplacedStep(row)))
     );
+  }
+
+  #hasReplacedStep({ id, overlaps, endedMs, isCancelled }: WorkflowRow): boolean {
+    if (overlaps === undefined || endedMs === null || isCancelled) return false;
+    return overlaps.jobs.some((job) => this.#reader.get(keys.step(id, job))?.state === 'cancelled');
   }
 
   /** The steps are read after the workflow run's row, so a finished workflow run never has outdated steps. */

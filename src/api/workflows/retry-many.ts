@@ -24,7 +24,15 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
   if (date === undefined) throw invalidField('date', '', query.date.allowed, 'is required');
   const requestId = requestIdOf(context, request);
   await context.backend.catchUp();
-  const page = await context.backend.workflows.list({ ...FAILED, states: [state], job, date, cursor });
+  const includesReplaced = state === 'incomplete';
+  const page = await context.backend.workflows.list({
+    ...FAILED,
+    states: [state],
+    includesReplaced,
+    job,
+    date,
+    cursor,
+  });
   if (page === undefined) throw unknownJob(job);
   const backfills = await laterBackfills(context, job, date, state, page.items);
   const items: RetriedWorkflow[] = [];
@@ -73,6 +81,7 @@ async function laterBackfills(
   const page = await backend.workflows.list({
     ...SUPERSEDING,
     states: [...SUPERSEDING.states, state],
+    includesReplaced: state === 'incomplete',
     job,
     date,
     sinceMs,

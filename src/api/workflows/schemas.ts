@@ -49,7 +49,7 @@ export const WORKFLOW_STEP = object(
   {
     job: text('the name of the job'),
     state: word(STATES_OF_STEP, 'the state of its run; or `waiting` for parents; or its outcome without a run'),
-    reason: orNull(text('why it was skipped or missed')),
+    reason: orNull(text('why it was skipped or missed; also `overlap` if its run was replaced in a backfill')),
     why: orNull(text('a human-readable reason why it failed or did not run')),
     run: orNull(
       text(

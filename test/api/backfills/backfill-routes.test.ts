@@ -163,7 +163,7 @@ test('with `order=logical`, a backfill does not push the latest workflow run off
 
 const NIGHTS = { times: [1, 2, 3].map((day) => `2025-03-0${day} 03:00`) };
 
-async function withSkippedNights() {
+async function withSkippedNights(concurrency = 'forbid') {
   const fixture = await start();
   const { cluster, call, get } = fixture;
   const loads: string[] = [];
@@ -171,7 +171,7 @@ async function withSkippedNights() {
     if (job === 'load') loads.push(run);
     return { runMs: job === 'load' ? 2_000 : 0, outcome: 'succeeded', outputBytes: 0 };
   };
-  await call('POST', '/v1/jobs', { name: 'load', after: 'a', command: 'true', concurrency: 'forbid', targets: 1 });
+  await call('POST', '/v1/jobs', { name: 'load', after: 'a', command: 'true', concurrency, targets: 1 });
   const started = (await call('POST', BACKFILLS_URL, NIGHTS)).json;
   await cluster.runFor(4_000);
   const incompleteTimes = async () =>
@@ -198,6 +198,24 @@ test('steps that an overlap skips in a backfill are announced, listed, and need 
     [loads.length, at(await get(url), 'incomplete'), await incompleteTimes()],
     [3, undefined, undefined],
   );
+});
+
+test('steps that `concurrency: replace` cancels in a backfill are listed, and are retried once for each night', async () => {
+  const { cluster, call, get, backfill, loads, incompleteTimes, url } = await withSkippedNights('replace');
+  await cluster.runFor(4_000);
+  const { state, results } = (await get(url)) as WholeBackfill;
+  assert.deepEqual(
+    [state, results.map((time) => time.skipped_steps), await incompleteTimes()],
+    ['succeeded', [['load'], ['load'], undefined], 2],
+  );
+  await backfill(NIGHTS);
+  await cluster.runFor(8_000);
+  const before = loads.length;
+
+  await call('POST', '/v1/jobs/a/workflows/retry?date=2025-03-01..2025-03-03&state=incomplete');
+  await cluster.runFor(6_000);
+
+  assert.deepEqual([loads.length - before, await incompleteTimes()], [2, undefined]);
 });
 
 test('a skipped step needs no attention once its time is backfilled in full, or after a week', async () => {

@@ -104,16 +104,32 @@ test('a field that is added to a queue after its schedules causes a warning too'
   );
 });
 
+test("a queue's calendars cause no warning while all of its schedules inherit them", async () => {
+  const { warningsOf, schedule } = await setup();
+  // Saving an unchanged queue never warns.
+  const save = (retries: number) => warningsOf('PUT', '/v1/queues/mail', { calendars: 'weekends', retries });
+  await save(1);
+
+  await schedule({ inherit: true });
+  assert.deepEqual(await save(2), []);
+  await schedule({ inherit: true }, {});
+  assert.match(String(await save(3)), /^calendars has no effect/);
+});
+
 test('a backfill warns only if its runs can overlap although the job forbids that', async () => {
+  const forbid = { ...DAILY, concurrency: 'forbid', jitter: '1m' };
+  // One job for each backfill, because a second backfill of the same times has its own warning.
   const { warningsOf } = await setup({
-    forbid: { ...DAILY, concurrency: 'forbid', jitter: '1m' },
+    forbid,
+    single: forbid,
+    short: forbid,
     serial: { ...DAILY, concurrency: 'queue-all' },
   });
   const backfill = (job: string, from: string, parallel: number) =>
     warningsOf('POST', `/v1/jobs/${job}/backfills`, { from, parallel });
 
   assert.deepEqual(await backfill('forbid', '72h', 2), ['concurrency has no effect on backfills: set parallel to 1']);
-  assert.deepEqual(await backfill('forbid', '72h', 1), []);
-  assert.deepEqual(await backfill('forbid', '24h', 2), []);
+  assert.deepEqual(await backfill('single', '72h', 1), []);
+  assert.deepEqual(await backfill('short', '24h', 2), []);
   assert.deepEqual(await backfill('serial', '72h', 2), []);
 });

@@ -166,3 +166,30 @@ test('the backfilled runs of a schedule that inherits `forbid` take turns', asyn
   await cluster.runFor(20_000);
   assert.equal(starts, 2);
 });
+
+test('a backfill does not bypass an approval that the job has required since', async () => {
+  const { send, backfill, runs, missed } = await afterOutage([HOURLY], 1);
+  await send('PUT', '/v1/queues/build', {});
+  await send('PUT', '/v1/queues/mail', { after: 'build', approve_within: '1h' });
+
+  assert.match(JSON.stringify(await backfill()), /requires an approval/);
+  assert.deepEqual([await runs(), await missed()], [[], ['a 12:30 1']]);
+});
+
+test('listing or backfilling times from before a restore warns that they may have run', async () => {
+  const { cluster, send } = await afterOutage([HOURLY], 2);
+  const restored = { backup: 'b', untilMs: Date.parse('2026-01-01T13:00:00Z') };
+  cluster.state.meta = { ...cluster.state.meta, restored };
+  cluster.replica.patchMeta({ restored });
+  await send('PUT', '/v1/queues/other', {});
+  const warningOf = async (method: string, path: string) =>
+    String((await cluster.send([{ method, url: `${PATH}/${path}` }]))[0]?.headers['carillon-warning'] ?? '');
+
+  for (const [method, path] of [
+    ['GET', 'missed'],
+    ['POST', 'backfill'],
+  ] as const) {
+    assert.equal(await warningOf(method, `${path}?from=13:00`), '');
+    assert.match(await warningOf(method, path), /before the restore at 2026-01-01T13:00:00Z may already have run/);
+  }
+});

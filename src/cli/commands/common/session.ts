@@ -16,7 +16,6 @@ import {
   redactUrl,
   type SendRequest,
   throwIfError,
-  warningOf,
 } from '../../../client/client.ts';
 import { openClient } from '../../../client/open-client.ts';
 import { RetryPolicy } from '../../../client/retry.ts';
@@ -25,6 +24,7 @@ import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
 import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
 import { type SavedContext, selectContext } from './contexts.ts';
 import { type Address, connectionFlags, readCaPin, withScheme } from './server-address.ts';
+import { warningPrinter } from './server-warnings.ts';
 import { withSuggestion } from './suggestions.ts';
 import { printError, printOut } from './terminal.ts';
 
@@ -102,6 +102,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
     const own = { note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
     client = await openClient({ ...readOptions(flags, reporter), ...own });
     const open = client;
+    const printWarning = warningPrinter(reporter.warn);
     process.exitCode = await action({
       ...reporter,
       client,
@@ -113,9 +114,7 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
           ? undefined
           : setTimeout(noteSlow, SLOW_NOTE_MS, open.url, reporter);
         const reply = throwIfError(await open.call(call).finally(() => clearTimeout(slow)), open, where);
-        const warning = warningOf(reply);
-        const about = subject === undefined ? '' : `${subject}: `;
-        if (warning !== undefined) reporter.warn(`${about}${warning}`);
+        printWarning(call, reply, subject);
         return reply;
       },
       print: (text) => printOut(text),

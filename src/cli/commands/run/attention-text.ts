@@ -32,6 +32,6 @@ function commandFor({ kind, job, workflow }: AttentionItem): string {
   if (kind === 'failing-attempts' || kind === 'unretried-failures') return `queue failures ${job}`;
   if (kind === 'unattended-backlog' || kind === 'growing-backlog') return `queue show ${job}`;
   if (kind === 'missed-messages') return `job ranges ${job}`;
-  if (kind === 'incomplete-backfill') return `workflow list ${job} --state incomplete`;
+  if (kind === 'incomplete-backfill') return `workflow list ${job}`;
   return workflow === undefined ? `job why ${job}` : `workflow show ${workflow}`;
 }

@@ -72,7 +72,7 @@ export interface StepRow {
   /** The last runs that retries have replaced, oldest first. */
   readonly earlier?: readonly StepRun[];
   readonly state: StepState;
-  /** Why it was missed or skipped. */
+  /** Why it was missed or skipped. From feature level 13, also `overlap` if its run was replaced in a backfill. */
   readonly reason?: string;
   /** When it started waiting, or when its run was created. */
   readonly sinceMs: number;

@@ -9,9 +9,10 @@ import { type ApplyContext, runRow, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { JobRow } from '../model/rows.ts';
 import { firstIn, openRunIds, SECTION } from '../model/run-index.ts';
-import { type RunRequest, stateOf } from '../model/run-row.ts';
+import { type RunRequest, type RunRow, stateOf } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { hasBlockingRun, isBootRun, isEventWaiting, longWaitingRuns, longWaits } from '../queue/long-waits.ts';
+import { noteReplacement } from '../stores/backfill-skips.ts';
 import { cancelActiveRun, overtakeLongWaits } from './apply-ends.ts';
 import { abandonWait } from './apply-expiries.ts';
 
@@ -66,18 +67,23 @@ export function makeWay(applying: ApplyContext, { uid, job }: JobRow): boolean {
   const { state } = applying;
   if (job.concurrency === 'replace') {
     const { queued } = statusRow(state, uid);
-    if (queued !== null) cancelActiveRun(applying, runRow(state, `${uid}-${queued}`));
+    if (queued !== null) replaceRun(applying, runRow(state, `${uid}-${queued}`));
     // Listed first, because a cancellation can give a turn to a run that was not active yet.
     const ids: string[] = [];
     for (const id of openRunIds(state, uid)) if (ids.push(id) === REPLACED_MAX) break;
     let targets = 0;
     for (const id of ids.filter((one) => causeOfRun(one) !== CAUSE.backfill)) {
       const run = runRow(state, id);
-      if (targets < RUN_TARGETS_MAX) cancelActiveRun(applying, run);
+      if (targets < RUN_TARGETS_MAX) replaceRun(applying, run);
       targets += run.targets;
     }
   }
   return hasBlockingRun(state, uid, {});
+}
+
+function replaceRun(applying: ApplyContext, run: RunRow): void {
+  noteReplacement(applying.state, run);
+  cancelActiveRun(applying, run);
 }
 
 /** Normally the leader has just expired these waits, unless it is new or the schedule has changed. */

@@ -1,5 +1,5 @@
 /**
- * Tracks the steps that an overlap skips in backfilled workflow runs. No later run makes up for them, so they are
+ * Tracks the steps that an overlap skips or cancels in backfilled workflow runs. Nothing makes up for them, so they are
  * recorded with their backfill, to be listed, and with the root job, to get attention. A retry or a mark clears both.
  */
 
@@ -20,6 +20,7 @@ import {
 } from '../model/backfill-rows.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
+import { hasEnded, type RunRow } from '../model/run-row.ts';
 import { countedKindOf } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 
@@ -48,8 +49,17 @@ export function trackSkip(applying: ApplyContext, row: WorkflowRow, before: Step
   return changed;
 }
 
+/** Call before `concurrency: replace` cancels a run. Its step keeps the reason when it ends, and is tracked then. */
+export function noteReplacement(state: State, run: RunRow): void {
+  if (run.workflow?.isBackfill !== true || run.isStopped || hasEnded(run) || !hasFeature(state, 'backfill-repairs'))
+    return;
+  const key = keys.step(run.workflow.id, run.job, run.workflow.branch);
+  const step = state.get(key);
+  if (step?.run === run.id) state.put(key, { ...step, reason: 'overlap' });
+}
+
 function isSkipped(step: Step | undefined): boolean {
-  return step?.reason === 'overlap' && countedKindOf(step) === 'skipped';
+  return step?.reason === 'overlap' && ['skipped', 'cancelled'].includes(countedKindOf(step));
 }
 
 function addIncompleteTime({ state, loggedMs }: ApplyContext, workflow: WorkflowRow): void {

@@ -1,0 +1,22 @@
+/** Selects the server warnings that a command prints. */
+import { type ClientCall, type ClientReply, warningOf } from '../../../client/client.ts';
+
+/** Commands add these query fields by themselves, and also work with an older server that ignores them. */
+const IGNORED_EXTRA = /^unknown (?:query )?fields were ignored: (schedules|queue_schedules)(?: \([^)]*\))?$/;
+
+/** A warning that every page or step repeats is printed once. */
+export function warningPrinter(
+  warn: (text: string) => void,
+): (call: ClientCall, reply: ClientReply, subject?: string) => void {
+  let previous = '';
+  return ({ name, id, query = {} }, reply, subject) => {
+    const parts = warningOf(reply)
+      ?.split('; ')
+      .filter((part) => !Object.hasOwn(query, IGNORED_EXTRA.exec(part)?.[1] ?? ''));
+    if (!parts?.length) return;
+    const text = `${subject === undefined ? '' : `${subject}: `}${parts.join('; ')}`;
+    const current = JSON.stringify([name, id, text]);
+    if (current !== previous) warn(text);
+    previous = current;
+  };
+}
