@@ -29,6 +29,16 @@ test('the TypeScript client installs as one package, and its first example compi
   await assertPrints('typescript.md', cwd, [process.execPath, '--no-experimental-require-module', 'example.cjs']);
 });
 
+test('the TypeScript client packs to the same files without the dependencies of the server', async () => {
+  const [cwd, project] = [await temporaryDirectory(), await nodeProject()];
+
+  const { out: tarball } = await runProgram([process.execPath, join(ROOT, 'scripts/pack-client.mjs')], { cwd });
+
+  await runProgram(['tar', '-xzf', tarball.trim()], { cwd });
+  const { out } = await runProgram(['diff', '-r', 'package', join(project, 'node_modules/@carillon/client')], { cwd });
+  assert.equal(out, '');
+});
+
 test('the Python client installs as a typed wheel without dependencies, and its first example runs', async () => {
   const cwd = await temporaryDirectory();
   const python = join(cwd, 'venv/bin/python');

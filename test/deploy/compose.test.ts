@@ -23,6 +23,7 @@ import {
   type Server,
   untilReady,
 } from './compose-cluster.ts';
+import { checkDevContainer } from './dev-container.ts';
 import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-daemon.ts';
 import { checkIsolation } from './isolated-image.ts';
 
@@ -81,6 +82,9 @@ describe('docker compose', { skip: skipReason !== undefined }, () => {
   for (const runtime of ['Compose', 'Kubernetes'] as const)
     test(`jobs cannot read the cluster key when the container is started the way ${runtime} starts it`, () =>
       checkIsolation(daemon, runtime));
+
+  test('a development node in one container serves an application outside it, and keeps its data', () =>
+    checkDevContainer(daemon));
 
   test('the cluster finishes its first run within 30 s of a fresh start', async (t) => {
     const startedMs = performance.now();
