@@ -193,3 +193,14 @@ test('listing or backfilling times from before a restore warns that they may hav
     assert.match(await warningOf(method, path), /before the restore at 2026-01-01T13:00:00Z may already have run/);
   }
 });
+
+test("acknowledging the misses of a queue's schedules does not hide a later miss of its own schedule", async () => {
+  const own = { schedule: '0 18 * * *', catch_up: 'none' };
+  const { send, outage, attention } = await afterOutage([{ ...HOURLY, schedule: '30 12 * * *' }], 2, own);
+  await send('POST', '/v1/jobs/mail/take?kind=missed');
+  assert.equal(await attention(), undefined);
+
+  await outage(5 * HOUR_MS);
+
+  assert.equal(await attention(), 2);
+});

@@ -12,6 +12,7 @@ import { isSameJson } from '../../../base/json/same-json.ts';
 import type { AttentionKind } from '../../../jobs/attention.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Intent } from '../model/intent.ts';
+import { newestMiss } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import { runCounts } from '../model/run-counts.ts';
 import type { RowLookup } from '../model/state-row.ts';
@@ -74,7 +75,10 @@ export function acknowledgeJob(
 
 export function withErrorGroups(source: RowLookup, uid: string, problem: Occurrence): Occurrence {
   const days = problem.kind === 'missed' ? source.get(keys.schedules(uid))?.missedDays : undefined;
-  if (days !== undefined) return { ...problem, groups: days.map(({ day }) => String(day)) };
+  if (days !== undefined) {
+    const ownMiss = newestMiss(source, uid, source.get(keys.status(uid))?.fireHead ?? null);
+    return { ...problem, groups: [...days.map(({ day }) => day), ...(ownMiss ? [ownMiss.firstMs] : [])].map(String) };
+  }
   if (problem.kind !== 'unretried-failures') return problem;
   return { ...problem, groups: source.get(keys.errors(uid))?.groups.map(({ id }) => id) ?? [] };
 }

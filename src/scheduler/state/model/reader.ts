@@ -107,7 +107,7 @@ function parentStatus(source: RowSource, name: string): NonNullable<JobView['par
 /** How far `newestMiss` looks past history rows whose runs have not started. Beyond that, no miss is reported. */
 const FIRES_EXAMINED_MAX = 3;
 
-export function newestMiss(source: RowSource, uid: string, fireHead: number | null): MissView | null {
+export function newestMiss(source: Pick<RowSource, 'get'>, uid: string, fireHead: number | null): MissView | null {
   let key = fireHead;
   for (let examined = 0; key !== null && examined < FIRES_EXAMINED_MAX; examined += 1) {
     const fire: FireRow | undefined = source.get(keys.fire(uid, key));
