@@ -2,6 +2,7 @@
 // In those tables, `standard` is a default value, `does` a summary, and `answer` a response.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { limitFiles } from './client-limits.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const load = (path) => import(pathToFileURL(`${root}dist/src/${path}.js`).href);
@@ -459,4 +460,5 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const folder = `${root}docs/reference/`;
   mkdirSync(folder, { recursive: true });
   for (const [name, text] of Object.entries(referencePages())) writeFileSync(folder + name, text);
+  for (const [path, text] of Object.entries(limitFiles())) writeFileSync(root + path, text);
 }

@@ -22,3 +22,14 @@ test('each reference page is up to date', () => {
     assert.ok(readFileSync(join(FOLDER, name), 'utf8') === text, `${name} is out of date: run npm run reference`);
   }
 });
+
+test('the limits of each client library are up to date', async () => {
+  const { limitFiles } = await import(pathToFileURL(join(projectRoot(), 'scripts/client-limits.mjs')).href);
+
+  for (const [path, text] of Object.entries(limitFiles())) {
+    assert.ok(
+      readFileSync(join(projectRoot(), path), 'utf8') === text,
+      `${path} is out of date: run npm run reference`,
+    );
+  }
+});

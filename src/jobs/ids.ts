@@ -231,7 +231,7 @@ export function isJobName(text: string): boolean {
   return text.length <= JOB_NAME_BYTES_MAX && Buffer.byteLength(text, 'utf8') <= JOB_NAME_BYTES_MAX && isNameText(text);
 }
 
-const JOB_NAME_BYTES_MAX = 255;
+export const JOB_NAME_BYTES_MAX = 255;
 const HASH_LENGTH = 26;
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567';
 const SORTED_BASE32 = '234567abcdefghijklmnopqrstuvwxyz';

@@ -24,7 +24,7 @@ export function authorizeOptions(rights: ApiRequest['rights'], job: Job, { timeo
     throw new CodedError('forbidden', `${what} needs a token that may use the limit ${foreign}`);
 }
 
-const ENTRY_NAME = /^[a-z0-9][\w.-]*$/i;
+export const ENTRY_NAME = /^[a-z0-9][\w.-]*$/i;
 
 /** Errors omit the values, which may be credentials. */
 export function checkMap(

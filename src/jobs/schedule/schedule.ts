@@ -126,7 +126,7 @@ const SCHEDULE_SYNTAX =
   'cron lines of 5 to 7 fields, @every <duration>, @at <RFC 3339>, @yearly, @monthly, @weekly, @daily, @hourly, ' +
   '@minutely, @reboot or @manually';
 
-const DESCRIPTORS: ReadonlyMap<string, string> = new Map([
+export const DESCRIPTORS: ReadonlyMap<string, string> = new Map([
   ['@yearly', '0 0 0 1 1 *'],
   ['@annually', '0 0 0 1 1 *'],
   ['@monthly', '0 0 0 1 * *'],

@@ -1,0 +1,71 @@
+"""Foresees the refusals that depend neither on a server's state nor on its clock. The rules are generated."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from ._codec import dumps, loads
+from ._errors import CarillonError
+from ._limits import LIMITS
+from ._options import format_run_options
+
+
+def check_run(payload: object, options: Mapping[str, Any]) -> None:
+    """Takes the `RunOptions` of `enqueue`, and raises the `CarillonError` that a server would return."""
+    check_fields("run", loads(dumps({"payload": payload, **format_run_options(options)})))
+
+
+def check_name(name: str) -> None:
+    check_fields("job", {"name": name})
+
+
+def check_fields(kind: str, fields: Mapping[str, Any]) -> None:
+    """Checks the JSON values of a `run`, `job`, `queue` or `schedule`."""
+    rules = LIMITS["job" if kind == "queue" else kind]
+    for name in fields if kind in ("queue", "schedule") else ():
+        if name.lower() not in rules:
+            raise CarillonError(f"{name}: is not a field of a {kind}", "invalid", 400)
+    for name, rule in rules.items():
+        value = fields.get(name)
+        if value in (None, ""):
+            problem = rule.get("missing")
+        elif "excludes" in rule and fields.get(rule["excludes"]):
+            raise CarillonError(f"{name}: cannot be used together with {rule['excludes']}", "invalid", 400)
+        else:
+            problem = _problem(rule, value)
+        if problem:
+            raise CarillonError(f"{name}: {problem}; allowed: {rule['allowed']}", "invalid", 400)
+
+
+def _problem(rule: Mapping[str, Any], value: Any) -> str | None:
+    if "bytes" in rule and len(dumps(value)) > rule["bytes"]:
+        size = len(_text(value).encode("utf-8", "surrogatepass"))
+        if size > rule["bytes"]:
+            return f"has {size} bytes"
+    if isinstance(value, dict) and "entries" in rule:
+        for name, entry in value.items():
+            if not (isinstance(entry, str) and re.fullmatch(rule["names"], name.lower(), re.ASCII)):
+                return f"the entry {name!r} is not allowed"
+        return f"has {len(value)} entries" if len(value) > rule["entries"] else None
+    return None if isinstance(value, dict | list) or _fits(rule, _text(value)) else f"{value!r:.200} is not allowed"
+
+
+def _fits(rule: Mapping[str, Any], text: str) -> bool:
+    for name, unit in (("range", ""), ("ms", "ms")):
+        number = name in rule and re.fullmatch(rf"(-?[0-9]+(\.[0-9]+)?){unit}", text)
+        if number and not rule[name][0] <= float(number[1]) <= rule[name][1]:
+            return False
+    if "exact" in rule:
+        return bool(re.fullmatch(rule["exact"], text))
+    return "pattern" not in rule or bool(re.fullmatch(rule["pattern"], text.strip().lower()))
+
+
+def _text(value: Any) -> str:
+    """A server measures a string without quotes or escapes, and reads 1.0 as 1."""
+    if isinstance(value, str):
+        return value
+    plain = json.loads(dumps(value), parse_float=lambda text: int(text[:-2]) if text.endswith(".0") else float(text))
+    return dumps(plain).decode()
