@@ -1,4 +1,6 @@
 SECRET_KEY = "test"
+FORCE_SCRIPT_NAME = "/shop/"
+CACHES = {"default": {"BACKEND": "test_queues.NumberedCache"}}
 INSTALLED_APPS = ["carillon.django"]
 DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres", "CONN_MAX_AGE": None}}
 TASKS = {

@@ -1,19 +1,25 @@
 import asyncio
 import contextlib
+import itertools
 import subprocess
 import sys
 
 from asgiref.sync import sync_to_async
+from django.core.cache import cache
+from django.core.cache.backends.locmem import LocMemCache
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
 from django.db import connection, transaction
 from django.test import TransactionTestCase, override_settings
+from django.urls import get_script_prefix, set_script_prefix
 
 import carillon
 from carillon.django import DatabaseCleanup, enqueue_on_commit, get_client
 from carillon.testing import FakeCluster
 
 PATIENCE = 90
+DROP_OTHER_SESSIONS = """SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
+    WHERE datname = current_database() AND pid <> pg_backend_pid()"""
 
 
 def query(sql, *values):
@@ -26,8 +32,22 @@ def session_id(payload, context):
     return query("SELECT pg_backend_pid()")
 
 
+class NumberedCache(LocMemCache):
+    numbers = itertools.count()
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.number = next(self.numbers)
+
+
+def surroundings(payload, context):
+    prefix = get_script_prefix()
+    set_script_prefix("/leaked/")
+    return prefix, cache.number, session_id(payload, context)
+
+
 def handlers():
-    return [get_client().get_queue("sessions").handler(session_id)]
+    return [get_client().get_queue("sessions").handler(surroundings)]
 
 
 class Tenant(carillon.Middleware):
@@ -42,21 +62,41 @@ class QueueTest(TransactionTestCase):
         worker = subprocess.Popen([sys.executable, "-m", "django", "carillon_worker", f"{__name__}:handlers"])
         self.addCleanup(worker.wait)
         self.addCleanup(worker.terminate)
-        [before] = {run.result(PATIENCE) for run in queue.enqueue_many(range(2))}
+        [(prefix, _, before)] = {tuple(run.result(PATIENCE)) for run in queue.enqueue_many(range(2))}
 
         self.assertTrue(query("SELECT pg_terminate_backend(%s, 60000)", before))
 
-        [after] = {run.result(PATIENCE) for run in queue.enqueue_many(range(5))}
+        [(_, _, after)] = {tuple(run.result(PATIENCE)) for run in queue.enqueue_many(range(5))}
         self.assertNotEqual(before, after)
+        self.assertEqual(prefix, "/shop/")
 
-    def test_each_async_attempt_has_its_own_connection(self):
-        async def sessions():
+    def test_attempts_on_a_thread_have_the_script_prefix_and_reuse_connections(self):
+        queue = get_client().queue("thread-sessions", retries=0)
+        self.addCleanup(query, DROP_OTHER_SESSIONS)
+
+        with queue.work(surroundings):
+            [(prefix, cache_number, _)] = {tuple(run.result(PATIENCE)) for run in queue.enqueue_many(range(3))}
+
+        self.assertEqual(prefix, "/shop/")
+        self.assertNotEqual(cache_number, cache.number)
+
+    def test_async_attempts_reuse_connections_but_never_share_them(self):
+        both_running = asyncio.Barrier(2)
+        self.addCleanup(query, DROP_OTHER_SESSIONS)
+
+        async def handler(payload, context):
+            await both_running.wait()
+            return await sync_to_async(surroundings)(payload, context)
+
+        async def results():
             async with carillon.AsyncClient(middleware=[DatabaseCleanup()]) as client:
                 queue = await client.queue("async-sessions", retries=0)
-                queue.work(sync_to_async(session_id))
-                return {await run.result(PATIENCE) for run in await queue.enqueue_many(range(3))}
+                queue.work(handler, slots=2)
+                return [await run.result(PATIENCE) for run in await queue.enqueue_many(range(6))]
 
-        self.assertEqual(len(asyncio.run(sessions())), 3)
+        prefixes, caches, sessions = map(set, zip(*asyncio.run(results()), strict=True))
+
+        self.assertEqual((prefixes, len(caches), len(sessions)), ({"/shop/"}, 2, 2))
 
     def test_a_commit_enqueues_the_payload_as_it_was_and_a_rollback_nothing(self):
         cluster, payload = FakeCluster(), ["committed"]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import contextvars
+import decimal
 import threading
 from collections.abc import Callable, Mapping
 from queue import SimpleQueue
@@ -29,6 +30,15 @@ class Launcher(Protocol):
     def close(self) -> None: ...
 
 
+def _attempt_variables(application: contextvars.Context) -> contextvars.Context:
+    """Copies the application's context variables, and those values that are usually changed in place."""
+    variables = application.copy()
+    for variable, value in application.items():
+        if type(value) in (decimal.Context, dict, list, set):
+            variables.run(variable.set, value.copy())
+    return variables
+
+
 class ThreadLauncher:
     """Reuses threads, so that thread-local database connections last.
 
@@ -37,8 +47,9 @@ class ThreadLauncher:
 
     kills = False
 
-    def __init__(self, handlers: Mapping[str, Handler]) -> None:
+    def __init__(self, handlers: Mapping[str, Handler], variables: contextvars.Context) -> None:
         self._handlers = handlers
+        self._variables = variables
         self._work: SimpleQueue[tuple[Context, OnEnd] | None] = SimpleQueue()
         self._idle = threading.Semaphore(0)
         self._threads = 0
@@ -65,7 +76,7 @@ class ThreadLauncher:
     def _serve(self) -> None:
         while (work := self._work.get()) is not None:
             context, on_end = work
-            end = contextvars.Context().run(call_handler, self._handlers[context.queue], context)
+            end = _attempt_variables(self._variables).run(call_handler, self._handlers[context.queue], context)
             self._idle.release()
             on_end(context, end)
             del work, context, end
@@ -76,13 +87,16 @@ class TaskLauncher:
 
     kills = False
 
-    def __init__(self, handlers: Mapping[str, Handler], loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(
+        self, handlers: Mapping[str, Handler], variables: contextvars.Context, loop: asyncio.AbstractEventLoop
+    ) -> None:
         self._handlers = handlers
+        self._variables = variables
         self._loop = loop
         self._tasks: dict[Context, asyncio.Task[End]] = {}
 
     def start(self, context: Context, on_end: OnEnd) -> None:
-        self._loop.call_soon_threadsafe(self._create_task, context, on_end)
+        self._loop.call_soon_threadsafe(self._create_task, context, on_end, context=_attempt_variables(self._variables))
 
     def cancel(self, context: Context, grace_seconds: float | None = None) -> None:
         if not context.cancelled:

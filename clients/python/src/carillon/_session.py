@@ -55,7 +55,9 @@ class Session:
         self._pid = os.getpid()
         self._queues = ", ".join(spec.handlers)
         self._launcher: Launcher = spec.launcher or (
-            ThreadLauncher(spec.handlers) if spec.loop is None else TaskLauncher(spec.handlers, spec.loop)
+            ThreadLauncher(spec.handlers, spec.variables)
+            if spec.loop is None
+            else TaskLauncher(spec.handlers, spec.variables, spec.loop)
         )
         kills = {"kills": True} if self._launcher.kills else {}
         self._state = WorkerState({"worker": os.urandom(16).hex(), **spec.request_fields(), **kills})

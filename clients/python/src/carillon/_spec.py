@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from ._handler import Handler
@@ -60,6 +61,8 @@ class WorkerSpec:
     """The application's loop for async handlers, or None to run the handlers on threads."""
     launcher: Launcher | None = None
     """Runs the handlers instead of those threads."""
+    variables: contextvars.Context = field(default_factory=contextvars.copy_context)
+    """The context variables of the code that starts the worker. Each attempt gets a copy."""
 
     def __post_init__(self) -> None:
         _check_count("slots", self.slots, SLOTS_MAX)

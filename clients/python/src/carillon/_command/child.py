@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
 import faulthandler
 import fcntl
 import io
@@ -39,11 +40,12 @@ def main(startup: Mapping[str, Any]) -> None:
     if missing := [queue for queue in startup["queues"] if queue not in handlers]:
         sys.stderr.write(f"carillon: {startup['target']} no longer has a handler for {', '.join(missing)}\n")
         sys.exit(1)
+    variables = contextvars.copy_context()
     if any(handler.is_async for handler in handlers.values()):
-        parent.listen(TaskLauncher(handlers, loop), lambda: loop.call_soon_threadsafe(loop.stop))
+        parent.listen(TaskLauncher(handlers, variables, loop), lambda: loop.call_soon_threadsafe(loop.stop))
         loop.run_forever()
     else:
-        launcher = ThreadLauncher(handlers)
+        launcher = ThreadLauncher(handlers, variables)
         serve = launcher.lend_thread()
         parent.listen(launcher, launcher.close)
         serve()

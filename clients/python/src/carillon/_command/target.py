@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import importlib
 import inspect
 import re
-from collections.abc import Sequence
+from collections.abc import Awaitable, Sequence
 from typing import Any
 
 from .._spec import QueueHandler, by_queue
@@ -19,7 +20,7 @@ class UsageError(Exception):
 def load_handlers(target: str, arguments: Sequence[Any], loop: asyncio.AbstractEventLoop) -> dict[str, QueueHandler]:
     value = resolve(target, arguments)
     if inspect.isawaitable(value):
-        value = loop.run_until_complete(value)
+        value = _await_keeping_variables(value, loop)
     handlers = value if isinstance(value, list | tuple) else [value]
     if not handlers or not all(isinstance(handler, QueueHandler) for handler in handlers):
         raise UsageError(f"{target} must be or return queue.handler(function) or a list of them, not {value!r}")
@@ -30,6 +31,18 @@ def load_handlers(target: str, arguments: Sequence[Any], loop: asyncio.AbstractE
         return by_queue(handlers, backend)
     except ValueError as error:
         raise UsageError(f"{target}: {error}") from None
+
+
+def _await_keeping_variables(awaitable: Awaitable[Any], loop: asyncio.AbstractEventLoop) -> Any:
+    """A task has its own context variables, but handlers must see those that an async target sets."""
+
+    async def run() -> tuple[Any, contextvars.Context]:
+        return await awaitable, contextvars.copy_context()
+
+    result, variables = loop.run_until_complete(run())
+    for variable, value in variables.items():
+        variable.set(value)
+    return result
 
 
 def resolve(target: str, arguments: Sequence[Any]) -> Any:

@@ -4,21 +4,17 @@ from __future__ import annotations
 
 import copy
 import functools
-from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from asgiref.sync import ThreadSensitiveContext, sync_to_async
-from django import db
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.signals import setting_changed
 from django.db import transaction
 from django.utils.module_loading import import_string
 
-from .._context import Context
-from .._middleware import Middleware
 from .._options import Duration, RunOptions
 from .._sync import Client, Queue
+from ._connections import DatabaseCleanup
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -71,26 +67,6 @@ def enqueue_on_commit(
         queue.enqueue(snapshot, request_id=request_id, request_timeout=request_timeout, **options)
 
     transaction.on_commit(enqueue, using=using, robust=robust)
-
-
-class DatabaseCleanup(Middleware):
-    """Treats an attempt as Django treats a request: closes broken and expired connections before and after it."""
-
-    def handle(self, context: Context, call_next: Callable[[], Any]) -> Any:
-        db.reset_queries()
-        db.close_old_connections()
-        try:
-            return call_next()
-        finally:
-            db.close_old_connections()
-
-    async def handle_async(self, context: Context, call_next: Callable[[], Awaitable[Any]]) -> Any:
-        # As under ASGI, each attempt has its own thread for the ORM, so its connections cannot be reused.
-        async with ThreadSensitiveContext():
-            try:
-                return await call_next()
-            finally:
-                await sync_to_async(db.connections.close_all)()
 
 
 def _on_setting_changed(*, setting: str, **_: object) -> None:
