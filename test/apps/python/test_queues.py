@@ -56,6 +56,12 @@ class Tenant(carillon.Middleware):
         return call_next()
 
 
+class Shorten(carillon.Middleware):
+    def enqueue(self, request, call_next):
+        request.payload = request.payload[:3]
+        return call_next()
+
+
 class QueueTest(TransactionTestCase):
     def test_the_worker_command_keeps_its_connection_until_the_database_drops_it(self):
         queue = get_client().queue("sessions", retries=1, retry={"delay": "10ms"})
@@ -114,6 +120,48 @@ class QueueTest(TransactionTestCase):
 
         [run] = cluster.enqueued()
         self.assertEqual((run.payload, run.options), (["committed"], {"priority": 3, "headers": {"tenant": "acme"}}))
+
+    def test_a_foreseeable_refusal_comes_before_the_commit(self):
+        mail = get_client().queue("foreseen")
+
+        with transaction.atomic():
+            self.assertRaisesRegex(carillon.CarillonError, "payload", enqueue_on_commit, mail, "x" * (2**20 + 1))
+            self.assertRaisesRegex(carillon.CarillonError, "priority", enqueue_on_commit, mail, 1, priority=10)
+            self.assertRaisesRegex(carillon.CarillonError, "name", enqueue_on_commit, get_client().get_queue("aB"), 1)
+            self.assertRaises(ValueError, enqueue_on_commit, mail, 1, request_id="a b")
+            self.assertRaises(ValueError, enqueue_on_commit, mail, 1, request_timeout="soon")
+            enqueue_on_commit(mail, "x" * 2**20, priority=9, key="largest")
+
+        self.assertTrue(mail.enqueue(1, key="largest").repeated)
+
+    def test_middleware_can_shrink_a_payload_after_the_commit(self):
+        cluster = FakeCluster()
+
+        with transaction.atomic():
+            enqueue_on_commit(cluster.client(middleware=[Shorten()]).get_queue("mail"), "x" * 2**21)
+
+        self.assertEqual([run.payload for run in cluster.enqueued()], ["xxx"])
+
+    def test_a_failure_after_the_commit_drops_no_other_run(self):
+        cluster, called = FakeCluster(), []
+        mail, missing = cluster.client().get_queue("mail"), get_client().get_queue("missing")
+
+        with self.assertLogs("carillon") as logs, self.assertRaises(carillon.CarillonError), transaction.atomic():
+            enqueue_on_commit(missing, 0)
+            enqueue_on_commit(mail, 1)
+            transaction.on_commit(lambda: called.append("after a failed run"))
+            transaction.on_commit(lambda: 1 / 0)
+            transaction.on_commit(lambda: called.append("after a failed hook"))
+            enqueue_on_commit(mail, 2)
+            with contextlib.suppress(KeyError), transaction.atomic():
+                enqueue_on_commit(mail, "rolled back")
+                raise KeyError
+        with self.assertLogs("django.db", "ERROR"), transaction.atomic():
+            enqueue_on_commit(missing, 0, robust=True)
+            enqueue_on_commit(mail, 3)
+
+        self.assertEqual(([run.payload for run in cluster.enqueued()], called), ([1, 2, 3], ["after a failed run"]))
+        self.assertIn("ZeroDivisionError", logs.output[0])
 
     def test_mistakes_in_settings_and_arguments_are_explained(self):
         with override_settings(CARILLON={"HOST": "x"}):

@@ -38,6 +38,11 @@ def optional_seconds(duration: Duration | None) -> float | None:
     return None if duration is None else to_seconds(duration)
 
 
+def check_request_id(request_id: str | None) -> None:
+    if request_id is not None and not re.fullmatch(r"[!-~]+", request_id):
+        raise ValueError("request_id must consist of printable ASCII characters, without spaces")
+
+
 class Item(Generic[P_co]):
     """A payload with its own options, for `enqueue_many`."""
 
@@ -119,8 +124,7 @@ class BaseQueue(Generic[P, R]):
                 yield self._request(item, {**options})
 
     def _enqueue(self, request: EnqueueRequest, request_id: str | None, deadline: float) -> Future[list[Accepted]]:
-        if request_id is not None and not re.fullmatch(r"[!-~]+", request_id):
-            raise ValueError("request_id must consist of printable ASCII characters, without spaces")
+        check_request_id(request_id)
         runs = [self._submission(request)]
         return self._backend.enqueue(self.name, runs, deadline, is_bulk=False, request_id=request_id)
 

@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.signals import setting_changed
-from django.db import transaction
 from django.utils.module_loading import import_string
 
+from .._common import check_request_id, optional_seconds
 from .._options import Duration, RunOptions
 from .._sync import Client, Queue
+from .._validation import check_name, check_run
+from ._commit import on_commit
 from ._connections import DatabaseCleanup
 
 if TYPE_CHECKING:
@@ -54,11 +56,18 @@ def enqueue_on_commit(
 ) -> None:
     """Enqueues after the current transaction has committed, or at once outside a transaction.
 
-    The payload is checked and copied now. `using` and `robust` are those of `transaction.on_commit`.
+    The run is checked and copied now. `using` and `robust` are those of `transaction.on_commit`, but an error after
+    the commit is raised only once the other hooks have run.
     """
     if not isinstance(queue, Queue):
         raise TypeError(f"enqueue_on_commit takes a queue of the blocking client, not {queue!r}")
     queue._submission(queue._request(payload, {**options}))
+    check_name(queue.name)
+    # The application's middleware runs after the commit, and may compress or replace a large payload.
+    is_payload_final = all(hook.__module__.startswith("carillon.") for hook in queue._hooks)
+    check_run(payload if is_payload_final else None, options)
+    check_request_id(request_id)
+    optional_seconds(request_timeout)
     snapshot = copy.deepcopy(payload)
     if headers := options.get("headers"):
         options["headers"] = dict(headers)
@@ -66,7 +75,7 @@ def enqueue_on_commit(
     def enqueue() -> None:
         queue.enqueue(snapshot, request_id=request_id, request_timeout=request_timeout, **options)
 
-    transaction.on_commit(enqueue, using=using, robust=robust)
+    on_commit(enqueue, using, robust)
 
 
 def _on_setting_changed(*, setting: str, **_: object) -> None:
