@@ -1,11 +1,13 @@
 import contextlib
 import json
 import logging
-from datetime import timedelta
+import sys
+from datetime import date, timedelta
 
+from django.conf import settings
 from django.tasks import default_task_backend, signals, task
 from django.tasks.exceptions import TaskResultDoesNotExist
-from django.test import SimpleTestCase
+from django.test import SimpleTestCase, override_settings
 from django.utils import timezone
 
 import carillon
@@ -32,6 +34,22 @@ async def succeed_on_retry(context):
 @task(queue_name="ordered")
 def note(value):
     noted.append(value)
+
+
+@task
+def produce(kind):
+    mixed = {"parts": (b"abc", date(2026, 1, 2))}
+    return {"bytes": b"abc", "mixed": mixed, "object": object(), "nan": float("nan"), "large": "x" * 2**21}[kind]
+
+
+@task
+def leave():
+    sys.exit(3)
+
+
+def with_options(**options):
+    backend = settings.TASKS["default"]
+    return override_settings(TASKS={"default": {**backend, "OPTIONS": {**backend["OPTIONS"], **options}}})
 
 
 def run_of(result):
@@ -69,6 +87,42 @@ class TaskTest(SimpleTestCase):
 
         self.assertEqual((result.status, result.attempts), ("FAILED", 2))
         self.assertEqual([error.exception_class for error in result.errors], [json.JSONDecodeError] * 2)
+        self.assertEqual(self.signalled, ["READY", "RUNNING", "RUNNING", "FAILED"])
+
+    def test_a_waiting_result_reads_back_unchanged(self):
+        for use_tz in (True, False):
+            with self.subTest(use_tz), override_settings(USE_TZ=use_tz):
+                later = parse.using(run_after=timezone.now() + timedelta(1))
+                small, large = later.enqueue("1"), later.enqueue("1" * 200_000)
+
+                self.assertEqual(parse.get_result(small.id), small)
+                self.assertEqual(parse.get_result(large.id).enqueued_at, large.enqueued_at)
+
+    def test_return_values_are_converted_as_by_django_where_it_can(self):
+        results = [produce.enqueue(kind) for kind in ("bytes", "mixed", "object")]
+
+        finish(*results)
+
+        self.assertEqual([one.return_value for one in results], ["abc", {"parts": ["abc", "2026-01-02"]}, None])
+
+    @with_options(STRICT_RESULTS=True)
+    def test_a_strict_backend_fails_an_unusable_return_value_without_retries(self):
+        valid, *results = [produce.enqueue(kind) for kind in ("bytes", "mixed", "object", "nan", "large")]
+
+        finish(valid, *results)
+
+        errors = [[error.exception_class for error in one.errors] for one in results]
+        self.assertEqual(errors, [[TypeError], [TypeError], [ValueError], [ValueError]])
+        self.assertEqual((valid.return_value, self.signalled.count("FAILED")), ("abc", 4))
+
+    @with_options(STRICT_RESULT=True)
+    def test_a_misspelled_option_is_reported(self):
+        [warning] = default_task_backend.check()
+
+        self.assertIn("'STRICT_RESULT'", warning.msg)
+
+    def test_an_exit_is_a_failure_like_any_other(self):
+        self.assertEqual(finish(leave.enqueue()).errors[-1].exception_class, SystemExit)
         self.assertEqual(self.signalled, ["READY", "RUNNING", "RUNNING", "FAILED"])
 
     def test_an_async_task_gets_its_context(self):

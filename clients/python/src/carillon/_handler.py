@@ -91,7 +91,7 @@ def _success(result: object, result_type: Any, context: Context) -> End:
         return End()
     try:
         data = dumps(result)
-        _check_result(data, context._result_bytes_max)
+        check_result(data, context._result_bytes_max)
     except Exception as error:
         context.log(f"carillon: the result is left out: {error}")
         _log(logging.WARNING, "the result of run %s of %s is left out: %s", context.run_id, context.queue, error)
@@ -105,7 +105,7 @@ def _success(result: object, result_type: Any, context: Context) -> End:
     return End(data)
 
 
-def _check_result(data: bytes, bytes_max: int) -> None:
+def check_result(data: bytes, bytes_max: int) -> None:
     if len(data) > bytes_max:
         raise ValueError(f"it has {len(data)} bytes of JSON, at most {bytes_max} are kept")
     if b'"__proto__":' in data and any(match[0] == b'"__proto__":' for match in _STRING.finditer(data)):

@@ -25,7 +25,8 @@ def new_result(task: Task, run_id: str, payload: Mapping[str, Any]) -> TaskResul
         kwargs=payload.get("kwargs", {}),
         errors=[],
         worker_ids=[],
-        **dict.fromkeys(["enqueued_at", "started_at", "last_attempted_at", "finished_at"]),
+        enqueued_at=read_time(payload.get("enqueued_at")),
+        **dict.fromkeys(["started_at", "last_attempted_at", "finished_at"]),
     )
 
 
@@ -45,10 +46,10 @@ def read_run(result: TaskResult, run: Mapping[str, Any]) -> TaskResult:
     return update(
         result,
         status=status,
-        enqueued_at=_time(run["created_at"]),
-        started_at=_time(attempts[0]["started_at"]) if attempts else None,
-        last_attempted_at=_time(attempts[-1]["started_at"]) if attempts else None,
-        finished_at=_time(run["finished_at"]) if run["finished_at"] else None,
+        enqueued_at=result.enqueued_at or read_time(run["created_at"]),
+        started_at=read_time(attempts[0]["started_at"]) if attempts else None,
+        last_attempted_at=read_time(attempts[-1]["started_at"]) if attempts else None,
+        finished_at=read_time(run["finished_at"]),
         worker_ids=[one["node_name"] for one in attempts],
         errors=[_error(one["reason"], one.get("output", "")) for one in failures],
         _return_value=next((one["result"] for one in attempts if one["success"]), None),
@@ -63,7 +64,9 @@ def _status(run: Mapping[str, Any]) -> TaskResultStatus:
     return TaskResultStatus.SUCCESSFUL if run["state"] == "succeeded" else TaskResultStatus.FAILED
 
 
-def _time(text: str) -> datetime:
+def read_time(text: str | None) -> datetime | None:
+    if not text:
+        return None
     moment: datetime = parse_datetime(text) if settings.USE_TZ else timezone.make_naive(parse_datetime(text))
     return moment
 

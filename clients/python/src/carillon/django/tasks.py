@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import os
 import socket
 import time
 import traceback
 from collections.abc import Mapping, Sequence
+from datetime import datetime
 from typing import Any
 
+from django.core import checks
 from django.tasks import TaskContext, TaskResult, TaskResultStatus
 from django.tasks.backends.base import BaseTaskBackend
 from django.tasks.base import Task, TaskError
@@ -22,17 +25,19 @@ from django.utils.module_loading import import_string
 from .._backend import quote_name
 from .._codec import dumps
 from .._context import Context
-from .._errors import CarillonError, Fail, Snooze
+from .._errors import Cancelled, CarillonError, Fail, Snooze
+from .._handler import check_result
 from .._options import RunOptions
 from .._spec import QueueHandler
 from . import get_client
-from ._results import new_result, read_run, update
+from ._results import new_result, read_run, read_time, update
 
 __all__ = ["CarillonBackend"]
 
-# The API does not show a payload above 64 KiB, so such a run also has its task in a header.
+# The API does not show a payload above 64 KiB, so such a run also has its task and enqueue time in headers.
 _SHOWN_BYTES_MAX = 60_000
-_TASK_HEADER = "django-task"
+_HEADERS = {"task": "django-task", "enqueued_at": "django-enqueued-at"}
+_OPTIONS = ("QUEUE_PREFIX", "QUEUE_FIELDS", "STRICT_RESULTS")
 
 
 class CarillonBackend(BaseTaskBackend):
@@ -43,6 +48,15 @@ class CarillonBackend(BaseTaskBackend):
         # The base class keeps a set, but the order is the workers' priority.
         self.queue_names: list[str] = list(params.get("QUEUES") or ["default"])
         self._prefix: str = self.options.get("QUEUE_PREFIX", "")
+        self._has_strict_results: bool = self.options.get("STRICT_RESULTS", False)
+
+    def check(self, **kwargs: Any) -> list[checks.CheckMessage]:
+        hint = f"Allowed: {', '.join(_OPTIONS)}"
+        return [
+            checks.Warning(f"TASKS[{self.alias!r}] has the unknown option {name!r}", hint, id="carillon.W001")
+            for name in self.options
+            if name not in _OPTIONS
+        ]
 
     def save_queue(self, name: str) -> None:
         """Creates the queue unless it exists, and sets the option `QUEUE_FIELDS`."""
@@ -56,11 +70,13 @@ class CarillonBackend(BaseTaskBackend):
     def enqueue(self, task: Task, args: Sequence[Any], kwargs: Mapping[str, Any]) -> TaskResult:
         self.validate_task(task)
         payload = normalize_json({"task": task.module_path, "args": args, "kwargs": kwargs, "priority": task.priority})
+        payload["enqueued_at"] = datetime.now().astimezone().isoformat(timespec="milliseconds")
         options: RunOptions = {"priority": _run_priority(task.priority)}
         if task.run_after is not None:
+            payload["run_after"] = task.run_after.astimezone(task.run_after.tzinfo).isoformat()
             options["delay"] = max(0, task.run_after.timestamp() - time.time())
         if len(dumps(payload)) > _SHOWN_BYTES_MAX:
-            options["headers"] = {_TASK_HEADER: task.module_path}
+            options["headers"] = {header: payload[name] for name, header in _HEADERS.items()}
         queue = get_client().get_queue(self._prefix + task.queue_name)
         try:
             run = queue.enqueue(payload, **options)
@@ -69,7 +85,7 @@ class CarillonBackend(BaseTaskBackend):
                 raise
             self.save_queue(task.queue_name)
             run = queue.enqueue(payload, **options)
-        result = update(new_result(task, run.id, payload), enqueued_at=timezone.now())
+        result = new_result(task, run.id, payload)
         task_enqueued.send(type(self), task_result=result)
         return result
 
@@ -80,7 +96,7 @@ class CarillonBackend(BaseTaskBackend):
             if isinstance(error, CarillonError) and error.code not in ("not-found", "invalid"):
                 raise
             raise TaskResultDoesNotExist(result_id) from error
-        payload = run.get("payload", {"task": run.get("headers", {}).get(_TASK_HEADER)})
+        payload = run.get("payload", {name: run.get("headers", {}).get(header) for name, header in _HEADERS.items()})
         name = run["job"].removeprefix(self._prefix)
         is_own = run["job"].startswith(self._prefix) and (not self.queues or name in self.queues)
         if not is_own or not _is_task_payload(payload):
@@ -92,7 +108,8 @@ class CarillonBackend(BaseTaskBackend):
         if not isinstance(task, Task):
             raise TypeError(f"{payload['task']} is not a Django task")
         name = queue.removeprefix(self._prefix)
-        return task.using(backend=self.alias, queue_name=name, priority=payload.get("priority"))
+        run_after = read_time(payload.get("run_after"))
+        return task.using(backend=self.alias, queue_name=name, priority=payload.get("priority"), run_after=run_after)
 
     def _execute(self, payload: Any, context: Context) -> Any:
         if not _is_task_payload(payload):
@@ -102,22 +119,48 @@ class CarillonBackend(BaseTaskBackend):
         result = new_result(task, context.run_id, payload)
         workers = [f"{socket.gethostname()}-{os.getpid()}"] * context.attempt
         update(result, status=TaskResultStatus.RUNNING, started_at=now, last_attempted_at=now, worker_ids=workers)
-        task_started.send(type(self), task_result=result)
         try:
+            task_started.send(type(self), task_result=result)
             first = [TaskContext(task_result=result)] if task.takes_context else []
             value = task.call(*first, *result.args, **result.kwargs)
-        except Exception as error:
+        except BaseException as error:
             if _is_final(error, context):
-                path = f"{type(error).__module__}.{type(error).__qualname__}"
-                errors = [TaskError(exception_class_path=path, traceback=traceback.format_exc())]
-                self._finish(result, status=TaskResultStatus.FAILED, errors=errors)
+                self._fail(result, error)
             raise
+        try:
+            value = normalize_json(value)
+            if self._has_strict_results:
+                check_result(dumps(value), context._result_bytes_max)
+        except Exception as error:
+            if self._has_strict_results:
+                self._fail(result, error)
+                # A retry would repeat finished work, and fail in the same way.
+                raise Fail(f"{type(error).__name__}: {error}", retry=False) from error
+            with contextlib.suppress(Exception):
+                value = _normalize_parts(value)
         self._finish(result, status=TaskResultStatus.SUCCESSFUL, _return_value=value)
         return value
+
+    def _fail(self, result: TaskResult, error: BaseException) -> None:
+        path = f"{type(error).__module__}.{type(error).__qualname__}"
+        errors = [TaskError(exception_class_path=path, traceback=traceback.format_exc())]
+        self._finish(result, status=TaskResultStatus.FAILED, errors=errors)
 
     def _finish(self, result: TaskResult, **changes: Any) -> None:
         # A failing receiver must not cause a retry of finished work.
         task_finished.send_robust(type(self), task_result=update(result, finished_at=timezone.now(), **changes))
+
+
+def _normalize_parts(value: Any) -> Any:
+    """Converts the parts that Django can convert, and leaves others, such as dates, to the client's encoder."""
+    if isinstance(value, Mapping):
+        return {_normalize_parts(key): _normalize_parts(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [_normalize_parts(item) for item in value]
+    try:
+        return normalize_json(value)
+    except (TypeError, ValueError):
+        return value
 
 
 def _run_priority(priority: int) -> int:
@@ -129,7 +172,7 @@ def _is_task_payload(payload: object) -> bool:
     return isinstance(payload, dict) and isinstance(payload.get("task"), str)
 
 
-def _is_final(error: Exception, context: Context) -> bool:
-    if isinstance(error, Snooze):
+def _is_final(error: BaseException, context: Context) -> bool:
+    if isinstance(error, Snooze | Cancelled):
         return False
     return bool(context.is_last_attempt) or (isinstance(error, Fail) and error.retry is False)
