@@ -174,7 +174,11 @@ func (c *Client) sendBatches(queue string, b *batcher) {
 		}
 		// The first caller's context values, such as its trace, reach the HTTP client.
 		ctx, cancel := context.WithCancel(context.WithoutCancel(b.waiting.Front().Value.(*enqueueCall).ctx))
-		calls, runs := b.take(cancel)
+		calls, runs := b.take(func() {
+			// The caller's next call may start before the cancelled request has failed.
+			c.retireConnections(c.servers.current())
+			cancel()
+		})
 		c.mu.Unlock()
 
 		// Time spent behind a failing request counts towards the retry period; time behind successful ones does not.

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"carillon.invalid/carillon/internal/attempt"
@@ -59,6 +60,8 @@ type Client struct {
 	// By server. Empty with a custom RoundTripper, which may sign, trace or fake each request.
 	streams   map[string]*requestStream
 	sequences sequences
+	// When a request last started or ended, in Unix milliseconds.
+	usedAt atomic.Int64
 
 	mu sync.Mutex
 	// The queues for which an enqueue request is in flight.
@@ -123,6 +126,8 @@ func httpClient(config Config) *http.Client {
 	} else {
 		client.Transport = &http.Transport{
 			Proxy:               http.ProxyFromEnvironment,
+			DialContext:         dial,
+			ForceAttemptHTTP2:   config.TLS == nil,
 			TLSClientConfig:     config.TLS.Clone(),
 			TLSHandshakeTimeout: 10 * time.Second,
 			MaxIdleConnsPerHost: 64,

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
@@ -50,6 +51,7 @@ type link struct {
 	// When the last warning was logged, and its error code.
 	warnedAt time.Time
 	warnedOf string
+	unserved []string
 }
 
 // run returns once the worker has left or is rejected, or when the context ends.
@@ -140,10 +142,10 @@ func (l *link) stream(ctx context.Context) error {
 	// Some proxies and transports drop an upgrade. That differs from an outage only in that plain requests work.
 	isReachable := l.fellBack || (l.silentStreams >= 2 && l.client.responds(l.leaving, server))
 	l.silentStreams++
-	opened := &stream{client: l.client, session: l.session, server: server, onAnswer: func() {
+	opened := &stream{client: l.client, session: l.session, server: server, onAnswer: func(answer workerAnswer) {
 		endTurn()
 		l.silentStreams, l.fellBack = 0, false
-		l.succeeded(ctx)
+		l.succeeded(ctx, answer)
 	}}
 	err := opened.run(ctx, timeout)
 	switch {
@@ -215,7 +217,7 @@ func (l *link) poll(ctx context.Context) error {
 		l.logger.WarnContext(ctx, fallbackNote, "cause", l.refusal)
 	}
 	answer.Seq = seq
-	l.succeeded(ctx)
+	l.succeeded(ctx, answer)
 	l.session.apply(answer)
 	return nil
 }
@@ -232,7 +234,15 @@ func (l *link) warn(ctx context.Context, err error) {
 	}
 }
 
-func (l *link) succeeded(ctx context.Context) {
+func (l *link) succeeded(ctx context.Context, answer workerAnswer) {
+	if len(answer.Start) == 0 {
+		for _, reason := range answer.Unserved {
+			if !slices.Contains(l.unserved, reason) {
+				l.logger.WarnContext(ctx, "carillon: the worker serves only its other queues: "+reason)
+			}
+		}
+		l.unserved = answer.Unserved
+	}
 	if l.failures > 0 {
 		l.logger.InfoContext(ctx, "carillon: the worker has reconnected")
 	}

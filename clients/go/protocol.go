@@ -22,6 +22,8 @@ type workerIdentity struct {
 	Name   string            `json:"name"`
 	Slots  int               `json:"slots"`
 	Tags   map[string]string `json:"tags,omitempty"`
+	// The worker starts even if only some of its queues exist.
+	Partial bool `json:"partial,omitempty"`
 }
 
 type workerCall struct {
@@ -61,6 +63,8 @@ type workerAnswer struct {
 	Done    []string     `json:"done"`
 	ValidMs int64        `json:"valid_ms"`
 	Problem *Error       `json:"problem"`
+	// Why some queues are not served. Only answers without tasks have it.
+	Unserved []string `json:"unserved"`
 }
 
 type assignment struct {

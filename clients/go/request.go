@@ -19,6 +19,8 @@ const (
 	requestTimeout   = 15 * time.Second
 	// Shorter timeout if there is another server to try.
 	failoverTimeout = 5 * time.Second
+	// After a longer pause the process may have been frozen, and have missed the end of its connections.
+	reusePeriod = 10 * time.Second
 )
 
 type request struct {
@@ -105,7 +107,16 @@ func sleep(ctx context.Context, delay time.Duration) bool {
 // send makes one try on the current server, and moves to the next one if that server is unavailable.
 func (c *Client) send(ctx context.Context, call request, timeout time.Duration) (reply *response, err error) {
 	server := c.servers.current()
+	now := time.Now().UnixMilli()
+	if last := c.usedAt.Swap(now); c.ownsHTTP && last != 0 && now-last > reusePeriod.Milliseconds() {
+		c.http.CloseIdleConnections()
+	}
 	defer func() {
+		c.usedAt.Store(time.Now().UnixMilli())
+		isCancelledWait := call.wait > 0 && errors.Is(ctx.Err(), context.Canceled)
+		if err != nil && !isFromServer(err) && !isFromProxy(err) && !isCancelledWait {
+			c.retireConnections(server)
+		}
 		if ctx.Err() == nil && err != nil {
 			c.servers.failed(server, err)
 		}
@@ -120,6 +131,15 @@ func (c *Client) send(ctx context.Context, call request, timeout time.Duration) 
 		}
 	}
 	return reply, err
+}
+
+// retireConnections follows a request without a response. Connections go half-open together, and trying them one by one
+// would fail a call for each.
+func (c *Client) retireConnections(server string) {
+	if stream := c.streams[server]; stream != nil {
+		stream.closeIdle()
+	}
+	c.http.CloseIdleConnections()
 }
 
 func (c *Client) sendPlain(ctx context.Context, server string, call request, timeout time.Duration) (*response, error) {

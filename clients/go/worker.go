@@ -79,11 +79,12 @@ func (c *Client) Work(ctx context.Context, routes []Route, options *WorkOptions)
 		w.handler = middleware.Wrap(w.handler)
 	}
 	w.session = newSession(workerIdentity{
-		Worker: hex.EncodeToString(id),
-		pool:   pool,
-		Name:   cmp.Or(options.Name, "worker"),
-		Slots:  cmp.Or(options.Slots, 1),
-		Tags:   maps.Clone(options.Tags),
+		Worker:  hex.EncodeToString(id),
+		pool:    pool,
+		Partial: len(pool.Jobs) > 1,
+		Name:    cmp.Or(options.Name, "worker"),
+		Slots:   cmp.Or(options.Slots, 1),
+		Tags:    maps.Clone(options.Tags),
 	}, w.start)
 	defer w.stopHandlers()
 

@@ -17,7 +17,7 @@ import {
   throwIfError,
   unanswered,
 } from './client.ts';
-import { heldMsOf, isTimeout } from './deadlines.ts';
+import { heldMsOf, isTimeout, onAbort } from './deadlines.ts';
 import { type HttpRequest, HttpTarget, headerOf, readReply } from './http-target.ts';
 import { RequestStream } from './request-stream.ts';
 import { ROUTES } from './routes.ts';
@@ -28,6 +28,8 @@ const IS_LEADER: HttpRequest = { method: 'GET', path: '/v1/isleader', headers: {
 const PROBE_MS = 1_000;
 /** With several addresses, an enqueue request leaves a silent server sooner, because later calls wait behind it. */
 const ENQUEUE_FAILOVER_MS = 5_000;
+/** After a longer pause the process may have been frozen, and have missed the end of its connections. */
+const REUSE_MS = 10_000;
 
 type Head = Pick<ClientReply, 'status' | 'header'>;
 
@@ -48,7 +50,23 @@ export function openHttpClient(options: ClientOptions): Client {
   let closes = 0;
   let hasAnswered = false;
 
+  /** By the wall clock, which also advances while the machine is suspended. */
+  const usedMs = new Map<HttpTarget, number>();
+
+  /** Connections go half-open together, and trying them one by one would fail a call for each. */
+  const retireConnections = (target: HttpTarget): void => {
+    streams.get(target)?.retire();
+    target.closeIdle();
+  };
+
+  const markUsed = (target: HttpTarget): void => {
+    const nowMs = Date.now();
+    if (nowMs - (usedMs.get(target) ?? nowMs) > REUSE_MS) retireConnections(target);
+    usedMs.set(target, nowMs);
+  };
+
   const observe = (target: HttpTarget, { status, header }: Head): void => {
+    usedMs.set(target, Date.now());
     hasAnswered ||= status < 300;
     const isUnrouted = status === 404 && header('Content-Type')?.includes('json') !== true;
     if (isUnrouted || (status >= 502 && status !== 507)) addresses.failOver(target);
@@ -58,6 +76,7 @@ export function openHttpClient(options: ClientOptions): Client {
   /** A caller's short timeout must not keep the client at a silent server, but a long poll is silent by design. */
   const onNoResponse = (target: HttpTarget, call: ClientCall): void => {
     const { signal } = call;
+    if (!signal?.aborted) retireConnections(target);
     if (signal?.aborted && !isTimeout(signal.reason)) return;
     if (signal?.aborted && heldMsOf(call) > 0) void addresses.findLeader();
     else addresses.failOver(target);
@@ -77,6 +96,11 @@ export function openHttpClient(options: ClientOptions): Client {
     let unavailable: Reply | undefined;
     for (let tried = 0; tried < targets.length && closes === closesBefore; tried += 1) {
       const target = targets[(first + tried) % targets.length] as HttpTarget;
+      markUsed(target);
+      // The caller's next call may start before the aborted request has failed.
+      const unsubscribe = onAbort(signal, () => {
+        if (isTimeout(signal?.reason) || heldMsOf(call) === 0) retireConnections(target);
+      });
       try {
         const reply = await send(target);
         observe(target, reply);
@@ -87,6 +111,8 @@ export function openHttpClient(options: ClientOptions): Client {
         onNoResponse(target, call);
         if (!hasSeveral || signal?.aborted || !(error instanceof CodedError) || error.code !== 'no-leader') throw error;
         failures.push(error);
+      } finally {
+        unsubscribe();
       }
     }
     if (unavailable !== undefined) return unavailable;

@@ -92,6 +92,10 @@ export class HttpTarget implements Target {
     });
   }
 
+  closeIdle(): void {
+    for (const socket of Object.values(this.endpoint.agent.freeSockets).flat()) socket?.destroy();
+  }
+
   close(): void {
     this.endpoint.agent.destroy();
   }

@@ -7,6 +7,7 @@ import { STREAM_REQUESTS_MAX } from '../api/http-constants.ts';
 import type { StreamResponse } from '../api/runs/stream-schemas.ts';
 import type { Clock, Timer } from '../base/clock.ts';
 import { type ClientCall, type ClientReply, type Target, unanswered } from './client.ts';
+import { onAbort } from './deadlines.ts';
 import type { ClientSocket, SocketEnd, SocketListener } from './socket.ts';
 
 export type StreamSocket = Pick<ClientSocket, 'send' | 'ping' | 'keepProcessAlive' | 'destroy'>;
@@ -16,7 +17,7 @@ export interface RequestStreamOptions {
   readonly connect: (listener: SocketListener) => StreamSocket;
   /** Its timers must not keep the process alive. */
   readonly clock: Clock;
-  /** A silent server is left early only if there is another one. */
+  /** A silent server is left sooner if there is another one. */
   readonly canFailOver: boolean;
 }
 
@@ -37,6 +38,8 @@ const REOPEN_MS: Readonly<Record<SocketEnd['how'], number>> = { clean: 0, unavai
 /** A server that owes a response is pinged after this much silence, and then has `PONG_MS` to react. */
 const PING_MS = 500;
 const PONG_MS = 1_000;
+/** The only server may just be busy, and a new connection helps only if this one is half-open. */
+const ONLY_SERVER_PONG_MS = 4_500;
 const CHECK_MS = 250;
 /** A longer body would delay the requests and pings behind it. */
 const BODY_LENGTH_MAX = 300_000;
@@ -46,6 +49,7 @@ export class RequestStream {
   readonly #pending = new Map<number | null, Pending>();
   #socket: StreamSocket | null = null;
   #isOpen = false;
+  #isRetired = false;
   #timer: Timer | undefined;
   #nextId = 1;
   #repeats = 0;
@@ -70,9 +74,9 @@ export class RequestStream {
 
   /** Null, at once or later, means that the request was not executed and must be sent over HTTP. */
   call(call: ClientCall, timeoutMs: number): Promise<ClientReply | null> | null {
-    const { operation, name, requestId: key, body = '', query } = call;
+    const { operation, name, requestId: key, body = '', query, signal } = call;
     const socket = this.#socket;
-    if (socket === null || !this.#isOpen || this.#pending.size >= STREAM_REQUESTS_MAX) return null;
+    if (socket === null || !this.#isOpen || this.#isRetired || this.#pending.size >= STREAM_REQUESTS_MAX) return null;
     if (!name || query !== undefined || body.length > BODY_LENGTH_MAX) return null;
     const sentMs = this.#options.clock.monotonic();
     if (this.#pending.size === 0) {
@@ -83,7 +87,17 @@ export class RequestStream {
     }
     const id = this.#nextId++;
     socket.send(`${JSON.stringify({ id, operation, name, key })}\n${body}`);
-    return new Promise((resolve, reject) => this.#pending.set(id, { sentMs, timeoutMs, resolve, reject }));
+    const reply = new Promise<ClientReply | null>((resolve, reject) =>
+      this.#pending.set(id, { sentMs, timeoutMs, resolve, reject }),
+    );
+    if (signal === undefined) return reply;
+    const abandon = (): void => this.#take(id)?.reject(unanswered(this.#options.target, signal.reason, timeoutMs));
+    return reply.finally(onAbort(signal, abandon));
+  }
+
+  /** The current socket takes no more requests, and closes once its pending requests have ended. */
+  retire(): void {
+    this.#isRetired = true;
   }
 
   close(): void {
@@ -91,6 +105,7 @@ export class RequestStream {
   }
 
   #open(): void {
+    this.#isRetired = false;
     this.#heard();
     this.#socket = this.#options.connect({
       onOpen: () => {
@@ -116,9 +131,14 @@ export class RequestStream {
     const response = readHeader(message.slice(0, end));
     if (response === undefined) return this.#end({ how: 'refused', status: 101 });
     const { id, status, headers } = response;
-    this.#pending.get(id)?.resolve({ status, header: (name) => headers[name], text: message.slice(end + 1) });
+    this.#take(id)?.resolve({ status, header: (name) => headers[name], text: message.slice(end + 1) });
+  }
+
+  #take(id: number | null): Pending | undefined {
+    const pending = this.#pending.get(id);
     this.#pending.delete(id);
     if (this.#pending.size === 0) this.#socket?.keepProcessAlive(false);
+    return pending;
   }
 
   /** One timer serves all deadlines. Input is read before they are checked, since this process may have stalled. */
@@ -135,14 +155,16 @@ export class RequestStream {
     const { canFailOver, clock } = this.#options;
     const silentMs = nowMs - this.#silentSinceMs;
     if (!this.#isOpen && silentMs >= HANDSHAKE_MS) return this.#timeOut(HANDSHAKE_MS);
-    if (this.#pending.size === 0) return silentMs >= IDLE_MS ? this.#end({ how: 'clean' }) : undefined;
+    if (this.#pending.size === 0)
+      return this.#isRetired || silentMs >= IDLE_MS ? this.#end({ how: 'clean' }) : undefined;
     for (const { sentMs, timeoutMs } of this.#pending.values())
       if (nowMs - sentMs >= timeoutMs) return this.#timeOut(timeoutMs);
-    if (!canFailOver || silentMs < PING_MS) return;
+    if (silentMs < PING_MS) return;
+    const pongMs = canFailOver ? PONG_MS : ONLY_SERVER_PONG_MS;
     if (this.#pingedMs === null) {
       this.#pingedMs = clock.monotonic();
       this.#socket?.ping();
-    } else if (nowMs - this.#pingedMs >= PONG_MS) this.#timeOut(PING_MS + PONG_MS);
+    } else if (nowMs - this.#pingedMs >= pongMs) this.#timeOut(PING_MS + pongMs);
   }
 
   #timeOut(timeoutMs: number): void {

@@ -9,7 +9,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Clock, Timer } from '../base/clock.ts';
-import { messageOf } from '../base/errors.ts';
+import { CodedError, messageOf } from '../base/errors.ts';
 import { SystemClock } from '../base/system-clock.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import { ForeignResponseError } from './client.ts';
@@ -31,7 +31,7 @@ export interface WorkOptions {
   /** Hands all attempts back once the event loop has been blocked for this long, such as `1m`. Default: never. */
   readonly stallTimeout?: string | number | undefined;
   /**
-   * Called when the job is missing or has another executor, when a request fails, and with the error that ends the
+   * Called when a job is missing or has another executor, when a request fails, and with the error that ends the
    * worker. Only the last is final. Default: a process warning, except for failed requests.
    */
   readonly onError?: ((error: Error) => void) | undefined;
@@ -66,7 +66,7 @@ export class Worker {
     const clock = port.clock ?? new SystemClock();
     const identity = {
       worker: port.id ?? randomBytes(16).toString('hex'),
-      ...(typeof queues === 'string' ? { jobs: [queues] } : queues),
+      ...(typeof queues === 'string' ? { jobs: [queues] } : { ...queues, partial: true }),
       ...{ name, slots, tags },
       ...(typeof work !== 'function' && { kills: true }),
     };
@@ -78,6 +78,8 @@ export class Worker {
     this.#clock = clock;
     this.#onError = onError;
     this.#attempts = attempts;
+    attempts.onUnserved = (reason) =>
+      this.#report(new CodedError('not-found', reason), `the worker for ${job} serves only its other queues`);
     const onFailure = (error: Error): void => this.#reportFailure(error);
     const streaming =
       port.streams && new Streaming({ attempts, clock, onFailure, port: port.streams, probe: () => polling.probe() });

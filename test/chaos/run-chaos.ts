@@ -134,7 +134,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     const faultsEndMs = Date.now();
     log('waiting until work resumes');
     await cluster.untilComplete(STALL_MS_MAX);
-    findings.push(...(await teamLoad.checkResumption(faults.halfOpenUrls)));
+    findings.push(...(await teamLoad.checkResumption()));
     log(`taking the remaining steps: ${teamLoad.uncoveredSteps().join(' ') || 'none'}`);
     await Promise.all([teamLoad.complete(), approvals.run(() => true)]);
     await endQueueSchedules(world, faultsEndMs);
@@ -149,7 +149,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       });
       await Promise.all([rollback, teamLoad.run(() => isOver)]);
       await cluster.untilComplete(STALL_MS_MAX);
-      findings.push(...(await teamLoad.checkResumption(faults.halfOpenUrls)));
+      findings.push(...(await teamLoad.checkResumption()));
       coverage.add('checked', 'rollbacks');
     }
     log('running the delayed and failed work');

@@ -156,3 +156,18 @@ test('a 404 from an address that has never worked is not retried', async () => {
   await assert.rejects(carillon.call('pause', { name: 'a' }), /does not look like a Carillon server/);
   assert.equal(server.writes.length, 1);
 });
+
+for (const event of ['a timeout', 'a suspension of the process'])
+  test(`no pooled connection is reused after ${event}`, async ({ mock }) => {
+    const server = await serve('s1');
+    const client = open(server);
+    const stale = new Set<unknown>();
+    server.respond = ({ socket }, response) => stale.add(socket) && response.end('{}');
+    await Promise.all([1, 2, 3].map(() => client.call(PAUSE)));
+    server.respond = ({ socket }, response) => stale.has(socket) || response.end('{}');
+
+    if (event === 'a timeout') await assert.rejects(client.call({ ...PAUSE, timeoutMs: 20 }));
+    else mock.timers.enable({ apis: ['Date'], now: Date.now() + 60_000 });
+
+    assert.deepEqual([stale.size, (await client.call({ ...PAUSE, timeoutMs: 10_000 })).status], [3, 200]);
+  });

@@ -34,7 +34,7 @@ function setup({ canFailOver = true, answersPings = false } = {}) {
     return listeners.at(-1) as SocketListener;
   };
   const call = () =>
-    stream.call({ operation: 'enqueue', name: 'mail' }, 5_000)?.then(
+    stream.call({ operation: 'enqueue', name: 'mail' }, canFailOver ? 5_000 : 30_000)?.then(
       (reply) => reply?.text ?? 'resent',
       (error: CodedError) => error.code,
     ) ?? 'http';

@@ -13,6 +13,7 @@ import { HANDLER_SCENARIOS, RUN_OPTION_SCENARIOS } from './scenarios/handler.ts'
 import { NETWORK_SCENARIOS } from './scenarios/network.ts';
 import { CLUSTER_SCENARIOS, RESTART_SCENARIOS } from './scenarios/outage.ts';
 import { PRODUCER_SCENARIOS } from './scenarios/producer.ts';
+import { RECOVERY_SCENARIOS } from './scenarios/recovery.ts';
 import { REQUEST_STREAM_SCENARIOS } from './scenarios/request-stream.ts';
 import { SELECTION_SCENARIOS } from './scenarios/selection.ts';
 import { WORKER_SCENARIOS } from './scenarios/worker.ts';
@@ -35,7 +36,12 @@ const drivers = await Promise.all(
 let contextCount = 0;
 
 describe('client libraries', { concurrency: true }, () => {
-  suite('on a faulty network', { ...NETWORK_SCENARIOS, ...REQUEST_STREAM_SCENARIOS }, 4, oneNode);
+  suite(
+    'on a faulty network',
+    { ...NETWORK_SCENARIOS, ...skipForReleasedLibraries(RECOVERY_SCENARIOS), ...REQUEST_STREAM_SCENARIOS },
+    4,
+    oneNode,
+  );
   describe('serially', { concurrency: 1 }, () => {
     suite(
       'on one node',

@@ -34,7 +34,7 @@ export interface TcpProxy extends Proxy {
   freeze(pattern?: RegExp): void;
 }
 
-export async function openTcpProxy(target: string): Promise<TcpProxy> {
+export async function openTcpProxy(target: string, interimResponse = ''): Promise<TcpProxy> {
   const cuts: DisconnectRule[] = [];
   const traffic: string[] = [];
   const connections: { sent: string; isFrozen: boolean }[] = [];
@@ -60,6 +60,8 @@ export async function openTcpProxy(target: string): Promise<TcpProxy> {
     upstream.on('data', (data: Buffer) => {
       if (connection.isFrozen) return;
       if (losesResponse || consumeRule('response', data.toString('latin1'))) client.destroy();
+      else if (data.toString('latin1', 0, 5) === 'HTTP/')
+        client.write(Buffer.concat([Buffer.from(interimResponse), data]));
       else client.write(data);
     });
     client.on('close', () => upstream.destroy());

@@ -57,6 +57,9 @@ const CALL_FIELDS = {
   kills: optional(
     bool('`true`: the worker kills a handler `grace_ms` after its `stop`, so the server waits 5 s longer for the end'),
   ),
+  partial: optional(
+    bool('`true`: a new worker is accepted even if some of its jobs are missing or have another executor'),
+  ),
   tags: optional(mapOf(text(), 'tags that jobs match, as for nodes; at most 100, and 8 KiB in total')),
   place: optional(orNull(text('the `place` from the last response; required with `runs`'))),
   runs: optional(listOf(RUN_OF_WORKER, 'all running attempts, and finished ones that no response has acknowledged')),
@@ -134,6 +137,9 @@ const ANSWER_FIELDS = {
   done: listOf(text(), 'finished attempts that are acknowledged and need not be reported again'),
   valid_ms: integer(
     'the lease, counted from when the request was sent; once it expires, start nothing from this response and stop attempts marked `again`',
+  ),
+  unserved: optional(
+    listOf(text(), 'why some of `jobs` are not served, such as a missing job; only if `start` is empty'),
   ),
 };
 

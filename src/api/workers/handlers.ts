@@ -26,7 +26,8 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
     if (answer === undefined) throw new CodedError('conflict', 'the worker has closed its connection');
     const fitting =
       responseBytesMax === undefined ? answer : await withoutOversized(send, call, answer, responseBytesMax);
-    const written = { ...writeWorkerResponse(fitting, responseBytesMax), stream: true };
+    const unserved = jobs.unservedIn(fitting);
+    const written = { ...writeWorkerResponse(fitting, responseBytesMax), stream: true, ...(unserved && { unserved }) };
     return withWarnings({ status: 200, headers: {}, body: written }, jobs.warnings);
   } catch (error) {
     workers.abandon(call);
@@ -84,9 +85,9 @@ export async function awaitWork(context: ApiContext, sent: WorkerCall, jobs: Ser
 /** Headroom in a NATS request beyond its result, for output and the list of attempts. */
 const REQUEST_RESERVE_BYTES = 340_000;
 
-export function writeAnswerLine(seq: number, answer: WorkerAnswer): string {
+export function writeAnswerLine(seq: number, answer: WorkerAnswer, unserved?: readonly string[]): string {
   const { place, start, stop, done, validMs } = answer;
-  if (start.length === 0) return `${JSON.stringify({ seq, place, start, stop, done, valid_ms: validMs })}\n`;
+  if (start.length === 0) return `${JSON.stringify({ seq, place, start, stop, done, valid_ms: validMs, unserved })}\n`;
   return `${writeJson({ seq, ...writeWorkerResponse(answer) })}\n`;
 }
 

@@ -125,6 +125,7 @@ function readCall(document: Document, wrong: Wrong, bytes: Uint8Array): WorkerCa
     slots: slots as number,
     ...readSharing(document, names ?? [], wrong),
     ...(document['kills'] === true && { kills: true }),
+    ...(document['partial'] === true && { isPartial: true }),
     tags: tags as Readonly<Record<string, string>>,
     place: place as string | null,
     runs,

@@ -1,11 +1,12 @@
 /**
  * The jobs whose runs a worker may take: those in its list that exist, have the `worker` executor and are in its token's
- * scope. A new worker is rejected unless all of them qualify. Later, an edit only narrows the list, and the worker is
- * rejected once it has neither a job nor an attempt left, so that no edit costs it a result.
+ * scope. A new worker is rejected unless all of them qualify; with `partial`, unless one does and all are in the scope.
+ * Later, an edit only changes the list, and the worker is rejected once it has neither a job nor an attempt left, so
+ * that no edit costs it a result.
  */
 import { CodedError, noSuch } from '../../base/errors.ts';
 import { lruSet } from '../../base/lru-map.ts';
-import type { WorkerCall, WorkerTask } from '../../executors/workers/worker-call.ts';
+import type { WorkerAnswer, WorkerCall, WorkerTask } from '../../executors/workers/worker-call.ts';
 import type { Backend } from '../backend.ts';
 import { shorten } from '../json.ts';
 
@@ -23,17 +24,24 @@ export class ServedJobs {
   warnings: readonly string[] = [];
   readonly #backend: Backend;
   readonly #wanted: readonly string[];
+  readonly #isPartial: boolean;
 
-  private constructor(backend: Backend, wanted: readonly string[]) {
+  private constructor(backend: Backend, wanted: readonly string[], isPartial: boolean) {
     this.#backend = backend;
     this.#wanted = wanted;
+    this.#isPartial = isPartial;
   }
 
   /** Throws if the worker is rejected. */
-  static async of(backend: Backend, { jobs, place, runs, isHeartbeat }: WorkerCall): Promise<ServedJobs> {
-    const served = new ServedJobs(backend, jobs);
+  static async of(backend: Backend, { jobs, place, runs, isHeartbeat, isPartial }: WorkerCall): Promise<ServedJobs> {
+    const served = new ServedJobs(backend, jobs, isPartial === true);
     await served.#check(place === null ? 'new' : runs.length > 0 || isHeartbeat === true ? 'busy' : 'idle', false);
     return served;
+  }
+
+  /** The warnings for a response. Tasks may fill a response, and a worker with no job left is rejected instead. */
+  unservedIn({ start }: WorkerAnswer): readonly string[] | undefined {
+    return start.length === 0 && this.names.length > 0 && this.warnings.length > 0 ? this.warnings : undefined;
   }
 
   /** Returns false, and narrows the list, if the job of a task has left the scope. Throws if the worker is rejected. */
@@ -75,9 +83,10 @@ export class ServedJobs {
       else errors.push(error);
     }
     if (errors.length > 0 && (standing === 'new' || (standing === 'idle' && names.length === 0))) {
-      if (isNewest) throw errors[0];
-      // Catch up before rejecting: the job may have just been saved elsewhere.
-      return this.#check(standing, true);
+      // Catch up first: the job may have just been saved elsewhere.
+      if (!isNewest) return this.#check(standing, true);
+      const rejection = this.#isPartial && names.length > 0 ? errors.find(isForbidden) : errors[0];
+      if (rejection !== undefined) throw rejection;
     }
     this.names = names;
     this.warnings = errors.map(({ message }) => message);

@@ -156,7 +156,7 @@ export class StreamSession {
 
   #write(seq: number, answer: WorkerAnswer): void {
     this.#attempts = Math.max(0, this.#attempts + answer.start.length - answer.done.length);
-    if (this.#options.channel.write(writeAnswerLine(seq, answer))) return;
+    if (this.#options.channel.write(writeAnswerLine(seq, answer, this.#options.jobs.unservedIn(answer)))) return;
     this.#isChannelFull = true;
     this.#reportCongestion();
   }

@@ -20,6 +20,9 @@ export class Attempts {
   hasEnded = false;
   /** Set by the active transport: polling or streaming. */
   onChange: (change: Change) => void = () => {};
+  /** Called once for each queue that the worker cannot serve while it serves others. */
+  onUnserved: (reason: string) => void = () => {};
+  #unserved: readonly string[] = [];
   readonly #work: Work | Launcher;
   readonly #clock: Clock;
   readonly #heartbeat: Heartbeat | undefined;
@@ -74,6 +77,7 @@ export class Attempts {
   apply(answer: WrittenWorkerAnswer, sentMs: number, offersHeartbeat = answer.stream === true): boolean {
     const { place, start, stop, done, valid_ms: validMs } = answer;
     this.place = place;
+    if (start.length === 0) this.#noteUnserved(answer.unserved ?? []);
     for (const execution of done) this.#forget(execution);
     this.#hasHeartbeat ||= offersHeartbeat;
     for (const { fence } of start) if (fence > this.#highestFence) this.#highestFence = fence;
@@ -119,6 +123,11 @@ export class Attempts {
     this.#changed.clear();
     for (const attempt of attempts) attempt.abort();
     this.onChange('end');
+  }
+
+  #noteUnserved(reasons: readonly string[]): void {
+    for (const reason of reasons) if (!this.#unserved.includes(reason)) this.onUnserved(reason);
+    this.#unserved = reasons;
   }
 
   #report(attempts: Iterable<Attempt>, reports: Reports): Reports {

@@ -7,7 +7,7 @@ import type { ConnectLimit } from './connect-limit.ts';
 export type Task = WrittenWorkerAnswer['start'][number];
 export type Identity = Pick<
   WrittenWorkerCall,
-  'worker' | 'jobs' | 'name' | 'slots' | 'tags' | 'ordered' | 'weights' | 'kills'
+  'worker' | 'jobs' | 'name' | 'slots' | 'tags' | 'ordered' | 'weights' | 'kills' | 'partial'
 >;
 
 export interface WorkerPort {

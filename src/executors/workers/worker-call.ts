@@ -20,6 +20,8 @@ export interface WorkerCall {
   readonly sharing?: Sharing;
   /** The worker kills a handler that outlasts its grace period. */
   readonly kills?: true;
+  /** A new worker starts even if only some of its jobs exist. */
+  readonly isPartial?: true;
   readonly tags: Readonly<Record<string, string>>;
   /** A token that identifies the worker's server, copied from the last response; null before the first. */
   readonly place: string | null;

@@ -51,6 +51,9 @@ for (const [what, edit, rejectionStatus] of EDITS) {
     const [next] = await workers.enqueue(1);
     assert.equal(at((await poll()).json, 'start.0.run'), next);
     assert.equal((await poll({ worker: 'b'.repeat(32), place: null })).status, rejectionStatus);
+    const partial = await poll({ worker: 'c'.repeat(32), place: null, partial: true, wait: '0s' });
+    assert.equal(partial.status, rejectionStatus === 403 ? 403 : 200);
+    if (partial.status === 200) assert.match(String(at(partial.json, 'unserved.0')), /other/);
   });
 
   test(`a worker whose only job ${what} finishes its attempt before it is rejected`, async () => {

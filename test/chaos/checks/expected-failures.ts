@@ -2,10 +2,6 @@
 import type { Circumstance, FinalState, Finding, Ledger, Rule } from './ledger.ts';
 
 const EXPECTED_FAILURES: Readonly<Partial<Record<Circumstance, ExpectedFailure>>> = {
-  'only-address-half-open': {
-    rules: ['resumes'],
-    behaviour: 'a TypeScript or Go producer with one address stays on a half-open connection',
-  },
   'dropped-by-old-restore': {
     rules: ['accounted'],
     behaviour: "the previous release's restore drops the waiting runs beyond a job's limit on kept failures",

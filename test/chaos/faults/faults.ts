@@ -31,8 +31,6 @@ export interface FaultsOptions {
 }
 
 export class Faults {
-  /** The addresses to which applications have had half-open connections. */
-  readonly halfOpenUrls = new Set<string>();
   readonly #options: FaultsOptions;
   readonly #records: FaultRecord[] = [];
   readonly #busyResources = new Set<string>();
@@ -181,8 +179,7 @@ export class Faults {
   async #silenceClients({ draw }: PlannedFault): Promise<FaultResult | undefined> {
     const { cluster } = this.#options;
     const number = (await cluster.leader())?.spec.number ?? 1 + Math.floor(draw * cluster.servers.length);
-    const [url = '', relay] = [...cluster.clientRelays][number - 1] ?? [];
-    this.halfOpenUrls.add(url);
+    const relay = [...cluster.clientRelays.values()][number - 1];
     return relay && { target: `s${number}`, outcome: `${relay.silence()} client connections went silent for good` };
   }
 

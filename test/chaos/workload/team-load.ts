@@ -49,17 +49,14 @@ export class TeamLoad {
   }
 
   /** Once the faults have ended, backlogs must drain and every library must work again. One call may still fail. */
-  async checkResumption(halfOpenUrls: ReadonlySet<string>): Promise<readonly Finding[]> {
+  async checkResumption(): Promise<readonly Finding[]> {
     const findings: Finding[] = [];
     await this.#untilIdle();
     await this.#forEachTeam(async (team) => {
-      const { name, application } = team.options;
+      const { application } = team.options;
       let [item] = await submitByLibrary(team, 'summary', [{}]);
       if (item?.outcome !== 'accepted') [item] = await submitByLibrary(team, 'summary', [{}]);
       if (item === undefined || item.outcome === 'accepted') return;
-      const [url = '', ...others] = application.options.urls;
-      if (name !== 'python' && others.length === 0 && halfOpenUrls.has(url))
-        item.circumstances.push('only-address-half-open');
       findings.push(findingFor('resumes', item, `is the second call to fail after the faults: ${item.detail}`));
       application.restart();
       await submitByLibrary(team, 'summary', [{}]);

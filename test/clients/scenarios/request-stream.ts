@@ -70,7 +70,7 @@ export const REQUEST_STREAM_SCENARIOS: Scenarios = {
 };
 
 /** Returns the IDs of the runs that it has enqueued. */
-function enqueueUntilStreamed(
+export function enqueueUntilStreamed(
   context: ScenarioContext,
   driver: Driver,
   ...proxies: readonly TcpProxy[]

@@ -38,7 +38,7 @@ export class WorkerSupervisor extends Participant {
     for (const job of jobs) {
       const jobWorkers = this.#workers.filter(({ options }) => options.job === job);
       if (jobWorkers.length >= plan.workersPerJob) continue;
-      // A new worker waits until all its jobs exist, so each job gets one dedicated worker.
+      // Each job gets one dedicated worker.
       const others = jobWorkers.some(({ options }) => options.others?.length === 0)
         ? jobs.filter((otherJob) => otherJob !== job)
         : [];

@@ -29,6 +29,8 @@ logger = logging.getLogger("carillon")
 RESPONSE_SECONDS = 10.0
 IDLE_SECONDS = 30.0
 IDLE_CONNECTIONS_MAX = 32
+# After a longer pause the process may have been frozen, and have missed the end of its connections.
+_REUSE_SECONDS = 10.0
 _SEARCH_INTERVAL_SECONDS = 5.0
 _SEARCH_SECONDS = 2.0
 _FIRST_SEARCH_WAIT_SECONDS = 0.25
@@ -59,6 +61,9 @@ class Slots(Protocol):
 class Stream(Protocol):
     def count_request(self, deadline: float) -> None: ...
 
+    def retire(self) -> None:
+        """The current socket takes no more calls."""
+
     async def send(self, queue: str, key: str, body: bytes, timeout: float) -> tuple[Head, bytes] | None: ...
 
 
@@ -70,6 +75,8 @@ class BaseCluster(ABC):
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self._current = settings.addresses[0]
+        # By the wall clock, which also advances while the machine is suspended.
+        self._used_at = dict.fromkeys(settings.addresses, math.inf)
         self.sequences = Sequences()
         self.leader: Address | None = None
         """The current address, if the last search found the leader there."""
@@ -100,6 +107,9 @@ class BaseCluster(ABC):
         deadline: float,
     ) -> tuple[Head, bytes]: ...
 
+    @abstractmethod
+    def _close_idle(self, address: Address) -> None: ...
+
     def suspect(self, address: Address) -> None:
         for listener in self.failure_listeners[address]:
             listener()
@@ -118,6 +128,9 @@ class BaseCluster(ABC):
             self._current, self.leader = addresses[(addresses.index(address) + 1) % len(addresses)], None
         if isinstance(cause, CarillonError):
             return cause
+        # Connections go half-open together, and trying them one by one would fail a call for each.
+        self._streams[address].retire()
+        self._close_idle(address)
         if isinstance(cause, ssl.SSLCertVerificationError):
             advice = "for your own CA, pass ca_file or set SSL_CERT_FILE"
             error: CarillonError = UnavailableError(f"{address.url}: {cause.verify_message}; {advice}", "untrusted")
@@ -175,12 +188,15 @@ class BaseCluster(ABC):
     ) -> Any:
         """`check` raises ValueError for a successful response that cannot be a server's."""
         address = await self.pick(deadline)
+        if time.time() - self._used_at[address] > _REUSE_SECONDS:
+            self._close_idle(address)
         timeout = within(deadline, timeout)
         headers = {**self.settings.headers, **({"Content-Type": "application/json"} if body else {}), **headers}
         try:
             stream = self._streams[address]
             reply = None if queue is None else await stream.send(queue, headers["Idempotency-Key"], body, timeout)
             head, data = reply or await self._exchange(address, method, path, body, headers, timeout, deadline)
+            self._used_at[address] = time.time()
             if queue is not None and reply is None and head.status == 202:
                 stream.count_request(deadline)
             self.observe(head)
@@ -227,9 +243,12 @@ class Cluster(BaseCluster):
             await stream.close()
         for probe in self._probes:
             probe.cancel()
-        for idle in self._idle.values():
-            while idle:
-                idle.pop().close()
+        for address in self._idle:
+            self._close_idle(address)
+
+    def _close_idle(self, address: Address) -> None:
+        while self._idle[address]:
+            self._idle[address].pop().close()
 
     def slots(self, count: int) -> Slots:
         return _LoopSlots(count)

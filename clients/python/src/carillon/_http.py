@@ -16,6 +16,8 @@ from ._deadline import within
 from ._errors import CarillonError, error_from_problem
 
 CONNECT_SECONDS = 3.0
+STAGGER_SECONDS = 0.25
+"""How long one IP address of a host is tried alone, as in RFC 8305."""
 _BODY_BYTES_MAX = 256 * 1024 * 1024
 READ_BYTES = 256 * 1024
 
@@ -80,6 +82,7 @@ class Connection:
             address.host,
             address.port,
             ssl=tls if address.is_tls else None,
+            happy_eyeballs_delay=STAGGER_SECONDS,
         )
         transport, _ = await asyncio.wait_for(connecting, within(deadline, CONNECT_SECONDS))
         return Connection(address, transport, reader)

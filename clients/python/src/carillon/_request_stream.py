@@ -62,6 +62,9 @@ class RequestStream:
         self._calls[self._last_id] = call
         return await call.reply
 
+    def retire(self) -> None:
+        self._usage.expire()
+
     async def close(self) -> None:
         """No call may be in flight."""
         if self._task is not None:
@@ -138,6 +141,9 @@ class StreamUsage:
 
     def count_call(self) -> None:
         self._used_at = time.time()
+
+    def expire(self) -> None:
+        self._used_at = -math.inf
 
     @property
     def is_idle(self) -> bool:

@@ -76,6 +76,7 @@ class Session:
         self._has_news = asyncio.Event()
         self._failures = 0
         self._warned: tuple[str, float] | None = None
+        self._unserved: list[str] = []
         self._interruptible: asyncio.Future[Any] | None = None
         self._ended: Future[None] = Future()
         # A running future cannot be cancelled, as it would be along with a task that awaits it.
@@ -155,6 +156,11 @@ class Session:
         if self._warned is not None:
             self._warned = None
             logger.info("the worker for %s has reconnected", self._queues)
+        if not response["start"]:
+            known, self._unserved = self._unserved, response.get("unserved", [])
+            for reason in self._unserved:
+                if reason not in known:
+                    logger.warning("the worker for %s serves only its other queues: %s", self._queues, reason)
         if effects.start:
             self._tick_soon()
         for task in effects.start:

@@ -71,6 +71,7 @@ class WorkerSpec:
         fields = {"jobs": list(self.handlers), "name": self.name, "slots": self.slots, "tags": dict(self.tags or {})}
         if len(self.handlers) == 1:
             return fields
+        fields["partial"] = True
         weights = {queue: handler.weight for queue, handler in self.handlers.items() if handler.weight is not None}
         return {**fields, "weights": weights} if weights else {**fields, "ordered": True}
 

@@ -45,8 +45,11 @@ class BlockingCluster(BaseCluster):
             busy.interrupt()
         for address, stream in self._streams.items():
             stream.close()
-            while connection := self._take_idle(address):
-                connection.close()
+            self._close_idle(address)
+
+    def _close_idle(self, address: Address) -> None:
+        while connection := self._take_idle(address):
+            connection.close()
 
     def slots(self, count: int) -> _Slots:
         return _Slots(count)

@@ -14,6 +14,8 @@ from collections.abc import Mapping
 from .._http import READ_BYTES, Address, Head, check_size
 from .wire import open_wire
 
+_INTERIM_RESPONSES_MAX = 100
+
 
 class BlockingConnection:
     """Used by one thread at a time, except for `interrupt`."""
@@ -23,6 +25,7 @@ class BlockingConnection:
         self._wire = open_wire(address, tls, deadline)
         self._buffers = _Buffers(self._wire)
         self._http = http.client.HTTPConnection(address.host, address.port)
+        self._http.response_class = _FinalResponse
         self._http.sock, self._http.auto_open = self._buffers, 0
         self.used_at = time.monotonic()
         # A client need not be closed, and exit hooks may still use it.
@@ -86,6 +89,18 @@ class BlockingConnection:
         finally:
             self._wire.deadline = deadline
         return True
+
+
+class _FinalResponse(http.client.HTTPResponse):
+    """Skips interim responses such as 103 Early Hints. The base class skips only 100."""
+
+    def begin(self) -> None:
+        for _ in range(_INTERIM_RESPONSES_MAX):
+            super().begin()
+            if not 101 < self.status < 200:
+                return
+            self.headers = None  # type: ignore[assignment]
+        raise ValueError("too many interim responses")
 
 
 class _Buffers(io.BufferedReader):

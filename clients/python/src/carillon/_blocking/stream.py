@@ -64,6 +64,9 @@ class BlockingStream:
         finally:
             self._lock.release()
 
+    def retire(self) -> None:
+        self._usage.expire()
+
     def close(self, pause: float = 0) -> None:
         socket, self._socket = self._socket, None
         if socket is not None:

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import contextlib
 import io
+import os
+import selectors
 import socket
 import ssl
 import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from .._deadline import within
-from .._http import CONNECT_SECONDS, Address
+from .._deadline import has_passed, within
+from .._http import CONNECT_SECONDS, STAGGER_SECONDS, Address
 
 T = TypeVar("T")
 
@@ -19,33 +21,53 @@ _TLS_READ_BYTES = 64 * 1024
 
 
 def open_wire(address: Address, tls: ssl.SSLContext | None, deadline: float) -> Wire:
-    """Unlike `socket.create_connection`, has one timeout for all of a host's IP addresses."""
     candidates = socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM)
     deadline = min(deadline, time.monotonic() + CONNECT_SECONDS)
-    error = OSError(f"{address.host} has no IP address")
-    for family, kind, protocol, _, target in candidates:
-        with contextlib.ExitStack() as on_failure:
-            try:
-                wire = Wire(on_failure.enter_context(socket.socket(family, kind, protocol)), deadline)
-                wire.connect(target)
-            except OSError as cause:
-                error = cause
-                continue
-            if address.is_tls and tls is not None:
-                wire = _TlsWire(wire.socket, deadline, tls, address.host)
-            on_failure.pop_all()
-            return wire
-    raise error
+    with contextlib.ExitStack() as on_failure:
+        raw = on_failure.enter_context(_connect_first(list(candidates), deadline))
+        raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        wire = _TlsWire(raw, deadline, tls, address.host) if address.is_tls and tls else Wire(raw, deadline)
+        on_failure.pop_all()
+        return wire
+
+
+def _connect_first(candidates: list[Any], deadline: float) -> socket.socket:
+    """Races a host's IP addresses. With `socket.create_connection`, a silent address would use up the time."""
+    error = OSError("the host has no IP address")
+    opened: list[socket.socket] = []
+    selector = selectors.DefaultSelector()
+    try:
+        while candidates or selector.get_map():
+            if candidates:
+                family, kind, protocol, _, target = candidates.pop(0)
+                try:
+                    opened.append(raw := socket.socket(family, kind, protocol))
+                    raw.setblocking(False)
+                    with contextlib.suppress(BlockingIOError):
+                        raw.connect(target)
+                except OSError as cause:
+                    error = cause
+                    continue
+                selector.register(raw, selectors.EVENT_WRITE, raw)
+            wait = min(STAGGER_SECONDS, within(deadline) / 2) if candidates else within(deadline)
+            for key, _ in selector.select(wait):
+                selector.unregister(raw := key.data)
+                if not (code := raw.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)):
+                    return opened.pop(opened.index(raw))
+                error = OSError(code, os.strerror(code))
+            if has_passed(deadline):
+                raise TimeoutError
+        raise error
+    finally:
+        selector.close()
+        for raw in opened:
+            raw.close()
 
 
 class Wire(io.RawIOBase):
     def __init__(self, raw: socket.socket, deadline: float) -> None:
         self.socket = raw
         self.deadline = deadline
-
-    def connect(self, target: Any) -> None:
-        self._in_time(self.socket.connect, target)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def readable(self) -> bool:
         return True
