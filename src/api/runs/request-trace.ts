@@ -1,15 +1,12 @@
 /** Copies the trace context of an HTTP or NATS request into the headers of the runs that it enqueues. */
 import { type EnqueueOptions, TRACE_HEADER, withTraceHeaders } from '../../jobs/runs/enqueue-options.ts';
 import { readSequencedKey } from '../../jobs/runs/sequenced-key.ts';
-import { readTraceparent, writeTraceparent } from '../../jobs/runs/trace-context.ts';
+import { readTraceparent, TRACESTATE, writeTraceparent } from '../../jobs/runs/trace-context.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import type { ApiRequest } from '../request.ts';
 import { PART_BYTES_MAX } from './split-runs.ts';
 
 type Requested = { readonly terms?: EnqueueOptions };
-
-/** The length that the standard requires to be propagated. */
-const TRACESTATE = /^[ -~]{1,512}$/;
 
 /**
  * Ignores an unsampled context, which a service mesh adds to every request. Also ignores that of a request in which a

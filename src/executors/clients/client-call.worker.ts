@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { kindOf } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
+import { outgoingTrace } from '../../jobs/runs/trace-context.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext, ClientWork } from './common/client-context.ts';
 import { installCommand, isInstalled } from './common/system-packages.ts';
@@ -25,7 +26,7 @@ export async function callClient({ executor, config, task }: ClientWork, context
   const write = (text: string): void => void process.stdout.write(text);
   const { signal } = context;
   const messageId = execution.slice(0, -`-${task.attempt}`.length);
-  const headers: ClientContext['headers'] = task.traceparent === undefined ? {} : { traceparent: task.traceparent };
+  const headers = outgoingTrace(task);
   try {
     return await run(read.options, { task, headers, execution, messageId, log, write, progress, signal });
   } catch (error) {

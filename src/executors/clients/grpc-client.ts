@@ -7,6 +7,7 @@ import { trustedCas } from '../../base/net/system-outgoing.ts';
 import { type GRPC, GRPC_CODES, type GrpcTarget } from '../../jobs/executor-kinds/grpc-kind.ts';
 import type { Headers } from '../../jobs/options/http-options.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
+import { withOutgoingTrace } from '../../jobs/runs/trace-context.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
 import type { ClientContext } from './common/client-context.ts';
 import { describeService, type QueryReflection } from './grpc-reflection.ts';
@@ -19,7 +20,7 @@ export async function run(options: Options, { signal, write, log, headers }: Cli
     'grpc.max_receive_message_length': RESPONSE_BYTES_MAX,
     'grpc.primary_user_agent': 'carillon',
   });
-  const metadata = metadataOf(options.headers, headers);
+  const metadata = metadataOf(withOutgoingTrace(options.headers, headers));
   const call = (
     path: string,
     request: Uint8Array,
@@ -136,11 +137,10 @@ function responseText({ output }: DescMethod, registry: FileRegistry, response: 
 }
 
 /** Headers ending in `-bin` are binary, and jobs specify them in base64. */
-function metadataOf(headers: Headers, own: ClientContext['headers']): Metadata {
+function metadataOf(headers: Headers): Metadata {
   const metadata = new Metadata();
   for (const [name, value] of headers)
     metadata.add(name, name.toLowerCase().endsWith('-bin') ? Buffer.from(value, 'base64') : value);
-  for (const [name, value] of Object.entries(own)) if (metadata.get(name).length === 0) metadata.set(name, value);
   return metadata;
 }
 

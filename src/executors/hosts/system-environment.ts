@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import type { UserInfo } from '../../base/process/system-job-users.ts';
 import { SUBJECT_HEADER } from '../../jobs/run.ts';
 import type { EndedBatch } from '../../jobs/runs/ended-batch.ts';
+import { outgoingTrace } from '../../jobs/runs/trace-context.ts';
 import type { ParentRun, Task, TaskWorkflow } from '../executor.ts';
 
 /** Returns the node's environment variables that children inherit: those in `PASSED`, or all with `inherit`. */
@@ -68,7 +69,7 @@ export function taskEnvironment(
     ...(subject === undefined || subject.includes('\0') ? {} : { CARILLON_SUBJECT: subject }),
     ...(scheduleKey === undefined || scheduleKey.includes('\0') ? {} : { CARILLON_SCHEDULE_KEY: scheduleKey }),
     ...(task.event === undefined ? {} : { CARILLON_EVENT: task.event }),
-    ...(task.traceparent === undefined ? {} : { TRACEPARENT: task.traceparent }),
+    ...Object.fromEntries(Object.entries(outgoingTrace(task)).map(([name, value]) => [name.toUpperCase(), value])),
   };
 }
 

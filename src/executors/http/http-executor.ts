@@ -5,6 +5,7 @@ import { KEEP_ALIVE_PROBE_MS } from '../../base/net/system-outgoing.ts';
 import { Mask } from '../../base/text/mask.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { type HttpOptions, readHttpOptions } from '../../jobs/options/http-options.ts';
+import { outgoingTrace, withOutgoingTrace } from '../../jobs/runs/trace-context.ts';
 import { endingOf, failedEnding } from '../endings.ts';
 import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
 import { type KeptResult, keepRawResult, NO_RESULT, omittedResult } from '../result-limits.ts';
@@ -38,7 +39,7 @@ export class HttpExecutor implements Executor {
       );
     }
     const exchange = new Exchange(
-      withTrace(read.options, task.traceparent),
+      { ...read.options, headers: withOutgoingTrace(read.options.headers, outgoingTrace(task)) },
       this.#agents,
       { outputBytesMax: task.outputBytesMax, mask: new Mask(task.masked ?? []) },
       (ending) => {
@@ -61,12 +62,6 @@ export class HttpExecutor implements Executor {
     for (const exchange of [...this.#running.values()]) exchange.cancel();
     this.#agents.close();
   }
-}
-
-function withTrace(options: HttpOptions, traceparent: string | undefined): HttpOptions {
-  const { headers } = options;
-  if (traceparent === undefined || headers.some(([name]) => name.toLowerCase() === 'traceparent')) return options;
-  return { ...options, headers: [...headers, ['traceparent', traceparent]] };
 }
 
 /** One request with its redirects and final response. Calls `ended` exactly once, never from the constructor. */

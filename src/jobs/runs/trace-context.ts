@@ -3,6 +3,7 @@ import { spanIdOf, traceparentOf } from '../ids.ts';
 import { SUBJECT_HEADER } from '../run.ts';
 
 type Headers = Readonly<Record<string, string>>;
+type HeaderList = readonly (readonly [string, string])[];
 
 export interface TraceContext {
   readonly traceId: string;
@@ -19,6 +20,29 @@ export function attemptTraceparent(
   const caller = callerTraceOf(headers);
   if (caller === undefined) return isTraced ? traceparentOf(execution) : undefined;
   return writeTraceparent(isTraced && caller.isSampled ? { ...caller, spanId: spanIdOf(execution) } : caller);
+}
+
+/** The length that the standard requires to be propagated. */
+export const TRACESTATE = /^[ -~]{1,512}$/;
+
+/** Returns the trace context that an attempt passes on. The caller's `tracestate` is valid only in the caller's trace. */
+export function outgoingTrace({
+  traceparent,
+  headers = {},
+}: {
+  readonly traceparent?: string;
+  readonly headers?: Headers;
+}): Headers {
+  if (traceparent === undefined) return {};
+  const tracestate = (callerTraceOf(headers) && headerIn(headers, 'tracestate')) ?? '';
+  return TRACESTATE.test(tracestate) ? { traceparent, tracestate } : { traceparent };
+}
+
+/** A job's own headers take precedence, and its own `traceparent` replaces the whole context. */
+export function withOutgoingTrace(own: HeaderList, trace: Headers): HeaderList {
+  const names = own.map(([name]) => name.toLowerCase());
+  if (names.includes('traceparent')) return own;
+  return [...own, ...Object.entries(trace).filter(([name]) => !names.includes(name))];
 }
 
 /** Only a header that was set for the run can exclude it from tracing, not one copied from a NATS message. */

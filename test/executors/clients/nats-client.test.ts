@@ -231,14 +231,19 @@ test('tls:// connects only to a server with a trusted certificate', async () => 
   assert.match(textOf(refused), /certificate/);
 });
 
-test("a message carries the attempt's traceparent, if there is one", async () => {
+test("a message carries the attempt's trace context, if there is one", async () => {
   const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
   const messages = listener.subscribe('traced', { max: 2 });
 
-  await run(executor, { ...natsTask({ subject: 'traced' }), traceparent });
+  await run(executor, {
+    ...natsTask({ subject: 'traced' }),
+    traceparent,
+    headers: { traceparent, tracestate: 'ot=th:c' },
+  });
   await send({ subject: 'traced' });
 
   const traces: (string | undefined)[] = [];
-  for await (const message of messages) traces.push(message.headers?.get('traceparent'));
-  assert.deepEqual(traces, [traceparent, undefined]);
+  for await (const message of messages)
+    traces.push(message.headers?.get('traceparent'), message.headers?.get('tracestate'));
+  assert.deepEqual(traces, [traceparent, 'ot=th:c', undefined, undefined]);
 });

@@ -40,6 +40,7 @@ function handleRequest(request: IncomingMessage, response: ServerResponse): void
   if (kind === 'status') response.statusCode = Number(size);
   if (kind === 'busy') return void response.writeHead(Number(size), RETRY_HEADERS.get(request.url ?? '')).end();
   if (kind === 'json') return void response.end('{"rows": 12345678901234567890}');
+  if (kind === 'trace') return void response.end(request.headers['tracestate'] ?? 'none');
   if (kind === 'hang') return onHanging?.();
   if (kind === 'cut') return void request.socket.destroy();
   if (kind === 'to') {
@@ -262,4 +263,21 @@ test("with `result: true`, a JSON response becomes the run's result", async () =
   assert.deepEqual([plain.result, withResult.result], [null, '{"rows":12345678901234567890}']);
   assert.deepEqual([noJson.outcome, noJson.result, noJson.reason], ['succeeded', null, 'result not JSON']);
   assert.deepEqual([large.outcome, large.result, large.reason], ['succeeded', null, 'result too large']);
+});
+
+test("a valid tracestate is forwarded only within the caller's trace", async () => {
+  const traceparent = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
+  const longest = 'a='.padEnd(512, 'b');
+
+  for (const [headers, own, expected] of [
+    [{ traceparent, Tracestate: longest }, [], longest],
+    [{ traceparent, tracestate: `${longest}b` }, [], 'none'],
+    [{ traceparent, tracestate: 'a=\n' }, [], 'none'],
+    [{ tracestate: 'a=b' }, [], 'none'],
+    [{ traceparent, tracestate: 'a=b' }, ['Traceparent: own'], 'none'],
+    [{ traceparent, tracestate: 'a=b' }, ['Tracestate: own=1'], 'own=1'],
+  ] as const) {
+    const task = taskOf({ method: 'GET', url: `${base}/trace`, headers: JSON.stringify(own) });
+    assert.equal(textOf(await run(http, { ...task, traceparent, headers })), expected);
+  }
 });
