@@ -37,7 +37,7 @@ export type { WholeWorkflowRun, WorkflowRun, WorkflowStep } from '../api/workflo
 export type { ErrorCode } from '../base/errors.ts';
 export type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 export type { BatchOptions, BatchRun, FollowUp } from './batches.ts';
-export type { WorkerDefinition } from './command/definition.ts';
+export type { CrashHook, WorkerDefinition } from './command/definition.ts';
 export type { ConnectOptions, CreateOptions } from './connect-options.ts';
 export type { FailureFilter } from './failures.ts';
 export type { EnqueueRequest, HandledRun, Middleware } from './middleware.ts';

@@ -18,7 +18,8 @@ const COMMAND = join(cwd, 'node_modules/.bin/carillon-worker');
 /** Only first attempts misbehave. */
 const HANDLER = `async ({ how }, { run, attempt, signal, log, progress, snooze }) => {
   const sleep = (ms, options) => process.getBuiltinModule('timers/promises').setTimeout(ms, 0, options);
-  const helper = how === 'freeze' && attempt === 1 && process.getBuiltinModule('child_process').spawn('sleep', ['100']);
+  const helper = ['freeze', 'crash', 'browse'].includes(how) && attempt === 1 && process.getBuiltinModule('child_process')
+    .spawn('sleep', ['100'], { detached: true, env: how === 'freeze' ? {} : process.env });
   log('working');
   progress(40, 'busy');
   console.log(run, process.pid, helper.pid ?? process.pid);
@@ -26,7 +27,8 @@ const HANDLER = `async ({ how }, { run, attempt, signal, log, progress, snooze }
   if (how === 'freeze') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100_000);
   if (how === 'crash') await new Promise(() => setTimeout(() => { throw new Error('stray'); }));
   if (how === 'wait') await sleep(100_000, { signal });
-  if (how === 'signal') await new Promise((resolve) => process.once('SIGUSR2', resolve));
+  if (how === 'throw') throw new Error('no such customer');
+  if (how === 'signal' || how === 'browse') await new Promise((resolve) => process.once('SIGUSR2', resolve));
   if (how === 'leak') globalThis.leak = Buffer.alloc(200e6, 1);
   if (how === 'flood') for (let line = 1; line <= 50_000; line++) log('line', line);
   if (how === 'snooze') snooze(1);
@@ -81,7 +83,7 @@ describe('workers in processes', { concurrency: 4 }, () => {
 
   test('a frozen worker is shown as stalled, and with stallTimeout its runs move to a healthy worker', async () => {
     const program = `import { connect } from '@carillon/client';
-      (await connect()).work('stall', ${HANDLER.replace("how === 'freeze' &&", 'false &&')}, { slots: 9, name: 'frozen', stallTimeout: '2s' });`;
+      (await connect()).work('stall', ${HANDLER.replace('attempt === 1 &&', 'false &&')}, { slots: 9, name: 'frozen', stallTimeout: '2s' });`;
     const { queue, start } = await setup('stall', { program });
     const [otherRun] = [await start('wait'), await start('freeze')];
     const laterRun = { id: await queue.enqueue({ how: '' }) };
@@ -99,7 +101,7 @@ describe('workers in processes', { concurrency: 4 }, () => {
 
   test('a frozen handler is killed before the next run with its concurrency key starts, and other runs continue', async () => {
     const { queue, start } = await setup('timeout', { fields: 'slots: 3', options: { retries: 0, grace: '1s' } });
-    const otherRun = await start('signal');
+    const otherRun = await start('browse');
     await carillon.queue('timeout', { timeout: '2s' });
     const frozen = await start('freeze', 'key');
 
@@ -107,6 +109,7 @@ describe('workers in processes', { concurrency: 4 }, () => {
 
     assert.equal(isAlive(frozen.pid), false);
     await untilDead(frozen.helper);
+    assert.equal(isAlive(otherRun.helper), true);
     assert.deepEqual(await outcomesOf(frozen), ['timed-out']);
     assert.match((await attemptsOf(frozen))[0]?.output ?? '', /^working\n.*did not stop in time/);
     process.kill(otherRun.pid, 'SIGUSR2');
@@ -151,6 +154,24 @@ describe('workers in processes', { concurrency: 4 }, () => {
       [await outcomesOf(frozen), await outcomesOf(otherRun)],
       [['cancelled'], ['cancelled', 'succeeded']],
     );
+  });
+
+  test('a thrown error is printed, and crashed and killed handlers reach the hook even if it fails', async () => {
+    const hook = "console.log('hook', run.run, error.code, run.payload.how); throw new Error('tracker down');";
+    await writeFile(join(cwd, 'tracker.mjs'), `export default async (error, run) => { ${hook} };`);
+    const { queue, start, printed } = await setup('hook', {
+      flags: ['--on-crash=tracker.mjs'],
+      options: { retries: 0, grace: '100ms' },
+    });
+
+    const [thrown, crashed, frozen] = [await start('throw'), await start('crash'), await start('freeze')];
+    await queue.cancel(frozen.id);
+
+    await printed(`attempt 1 of run ${thrown.id} of hook failed: Error: no such customer\n +at `);
+    await printed(`hook ${crashed.id} process-crashed crash`);
+    await printed(`hook ${frozen.id} process-killed freeze`);
+    await printed('--on-crash failed: Error: tracker down');
+    await untilDead(crashed.helper);
   });
 
   test('stallTimeout kills a frozen process whose run has no timeout', async () => {
@@ -214,8 +235,11 @@ describe('workers in processes', { concurrency: 4 }, () => {
   });
 
   test('the worker command exits on invalid arguments, on a broken module, and when the server rejects the worker', async () => {
+    await writeFile(join(cwd, 'enum.mts'), "import './other'; enum Kind { Mail }");
     for (const [{ ended }, status, message] of [
       [launch(COMMAND, 'missing.js'), 2, /missing.js: no such file/],
+      [launch(COMMAND, 'enum.mts'), 1, /npm install tsx/],
+      [await setup('hookless', { flags: ['--on-crash=hookless.mjs'] }), 1, /hookless.mjs must be a function/],
       [await setup('broken', { fields: 'slots: undeclared' }), 1, /undeclared is not defined.*cannot load broken.mjs/s],
       [await setup('rejected', { fields: "name: 'two words'" }), 1, /has stopped.*name/],
     ] as const) {

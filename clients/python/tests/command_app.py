@@ -12,11 +12,12 @@ import time
 from pathlib import Path
 
 import carillon
-from carillon._command import pool
+from carillon._command import pool, signals
 
 FOLDER = Path(os.environ["TEST_FOLDER"])
 IS_CHILD = "carillon._command.child" in sys.modules
 pool.RESTART_PAUSE_SECONDS = pool.TIMEOUT_MARGIN_SECONDS = 0.01
+signals.REPEAT_SECONDS = 0 if (FOLDER / "late-repeat").exists() else 3600
 kept = []
 
 if IS_CHILD and (FOLDER / "broken").exists():
@@ -27,6 +28,11 @@ atexit.register((FOLDER / f"exited-{os.getpid()}").touch)
 def act(action, context):
     assert threading.current_thread() is threading.main_thread()
     context.log(os.getpid())
+    if action and action.startswith("detach "):
+        action = action.removeprefix("detach ")
+        subprocess.run(["sh", "-c", "sleep 100 &"], start_new_session=True, check=True)
+        if action == "spin":
+            subprocess.Popen(["sleep", "100"], start_new_session=True, env={})
     match action:
         case "crash":
             os.kill(os.getpid(), signal.SIGKILL)
@@ -55,6 +61,11 @@ async def act_async(action, context):
         context.progress(40, "waiting")
         await asyncio.to_thread(time.sleep, 60)
     return asyncio.get_running_loop() is kept[0]
+
+
+def on_crash(error, context):
+    sys.stderr.write(f"hook: {error.code} {context.payload}\n")
+    raise RuntimeError("the tracker is down")
 
 
 class Prefix(carillon.Middleware):

@@ -141,18 +141,47 @@ class CommandTest(ServerTest):
 
         self.assertNotIn("Traceback", self.wait_for_all_processes())
 
-    def test_sigterm_to_parent_and_child_lets_the_attempt_finish(self):
+    def test_a_repeated_sigterm_to_parent_and_child_lets_the_attempt_finish(self):
         self.work()
         child = int(self.attempt("wait", "progress")["output"])
 
         os.kill(child, signal.SIGTERM)
         self.parent.terminate()
         self.stream.read_until(lambda line: line.get("leaving"))
+        self.parent.terminate()
         (self.folder / "continue").touch()
 
         self.assertEqual(self.until("0", "ended")["result"], child)
         self.assertEqual(self.wait_for_all_processes(), "carillon: worker started (queues: mail, sms; processes: 1)\n")
         self.assertEqual((self.parent.returncode, len(list(self.folder.glob("exited-*")))), (0, 3))
+
+    def test_a_later_signal_hands_the_attempt_back(self):
+        (self.folder / "late-repeat").touch()
+        self.work("--shutdown-timeout", "1h")
+        self.attempt("wait", "progress")
+
+        self.parent.terminate()
+        self.stream.read_until(lambda line: line.get("leaving"))
+        self.parent.terminate()
+
+        self.assertEqual(self.until("0", "ended")["hand_back"], "shutdown")
+
+    def test_crashed_and_killed_handlers_reach_the_hook_and_leave_no_detached_program(self):
+        self.work("--processes", "2", "--on-crash", "command_app:on_crash")
+        detach = "detach " if sys.platform == "linux" else ""
+        self.attempt("wait", "progress")
+
+        self.attempt(f"{detach}crash")
+        self.attempt(f"{detach}spin", "progress", grace_ms=10)
+        self.stream.write_line(stop=["2"])
+        self.until("2", "ended")
+        self.parent.terminate()
+        self.stream.read_until(lambda line: line.get("leaving"))
+        (self.folder / "continue").touch()
+
+        self.assertIn("result", self.until("0", "ended"))
+        calls = [line for line in self.wait_for_all_processes().splitlines() if line.startswith("hook: ")]
+        self.assertEqual(calls, [f"hook: process-crashed {detach}crash", f"hook: process-killed {detach}spin"])
 
     def test_the_shutdown_timeout_kills_a_stuck_handler_before_it_is_handed_back(self):
         self.work("--shutdown-timeout", "0")

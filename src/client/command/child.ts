@@ -2,28 +2,50 @@
 import { pathToFileURL } from 'node:url';
 import { Worker as Thread } from 'node:worker_threads';
 import { messageOf } from '../../base/errors.ts';
+import { AttemptFailure } from '../../executors/attempt-failure.ts';
 import { Attempt } from '../work/attempt.ts';
 import { describeError } from '../work/describe-error.ts';
+import type { Work } from '../work/handler.ts';
 import { type LoadedWorker, readDefinition } from './definition.ts';
+import { killDescendants, MARKER_VARIABLE } from './descendants.ts';
+import { findLoader, LOADER_ADVICE, mayNeedLoader } from './development.ts';
 import { type FromChild, PULSE_MS, type ToChild } from './messages.ts';
 
-/** Kills the process group once the supervisor is gone. It needs its own thread, because a handler may never yield. */
+/** Kills the process tree once the supervisor is gone. It needs its own thread, because a handler may never yield. */
 const ORPHAN_CHECK = `
-const { workerData: supervisor } = require('node:worker_threads');
-setInterval(() => process.ppid === supervisor || process.kill(-process.pid, 'SIGKILL'), ${PULSE_MS});`;
+const { workerData: { supervisor, marker } } = require('node:worker_threads');
+setInterval(() => {
+  if (process.ppid === supervisor) return;
+  try {
+    (${killDescendants})(marker, process.pid);
+  } finally {
+    process.kill(-process.pid, 'SIGKILL');
+  }
+}, ${PULSE_MS});`;
 /** A write's callback needs the event loop, so a handler that logs without yielding accumulates them. */
 const UNWRITTEN_MAX = 10_000;
 
 export async function serveSupervisor(supervisor: number, path: string): Promise<void> {
   // Service managers signal all processes, but it is for the supervisor to decide when handlers stop.
   for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => {});
-  new Thread(ORPHAN_CHECK, { eval: true, execArgv: [], env: {}, workerData: supervisor });
-  const module = await import(pathToFileURL(path).href).catch(exitWith);
+  const marker = `${MARKER_VARIABLE}=${process.env[MARKER_VARIABLE]}`;
+  new Thread(ORPHAN_CHECK, { eval: true, execArgv: [], env: {}, workerData: { supervisor, marker } });
+  const module = await import(pathToFileURL(path).href).catch((error: unknown) => onImportFailure(path, error));
   try {
     new Child(readDefinition(module)).listen();
   } catch (error) {
     exitWith(`${path}: ${messageOf(error)}`);
   }
+}
+
+/** Node gets the first try, because a loader rejects some modules that Node runs, such as with a top-level `await`. */
+async function onImportFailure(path: string, error: unknown): Promise<never> {
+  if (!mayNeedLoader(path, error)) exitWith(error);
+  const loader = findLoader(path);
+  if (loader === undefined) exitWith(`${describeError(error)}\ncarillon-worker: ${LOADER_ADVICE}`);
+  if (process.execArgv.includes(loader)) exitWith(error);
+  await new Promise((resolve) => process.send?.({ carillon: 'needs-loader', loader } satisfies FromChild, resolve));
+  process.exit(1);
 }
 
 class Child {
@@ -53,7 +75,7 @@ class Child {
       case 'start': {
         const attempt = new Attempt(message.task, this.#onChange);
         this.#running.set(attempt.execution, attempt);
-        return void attempt.run(this.#worker.work, message.task);
+        return void attempt.run(this.#work, message.task);
       }
       case 'abort':
         return this.#running.get(message.execution)?.abort();
@@ -61,6 +83,17 @@ class Child {
         return void this.#exit().catch(exitWith);
     }
   }
+
+  readonly #work: Work = async (payload, context) => {
+    try {
+      return await this.#worker.work(payload, context);
+    } catch (error) {
+      const { attempt, run, job, signal } = context;
+      if (!(error instanceof AttemptFailure) && !signal.aborted)
+        console.error(`carillon-worker: attempt ${attempt} of run ${run} of ${job} failed: ${describeError(error)}`);
+      throw error;
+    }
+  };
 
   /** Sends at once, so that the last lines before a crash or an endless loop arrive. */
   readonly #onChange = (attempt: Attempt): void => {

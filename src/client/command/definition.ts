@@ -2,7 +2,7 @@
 
 import { type Address, withDefaults } from '../client-options.ts';
 import type { ConnectOptions } from '../connect-options.ts';
-import { type Middleware, wrapHandler } from '../middleware.ts';
+import { type HandledRun, type Middleware, wrapHandler } from '../middleware.ts';
 import { checkOptions } from '../queue.ts';
 import type { Work } from '../work/handler.ts';
 import { type PoolQueues, poolOf, type QueueHandler } from '../work/pool.ts';
@@ -22,6 +22,18 @@ export interface WorkerDefinition extends Credentials, Capacity {
   /** Called before a process is recycled or shut down, such as to flush telemetry. It has 5 s. */
   readonly onExit?: () => unknown;
 }
+
+/** The default export of the module of `--on-crash`. The supervisor calls it, so it must not block. */
+export type CrashHook = (error: CrashError, run: CrashedRun) => unknown;
+
+export interface CrashError extends Error {
+  /** `process-killed` if the supervisor killed the process, such as after a timeout. */
+  readonly code: 'process-killed' | 'process-crashed';
+}
+
+type CrashedRun = Required<
+  Pick<HandledRun, 'run' | 'job' | 'execution' | 'attempt' | 'headers' | 'payload' | 'isLastAttempt'>
+>;
 
 /** The part of a definition that the supervisor needs, as plain data. */
 export interface WorkerSettings {

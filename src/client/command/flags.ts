@@ -6,6 +6,7 @@ import { durationMs } from '../worker.ts';
 
 export interface Flags {
   readonly module: string;
+  readonly crashModule: string | undefined;
   readonly processes: number | undefined;
   readonly runsMax: number;
   readonly memoryBytesMax: number;
@@ -16,13 +17,17 @@ export const USAGE = `Usage: carillon-worker [options] MODULE
 
 Runs the handlers of a module in child processes, and kills those that do not stop.
 The module's default export is { queues: [{ queue, handler }], slots }.
+TypeScript that Node cannot run needs the package tsx.
 
 Options:
   --processes N            child processes, which share the slots (default: one per slot)
   --max-runs N             replace a process after this many runs
   --max-memory SIZE        replace a process that uses more after a run, such as 512MB
   --shutdown-timeout TIME  how long runs may continue after SIGTERM (default: 25s)
+  --on-crash MODULE        call its default export when a handler's process crashes or is killed
   -h, --help               show this help
+
+To debug or reload: node --inspect --watch node_modules/.bin/carillon-worker MODULE
 
 Environment: CARILLON_URL, CARILLON_TOKEN`;
 
@@ -37,15 +42,19 @@ export function readFlags(args: readonly string[]): Flags | 'help' {
       'max-runs': text,
       'max-memory': text,
       'shutdown-timeout': text,
+      'on-crash': text,
       help: { type: 'boolean', short: 'h' },
     },
   });
   if (values.help === true) return 'help';
   const [module, extra] = positionals;
   if (module === undefined || extra !== undefined) throw new Error('specify one module, such as worker.js');
-  if (!existsSync(module)) throw new Error(`${module}: no such file`);
+  const crashModule = values['on-crash'];
+  for (const path of [module, crashModule])
+    if (path !== undefined && !existsSync(path)) throw new Error(`${path}: no such file`);
   return {
     module,
+    crashModule,
     processes: readCount('--processes', values.processes),
     runsMax: readCount('--max-runs', values['max-runs']) ?? Number.POSITIVE_INFINITY,
     memoryBytesMax: readMemory(values['max-memory']),

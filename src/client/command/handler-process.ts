@@ -1,16 +1,24 @@
 /** The supervisor's view of one child process. An attempt ends only when its handler has ended or the process is dead. */
 import { type ChildProcess, fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import type { Timer } from '../../base/clock.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { type Attempt, endWith, handBack, type StopReason } from '../work/attempt.ts';
 import type { Task } from '../work/port.ts';
-import type { WorkerSettings } from './definition.ts';
+import type { CrashError, WorkerSettings } from './definition.ts';
+import { killDescendants, MARKER_VARIABLE } from './descendants.ts';
+import { forwardToWatcher, inspectorFlags } from './development.ts';
 import { CHILD_FLAG, type FromChild, PULSE_MS, type ToChild } from './messages.ts';
 
 export interface ProcessOptions {
   /** The paths of the command and of the application's module. */
   readonly entry: string;
   readonly module: string;
+  /** The URL of a TypeScript loader. */
+  readonly loader: string | undefined;
+  /** Counts from 1, and is unique among live processes. It selects the debugger's port. */
+  readonly number: number;
+  readonly onCrash: (error: CrashError, task: Task) => void;
   readonly note: (text: string) => void;
   /** It has become ready or responsive, or an attempt has ended. */
   readonly onChange: () => void;
@@ -19,6 +27,7 @@ export interface ProcessOptions {
 
 interface Running {
   readonly attempt: Attempt;
+  readonly task: Task;
   readonly killTimers: Timer[];
   stop?: StopReason;
 }
@@ -37,6 +46,11 @@ export class HandlerProcess {
   startedRuns = 0;
   /** The highest resident set size after a run. */
   memoryBytes = 0;
+  neededLoader: string | undefined;
+  readonly number: number;
+  readonly #marker = randomUUID();
+  /** A process at a breakpoint looks blocked. */
+  readonly #isInspected: boolean;
   readonly #options: ProcessOptions;
   readonly #child: ChildProcess;
   readonly #running = new Map<string, Running>();
@@ -48,15 +62,30 @@ export class HandlerProcess {
 
   constructor(options: ProcessOptions) {
     this.#options = options;
+    this.number = options.number;
+    const inspector = inspectorFlags(options.number);
+    this.#isInspected = inspector.length > 0;
+    if (this.#isInspected) this.#deadline.cancel();
     // In its own process group, so that the programs that a handler has started are killed with it.
     this.#child = fork(options.entry, [CHILD_FLAG, String(process.pid), options.module], {
       detached: process.platform !== 'win32',
+      env: { ...process.env, [MARKER_VARIABLE]: this.#marker },
+      execArgv: [
+        ...process.execArgv,
+        ...inspector,
+        ...(options.loader === undefined ? [] : ['--import', options.loader]),
+      ],
       serialization: 'advanced',
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     })
       .on('message', (message) => this.#receive(message as FromChild | null))
+      .on('message', forwardToWatcher)
       .on('error', (error) => this.kill(error.message))
-      .on('exit', () => this.#killGroup())
+      .on('exit', (status) => {
+        // After an orderly exit, a program that is still detached is meant to continue.
+        if (this.#killed === undefined && (this.state !== 'exiting' || status !== 0)) this.#killDescendants();
+        this.#killGroup();
+      })
       .on('close', (status, signal) =>
         this.#onClose(signal === null ? `exited with status ${status}` : `was killed by ${signal}`),
       );
@@ -73,7 +102,7 @@ export class HandlerProcess {
   }
 
   start(attempt: Attempt, task: Task): void {
-    const running: Running = { attempt, killTimers: [] };
+    const running: Running = { attempt, task, killTimers: [] };
     this.startedRuns += 1;
     this.#running.set(task.execution, running);
     attempt.onStop = (why) => this.#stop(running, task, why);
@@ -91,7 +120,10 @@ export class HandlerProcess {
 
   kill(why: string, hasCulprit = false): void {
     this.state = 'exiting';
-    this.#killed ??= { why, hasCulprit };
+    if (this.#killed !== undefined) return;
+    this.#killed = { why, hasCulprit };
+    if (this.#isReaped) return;
+    this.#killDescendants();
     this.#killGroup();
   }
 
@@ -110,12 +142,14 @@ export class HandlerProcess {
     if (this.state !== 'ready') return;
     this.#silentMs += PULSE_MS;
     // Nothing is lost by killing an idle process, and no run's timeout would do it.
-    const stallMs = this.settings?.stallMs ?? (this.size === 0 ? EXIT_MS : Number.POSITIVE_INFINITY);
+    const stallMs =
+      this.settings?.stallMs ?? (this.size === 0 && !this.#isInspected ? EXIT_MS : Number.POSITIVE_INFINITY);
     if (this.#silentMs >= stallMs + BLOCKED_MS) this.kill('its event loop was blocked');
   }
 
   #receive(message: FromChild | null): void {
     if (message?.carillon === 'update') return this.#onUpdate(message);
+    if (message?.carillon === 'needs-loader') this.neededLoader = message.loader;
     if (message?.carillon === 'ready' && this.state === 'loading') {
       this.state = 'ready';
       this.settings = message.settings;
@@ -155,6 +189,9 @@ export class HandlerProcess {
     for (const running of this.#running.values()) {
       running.attempt.update({ output: `carillon: the process ${why}\n` });
       this.#end(running, running.stop === undefined ? bystander : failure);
+      if (running.stop === undefined && this.#killed?.hasCulprit) continue;
+      const code: CrashError['code'] = this.#killed === undefined ? 'process-crashed' : 'process-killed';
+      this.#options.onCrash(Object.assign(new Error(`the handler's process ${why}`), { code }), running.task);
     }
     this.#options.onExit(why);
   }
@@ -168,6 +205,15 @@ export class HandlerProcess {
   /** A failed write means that the process is dead, which `close` reports. */
   #send(message: ToChild): void {
     this.#child.send(message, () => {});
+  }
+
+  /** Its ID may then belong to another process. */
+  get #isReaped(): boolean {
+    return this.#child.exitCode !== null || this.#child.signalCode !== null;
+  }
+
+  #killDescendants(): void {
+    killDescendants(`${MARKER_VARIABLE}=${this.#marker}`, this.#isReaped ? undefined : this.#child.pid);
   }
 
   #killGroup(): void {

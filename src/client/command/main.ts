@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * The command `carillon-worker`. The supervisor is the worker that the cluster sees, and runs no application code.
+ * The command `carillon-worker`. The supervisor is the worker that the cluster sees, and runs no handler.
  *
  *   cluster ◄──► `supervisor.ts` ──► `process-pool.ts` ──► `handler-process.ts` ◄─IPC─► `child.ts` ──► the handlers
  *

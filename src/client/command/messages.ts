@@ -14,6 +14,8 @@ export type ToChild =
 
 export type FromChild =
   | { readonly carillon: 'ready'; readonly settings: WorkerSettings }
+  /** It could not load the module, and exits. Its replacement must import this loader first. */
+  | { readonly carillon: 'needs-loader'; readonly loader: string }
   /** Shows that its event loop is running. */
   | { readonly carillon: 'pulse' }
   /** `memoryBytes` is measured only when the attempt has ended. */

@@ -4,7 +4,7 @@ import type { Task } from '../work/port.ts';
 import type { WorkerSettings } from './definition.ts';
 import { HandlerProcess, type ProcessOptions } from './handler-process.ts';
 
-export interface PoolOptions extends Pick<ProcessOptions, 'entry' | 'module' | 'note'> {
+export interface PoolOptions extends Pick<ProcessOptions, 'entry' | 'module' | 'note' | 'onCrash'> {
   readonly runsMax: number;
   readonly memoryBytesMax: number;
   /** A process could not load the module. The caller must then call `drain`. */
@@ -21,6 +21,7 @@ export class ProcessPool implements Launcher {
   /** Attempts for which no process is available yet: at most one per slot. */
   readonly #waiting = new Map<Attempt, Task>();
   #wanted = 0;
+  #loader: string | undefined;
   #slotsPerProcess = 1;
   #isDraining = false;
   #restartTimer: NodeJS.Timeout | undefined;
@@ -99,8 +100,13 @@ export class ProcessPool implements Launcher {
   }
 
   #spawn(): void {
+    const taken = new Set([...this.#processes].map(({ number }) => number));
+    let number = 1;
+    while (taken.has(number)) number += 1;
     const child: HandlerProcess = new HandlerProcess({
       ...this.#options,
+      number,
+      loader: this.#loader,
       onChange: () => this.#balance(),
       onExit: (why) => this.#onExit(child, why),
     });
@@ -109,6 +115,10 @@ export class ProcessPool implements Launcher {
 
   #onExit(child: HandlerProcess, why: string): void {
     this.#processes.delete(child);
+    if (child.neededLoader !== undefined) {
+      this.#loader = child.neededLoader;
+      return this.#balance();
+    }
     if (child.settings === undefined && !this.#isDraining) this.#options.onLoadFailure(why);
     if (child.startedRuns === 0)
       this.#restartTimer ??= setTimeout(() => {

@@ -4,6 +4,7 @@ import type { OptionNames } from '../client.ts';
 import { lazyClient } from '../lazy-client.ts';
 import { workerPort } from '../work/client-port.ts';
 import { Worker } from '../worker.ts';
+import { CrashReporter } from './crash-reporter.ts';
 import { type Flags, readFlags, USAGE } from './flags.ts';
 import { ProcessPool } from './process-pool.ts';
 
@@ -36,6 +37,7 @@ export async function supervise(entry: string, args: readonly string[]): Promise
 class Supervisor {
   readonly #flags: Flags;
   readonly #pool: ProcessPool;
+  readonly #crashes = new CrashReporter(note);
   #worker: Worker | undefined;
   #isStopping = false;
   #status = 0;
@@ -44,14 +46,18 @@ class Supervisor {
   constructor(entry: string, flags: Flags) {
     const onLoadFailure = (why: string): void => this.#fail(`cannot load ${flags.module}: the process ${why}`);
     this.#flags = flags;
-    this.#pool = new ProcessPool({ ...flags, entry, note, onLoadFailure });
+    this.#pool = new ProcessPool({ ...flags, entry, note, onLoadFailure, onCrash: this.#crashes.report });
   }
 
   async run(): Promise<number> {
+    const { crashModule } = this.#flags;
+    if (crashModule !== undefined)
+      await this.#crashes.load(crashModule).catch((error: unknown) => this.#fail(messageOf(error)));
     // A repeated signal does not shorten the shutdown, because `npx` forwards the one that the terminal has sent too.
     for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => this.#stop(`${signal}: shutting down`));
     await this.#work().catch((error: unknown) => this.#fail(messageOf(error)));
     await this.#pool.close();
+    await this.#crashes.close();
     return this.#status;
   }
 

@@ -10,16 +10,18 @@ import asyncio
 import contextlib
 import os
 import re
-import signal
 import sys
 from collections.abc import Mapping, Sequence
+from concurrent import futures
 from typing import Any
 
 from .._loop import io_loop
 from .._options import to_seconds
 from .._spec import SLOTS_MAX, WorkerSpec
 from .._sync import Worker
+from .crashes import CrashReporter
 from .pool import ProcessPool
+from .signals import ShutdownSignals
 from .target import UsageError, load_handlers
 
 __all__ = ["UsageError", "add_worker_arguments", "run_worker"]
@@ -33,22 +35,30 @@ def run_worker(target: str, options: Mapping[str, Any], arguments: Sequence[Any]
     if slots > SLOTS_MAX:
         raise UsageError(f"--processes can be at most {SLOTS_MAX}")
     # Until the worker runs, there is nothing to wait for. Process 1 of a container would ignore the signal.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    signals = ShutdownSignals(options["shutdown_timeout"])
     with contextlib.suppress(KeyboardInterrupt), contextlib.closing(asyncio.new_event_loop()) as loop:
         handlers = load_handlers(target, arguments, loop)
         startup = {"target": target, "arguments": list(arguments), "queues": list(handlers)}
-        pool = ProcessPool(startup, slots, options["max_runs"], options["max_memory"])
+        crashes = None if options["on_crash"] is None else CrashReporter(options["on_crash"])
+        pool = ProcessPool(startup, slots, options["max_runs"], options["max_memory"], crashes)
         spec = WorkerSpec(handlers, slots, dict(options["tag"]), options["name"], launcher=pool)
         served = asyncio.run_coroutine_threadsafe(pool.serve(), io_loop())
         try:
             pool.ready.result()
             worker = Worker(next(iter(handlers.values())).queue._backend.work(spec))
+            signals.direct_to(worker)
             pool.failed.add_done_callback(lambda _: worker.stop(options["shutdown_timeout"]))
             print(f"carillon: worker started (queues: {', '.join(handlers)}; processes: {slots})", file=sys.stderr)
-            worker.run(shutdown_timeout=options["shutdown_timeout"])
+            # Wakes regularly, because a signal that another thread receives does not interrupt the wait.
+            while futures.wait([worker._handle.ended], timeout=0.25).not_done:
+                pass
+            worker.wait()
         finally:
             io_loop().call_soon_threadsafe(pool.close)
             served.result()
+            if crashes is not None:
+                crashes.close()
+            signals.direct_to(None)
         if pool.failed.done():
             pool.failed.result()
 
@@ -70,6 +80,7 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="DURATION",
         help="how long attempts may continue after SIGTERM or SIGINT (default: 25s)",
     )
+    add("--on-crash", metavar="MODULE:NAME", help="a function to call when a handler's process crashes or is killed")
     add("--name", default="python", help="the worker's display name (default: python)")
     add(
         "--tag", type=_tag, action="append", default=[], metavar="KEY=VALUE", help="a tag for jobs to match; repeatable"

@@ -17,6 +17,7 @@ from .._context import Context, Progress
 from .._errors import CarillonError
 from .._handler import End
 from .._launchers import OnEnd
+from .crashes import CrashReporter
 from .process import Process
 
 logger = logging.getLogger("carillon")
@@ -59,7 +60,15 @@ class ProcessPool:
 
     kills = True
 
-    def __init__(self, startup: Mapping[str, Any], slots: int, runs_max: int | None, bytes_max: int | None) -> None:
+    def __init__(
+        self,
+        startup: Mapping[str, Any],
+        slots: int,
+        runs_max: int | None,
+        bytes_max: int | None,
+        crashes: CrashReporter | None,
+    ) -> None:
+        self._crashes = crashes
         self._startup = startup
         self._slots = slots
         self._runs_max = runs_max or math.inf
@@ -181,7 +190,7 @@ class ProcessPool:
 
     def _retire(self, child: _Child) -> None:
         child.is_retired = True
-        child.process.send("exit")
+        child.process.request_exit()
         child.process.kill_within(_EXIT_SECONDS)
 
     def _on_exit(self, child: _Child, how: str) -> None:
@@ -194,6 +203,9 @@ class ProcessPool:
             context = child.attempt.context
             if child.process.was_killed and context.cancelled:
                 how = "was killed, because the handler did not stop in time"
+            if child.attempt.end is None and self._crashes is not None:
+                code = "process-killed" if child.process.was_killed else "process-crashed"
+                self._crashes.report(CarillonError(f"the handler's process {how}", code), context)
             self._finish(child.attempt, child.attempt.end or _report_death(context, how))
             self._dispatch()
         elif not child.is_retired and not self._closed.is_set():

@@ -15,6 +15,8 @@ import threading
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from .descendants import MARKER_VARIABLE, kill_descendants
+
 # A fresh interpreter, because a fork would share the application's connections and inherit the locks of its threads.
 _BOOTSTRAP = (
     "import json, sys; startup = json.loads(sys.argv[1]); sys.path[:], sys.argv[:] = startup['path'], startup['argv']; "
@@ -32,6 +34,8 @@ class Process:
         self._loop = asyncio.get_running_loop()
         self._exited: asyncio.Future[int] = self._loop.create_future()
         self._kill_timer: asyncio.TimerHandle | None = None
+        self._marker = os.urandom(16).hex()
+        self._is_exit_requested = False
         self.pid = 0
         self.was_killed = False
 
@@ -47,6 +51,9 @@ class Process:
             cleanup.callback(self._writer.transport.abort)
             reading = asyncio.create_task(self._read(reader, receive))
             status = await self._exited
+            # After an orderly exit, a program that is still detached is meant to continue.
+            if not self.was_killed and not (self._is_exit_requested and status == 0):
+                kill_descendants(self._marker, None)
             self._kill_group()
             # A descendant that has left the group can hold the channel open.
             await asyncio.wait([reading], timeout=_LAST_LINES_SECONDS)
@@ -66,6 +73,7 @@ class Process:
             try:
                 process = subprocess.Popen(
                     [sys.executable, "-u", "-c", _BOOTSTRAP, argument],
+                    env={**os.environ, MARKER_VARIABLE: self._marker},
                     stdin=subprocess.DEVNULL,
                     pass_fds=list(files.values()),
                     start_new_session=True,
@@ -89,6 +97,10 @@ class Process:
     def send(self, *message: object) -> None:
         self._writer.write(json.dumps(message).encode() + b"\n")
 
+    def request_exit(self) -> None:
+        self._is_exit_requested = True
+        self.send("exit")
+
     @property
     def has_exited(self) -> bool:
         return self._exited.done()
@@ -107,6 +119,7 @@ class Process:
     def _kill(self) -> None:
         if not self.has_exited:
             self.was_killed = True
+            kill_descendants(self._marker, self.pid)
             self._kill_group()
 
     def _kill_group(self) -> None:

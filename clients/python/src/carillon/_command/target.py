@@ -46,19 +46,21 @@ def _await_keeping_variables(awaitable: Awaitable[Any], loop: asyncio.AbstractEv
 
 
 def resolve(target: str, arguments: Sequence[Any]) -> Any:
+    value = import_name(target)
+    return value(*arguments) if accepts(value, arguments) else value
+
+
+def import_name(target: str) -> Any:
     if not re.fullmatch(r"\w[\w.-]*:\w+", target):
         raise UsageError(f"{target!r} is not MODULE:NAME, such as shop.tasks:handlers")
     module_name, name = target.split(":")
     module = importlib.import_module(module_name)
     if not hasattr(module, name):
         raise UsageError(f"the module {module_name} has no attribute {name}")
-    value = getattr(module, name)
-    if _accepts(value, arguments):
-        value = value(*arguments)
-    return value
+    return getattr(module, name)
 
 
-def _accepts(function: Any, arguments: Sequence[Any]) -> bool:
+def accepts(function: Any, arguments: Sequence[Any]) -> bool:
     """False also for a bare handler function, which is the most likely mistake."""
     try:
         inspect.signature(function).bind(*arguments)

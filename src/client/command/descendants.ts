@@ -1,0 +1,61 @@
+/** Kills the programs that a handler process has started, including those outside its process group, such as browsers. */
+
+/** Its value is unique to a handler process, and identifies the descendants that have lost their parent. */
+export const MARKER_VARIABLE = 'CARILLON_HANDLER_PROCESS';
+
+/**
+ * Kills `root`, the processes with the environment entry `marker`, and their children and sessions, but not the caller.
+ * Omit `root` once it has been reaped, since its ID may be reused. Does nothing without the `/proc` of Linux.
+ *
+ * A thread evaluates this function's source, so it must not refer to anything else in the module.
+ */
+export function killDescendants(marker: string, root?: number): void {
+  /** Only processes that fork faster than they are found outlast this. */
+  const passesMax = 32;
+  const { readdirSync, readFileSync } = process.getBuiltinModule('node:fs');
+  const system = {
+    read(pid: number | 'self', file: string): string {
+      try {
+        return readFileSync(`/proc/${pid}/${file}`, 'utf8');
+      } catch {
+        return '';
+      }
+    },
+    stat(pid: number): { readonly owners: readonly number[]; readonly startTicks: number } {
+      const text = this.read(pid, 'stat');
+      const [, parent, , session, ...rest] = text.slice(text.lastIndexOf(')') + 2).split(' ');
+      return { owners: [Number(parent), Number(session)], startTicks: Number(rest[15]) };
+    },
+    signal(pid: number, signal: NodeJS.Signals): void {
+      try {
+        if (pid !== process.pid) process.kill(pid, signal);
+      } catch {
+        // It has exited, or belongs to another user.
+      }
+    },
+  };
+  // The IDs in the `/proc` of another PID namespace would refer to unrelated processes.
+  if (!system.read('self', 'stat').startsWith(`${process.pid} `)) return;
+  const oldestTicks = system.stat(process.pid).startTicks;
+  const found = new Set<number>();
+  const ownersOf = new Map<number, readonly number[]>();
+  try {
+    for (let pass = 0, size = -1; pass < passesMax && found.size > size; pass += 1) {
+      size = found.size;
+      for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger)) {
+        if (found.has(pid) || ownersOf.get(pid)?.every((owner) => !found.has(owner))) continue;
+        const { owners, startTicks } = system.stat(pid);
+        ownersOf.set(pid, owners);
+        if (startTicks < oldestTicks) continue;
+        const isOwned = pid === root || owners.some((owner) => found.has(owner));
+        if (!isOwned && !system.read(pid, 'environ').split('\0').includes(marker)) continue;
+        // A stopped process cannot fork, and keeps its ID and its children.
+        system.signal(pid, 'SIGSTOP');
+        found.add(pid);
+      }
+    }
+  } catch {
+    // `/proc` cannot be listed, such as for lack of file descriptors.
+  }
+  for (const pid of [...found].reverse()) system.signal(pid, 'SIGKILL');
+}
