@@ -7,6 +7,7 @@ import { agents } from './agents/agents.ts';
 import { backlog } from './backlog/backlog.ts';
 import { RECLAIM_TARGETS, reclaim } from './backlog/reclaim.ts';
 import { bulk } from './bulk.ts';
+import { CELERY_TARGETS, celery } from './celery/celery.ts';
 import { startCluster } from './cluster.ts';
 import { cost } from './cost.ts';
 import { DISTANCE_LOADS, distance } from './distance/distance.ts';
@@ -82,6 +83,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['cost', cost],
   ['dkron', dkron],
   ['queues', queues],
+  ['celery', celery],
   ['production', production],
   ['soak', soak],
   ['distance', distance],
@@ -140,6 +142,7 @@ const targets = [
   ...formatSwitchTargets(scale),
   ...DKRON_TARGETS,
   ...QUEUE_TARGETS,
+  ...CELERY_TARGETS,
   ...PRODUCTION_TARGETS,
   ...SCHEDULE_TARGETS,
   ...SEARCH_TARGETS,

@@ -1,0 +1,16 @@
+/** The Python environment of the Celery benchmark and of the example project's test. */
+import { pythonEnvironment } from '../../test/apps/python-environment.ts';
+
+const PACKAGES = [
+  'celery==5.7.0',
+  'django==5.2.20',
+  'gevent==26.9.0',
+  'hiredis==3.5.0',
+  'kombu==5.7.0',
+  'redis==8.2.1',
+];
+
+/** Returns the `bin` folder. */
+export function celeryEnvironment(): Promise<string> {
+  return pythonEnvironment('celery', PACKAGES);
+}
