@@ -12,8 +12,9 @@ const DOCUMENTED_URL = 'http://127.0.0.1:8080';
 const TYPE_ARGUMENTS = /(?<=\.queue)<.*>(?=\()/;
 const AsyncFunction = (async () => {}).constructor as new (...names: string[]) => (...values: unknown[]) => unknown;
 
+const node = await startDevNode({});
+
 test('the example and the API calls in the guide for BullMQ users work', { timeout: 120_000 }, async () => {
-  const node = await startDevNode({});
   const [, example = ''] = /^```ts\nimport \{ connect \} from '@carillon\/client';\n([\s\S]*?)^```/m.exec(PAGE) ?? [];
   const calls = [...PAGE.matchAll(/`(\(?(?:await )?(?:carillon|queue)\.(?!events|retryJobs)[^`]*)`/g)].map(
     ([, call = '']) => call,
@@ -32,4 +33,33 @@ test('the example and the API calls in the guide for BullMQ users work', { timeo
     await worker.close();
     await carillon.close();
   }
+});
+
+test("the guide's equivalent of jobId deduplicates, and accepts the key again after a cancellation", async (context) => {
+  const carillon = await connect(node.url);
+  context.after(() => carillon.close());
+  const queue = await carillon.queue('unique');
+  const [, call] = /^\| deduplication .*?`(queue\.[^`]*)`/m.exec(PAGE) ?? [];
+  const enqueue = () => new AsyncFunction('queue', `return ${call}`)(queue) as ReturnType<Queue['enqueue']>;
+  const first = await enqueue();
+  assert.equal((await enqueue()), first);
+
+  await queue.cancel(first);
+
+  assert.notEqual((await enqueue()), first);
+});
+
+test('a key that key_for reserves beyond a cancellation can be reused with replace', async (context) => {
+  const carillon = await connect(node.url);
+  context.after(() => carillon.close());
+  const queue = await carillon.queue('reserved');
+  const options = { key: 'c7', key_for: '1d' } as const;
+  const first = await queue.enqueue(1, options);
+  await queue.cancel(first);
+  assert.equal((await queue.enqueue(2, options)), first);
+
+  const replacement = await queue.enqueue(3, { ...options, on_same_key: 'replace' });
+
+  assert.notEqual(replacement, first);
+  assert.equal((await queue.enqueue(4, options)), replacement);
 });
