@@ -42,11 +42,11 @@ test("the guide's equivalent of jobId deduplicates, and accepts the key again af
   const [, call] = /^\| deduplication .*?`(queue\.[^`]*)`/m.exec(PAGE) ?? [];
   const enqueue = () => new AsyncFunction('queue', `return ${call}`)(queue) as ReturnType<Queue['enqueue']>;
   const first = await enqueue();
-  assert.equal((await enqueue()), first);
+  assert.equal(await enqueue(), first);
 
   await queue.cancel(first);
 
-  assert.notEqual((await enqueue()), first);
+  assert.notEqual(await enqueue(), first);
 });
 
 test('a key that key_for reserves beyond a cancellation can be reused with replace', async (context) => {
@@ -56,10 +56,10 @@ test('a key that key_for reserves beyond a cancellation can be reused with repla
   const options = { key: 'c7', key_for: '1d' } as const;
   const first = await queue.enqueue(1, options);
   await queue.cancel(first);
-  assert.equal((await queue.enqueue(2, options)), first);
+  assert.equal(await queue.enqueue(2, options), first);
 
   const replacement = await queue.enqueue(3, { ...options, on_same_key: 'replace' });
 
   assert.notEqual(replacement, first);
-  assert.equal((await queue.enqueue(4, options)), replacement);
+  assert.equal(await queue.enqueue(4, options), replacement);
 });
