@@ -83,18 +83,22 @@ type Item[P any] struct {
 // [*EnqueueManyError]. If a whole request fails or the queue is full, the remaining runs are not sent and get that error
 // too. If a payload cannot be encoded, nothing is sent.
 func (q *Queue[P, R]) EnqueueMany(ctx context.Context, items []Item[P]) ([]string, error) {
+	if len(items) == 0 {
+		return []string{}, nil
+	}
+	return q.client.wrapEnqueue(q.sendMany)(ctx, q.requestsOf(items))
+}
+
+func (q *Queue[P, R]) requestsOf(items []Item[P]) []*EnqueueRequest {
 	requests := make([]*EnqueueRequest, len(items))
 	for index, item := range items {
 		requests[index] = q.client.newEnqueueRequest(q.name, item.Payload, item.Options)
 	}
-	if len(requests) == 0 {
-		return []string{}, nil
-	}
-	return q.client.wrapEnqueue(q.sendMany)(ctx, requests)
+	return requests
 }
 
-func (q *Queue[P, R]) sendMany(ctx context.Context, requests []*EnqueueRequest) ([]string, error) {
-	runs := make([][]byte, len(requests))
+func encodeMany[Encoded ~[]byte](requests []*EnqueueRequest) ([]Encoded, error) {
+	runs := make([]Encoded, len(requests))
 	for index, request := range requests {
 		run, err := request.encode()
 		if request.RequestID != "" {
@@ -104,6 +108,14 @@ func (q *Queue[P, R]) sendMany(ctx context.Context, requests []*EnqueueRequest) 
 			return nil, fmt.Errorf("%w (item %d)", err, index)
 		}
 		runs[index] = run
+	}
+	return runs, nil
+}
+
+func (q *Queue[P, R]) sendMany(ctx context.Context, requests []*EnqueueRequest) ([]string, error) {
+	runs, err := encodeMany[[]byte](requests)
+	if err != nil {
+		return nil, err
 	}
 	ids, failures := make([]string, len(runs)), make([]error, len(runs))
 	for start := 0; start < len(runs); {

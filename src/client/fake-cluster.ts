@@ -2,12 +2,12 @@
 
 import type { ScheduleDocument } from '../api/queue-schedules/schemas.ts';
 import { CodedError, noSuch } from '../base/errors.ts';
-import { PAYLOAD_BYTES_MAX } from '../jobs/run.ts';
 import type { EndedBatch } from '../jobs/runs/ended-batch.ts';
 import type { FollowUp } from './batches.ts';
 import type { Client, ClientCall } from './client.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import { FakeSchedules } from './fake-schedules.ts';
+import { type RequestKind, refusalOf } from './fake-validation.ts';
 import { wrapHandler } from './middleware.ts';
 import type { EnqueueOptions } from './options.ts';
 import { type HandlerOutcome, runHandler } from './run-handler.ts';
@@ -53,6 +53,12 @@ export class FakeCluster {
   readonly #batches = new Map<string, FakeBatch>();
   readonly #schedules = new FakeSchedules();
   readonly #requests = new Map<string, StoredRun>();
+  readonly #isStrict: boolean;
+
+  /** An invalid name, option or schedule causes a warning or, with `strict`, an error. */
+  constructor({ strict = false }: { readonly strict?: boolean } = {}) {
+    this.#isStrict = strict;
+  }
 
   /** Its workers process a run only in `drain`, or when a caller waits for that run. */
   connect({ middleware = [] }: Pick<ConnectionOptions, 'middleware'> = {}): Connection {
@@ -145,9 +151,13 @@ export class FakeCluster {
     const fields = JSON.parse(body) as Fields;
     switch (operation) {
       case 'put':
+        this.#check('job', name, fields);
+        return fields;
       case 'queue-put':
+        this.#check('queue', name, fields);
         return fields;
       case 'queue-schedule':
+        for (const schedule of fields['schedules'] as readonly Fields[]) this.#check('schedule', name, schedule);
         return this.#schedules.save(name, fields['schedules'] as readonly ScheduleDocument[]);
       case 'queue-schedules':
         return this.#schedules.list(name, query['prefix']);
@@ -177,11 +187,19 @@ export class FakeCluster {
     }
   }
 
+  #check(kind: RequestKind, name: string, fields: Fields): void {
+    const refusal = refusalOf('job', { name }) ?? refusalOf(kind, fields);
+    if (refusal === undefined) return;
+    if (this.#isStrict) throw new CodedError('invalid', refusal);
+    process.emitWarning(`a server would refuse this, and so does FakeCluster with strict: ${refusal}`);
+  }
+
   #addMany(job: string, fields: Fields): Fields {
-    const outcomes = (fields['runs'] as readonly Fields[]).map((one) => this.#tryAdd(job, one));
     const given = fields['then'] as string | FollowUp | undefined;
-    if (given === undefined) return { batch: 'batch', runs: outcomes };
     const followUp = typeof given === 'string' ? { job: given } : given;
+    if (followUp !== undefined) this.#check('run', followUp.job, { ...followUp });
+    const outcomes = (fields['runs'] as readonly Fields[]).map((one) => this.#tryAdd(job, one));
+    if (followUp === undefined) return { batch: 'batch', runs: outcomes };
     const runs = outcomes.flatMap(({ id }) => this.#runs.get(id as string) ?? []);
     const batch = `batch-${this.#batches.size + 1}`;
     this.#batches.set(batch, { job, runs, refused: outcomes.length - runs.length, followUp });
@@ -216,9 +234,9 @@ export class FakeCluster {
   }
 
   #add(queue: string, { payload, ...options }: Fields): StoredRun {
-    const bytes = Buffer.byteLength(JSON.stringify(payload) ?? '');
-    if (bytes > PAYLOAD_BYTES_MAX)
-      throw new CodedError('invalid', `payload: has ${bytes} bytes; allowed: ${PAYLOAD_BYTES_MAX} bytes`);
+    const oversized = refusalOf('run', { payload });
+    if (oversized !== undefined) throw new CodedError('invalid', oversized);
+    this.#check('run', queue, options);
     const id = `run-${this.#runs.size + 1}`;
     const run: StoredRun = {
       id,

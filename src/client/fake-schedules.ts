@@ -1,4 +1,4 @@
-/** The queue schedules of a `FakeCluster`. They are not validated, and never enqueue a run. */
+/** The queue schedules of a `FakeCluster`. They never enqueue a run. */
 import { isDeepStrictEqual } from 'node:util';
 import type {
   QueueSchedules,

@@ -180,3 +180,13 @@ test("a handler gets the caller's traceparent unless the server sends one", asyn
     ['caller', 'server'],
   );
 });
+
+test('by default a fake accepts what a server would refuse, with a warning', async (context) => {
+  const { mock } = context.mock.method(process, 'emitWarning', () => {});
+  const cluster = new FakeCluster();
+
+  await cluster.connect().getQueue('emailQueue').enqueue(1);
+
+  assert.match(String(mock.calls[0]?.arguments[0]), /emailQueue/);
+  assert.deepEqual(cluster.payloads('emailQueue'), [1]);
+});

@@ -13,7 +13,9 @@ import { HANDLER_SCENARIOS, RUN_OPTION_SCENARIOS } from './scenarios/handler.ts'
 import { NETWORK_SCENARIOS } from './scenarios/network.ts';
 import { CLUSTER_SCENARIOS, RESTART_SCENARIOS } from './scenarios/outage.ts';
 import { PRODUCER_SCENARIOS } from './scenarios/producer.ts';
+import { QUEUE_METHOD_SCENARIOS } from './scenarios/queue-methods.ts';
 import { RECOVERY_SCENARIOS } from './scenarios/recovery.ts';
+import { REFUSAL_SCENARIOS } from './scenarios/refusals.ts';
 import { REQUEST_STREAM_SCENARIOS } from './scenarios/request-stream.ts';
 import { SELECTION_SCENARIOS } from './scenarios/selection.ts';
 import { WORKER_SCENARIOS } from './scenarios/worker.ts';
@@ -49,6 +51,7 @@ describe('client libraries', { concurrency: true }, () => {
         ...PRODUCER_SCENARIOS,
         ...skipForReleasedLibraries(BACKPRESSURE_SCENARIOS),
         ...skipForReleasedLibraries(SELECTION_SCENARIOS),
+        ...skipForReleasedLibraries({ ...QUEUE_METHOD_SCENARIOS, ...REFUSAL_SCENARIOS }),
         ...HANDLER_SCENARIOS,
         ...RUN_OPTION_SCENARIOS,
         ...WORKER_SCENARIOS,

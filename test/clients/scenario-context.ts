@@ -52,6 +52,11 @@ export class ScenarioContext {
     );
   }
 
+  driverWithFake(): Driver {
+    const { command, environment } = this.#options.program;
+    return this.#start({ command, environment: { ...environment, FAKE: 'strict' } }, this.#options.servers());
+  }
+
   #start(program: DriverProgram, addresses: readonly { readonly url: string }[], token?: string): Driver {
     const urls = addresses.map(({ url }) => url);
     const driver = new Driver(program, urls, token);

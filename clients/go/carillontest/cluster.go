@@ -5,8 +5,8 @@
 package carillontest
 
 import (
-	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -17,8 +17,6 @@ import (
 
 	"carillon.invalid/carillon"
 )
-
-const payloadBytesMax = 1 << 20
 
 // Cluster is an in-memory stand-in for a cluster. It records queues, jobs and enqueued runs, and supports waiting,
 // cancelling and deduplication by key. It has no clock and no workers: runs stay as they are until [Drain] processes
@@ -34,6 +32,7 @@ type Cluster struct {
 	// The active run with each deduplication key, and the run with each idempotency key.
 	byKey     map[[2]string]*storedRun
 	byRequest map[[2]string]*storedRun
+	strict    bool
 	refusal   *carillon.Error
 	// By queue and key.
 	schedules map[string]map[string]json.RawMessage
@@ -61,6 +60,13 @@ type runFields struct {
 	AttemptTimeout string             `json:"attempt_timeout"`
 	Retries        *int               `json:"retries"`
 	Headers        map[string]string  `json:"headers"`
+	// The same fields as plain JSON values, for validation.
+	sent map[string]any
+}
+
+func (f *runFields) UnmarshalJSON(data []byte) error {
+	type plain runFields
+	return errors.Join(json.Unmarshal(data, (*plain)(f)), json.Unmarshal(data, &f.sent))
 }
 
 // NewCluster returns an empty cluster, which needs no closing.
@@ -176,9 +182,12 @@ func unsupported(request *http.Request) any {
 
 func (c *Cluster) putQueue(request *http.Request) any {
 	name := request.PathValue("name")
-	fields := c.jobs[name]
+	fields := maps.Clone(c.jobs[name])
 	if err := json.NewDecoder(request.Body).Decode(&fields); err != nil {
 		return invalid("%v", err)
+	}
+	if problem := c.validate("queue", name, fields); problem != nil {
+		return problem
 	}
 	c.jobs[name] = fields
 	return fields
@@ -191,6 +200,9 @@ func (c *Cluster) putJob(request *http.Request) any {
 	if err != nil || !hasName {
 		return invalid("the job has no name")
 	}
+	if problem := c.validate("job", name, fields); problem != nil {
+		return problem
+	}
 	c.jobs[name] = fields
 	return fields
 }
@@ -202,7 +214,7 @@ func (c *Cluster) enqueueAlone(request *http.Request) any {
 		if err := json.NewDecoder(request.Body).Decode(&fields); err != nil {
 			return invalid("%v", err)
 		}
-		if problem := c.check(fields); problem != nil {
+		if problem := c.check(key[0], fields); problem != nil {
 			return problem
 		}
 		c.byRequest[key] = c.add(key[0], fields)
@@ -217,7 +229,7 @@ func (c *Cluster) enqueue(request *http.Request) any {
 	}
 	var outcomes []map[string]any
 	for _, fields := range body.Runs {
-		if problem := c.check(fields); problem != nil {
+		if problem := c.check(request.PathValue("name"), fields); problem != nil {
 			outcomes = append(outcomes, map[string]any{"problem": problem})
 		} else {
 			outcomes = append(outcomes, map[string]any{"id": c.add(request.PathValue("name"), fields).ID})
@@ -227,19 +239,19 @@ func (c *Cluster) enqueue(request *http.Request) any {
 }
 
 // check applies the server's rules that do not depend on the job.
-func (c *Cluster) check(fields runFields) *carillon.Error {
-	size := len(bytes.Trim(fields.Payload, `"`))
-	switch {
-	case c.refusal != nil:
+func (c *Cluster) check(queue string, fields runFields) *carillon.Error {
+	if c.refusal != nil {
 		return c.refusal
-	case size > payloadBytesMax:
-		return invalid("the payload has %d bytes; allowed: %d", size, payloadBytesMax)
-	case fields.Delay != "" && !fields.At.IsZero():
-		return invalid("Delay cannot be used together with At")
-	case fields.Priority < 0 || fields.Priority > 9:
-		return invalid("the priority is %d; allowed: 0 to 9", fields.Priority)
 	}
-	return nil
+	// These mistakes are refused even without Strict.
+	always := map[string]any{"payload": fields.sent["payload"], "priority": fields.sent["priority"]}
+	if !fields.At.IsZero() {
+		always["at"], always["delay"] = fields.sent["at"], fields.sent["delay"]
+	}
+	if problem := refusalOf("run", always); problem != nil {
+		return problem
+	}
+	return c.validate("run", queue, fields.sent)
 }
 
 func (c *Cluster) add(queue string, fields runFields) *storedRun {

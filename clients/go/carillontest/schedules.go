@@ -24,6 +24,13 @@ func (c *Cluster) putSchedules(request *http.Request) any {
 		if json.Unmarshal(encoded, &fields) != nil || fields.Key == "" || fields.Schedule == "" || saved[fields.Key] != nil {
 			return invalid("each schedule needs a unique key and a schedule")
 		}
+		var sent map[string]any
+		if err := json.Unmarshal(encoded, &sent); err != nil {
+			return invalid("%v", err)
+		}
+		if problem := c.validate("schedule", queue, sent); problem != nil {
+			return problem
+		}
 		outcome := carillon.ScheduleUpdated
 		if previous := c.schedules[queue][fields.Key]; previous == nil {
 			outcome = carillon.ScheduleCreated

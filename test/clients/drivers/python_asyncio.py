@@ -10,7 +10,7 @@ import python_shared as shared
 
 import carillon
 
-client = carillon.AsyncClient(middleware=shared.middleware)
+client = shared.fake.async_client() if shared.fake else carillon.AsyncClient(middleware=shared.middleware)
 workers: dict[str, carillon.AsyncWorker] = {}
 tasks: list[asyncio.Task[None]] = []
 released = asyncio.Event()
@@ -60,7 +60,8 @@ async def execute(command: dict[str, Any]) -> Any:
         case "enqueue_each":
             return await asyncio.gather(*(outcome(enqueue(run)) for run in command["runs"]))
         case "enqueue_many":
-            return [run.id for run in await queue.enqueue_many(shared.items(command))]
+            then = carillon.FollowUp(**command["follow_up"]) if "follow_up" in command else None
+            return [run.id for run in await queue.enqueue_many(shared.items(command), then=then)]
         case "result":
             return await queue.get_run(command["run"]).result()
         case "cancel":
@@ -73,6 +74,13 @@ async def execute(command: dict[str, Any]) -> Any:
             return [shared.schedule_fields(schedule) async for schedule in queue.schedules(prefix=command["prefix"])]
         case "unschedule":
             return await queue.unschedule(command["key"])
+        case "manage" if command["verb"] == "batch_results":
+            return [item.result async for item in queue.batch_results(**command["options"])]
+        case "manage" if command["verb"] == "retry":
+            retried = await queue.runs(**command["options"]).retry()
+            return retried.changed
+        case "manage":
+            return await getattr(queue, command["verb"])(**command["options"])
         case "runs":
             selection, verb = client.runs(**command["selector"]), command["verb"]
             if verb == "find":

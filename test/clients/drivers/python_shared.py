@@ -12,6 +12,7 @@ from datetime import timedelta
 from typing import Any
 
 import carillon
+from carillon.testing import FakeCluster
 
 _output_lock = threading.Lock()
 
@@ -69,6 +70,7 @@ class _Observer(carillon.Middleware):
             raise
 
 
+fake = FakeCluster(strict=True) if "FAKE" in os.environ else None
 middleware = [_Observer(name) for name in os.environ.get("MIDDLEWARE", "").split()]
 
 
@@ -86,13 +88,14 @@ def duration(fields: dict[str, Any], name: str) -> timedelta | None:
 
 
 def queue_fields(command: dict[str, Any]) -> dict[str, Any]:
-    fields = {"retries": command.get("retries"), "lease": duration(command, "lease_ms")}
+    fields = {"retries": command.get("retries"), "lease": duration(command, "lease_ms"), **command.get("fields", {})}
     return {name: value for name, value in fields.items() if value is not None}
 
 
 def run_options(run: dict[str, Any]) -> carillon.RunOptions:
     return {
         "delay": duration(run, "delay_ms"),
+        "priority": run.get("priority"),
         "key": run.get("key"),
         "concurrency_key": run.get("concurrency_key"),
         "attempt_timeout": duration(run, "timeout_ms"),
@@ -122,6 +125,8 @@ def finish(payload: Any, context: carillon.Context) -> Any:
     match payload:
         case {"do": "wait"}:
             return "released"
+        case {"do": "batch"}:
+            return context.batch and context.batch.id
         case {"do": "headers"}:
             return context.headers
         case {"do": "big"}:

@@ -11,7 +11,7 @@ import python_shared as shared
 
 import carillon
 
-client = carillon.Client(middleware=shared.middleware)
+client = shared.fake.client() if shared.fake else carillon.Client(middleware=shared.middleware)
 workers: dict[str, carillon.Worker] = {}
 released = threading.Event()
 
@@ -58,7 +58,8 @@ def execute(command: dict[str, Any]) -> Any:
             with ThreadPoolExecutor(200) as pool:
                 return list(pool.map(lambda run: outcome(lambda: enqueue(run)), command["runs"]))
         case "enqueue_many":
-            return [run.id for run in queue.enqueue_many(shared.items(command))]
+            then = carillon.FollowUp(**command["follow_up"]) if "follow_up" in command else None
+            return [run.id for run in queue.enqueue_many(shared.items(command), then=then)]
         case "result":
             return queue.get_run(command["run"]).result()
         case "cancel":
@@ -71,6 +72,13 @@ def execute(command: dict[str, Any]) -> Any:
             return [shared.schedule_fields(schedule) for schedule in queue.schedules(prefix=command["prefix"])]
         case "unschedule":
             return queue.unschedule(command["key"])
+        case "manage" if command["verb"] == "batch_results":
+            return [item.result for item in queue.batch_results(**command["options"])]
+        case "manage" if command["verb"] == "retry":
+            retried = queue.runs(**command["options"]).retry()
+            return retried.changed
+        case "manage":
+            return getattr(queue, command["verb"])(**command["options"])
         case "runs":
             selection, verb = client.runs(**command["selector"]), command["verb"]
             if verb == "find":

@@ -10,10 +10,12 @@ import {
   type WorkContext,
   type Worker,
 } from '../../../src/client/connect.ts';
+import { FakeCluster } from '../../../src/client/testing.ts';
 import { onLines } from '../lines.ts';
 
 interface Run {
   readonly payload: unknown;
+  readonly priority?: number;
   readonly delay_ms?: number;
   readonly key?: string;
   readonly timeout_ms?: number;
@@ -43,6 +45,14 @@ interface Command {
   readonly prefix: string;
   readonly selector: RunSelector;
   readonly verb: 'find' | 'count' | 'cancel' | 'retry' | 'now' | 'discard';
+  readonly fields?: object;
+  readonly options: {
+    readonly batch: string;
+    readonly reason: string;
+    readonly group: string;
+    readonly only: 'delayed';
+  };
+  readonly follow_up?: { readonly job: string };
   readonly by?: string;
   readonly preview?: boolean;
 }
@@ -59,10 +69,12 @@ interface Task {
 }
 
 const middleware = process.env['MIDDLEWARE']?.split(' ').map(observer);
-const carillon = await connect(undefined, {
-  note: (message) => emit({ event: 'warning', message }),
-  ...(middleware && { middleware }),
-});
+const carillon = process.env['FAKE']
+  ? new FakeCluster({ strict: true }).connect()
+  : await connect(undefined, {
+      note: (message) => emit({ event: 'warning', message }),
+      ...(middleware && { middleware }),
+    });
 const workers = new Map<string, Worker>();
 let release = (): void => {};
 const released = new Promise<void>((resolve) => {
@@ -95,6 +107,17 @@ async function select({ selector, verb, by, preview }: Command): Promise<unknown
   return { matched, changed, sampled: sample.length, progress: reports.at(-1) };
 }
 
+async function manage(verb: string, { queue: name, options }: Command): Promise<unknown> {
+  const queue = carillon.getQueue(name);
+  if (verb === 'counts' || verb === 'failures' || verb === 'resume') return queue[verb]();
+  if (verb === 'pause') return queue.pause(options);
+  if (verb === 'purge') return (await queue.purge(options)).runs;
+  if (verb === 'retry') return (await queue.retryFailures(options)).retried;
+  const results = [];
+  for await (const { result } of carillon.batchResults(options.batch)) results.push(result);
+  return results;
+}
+
 async function execute(command: Command): Promise<unknown> {
   const queue = carillon.getQueue(command.queue);
   const deadline = command.deadline_ms === undefined ? {} : { signal: AbortSignal.timeout(command.deadline_ms) };
@@ -102,7 +125,11 @@ async function execute(command: Command): Promise<unknown> {
     queue.enqueue(run.payload, { ...optionsOf(run), ...deadline, requestId: run.request_id });
   switch (command.op) {
     case 'queue':
-      return void (await carillon.queue(queue.name, { retries: command.retries, lease: command.lease_ms }));
+      return void (await carillon.queue(queue.name, {
+        retries: command.retries,
+        lease: command.lease_ms,
+        ...command.fields,
+      }));
     case 'put_job':
       return void (await carillon.put(command.job));
     case 'enqueue':
@@ -110,7 +137,13 @@ async function execute(command: Command): Promise<unknown> {
     case 'enqueue_each':
       return Promise.all(command.runs.map((run) => outcomeOf(enqueue(run))));
     case 'enqueue_many':
-      return queue.enqueueMany(command.runs.map((run) => ({ payload: run.payload, ...optionsOf(run) })));
+      return queue.enqueueMany(
+        command.runs.map((run) => ({ payload: run.payload, ...optionsOf(run) })),
+        {
+          // biome-ignore lint/suspicious/noThenProperty: its value is not a function
+          ...(command.follow_up && { then: command.follow_up }),
+        },
+      );
     case 'result':
       return queue.result(command.run);
     case 'cancel':
@@ -129,6 +162,8 @@ async function execute(command: Command): Promise<unknown> {
     }
     case 'unschedule':
       return queue.unschedule(command.key);
+    case 'manage':
+      return manage(command.verb, command);
     case 'runs':
       return select(command);
     case 'work': {
@@ -148,8 +183,8 @@ async function execute(command: Command): Promise<unknown> {
   }
 }
 
-function optionsOf({ delay_ms: delay, key, concurrency_key, timeout_ms: timeout, retries, headers }: Run) {
-  return { delay, key, concurrency_key, attempt_timeout: timeout, retries, ...(headers && { headers }) };
+function optionsOf({ delay_ms: delay, key, concurrency_key, timeout_ms: timeout, priority, retries, headers }: Run) {
+  return { delay, key, priority, concurrency_key, attempt_timeout: timeout, retries, ...(headers && { headers }) };
 }
 
 function observer(name: string): Middleware {
@@ -185,6 +220,8 @@ async function handle(payload: unknown, context: WorkContext): Promise<unknown> 
       if (task.percent !== undefined) context.progress(task.percent, task.text);
       await waitForRelease(context);
       return 'released';
+    case 'batch':
+      return context.batch?.id;
     case 'headers':
       return context.headers;
     case 'big':

@@ -4,6 +4,7 @@
 """
 
 from ._async import AsyncClient, AsyncQueue, AsyncRun, AsyncWorker
+from ._batches import BatchResult, FollowUp
 from ._common import Item
 from ._context import Context, EndedBatch, RunLogHandler, Workflow
 from ._errors import (
@@ -29,6 +30,7 @@ __all__ = [
     "AsyncRun",
     "AsyncSelection",
     "AsyncWorker",
+    "BatchResult",
     "BulkOptions",
     "BulkResult",
     "Cancelled",
@@ -39,6 +41,7 @@ __all__ = [
     "EndedBatch",
     "EnqueueRequest",
     "Fail",
+    "FollowUp",
     "Item",
     "Middleware",
     "Queue",

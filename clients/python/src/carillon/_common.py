@@ -13,13 +13,15 @@ import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar
+from urllib.parse import quote, urlencode
 
 from ._backend import Accepted, Backend, Submission, WorkerHandle, quote_name
+from ._batches import FollowUp, format_batch
 from ._blocking.backend import BlockingBackend
 from ._codec import convert, dumps, loads
 from ._enqueuer import split
 from ._middleware import EnqueueRequest, Middleware, hooks_of
-from ._options import Duration, RunOptions, format_run_options, to_seconds
+from ._options import Duration, RunOptions, format_fields, format_run_options, to_seconds
 from ._remote import RemoteBackend, read_settings
 from ._round_trip import check_payload
 from ._schedules import Schedule, format_schedule
@@ -99,6 +101,7 @@ class BaseQueue(Generic[P, R]):
     def __init__(self, client: BaseClient, name: str, payload_type: Any, result_type: Any) -> None:
         quote_name(name)
         self.name = name
+        self._client = client
         self._backend = client._backend
         self._middleware = client._middleware
         self._hooks = client._enqueue_hooks
@@ -130,6 +133,17 @@ class BaseQueue(Generic[P, R]):
 
     def _enqueue_many(self, runs: Sequence[Submission], deadline: float) -> Future[list[Accepted]]:
         return self._backend.enqueue(self.name, runs, deadline, is_bulk=True, request_id=None)
+
+    def _enqueue_then(self, runs: Sequence[Submission], then: str | FollowUp, deadline: float) -> Future[Any]:
+        return self._backend.request(
+            "POST", f"/v1/jobs/{quote_name(self.name)}/runs", format_batch(runs, then), deadline
+        )
+
+    def _call(self, method: str, path: str, query: Mapping[str, Any], timeout: Duration | None) -> Future[Any]:
+        """`{}` in the path stands for the name of the queue."""
+        fields = format_fields({**query, "consistent": "true" if method == "GET" else None})
+        text = urlencode({name: value for name, value in fields.items() if value is not None}, quote_via=quote)
+        return self._client._request(method, f"/v1/{path.format(quote_name(self.name))}?{text}", None, timeout)
 
     def _save_schedules(self, schedules: Iterable[Schedule[P]], timeout: Duration | None) -> Iterator[Future[Any]]:
         """Sends each part when the caller asks for it."""

@@ -38,6 +38,18 @@ class Selector(TypedDict, total=False):
     text: str
 
 
+class FailureQuery(TypedDict, total=False):
+    """The keyword arguments of `failures`."""
+
+    group: str
+    since: datetime | timedelta | str
+    until: datetime | timedelta | str
+    key: str
+    run: str
+    limit: int
+    cursor: str | None
+
+
 @dataclass(frozen=True)
 class RunGroup:
     value: str | None

@@ -5,16 +5,18 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent import futures
+from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
-from ._backend import Submission, WorkerHandle
+from ._backend import Submission, WorkerHandle, quote_name
+from ._batches import BatchResult, FollowUp, read_batch, read_result
 from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_seconds, stop_on_signals
 from ._context import Context
 from ._middleware import EnqueueRequest, call_through
-from ._options import Duration, RunOptions
+from ._options import Duration, RunOptions, format_options
 from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule
-from ._selection import Selection, Selector
+from ._selection import FailureQuery, Selection, Selector
 from ._spec import QueueHandler, WorkerSpec, by_queue
 
 if TYPE_CHECKING:
@@ -133,9 +135,17 @@ class Queue(BaseQueue[P, R]):
         return run
 
     def enqueue_many(
-        self, items: Iterable[P | Item[P]], *, request_timeout: Duration | None = None, **options: Unpack[RunOptions]
+        self,
+        items: Iterable[P | Item[P]],
+        *,
+        then: str | FollowUp | None = None,
+        request_timeout: Duration | None = None,
+        **options: Unpack[RunOptions],
     ) -> list[Run[R]]:
-        """Enqueues any number of runs, in order. Raises `RefusedRunsError` if some are refused."""
+        """Enqueues any number of runs, in order. Raises `RefusedRunsError` if some are refused.
+
+        The job `then` starts once when all have ended. They must then fit into one request: 10,000 runs in 2 MiB.
+        """
         deadline = self._deadline(request_timeout)
         runs: list[Submission] = []
 
@@ -144,6 +154,9 @@ class Queue(BaseQueue[P, R]):
 
         for request in self._requests(items, options):
             call_through(self._hooks, request, partial(collect, request))
+        if then is not None:
+            response = self._enqueue_then(runs, then, deadline).result()
+            return [Run(self, *accepted) for accepted in read_batch(response)]
         return [Run(self, *accepted) for accepted in self._enqueue_many(runs, deadline).result()]
 
     def schedule(
@@ -180,6 +193,55 @@ class Queue(BaseQueue[P, R]):
         """Removes a schedule, and returns whether it existed."""
         response = self._unschedule(key, request_timeout).result()
         return bool(response["removed"])
+
+    def batch_results(self, batch: str, *, request_timeout: Duration | None = None) -> Iterator[BatchResult[R]]:
+        """Iterates over the runs of a batch that has a follow-up, in request order."""
+        path = f"batches/{quote_name(batch)}/results"
+        cursor: str | None = ""
+        while cursor is not None:
+            page = self._call("GET", path, {"cursor": cursor or None}, request_timeout).result()
+            for item in page["items"]:
+                yield read_result(item, self._result_type)
+            cursor = page["next"]
+
+    def counts(self, *, request_timeout: Duration | None = None) -> dict[str, Any]:
+        """The runs by state, such as `waiting` and `failed`, with the throughput and the number of workers."""
+        queue = self._call("GET", "queues/{}", {}, request_timeout).result()
+        return {name: value for name, value in queue.items() if name not in ("history", "worker_list", "schedules")}
+
+    def failures(self, *, request_timeout: Duration | None = None, **query: Unpack[FailureQuery]) -> dict[str, Any]:
+        """The kept failures: their `count`, their `groups` by error, a page of `items`, and the `next` cursor."""
+        fields = format_options(query, FailureQuery, "failure")
+        return dict(self._call("GET", "queues/{}/failures", fields, request_timeout).result())
+
+    def runs(self, *, request_timeout: Duration | None = None, **selector: Unpack[Selector]) -> Selection:
+        """Selects runs of this queue, for example to retry or discard its failures."""
+        return Selection(self._client, {**selector, "job": self.name}, request_timeout)
+
+    def purge(
+        self,
+        *,
+        only: Literal["waiting", "delayed", "retrying"] | None = None,
+        delete_payloads: bool = False,
+        request_timeout: Duration | None = None,
+    ) -> int:
+        """Cancels the waiting, delayed and retrying runs, and returns their number. None of them starts afterwards."""
+        query = {"only": only, "delete_payloads": "true" if delete_payloads else None}
+        purge = self._call("POST", "queues/{}/purge", query, request_timeout).result()
+        return int(purge["runs"])
+
+    def pause(
+        self,
+        *,
+        reason: str | None = None,
+        until: datetime | timedelta | str | None = None,
+        request_timeout: Duration | None = None,
+    ) -> None:
+        """Running attempts finish. New runs are accepted, and wait until `resume` or `until`."""
+        self._call("POST", "jobs/{}/pause", {"reason": reason, "until": until}, request_timeout).result()
+
+    def resume(self, *, request_timeout: Duration | None = None) -> None:
+        self._call("POST", "jobs/{}/resume", {}, request_timeout).result()
 
     def get_run(self, run_id: str) -> Run[R]:
         """Returns a handle for a run, without sending a request."""

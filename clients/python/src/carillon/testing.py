@@ -6,6 +6,7 @@ Payloads and results pass through JSON as they do in production.
 from __future__ import annotations
 
 import asyncio
+import logging
 import threading
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
@@ -15,6 +16,7 @@ from typing import Any, Generic, Literal, TypeVar
 
 from ._async import AsyncClient
 from ._backend import Accepted, Submission, completed, settle
+from ._batches import read_batch
 from ._codec import convert, dumps, loads
 from ._context import Context, EndedBatch, Progress, Workflow
 from ._errors import CarillonError
@@ -24,13 +26,13 @@ from ._options import format_fields, to_seconds
 from ._requests import run_failed
 from ._spec import WorkerSpec
 from ._sync import Client
+from ._validation import check_fields, check_name
 
 __all__ = ["EnqueuedRun", "FakeCluster", "Outcome", "run_handler", "run_handler_async"]
 
 P = TypeVar("P")
 R = TypeVar("R")
 
-_PAYLOAD_BYTES_MAX = 1024 * 1024
 _DRAIN_RUNS_MAX = 100_000
 
 
@@ -177,8 +179,9 @@ class FakeCluster:
     simulated, and a duplicate `key` always keeps the existing run. Schedules are stored, but never fire.
     """
 
-    def __init__(self) -> None:
-        self._backend = _FakeBackend()
+    def __init__(self, *, strict: bool = False) -> None:
+        """An invalid name, option or schedule logs a warning or, with `strict`, raises a `CarillonError`."""
+        self._backend = _FakeBackend(strict)
         self.jobs = self._backend.jobs
         """The fields of the saved queues and jobs, by name."""
 
@@ -226,7 +229,8 @@ class _FakeWorker:
 
 
 class _FakeBackend:
-    def __init__(self) -> None:
+    def __init__(self, strict: bool) -> None:
+        self._strict = strict
         self.jobs: dict[str, dict[str, Any]] = {}
         self.runs: dict[str, EnqueuedRun] = {}
         self.requests: dict[str, list[Accepted]] = {}
@@ -235,11 +239,25 @@ class _FakeBackend:
         self._lock = threading.Lock()
         self._count = 0
 
+    def _check(self, kind: str, name: str, fields: Mapping[str, Any]) -> None:
+        try:
+            check_name(name)
+            check_fields(kind, fields)
+        except CarillonError as error:
+            if self._strict:
+                raise
+            # Unlike `warnings.warn`, this does not fail a test suite that turns warnings into errors.
+            logging.getLogger("carillon").warning("a server would refuse this, as does a strict FakeCluster: %s", error)
+
     def put_queue(self, name: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
-        return self.put_job(name, {**self.jobs.get(name, {}), **fields}, deadline)
+        return self._save("queue", name, {**self.jobs.get(name, {}), **fields})
 
     def put_job(self, name: str, fields: Mapping[str, Any], deadline: float) -> Future[Any]:
+        return self._save("job", name, fields)
+
+    def _save(self, kind: str, name: str, fields: Mapping[str, Any]) -> Future[Any]:
         stored = loads(dumps(format_fields({**fields, "name": name})))
+        self._check(kind, name, stored)
         self.jobs[name] = dict(fields)
         return completed(stored)
 
@@ -247,15 +265,25 @@ class _FakeBackend:
         self, queue: str, runs: Sequence[Submission], deadline: float, *, is_bulk: bool, request_id: str | None
     ) -> Future[list[Accepted]]:
         with self._lock:
+            if is_bulk:
+                return completed(read_batch({"runs": [self._try_add(queue, run) for run in runs]}))
             accepted = self.requests.get(request_id or "") or [self._add(queue, run) for run in runs]
             if request_id is not None:
                 self.requests[request_id] = accepted
         return completed(accepted)
 
+    def _try_add(self, queue: str, submission: Submission) -> dict[str, Any]:
+        try:
+            return self._add(queue, submission)._asdict()
+        except CarillonError as error:
+            return {"problem": {"code": error.code, "status": error.status, "detail": str(error)}}
+
     def _add(self, queue: str, submission: Submission) -> Accepted:
-        payload, key = loads(submission.data)["payload"], submission.options.get("key")
-        if len(dumps(payload)) > _PAYLOAD_BYTES_MAX:
-            raise CarillonError("a payload can be at most 1 MiB", "invalid")
+        fields = loads(submission.data)
+        payload, key = fields.pop("payload"), submission.options.get("key")
+        # An oversized payload is refused even without `strict`.
+        check_fields("run", {"payload": payload})
+        self._check("run", queue, fields)
         for run in self.runs.values() if key else ():
             if (run.queue, run.options.get("key")) == (queue, key) and run.state in ("pending", "running", "snoozed"):
                 return Accepted(run.id, True)
@@ -322,6 +350,8 @@ class _FakeBackend:
         if method == "GET":
             keys = sorted(key for key in stored if key.startswith(fields.get("prefix", "")))
             return completed({"items": [stored[key] for key in keys], "next": None})
+        for new in fields["schedules"]:
+            self._check("schedule", queue, new)
         outcomes = []
         for new in fields["schedules"]:
             old, stored[new["key"]] = stored.get(new["key"]), new

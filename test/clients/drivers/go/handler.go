@@ -40,6 +40,8 @@ func handle(ctx context.Context, task *carillon.Task[json.RawMessage]) (any, err
 	switch given.Do {
 	case "wait":
 		return "released", nil
+	case "batch":
+		return task.Batch.ID, nil
 	case "headers":
 		return task.Headers, nil
 	case "big":

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
+	"net/http"
 	"os"
 	"strings"
 	"sync"
 	"time"
 
 	"carillon.invalid/carillon"
+	"carillon.invalid/carillon/carillontest"
 )
 
 type object = map[string]any
@@ -37,12 +39,16 @@ type command struct {
 	Schedules   []carillon.Schedule[json.RawMessage]
 	Key, Prefix string
 	Selector    map[string]string
+	Options     map[string]string
+	Fields      object
+	FollowUp    *carillon.FollowUp `json:"follow_up"`
 	Verb, By    string
 	Preview     bool
 }
 
 type run struct {
 	Payload        json.RawMessage   `json:"payload"`
+	Priority       *int              `json:"priority"`
 	DelayMs        *int              `json:"delay_ms"`
 	Key            string            `json:"key"`
 	TimeoutMs      *int              `json:"timeout_ms"`
@@ -60,6 +66,9 @@ func (r run) options() []carillon.Option {
 	}
 	if r.TimeoutMs != nil {
 		options = append(options, carillon.AttemptTimeout(milliseconds(*r.TimeoutMs)))
+	}
+	if r.Priority != nil {
+		options = append(options, carillon.Priority(*r.Priority))
 	}
 	if r.Retries != nil {
 		options = append(options, carillon.Retries(*r.Retries))
@@ -113,7 +122,9 @@ func main() {
 		config.Middleware = append(config.Middleware, observer(name))
 	}
 	var err error
-	if client, err = carillon.Connect(context.Background(), config); err != nil {
+	if os.Getenv("FAKE") != "" {
+		client = carillontest.NewCluster().Strict().Client()
+	} else if client, err = carillon.Connect(context.Background(), config); err != nil {
 		log.Fatal(err)
 	}
 	defer client.Close()
@@ -161,6 +172,9 @@ func execute(ctx context.Context, c command) (any, error) {
 	var id string
 	switch c.Op {
 	case "queue":
+		if c.Fields != nil {
+			return nil, client.Do(ctx, http.MethodPut, "/v1/queues/"+c.Queue, c.Fields, nil)
+		}
 		options := &carillon.QueueOptions{Lease: milliseconds(c.LeaseMs)}
 		if c.Retries != nil {
 			if options.Retries = *c.Retries; options.Retries == 0 {
@@ -195,6 +209,9 @@ func execute(ctx context.Context, c command) (any, error) {
 		for _, r := range c.Runs {
 			items = append(items, carillon.Item[json.RawMessage]{Payload: r.Payload, Options: r.options()})
 		}
+		if c.FollowUp != nil {
+			return queue.EnqueueManyThen(ctx, items, *c.FollowUp)
+		}
 		return queue.EnqueueMany(ctx, items)
 	case "result":
 		if err := json.Unmarshal(c.Run, &id); err != nil {
@@ -221,6 +238,8 @@ func execute(ctx context.Context, c command) (any, error) {
 		return listed, nil
 	case "unschedule":
 		return queue.Unschedule(ctx, c.Key)
+	case "manage":
+		return manageQueue(ctx, c)
 	case "runs":
 		return selectRuns(ctx, c)
 	case "work":

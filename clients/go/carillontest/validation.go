@@ -1,0 +1,118 @@
+package carillontest
+
+import (
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"carillon.invalid/carillon"
+	"carillon.invalid/carillon/internal/attempt"
+)
+
+// rule limits one field. The rules are generated from the server's tables, and are the same in every library.
+type rule struct {
+	Allowed, Missing, Excludes string
+	Bytes, Entries             int
+	Range, Ms                  []float64
+	Exact, Pattern, Names      *pattern
+}
+
+type pattern struct{ whole *regexp.Regexp }
+
+func (p *pattern) UnmarshalText(text []byte) (err error) {
+	p.whole, err = regexp.Compile("^(?:" + string(text) + ")$")
+	return err
+}
+
+func (p *pattern) matches(text string) bool { return p == nil || p.whole.MatchString(text) }
+
+var limits = sync.OnceValue(func() (tables map[string]map[string]rule) {
+	if err := json.Unmarshal([]byte(limitsJSON), &tables); err != nil {
+		panic(err)
+	}
+	tables["queue"] = tables["job"]
+	return tables
+})
+
+// Strict makes the cluster refuse the invalid names, options and schedules that it otherwise logs a warning about.
+// It returns the cluster.
+func (c *Cluster) Strict() *Cluster {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.strict = true
+	return c
+}
+
+// validate checks a run, job, queue or schedule, and the name of its job.
+func (c *Cluster) validate(kind, name string, fields map[string]any) *carillon.Error {
+	problem := refusalOf("job", map[string]any{"name": name})
+	if problem == nil {
+		problem = refusalOf(kind, fields)
+	}
+	if problem == nil || c.strict {
+		return problem
+	}
+	slog.Warn("carillontest: a server would refuse this, and so does Cluster.Strict: " + problem.Detail)
+	return nil
+}
+
+func refusalOf(kind string, fields map[string]any) *carillon.Error {
+	rules := limits()[kind]
+	for name := range fields {
+		if _, known := rules[strings.ToLower(name)]; !known && (kind == "queue" || kind == "schedule") {
+			return invalid("%s: is not a field of a %s", name, kind)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(rules)) {
+		rule, value := rules[name], fields[name]
+		problem := rule.Missing
+		if value != nil && value != "" {
+			if rule.Excludes != "" && fields[rule.Excludes] != nil {
+				return invalid("%s: cannot be used together with %s", name, rule.Excludes)
+			}
+			problem = rule.problem(value)
+		}
+		if problem != "" {
+			return invalid("%s: %s; allowed: %s", name, problem, rule.Allowed)
+		}
+	}
+	return nil
+}
+
+func (r rule) problem(value any) string {
+	text, isString := value.(string)
+	if !isString {
+		// The value was decoded from JSON, so it can be encoded.
+		encoded, _ := attempt.Marshal(value)
+		text = string(encoded)
+	}
+	if r.Bytes > 0 && len(text) > r.Bytes {
+		return fmt.Sprintf("has %d bytes", len(text))
+	}
+	if entries, isMap := value.(map[string]any); isMap && r.Entries > 0 {
+		for name := range entries {
+			if !r.Names.matches(strings.ToLower(name)) {
+				return fmt.Sprintf("the entry %q is not allowed", name)
+			}
+		}
+		if len(entries) > r.Entries {
+			return fmt.Sprintf("has %d entries", len(entries))
+		}
+	}
+	if isOutside(text, r.Range) || isOutside(strings.TrimSuffix(text, "ms"), r.Ms) ||
+		!r.Exact.matches(text) || !r.Pattern.matches(strings.ToLower(strings.TrimSpace(text))) {
+		return fmt.Sprintf("%.200q is not allowed", text)
+	}
+	return ""
+}
+
+func isOutside(text string, bounds []float64) bool {
+	number, err := strconv.ParseFloat(text, 64)
+	return bounds != nil && err == nil && (number < bounds[0] || number > bounds[1])
+}

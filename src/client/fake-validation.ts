@@ -1,0 +1,64 @@
+/** Foresees the refusals that depend neither on a server's state nor on its clock. Python and Go apply the same rules. */
+import { parseDuration } from '../jobs/schedule/time/duration.ts';
+import { LIMITS } from './fake-limits.ts';
+
+export type RequestKind = 'run' | 'job' | 'queue' | 'schedule';
+
+interface Rule {
+  readonly allowed?: string;
+  /** The problem if the field is absent. */
+  readonly missing?: string;
+  readonly excludes?: string;
+  /** The largest size of a string, or of another value's JSON. */
+  readonly bytes?: number;
+  /** The lowest and highest number, or duration. */
+  readonly range?: readonly number[];
+  readonly ms?: readonly number[];
+  /** Matches the whole text. `pattern` ignores case and surrounding spaces. */
+  readonly exact?: string;
+  readonly pattern?: string;
+  /** For a map of strings: the largest number of entries, and the pattern of their names. */
+  readonly entries?: number;
+  readonly names?: string;
+}
+
+/** Returns why a server would refuse the fields, if that can be foreseen. */
+export function refusalOf(kind: RequestKind, fields: Readonly<Record<string, unknown>>): string | undefined {
+  const rules: Readonly<Record<string, Rule>> = LIMITS[kind === 'queue' ? 'job' : kind];
+  const unknown = Object.keys(fields).find((name) => !Object.hasOwn(rules, name.toLowerCase()));
+  if (unknown !== undefined && (kind === 'queue' || kind === 'schedule'))
+    return `${unknown}: is not a field of a ${kind}`;
+  for (const [name, rule] of Object.entries(rules)) {
+    const value = fields[name] ?? '';
+    if (value !== '' && rule.excludes !== undefined && fields[rule.excludes])
+      return `${name}: cannot be used together with ${rule.excludes}`;
+    const problem = value === '' ? rule.missing : problemOf(rule, value);
+    if (problem !== undefined) return `${name}: ${problem}; allowed: ${rule.allowed}`;
+  }
+  return undefined;
+}
+
+function problemOf(rule: Rule, value: NonNullable<unknown>): string | undefined {
+  const text = typeof value === 'string' ? value : JSON.stringify(value);
+  const bytes = Buffer.byteLength(text);
+  if (bytes > (rule.bytes ?? bytes)) return `has ${bytes} bytes`;
+  if (typeof value !== 'object') return fits(rule, text) ? undefined : `'${text.slice(0, 200)}' is not allowed`;
+  if (rule.entries === undefined) return undefined;
+  const entries = Object.entries(value);
+  const wrong = entries.find(([name, entry]) => typeof entry !== 'string' || !matches(rule.names, name.toLowerCase()));
+  if (wrong !== undefined) return `the entry '${wrong[0]}' is not allowed`;
+  return entries.length > rule.entries ? `has ${entries.length} entries` : undefined;
+}
+
+function fits({ range, ms, exact, pattern }: Rule, text: string): boolean {
+  if (isOutside(Number(text), range) || isOutside(parseDuration(text) ?? Number.NaN, ms)) return false;
+  return matches(exact, text) && matches(pattern, text.trim().toLowerCase());
+}
+
+function isOutside(value: number, [low = value, high = value]: readonly number[] = []): boolean {
+  return value < low || value > high;
+}
+
+function matches(pattern: string | undefined, text: string): boolean {
+  return pattern === undefined || new RegExp(`^(?:${pattern})$`).test(text);
+}

@@ -1,0 +1,75 @@
+/** One set of valid and invalid calls, for a server and for the fake of each library. */
+import assert from 'node:assert/strict';
+import { range, type Scenarios } from '../scenario-context.ts';
+
+type Call = readonly [op: string, fields: object];
+
+const enqueue = (options: object): Call => ['enqueue', { run: { payload: 1, ...options } }];
+const timing = (schedule: string) => ({ key: 'a', schedule, payload: 1 });
+const schedule = (text: string, options = {}): Call => ['schedule', { schedule: { ...timing(text), ...options } }];
+const headers = (count: number) => ({ headers: Object.fromEntries(range(count).map((at) => [`X-${at}`, ''])) });
+const TEN_YEARS_MS = 3_660 * 86_400_000;
+
+const accepted = (queue: string): readonly Call[] => [
+  ['queue', { fields: { priority: 9, on_lost: ' Retry', timeout: '1 hour and 30 minutes', Retries: 2 } }],
+  ['queue', { queue: `${queue}-größe_日本` }],
+  ['queue', { queue: queue.padEnd(255, 'a') }],
+  enqueue({ priority: 9, retries: 1_000, key: 'k'.repeat(255), delay_ms: TEN_YEARS_MS, timeout_ms: 1, ...headers(32) }),
+  enqueue({ payload: '"'.padEnd(1_048_576, 'x'), priority: 0, delay_ms: 0 }),
+  schedule('@every 14d from 2090-01-04T09:00', { inherit: true, catch_up: 'ALL' }),
+  ...[
+    ' @Daily',
+    '@every 2 weeks',
+    '@at 2090-01-31 09:30',
+    'CRON_TZ=Europe/Berlin 59 23 31 DEC 7',
+    '0 H(0-29) 08-18/2 L-3,15W jan-jun ? 2090',
+    '0~30 ~ 1-7 * +fri-sun',
+    '0 8 * * 5#3,monL',
+    '0 8 * * * # morning\n0 20 * * *',
+  ].map((text) => schedule(text)),
+];
+
+const REFUSED: readonly Call[] = [
+  ...['emailQueue', 'a.b', 'a'.repeat(256)].map((queue): Call => ['queue', { queue }]),
+  ...[{ priority: 10 }, { on_lost: 'again' }, { timeout: '30' }, { retrys: 1 }].map(
+    (fields): Call => ['queue', { fields }],
+  ),
+  ['put_job', { job: { name: 'nightly', schedule: '0 24 * * *', executor: 'worker' } }],
+  ...[
+    { priority: 10 },
+    { priority: -1 },
+    { retries: 1_001 },
+    { key: 'é'.repeat(128) },
+    { delay_ms: TEN_YEARS_MS + 1 },
+    { timeout_ms: 0 },
+    headers(33),
+    { headers: { 'a b': 'c' } },
+    { headers: { a: 'x'.repeat(4_096) } },
+    { payload: 'x'.repeat(1_048_577) },
+  ].map(enqueue),
+  ...['', '60 * * * *', '* * * *', '0 0 0 * *', '*/0 * * * *', '0 8 * * monday', 'daily', '@every 5', '@manually'].map(
+    (text) => schedule(text),
+  ),
+  ...[{ key: '' }, { priority: 10 }, { catch_up: 'some' }, { payload: 'x'.repeat(65_537) }].map((options) =>
+    schedule('@daily', options),
+  ),
+  ['schedule_many', { schedules: [{ ...timing('@daily'), key: 'unsaved' }, timing('never')] }],
+];
+
+export const REFUSAL_SCENARIOS: Scenarios = {
+  async 'a strict fake and a server accept and refuse the same calls'(context) {
+    const { queue } = context;
+    const wrong: string[] = [];
+
+    for (const [name, driver] of Object.entries({ server: context.driver(), fake: context.driverWithFake() })) {
+      for (const call of [...accepted(queue), ...REFUSED]) {
+        const { error } = await driver.try(call[0], { queue, ...call[1] });
+        if (error?.code !== (REFUSED.includes(call) ? 'invalid' : undefined))
+          wrong.push(`${name}: ${JSON.stringify(call).slice(0, 150)}: ${JSON.stringify(error) ?? 'accepted'}`);
+      }
+      assert.deepEqual(await driver.call('schedules', { queue, prefix: 'unsaved' }), []);
+    }
+
+    assert.deepEqual(wrong, []);
+  },
+};
