@@ -20,6 +20,8 @@ const HANDLER = `async ({ how }, { run, attempt, signal, log, progress, snooze }
   const sleep = (ms, options) => process.getBuiltinModule('timers/promises').setTimeout(ms, 0, options);
   const helper = ['freeze', 'crash', 'browse'].includes(how) && attempt === 1 && process.getBuiltinModule('child_process')
     .spawn('sleep', ['100'], { detached: true, env: how === 'freeze' ? {} : process.env });
+  // A program has no readable environment while it is being loaded.
+  while (helper && how === 'crash' && !process.getBuiltinModule('fs').readFileSync('/proc/' + helper.pid + '/environ').length) await sleep(1);
   log('working');
   progress(40, 'busy');
   console.log(run, process.pid, helper.pid ?? process.pid);

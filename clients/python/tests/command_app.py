@@ -30,7 +30,8 @@ def act(action, context):
     context.log(os.getpid())
     if action and action.startswith("detach "):
         action = action.removeprefix("detach ")
-        subprocess.run(["sh", "-c", "sleep 100 &"], start_new_session=True, check=True)
+        # A subshell, because a program has no readable environment while it is being loaded.
+        subprocess.run(["sh", "-c", "(sleep 100; :) &"], start_new_session=True, check=True)
         if action == "spin":
             subprocess.Popen(["sleep", "100"], start_new_session=True, env={})
     match action:
