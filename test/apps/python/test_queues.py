@@ -59,6 +59,7 @@ class Tenant(carillon.Middleware):
 class Shorten(carillon.Middleware):
     def enqueue(self, request, call_next):
         request.payload = request.payload[:3]
+        request.options["key"] = request.options["key"][:3]
         return call_next()
 
 
@@ -134,13 +135,22 @@ class QueueTest(TransactionTestCase):
 
         self.assertTrue(mail.enqueue(1, key="largest").repeated)
 
-    def test_middleware_can_shrink_a_payload_after_the_commit(self):
-        cluster = FakeCluster()
+    def test_middleware_can_shrink_a_payload_and_a_key_after_the_commit(self):
+        cluster = FakeCluster(strict=True)
 
         with transaction.atomic():
-            enqueue_on_commit(cluster.client(middleware=[Shorten()]).get_queue("mail"), "x" * 2**21)
+            enqueue_on_commit(cluster.client(middleware=[Shorten()]).get_queue("mail"), "x" * 2**21, key="k" * 256)
 
         self.assertEqual([run.payload for run in cluster.enqueued()], ["xxx"])
+
+    def test_only_a_strict_fake_refuses_before_the_commit(self):
+        cluster, strict = FakeCluster(), FakeCluster(strict=True).client().get_queue("mail")
+
+        with self.assertLogs("carillon", "WARNING"), transaction.atomic():
+            enqueue_on_commit(cluster.client().get_queue("emailQueue"), 1, priority=10)
+            self.assertRaisesRegex(carillon.CarillonError, "priority", enqueue_on_commit, strict, 1, priority=10)
+
+        self.assertEqual([run.payload for run in cluster.enqueued()], [1])
 
     def test_a_failure_after_the_commit_drops_no_other_run(self):
         cluster, called = FakeCluster(), []

@@ -230,7 +230,7 @@ class _FakeWorker:
 
 class _FakeBackend:
     def __init__(self, strict: bool) -> None:
-        self._strict = strict
+        self.is_strict = strict
         self.jobs: dict[str, dict[str, Any]] = {}
         self.runs: dict[str, EnqueuedRun] = {}
         self.requests: dict[str, list[Accepted]] = {}
@@ -244,7 +244,7 @@ class _FakeBackend:
             check_name(name)
             check_fields(kind, fields)
         except CarillonError as error:
-            if self._strict:
+            if self.is_strict:
                 raise
             # Unlike `warnings.warn`, this does not fail a test suite that turns warnings into errors.
             logging.getLogger("carillon").warning("a server would refuse this, as does a strict FakeCluster: %s", error)

@@ -62,10 +62,12 @@ def enqueue_on_commit(
     if not isinstance(queue, Queue):
         raise TypeError(f"enqueue_on_commit takes a queue of the blocking client, not {queue!r}")
     queue._submission(queue._request(payload, {**options}))
-    check_name(queue.name)
-    # The application's middleware runs after the commit, and may compress or replace a large payload.
-    is_payload_final = all(hook.__module__.startswith("carillon.") for hook in queue._hooks)
-    check_run(payload if is_payload_final else None, options)
+    # By default a fake only warns, which it does after the commit.
+    if getattr(queue._backend, "is_strict", True):
+        check_name(queue.name)
+        # The application's middleware runs after the commit, and may compress a large payload or hash a long key.
+        if all(hook.__module__.startswith("carillon.") for hook in queue._hooks):
+            check_run(payload, options)
     check_request_id(request_id)
     optional_seconds(request_timeout)
     snapshot = copy.deepcopy(payload)
