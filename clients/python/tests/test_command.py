@@ -207,6 +207,7 @@ class CommandTest(ServerTest):
         (self.folder / "broken").touch()
         for target, status, message in (
             ("command_app.py", 2, "is not MODULE:NAME"),
+            ("shpo.tasks:handlers", 1, "carillon: cannot find the module shpo;"),
             ("command_app:act", 2, "must be or return queue.handler(function)"),
             ("command_app:handlers", 1, "RuntimeError: a broken deployment"),
         ):

@@ -34,7 +34,7 @@ Environment: CARILLON_URL, CARILLON_TOKEN`;
 /** Throws if the arguments are invalid. */
 export function readFlags(args: readonly string[]): Flags | 'help' {
   const text = { type: 'string' } as const;
-  const { values, positionals } = parseArgs({
+  const config = {
     args: [...args],
     allowPositionals: true,
     options: {
@@ -45,7 +45,12 @@ export function readFlags(args: readonly string[]): Flags | 'help' {
       'on-crash': text,
       help: { type: 'boolean', short: 'h' },
     },
-  });
+  } as const;
+  // Node's own error suggests passing the unknown option as a positional argument.
+  for (const token of parseArgs({ ...config, strict: false, tokens: true }).tokens)
+    if (token.kind === 'option' && !Object.hasOwn(config.options, token.name))
+      throw new Error(`unknown option ${token.rawName}`);
+  const { values, positionals } = parseArgs(config);
   if (values.help === true) return 'help';
   const [module, extra] = positionals;
   if (module === undefined || extra !== undefined) throw new Error('specify one module, such as worker.js');

@@ -59,3 +59,7 @@ test('the `worker` command explains the error if a module has an invalid default
   assert.throws(() => readDefinition({}), /must have a default export/);
   assert.throws(() => readDefinition({ default: misspelt }), /concurrency \(use slots\)/);
 });
+
+test('the worker command reports an unknown flag without advice about positional arguments', () => {
+  assert.throws(() => readFlags([process.execPath, '--concurrency', '2']), { message: 'unknown option --concurrency' });
+});

@@ -54,7 +54,13 @@ def import_name(target: str) -> Any:
     if not re.fullmatch(r"\w[\w.-]*:\w+", target):
         raise UsageError(f"{target!r} is not MODULE:NAME, such as shop.tasks:handlers")
     module_name, name = target.split(":")
-    module = importlib.import_module(module_name)
+    try:
+        module = importlib.import_module(module_name)
+    except ModuleNotFoundError as error:
+        # A failed import inside the application keeps its traceback. Both cases exit with status 1.
+        if not f"{module_name}.".startswith(f"{error.name}."):
+            raise
+        raise SystemExit(f"carillon: cannot find the module {error.name}; check its name and directory") from None
     if not hasattr(module, name):
         raise UsageError(f"the module {module_name} has no attribute {name}")
     return getattr(module, name)
