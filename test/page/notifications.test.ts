@@ -14,6 +14,6 @@ test('the cluster page shows undelivered notifications, with the reason', async 
 
   await tab.getByRole('heading', { name: 'Undelivered notifications' }).waitFor();
   await tab.getByText('opps: the servers know no receiver of this name').waitFor();
-  await tab.getByRole('link', { name: 'backup' }).click();
+  await tab.locator('section', { hasText: 'Undelivered notifications' }).getByRole('link', { name: 'backup' }).click();
   await tab.getByRole('heading', { name: 'backup' }).first().waitFor();
 });
