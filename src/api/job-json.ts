@@ -55,7 +55,6 @@ export const READ_ONLY_FIELDS: readonly string[] = [
   'webhook',
   'cancelled_runs',
   'deleted_failures',
-  'contents',
   'queue_schedules',
 ];
 
@@ -85,7 +84,6 @@ for (const name of [
   'webhook',
   'cancelled_runs',
   'deleted_failures',
-  'contents',
   'queue_schedules',
 ])
   NAMES.delete(name);

@@ -82,7 +82,6 @@ const OWN_FIELDS = {
   deleted_failures: optional(
     integer('only in the response to a deletion: the kept failures that were deleted with the job, if any'),
   ),
-  contents: optional(as(JOB_CONTENTS, 'only in the response to a deletion: everything that went with the job')),
   queue_schedules: optional(
     as(
       object({ count: integer(), next: orNull(time('when the earliest is due')) }),

@@ -68,7 +68,6 @@ function deleteJob(context: ApiContext, request: ApiRequest): Promise<ApiRespons
       ...writeJob(job, context.clock.now()),
       ...(runs === undefined ? {} : { cancelled_runs: runs }),
       ...(failures === undefined ? {} : { deleted_failures: failures }),
-      ...(contents && { contents: writeContents(contents) }),
     };
     const losses = [
       ...(runs === undefined ? [] : [`cancelled ${describeBacklog(runs)}`]),

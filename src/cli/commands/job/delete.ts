@@ -26,15 +26,16 @@ export function addDelete(group: Command): void {
         const { ask, isJson, print, warn } = session;
         if (noun === 'queue') await refuseOtherJob(session, name);
         if (dryRun) return previewDeletion(session, noun, name);
-        const before = yes || !isInteractive() ? undefined : await readContents(session, name);
-        if (before?.active_runs || before?.kept_failures || before?.schedules)
+        const mayAsk = !yes && isInteractive();
+        const before = mayAsk || !isJson ? await readContents(session, name) : undefined;
+        if (mayAsk && (before?.active_runs || before?.kept_failures || before?.schedules))
           await confirm(`Delete ${noun} ${name} with ${describeContents(before)}?`, `${noun} ${name} was not deleted`);
         // Look up running executions first, because no list shows them afterwards. On failure, skip the warning.
         const busy = isJson ? undefined : await ask({ operation: 'busy' }).catch(() => undefined);
         const nodes = busy === undefined ? [] : busyNodes(parseItems(busy) as readonly Execution[], name);
         const reply = await ask({ operation: 'delete', name });
         print(isJson ? `${reply.text}\n` : `${noun} ${name} is deleted\n`);
-        const lost = describeContents((parseReply(reply) as Job).contents);
+        const lost = describeContents(before);
         if (lost !== '' && !isJson) session.note(`deleted with it: ${lost}`);
         if (nodes.length > 0) warn(`running attempts continue until they finish, on ${nodes.join(', ')}`);
       }),
