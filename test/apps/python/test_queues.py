@@ -168,6 +168,7 @@ class QueueTest(TransactionTestCase):
                 raise KeyError
         with self.assertLogs("django.db", "ERROR"), transaction.atomic():
             enqueue_on_commit(missing, 0, robust=True)
+            enqueue_on_commit(missing, 0, robust=True, priority=10)
             enqueue_on_commit(mail, 3)
 
         self.assertEqual(([run.payload for run in cluster.enqueued()], called), ([1, 2, 3], ["after a failed run"]))
