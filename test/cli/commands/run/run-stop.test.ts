@@ -32,7 +32,8 @@ for (const [server, rewrite] of [
     assert.deepEqual(await cli('run stop --key customer-9'), {
       code: 0,
       out: '',
-      error: 'no active run has the key customer-9\nhere, --key matches only deduplication keys: try --concurrency-key\n',
+      error:
+        'no active run has the key customer-9\nhere, --key matches only deduplication keys: try --concurrency-key\n',
     });
   });
 
