@@ -33,7 +33,7 @@ def main(startup: Mapping[str, Any]) -> None:
     _ignore_shutdown_signals()
     faulthandler.enable()
     _write_tracebacks_whole()
-    parent = _Parent(socket.socket(fileno=startup["channel"]))
+    parent = _Parent(socket.socket(fileno=startup["channel"]), startup["reports_memory"])
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)
     handlers = load_handlers(startup["target"], startup["arguments"], loop)
@@ -87,9 +87,10 @@ def _ignore_shutdown_signals() -> None:
 
 
 class _Parent:
-    def __init__(self, channel: socket.socket) -> None:
+    def __init__(self, channel: socket.socket, reports_memory: bool) -> None:
         channel.set_inheritable(False)
         self._channel = channel
+        self._reports_memory = reports_memory
         self._lock = threading.RLock()
         self._pid = os.getpid()
 
@@ -117,7 +118,8 @@ class _Parent:
             # The handler has forked, and this is the copy.
             os._exit(end.error is not None)
         result = None if end.result is None else end.result.decode()
-        self.send("end", result, {**vars(end), "result": None, "exception": None}, _resident_bytes())
+        resident_bytes = _resident_bytes() if self._reports_memory else 0
+        self.send("end", result, {**vars(end), "result": None, "exception": None}, resident_bytes)
 
     def send(self, *message: object) -> None:
         if os.getpid() == self._pid:

@@ -69,7 +69,7 @@ class ProcessPool:
         crashes: CrashReporter | None,
     ) -> None:
         self._crashes = crashes
-        self._startup = startup
+        self._startup = {**startup, "reports_memory": bool(bytes_max)}
         self._slots = slots
         self._runs_max = runs_max or math.inf
         self._bytes_max = bytes_max or math.inf

@@ -15,6 +15,7 @@ import threading
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from .channel import Channel
 from .descendants import MARKER_VARIABLE, kill_descendants
 
 # A fresh interpreter, because a fork would share the application's connections and inherit the locks of its threads.
@@ -22,8 +23,6 @@ _BOOTSTRAP = (
     "import json, sys; startup = json.loads(sys.argv[1]); sys.path[:], sys.argv[:] = startup['path'], startup['argv']; "
     "from carillon._command.child import main; main(startup)"
 )
-# More than the largest result or output takes when escaped.
-_LINE_BYTES_MAX = 16 * 1024 * 1024
 _LAST_LINES_SECONDS = 1.0
 
 
@@ -47,17 +46,17 @@ class Process:
                 channel = self._spawn(startup, cleanup)
             except (OSError, RuntimeError) as error:
                 return f"could not be created: {error}"
-            reader, self._writer = await asyncio.open_connection(sock=channel, limit=_LINE_BYTES_MAX)
-            cleanup.callback(self._writer.transport.abort)
-            reading = asyncio.create_task(self._read(reader, receive))
+            # The channel ends when the process is exiting, or a handler has broken it.
+            self._channel = Channel(receive, lambda: self.kill_within(_LAST_LINES_SECONDS))
+            await self._loop.create_connection(lambda: self._channel, sock=channel)
+            cleanup.callback(self._channel.close)
             status = await self._exited
             # After an orderly exit, a program that is still detached is meant to continue.
             if not self.was_killed and not (self._is_exit_requested and status == 0):
                 kill_descendants(self._marker, None)
             self._kill_group()
             # A descendant that has left the group can hold the channel open.
-            await asyncio.wait([reading], timeout=_LAST_LINES_SECONDS)
-            reading.cancel()
+            await asyncio.wait([self._channel.ended], timeout=_LAST_LINES_SECONDS)
         if status >= 0:
             return f"exited with status {status}"
         return f"was killed by {next((one.name for one in signal.Signals if one == -status), f'signal {-status}')}"
@@ -87,15 +86,8 @@ class Process:
     def _wait(self, process: subprocess.Popen[bytes]) -> None:
         self._loop.call_soon_threadsafe(self._exited.set_result, process.wait())
 
-    async def _read(self, reader: asyncio.StreamReader, receive: Callable[[list[Any]], None]) -> None:
-        with contextlib.suppress(OSError, ValueError):
-            async for line in reader:
-                receive(json.loads(line))
-        # The process is exiting, or a handler has broken the channel.
-        self.kill_within(_LAST_LINES_SECONDS)
-
     def send(self, *message: object) -> None:
-        self._writer.write(json.dumps(message).encode() + b"\n")
+        self._channel.send(*message)
 
     def request_exit(self) -> None:
         self._is_exit_requested = True
