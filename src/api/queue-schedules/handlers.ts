@@ -5,7 +5,6 @@ import { jobOfSchedule, type ScheduleRow } from '../../scheduler/state/model/sch
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { readAskedTime, writeWhy } from '../jobs/explain-time.ts';
 import { writePast } from '../jobs/timeline.ts';
-import { type JsonOut, RawJson } from '../json.ts';
 import { quotedName } from '../problem.ts';
 import { readFields, readFiresQuery } from '../query.ts';
 import {
@@ -18,13 +17,12 @@ import {
 } from '../request.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { expectResult, submit } from '../submit.ts';
-import { writeInstantOrNull, writeRunOptions } from '../view-json.ts';
 import { QUEUE_SCHEDULE_OPERATIONS } from './definitions.ts';
 import { backfillMissedTimes, listMissedTimes } from './missed-handlers.ts';
 import { putSchedules } from './put-schedules.ts';
 import { readKey } from './read-request.ts';
 import { readsOf, requireSchedule } from './require-schedule.ts';
-import { writeTiming } from './write-timing.ts';
+import { writeSchedule } from './schedule-json.ts';
 
 export const QUEUE_SCHEDULE_HANDLERS = {
   'queue-schedule': putSchedules,
@@ -52,19 +50,6 @@ async function listSchedules(context: ApiContext, request: ApiRequest): Promise<
     status: 200,
     headers: pageHeaders(reads),
     body: { items: items.map(writeSchedule), next, total: reads.total },
-  };
-}
-
-export function writeSchedule(row: ScheduleRow): JsonOut {
-  const { key, change, terms = {}, nextMs } = row;
-  return {
-    key,
-    ...writeTiming(row),
-    ...(change?.payload !== undefined && { payload: new RawJson(change.payload) }),
-    priority: terms.priority,
-    concurrency_key: terms.concurrencyKey,
-    ...writeRunOptions({ options: terms }),
-    next: writeInstantOrNull(nextMs),
   };
 }
 

@@ -1,6 +1,6 @@
 /** `carillon restore --jobs-only --schedules`: streams a backup's queue schedules into a running cluster. */
 import { BODY_BYTES_MAX, writeJson } from '../../../api/json.ts';
-import { writeSchedule } from '../../../api/queue-schedules/handlers.ts';
+import { writeSchedule } from '../../../api/queue-schedules/schedule-json.ts';
 import { SCHEDULES_MAX } from '../../../api/queue-schedules/schemas.ts';
 import type { Backup } from '../../../backup/backup-file.ts';
 import { CodedError } from '../../../base/errors.ts';
