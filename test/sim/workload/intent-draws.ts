@@ -10,7 +10,6 @@ import { ATTENTION_KINDS } from '../../../src/jobs/attention.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../../src/jobs/runs/enqueue-options.ts';
 import { PURGED_KINDS } from '../../../src/jobs/runs/queue-purge.ts';
-import { STEP_MARKS } from '../../../src/jobs/workflows/workflow.ts';
 import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import { hasFeature, isAtLevel } from '../../../src/scheduler/state/model/feature-level.ts';
@@ -38,6 +37,7 @@ import { drawPromotion } from './promotion-draws.ts';
 import { RANGE_DRAWS } from './range-draws.ts';
 import { drawWorkflow } from './recent-workflow.ts';
 import { drawScheduleBackfill, drawSchedules, drawUnschedule } from './schedule-draws.ts';
+import { drawStepMark } from './step-mark-draws.ts';
 import { UPLOAD_DRAWS } from './upload-draws.ts';
 
 export interface DrawContext extends JobDrawContext {
@@ -255,17 +255,7 @@ const INTENTS: IntentDraws = {
       return { type: 'retry-workflow', workflow: row.id, ...(chance(random, 0.6) ? { from: pick(random, jobs) } : {}) };
     },
   },
-  'mark-step': {
-    weight: 2,
-    level: 12,
-    draw: (context) => {
-      const { random, state } = context;
-      const row = findWorkflow(state, drawWorkflow(context) ?? '');
-      if (row === undefined) return undefined;
-      const { job } = pick(random, [...stepsOf(state, row)]);
-      return { type: 'mark-step', workflow: row.id, step: job, as: pick(random, STEP_MARKS), reason: 'drawn' };
-    },
-  },
+  'mark-step': { weight: 2, level: 12, draw: drawStepMark },
   /** Runs continue while their limit is deleted, and count again when it is recreated. */
   'set-limit': {
     weight: 3,
