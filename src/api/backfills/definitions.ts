@@ -91,6 +91,5 @@ export const BACKFILL_OPERATIONS = {
     nats: 'backfill.check',
     fields: FIELDS,
     answer: BACKFILL_CHECK,
-    isRead: true,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -22,8 +22,7 @@ test('every HTTP read from a stale server is marked as stale, whether it succeed
   const statuses = new Set<number>();
 
   for (const [name, { http }] of READS) {
-    const [method = '', path = ''] = (http[0] ?? '').split(' ');
-    const reply = await call(method === 'GET' ? 'HEAD' : method, path.replace(/:\w+/g, 'a'));
+    const reply = await call('HEAD', (http[0] ?? '').replace('GET ', '').replace(/:\w+/g, 'a'));
 
     statuses.add(reply.status);
     assert.deepEqual(stalenessHeaders(reply), ['lagging', AS_OF], name);
