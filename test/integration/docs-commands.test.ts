@@ -117,6 +117,13 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'sudo', skipped: NEEDS_ROOT },
     { prefix: 'export CARILLON_URL', before: 'begin_composed_cluster; cp deploy/secrets/api-token admin-token' },
   ],
+  'docs/reference/queues.md': [
+    {
+      prefix: 'carillon job missed',
+      before:
+        "carillon dev; until_up; carillon queue create reports; carillon queue schedule reports customer-7 --schedule '0 8 * * *'",
+    },
+  ],
   'docs/reference/upgrade-notes.md': [{ prefix: 'docker compose', skipped: NEEDS_DOCKER }],
   'docs/disaster-recovery.md': [
     { prefix: 'export CARILLON_TOKEN', skipped: NEEDS_ROOT },
