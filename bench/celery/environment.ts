@@ -7,6 +7,8 @@ const PACKAGES = [
   'gevent==26.9.0',
   'hiredis==3.5.0',
   'kombu==5.7.0',
+  // kombu imports it without declaring it.
+  'packaging==26.3',
   'redis==8.2.1',
 ];
 
