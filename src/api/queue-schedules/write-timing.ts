@@ -17,6 +17,6 @@ export function writeTiming({ timing, zone }: Pick<ScheduleRow, 'timing' | 'zone
     return [json, timing[field] === null ? SWITCHED_OFF[json] : kind.write(timing[field])] as const;
   });
   const zones = timing.inherit ? { timezone: timing.timezone ?? '', zone, inherit: true } : { timezone: zone };
-  const { timezone: _timezone, ...others } = Object.fromEntries(own);
-  return { ...zones, ...others };
+  // An explicit time zone comes first, as in a job.
+  return { ...(timing.timezone && { timezone: zone }), ...Object.fromEntries(own), ...zones };
 }
