@@ -266,7 +266,7 @@ function failure(options: ClientOptions, cause: unknown, elapsedMs: number): Cod
   if (isNoResponders(cause)) {
     const { url, cluster, names } = options;
     const where = cluster === undefined ? '' : `, cluster ${cluster}`;
-    const advice = cluster === undefined ? '' : ` Set ${names.cluster}`;
+    const advice = cluster === undefined ? '' : ` Check the name in ${names.cluster}`;
     const text = `no server answers at ${redactUrl(url)}${where}: is one running?${advice}`;
     return new CodedError('no-leader', text, { cause });
   }
