@@ -1,6 +1,5 @@
 /** Reads a request for a backfill, and expands its period into times. */
 import { CodedError } from '../../base/errors.ts';
-import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, type Json } from '../../jobs/job.ts';
 import { BACKFILL_TIMES_MAX } from '../../jobs/runs/backfill.ts';
 import { type Period, PeriodTimes } from '../../jobs/runs/backfill-rules.ts';
@@ -11,10 +10,8 @@ import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { invalidField, readFields } from '../query.ts';
-import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, wallClockIn } from '../request.ts';
-import { parseOverrides } from '../runs/overrides.ts';
-import { admitOverrides } from '../runs/payload-policy.ts';
+import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { BACKFILL_OPERATIONS } from './definitions.ts';
 
 const { times: TIMES, ...OTHER_FIELDS } = BACKFILL_OPERATIONS['backfill-start'].fields;
@@ -57,8 +54,7 @@ function readInputs(
 ): Pick<BackfillRequest, 'change'> {
   if (inputs === null) return {};
   const job = fullJob(view.job);
-  const requested = withSuppliedTexts(job.inputs, { inputs }, () => decodeText(request.body, 'the body'));
-  const change = admitOverrides(context, request, { job, requested }, parseOverrides(job, requested));
+  const { change } = prepareRun(context, request, job, { fields: { inputs }, source: bodySource(request) });
   return change.inputValues === undefined ? {} : { change };
 }
 

@@ -20,6 +20,7 @@ import { invalid, quotedName } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type Query, wallClockIn } from '../request.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from '../runs/overrides.ts';
+import { changeField } from '../runs/prepare-run.ts';
 import { inlinePayload } from '../runs/store-payload.ts';
 import { SCHEDULE_KEY } from './definitions.ts';
 import { RUN_TERMS, SCHEDULE_FIELDS, SCHEDULES_MAX, TIMING } from './schemas.ts';
@@ -78,7 +79,7 @@ export function readSchedules(
       return {
         key,
         timing,
-        ...(Object.keys(change).length > 0 && { change }),
+        ...changeField(change),
         ...(Object.keys(terms).length > 0 && { terms }),
       };
     } catch (error) {

@@ -1,23 +1,19 @@
 /** Retries one run by its ID. An edited payload or inputs pass the same checks as those of a new run. */
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { decodeText } from '../../base/text/decode.ts';
 import { withNearestName } from '../../base/text/nearest-name.ts';
-import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
 import { isFinished, type RunOverrides } from '../../jobs/run.ts';
 import { variablesOfRun } from '../../jobs/runs/run-executor.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
-import type { InputValues } from '../../jobs/values/inputs.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
 import { missingParentsError } from '../failures/missing-parents.ts';
 import { parseJson, shorten } from '../json.ts';
 import { COMMON_QUERY } from '../operation-table.ts';
 import { RefusalError, unknownJob } from '../problem.ts';
-import { withSuppliedTexts } from '../raw-inputs.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
-import { parseOverrides, payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
-import { admitOverrides } from '../runs/payload-policy.ts';
+import { payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
+import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { storePayload } from '../runs/store-payload.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
@@ -75,27 +71,7 @@ function admitEdit(
   { job, run: { change = {} } }: { readonly job: Job; readonly run: RunView },
   wanted: RequestFields,
 ): Promise<RunOverrides> {
-  const kept = { ...variablesOfRun(change), ...change.inputValues };
-  const exact = withSuppliedTexts(job.inputs, wanted, () => decodeText(request.body, 'the body'));
-  const requested = withInputsOfPayload(job, kept, exact);
-  const parsed = parseOverrides(withKeptInputs(job, kept), requested, payloadText(request));
-  return storePayload(context, job, admitOverrides(context, request, { job, requested }, parsed));
-}
-
-/** The retry keeps the run's inputs, so the edit need not repeat the required ones. */
-function withKeptInputs(job: Job, kept: InputValues): Job {
-  if (job.inputs === null) return job;
-  const inputs = Object.entries(job.inputs).map(([name, input]) => [
-    name,
-    Object.hasOwn(kept, name) ? { ...input, default: kept[name] } : input,
-  ]);
-  return { ...job, inputs: Object.fromEntries(inputs) };
-}
-
-/** A function's inputs are shown as fields of its payload, and a kept input would override the edit of such a field. */
-function withInputsOfPayload({ executor }: Job, kept: InputValues, wanted: RequestFields): RequestFields {
-  const { payload, inputs = {} } = wanted;
-  if (!takesJson(executor) || !isJsonMap(payload) || !isJsonMap(inputs)) return wanted;
-  const edited = Object.entries(payload).filter(([name, value]) => Object.hasOwn(kept, name) && kept[name] !== value);
-  return edited.length === 0 ? wanted : { ...wanted, inputs: { ...Object.fromEntries(edited), ...inputs } };
+  const keptInputs = { ...variablesOfRun(change), ...change.inputValues };
+  const edit = { fields: wanted, payload: payloadText(request), source: bodySource(request), keptInputs };
+  return storePayload(context, job, prepareRun(context, request, job, edit).change);
 }

@@ -16,14 +16,13 @@ import { checkJson, type JsonOut, parseBody, readBody } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
-import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
 import { readFollowUp, type WrittenFollowUp } from './follow-up.ts';
 import { fullJobOf, mayBeOutdated, withJobToRun } from './job-to-run.ts';
-import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
-import { admitOverrides } from './payload-policy.ts';
+import { rawEnqueueOptions, readEnqueueOptions } from './overrides.ts';
+import { changeField, prepareNestedRun } from './prepare-run.ts';
 import { countRefusedRuns, listResponse } from './refused-runs.ts';
 import { releasedItem } from './released-requests.ts';
 import { tracedPart, withoutTrace } from './request-trace.ts';
@@ -270,12 +269,7 @@ function readRun(
     throw invalid('the run', [{ field: unknown ?? '', value: null, allowed, message: 'is not allowed' }]);
   }
   const written = rawEnqueueOptions(given);
-  const { payload, inputs = null } = withSuppliedTexts(job.inputs, given, () => text);
-  const wanted: Record<string, Json> = payload === undefined ? {} : { payload };
-  if (inputs !== null) wanted['inputs'] = inputs;
-  const parsed = parseOverrides(job, wanted, membersOf(text).get('payload'));
-  const change = admitOverrides(context, request, { job, requested: wanted }, parsed);
-  const run: Writable<Run> = Object.keys(change).length === 0 ? {} : { change };
+  const run: Writable<Run> = changeField(prepareNestedRun(context, request, job, given, text));
   if (Object.keys(written).length > 0)
     run.terms = readEnqueueOptions(written, wallClockIn(context, zone), job, request.rights);
   return run;

@@ -1,16 +1,13 @@
 /** Reads and checks the field `then` of a batch: the job that starts when all its runs have ended. */
 import { CodedError } from '../../base/errors.ts';
-import { membersOf } from '../../base/json/json-parts.ts';
 import { fullJob, type Job, type Json } from '../../jobs/job.ts';
 import { offsetAt } from '../../jobs/schedule/time/zone.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { FollowUpRequest } from '../../scheduler/state/model/intent.ts';
 import { checkJson } from '../json.ts';
 import { invalid, quotedName } from '../problem.ts';
-import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, wallClockIn } from '../request.ts';
-import { parseOverrides } from './overrides.ts';
-import { admitOverrides } from './payload-policy.ts';
+import { changeField, prepareNestedRun } from './prepare-run.ts';
 import { storePayload } from './store-payload.ts';
 
 export interface WrittenFollowUp {
@@ -39,12 +36,7 @@ export async function readFollowUp(
   const found = await context.backend.jobs.toRun(name, true);
   if (found === undefined) throw new CodedError('not-found', `then: there is no job ${quotedName(name)}`);
   const job = fullJob(found.job);
-  const { payload, inputs = null } = withSuppliedTexts(job.inputs, fields, () => text);
-  const wanted = { ...(payload === undefined ? {} : { payload }), ...(inputs === null ? {} : { inputs }) };
-  const parsed = parseOverrides(job, wanted, payload === undefined ? undefined : membersOf(text).get('payload'));
-  const admitted = admitOverrides(context, request, { job, requested: wanted }, parsed);
-  const change = await storePayload(context, job, admitted);
+  const change = await storePayload(context, job, prepareNestedRun(context, request, job, fields, text));
   const { zone, nowMs } = wallClockIn(context, found.zone);
-  const overrides = Object.keys(change).length === 0 ? {} : { change };
-  return { job, text, wanted: { name, offsetMs: offsetAt(zone, nowMs), ...overrides } };
+  return { job, text, wanted: { name, offsetMs: offsetAt(zone, nowMs), ...changeField(change) } };
 }

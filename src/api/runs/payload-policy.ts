@@ -28,7 +28,8 @@ import { fitsInRow } from './store-payload.ts';
 export function admitOverrides(
   context: ApiContext,
   { rights }: ApiRequest,
-  { job, requested }: { readonly job: Job; readonly requested: RequestFields },
+  job: Job,
+  requested: RequestFields,
   parsed: RunOverrides,
 ): RunOverrides {
   if (context.payloads.isLiteral) return withLiteralInputs(parsed);

@@ -6,7 +6,7 @@ import { sha256Hex } from '../../base/hash.ts';
 import { isSameJson } from '../../base/json/same-json.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Job } from '../../jobs/job.ts';
-import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
+import { RUN_OVERRIDES_BYTES_MAX } from '../../jobs/run.ts';
 import { isNoRoom } from '../../scheduler/state/events/stored-payloads.ts';
 import type { EventHeaders, EventRun, Intent, ListedOutcome } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend.ts';
@@ -15,6 +15,7 @@ import type { ApiContext, ApiResponse } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { eventOverrides, messageOverrides } from './event-overrides.ts';
 import type { RequestFields } from './overrides.ts';
+import { changeField } from './prepare-run.ts';
 import { discardUpload } from './unused-uploads.ts';
 
 type Started = Extract<Submitted, { readonly type: 'run' }>;
@@ -211,8 +212,4 @@ const NO_BODY = new Uint8Array();
 /** Accepts an ID of any length, and namespaces it so that it cannot collide with a client's request ID. */
 function ownRequestId(requestId: string): string {
   return `event ${sha256Hex(requestId)}`;
-}
-
-export function changeField(change: RunOverrides): Pick<EventRun, 'change'> {
-  return Object.keys(change).length === 0 ? {} : { change };
 }

@@ -2,7 +2,6 @@
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { compactJson } from '../../base/json/json-parts.ts';
-import { decodeText } from '../../base/text/decode.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
 import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
@@ -13,7 +12,6 @@ import { jobPath, writeJob } from '../job-json.ts';
 import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { invalidField, readRunQuery } from '../query.ts';
-import { withSuppliedTexts } from '../raw-inputs.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, whileWaiting } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
@@ -28,7 +26,7 @@ import {
   readEnqueueOptions,
   readRequestedOverrides,
 } from './overrides.ts';
-import { admitOverrides } from './payload-policy.ts';
+import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
@@ -82,7 +80,7 @@ async function runWithOverrides(
   { view, version }: { readonly view: JobToRun; readonly version: CheckedVersion },
 ): Promise<ApiResponse> {
   const { name } = request;
-  const { scheduled_at: scheduledAt, ...given } = wanted;
+  const { scheduled_at: scheduledAt, ...fields } = wanted;
   const clock = wallClockIn(context, view.zone);
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
   const written = rawEnqueueOptions(wanted);
@@ -97,15 +95,12 @@ async function runWithOverrides(
     );
   const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
   const job = fullJobOf(view);
-  const exact = withSuppliedTexts(job.inputs, given, () => decodeText(request.body, 'the body'));
-  const parsed = parseOverrides(job, exact, payload);
-  const admitted = admitOverrides(context, request, { job, requested: exact }, parsed);
-  const change = await storePayload(context, job, admitted);
-  const isChanged = Object.keys(change).length > 0;
+  const { parsed, change } = prepareRun(context, request, job, { fields, payload, source: bodySource(request) });
+  const stored = await storePayload(context, job, change);
   return awaitRun(
     context,
     request,
-    { type: 'run-job', name, ...(isChanged ? { change } : {}), ...time, ...terms, ...version },
+    { type: 'run-job', name, ...changeField(stored), ...time, ...terms, ...version },
     { body, released: () => releasedBody(job, parsed, time.scheduledAtMs, written) },
   );
 }
@@ -217,8 +212,8 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
     const fault = { field: 'command', value: null, allowed: 'the command to run', message: 'is missing' };
     throw invalid('exec', [fault]);
   }
-  const parsed = parseOverrides(EXEC_JOB, { command, ...rest }, payloadText(request));
-  const change = admitOverrides(context, request, { job: EXEC_JOB, requested: rest }, parsed);
+  const run = { fields: { command, ...rest }, payload: payloadText(request) };
+  const { parsed, change } = prepareRun(context, request, EXEC_JOB, run);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobs.toRun(EXEC_JOB.name, true)) === undefined) {
     const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };

@@ -24,7 +24,8 @@ import type { StreamRun } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { ApiContext } from '../request.ts';
 import { messageOverrides } from '../runs/event-overrides.ts';
-import { BATCH_BYTES_MAX, changeField } from '../runs/start-by-event.ts';
+import { changeField } from '../runs/prepare-run.ts';
+import { BATCH_BYTES_MAX } from '../runs/start-by-event.ts';
 import { discardUpload } from '../runs/unused-uploads.ts';
 import { expectResult, submit } from '../submit.ts';
 
