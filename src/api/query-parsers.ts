@@ -11,6 +11,7 @@ import { previousInstant } from '../jobs/schedule/next.ts';
 import { parseSchedule } from '../jobs/schedule/schedule.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import { readInstant, readInstantIn, readRelativeDate, type WallClock } from '../jobs/schedule/time/instant.ts';
+import { parseDurationBetween, parseKeyword, parseKeywords, parseWholeNumber } from '../jobs/values/scalars.ts';
 import type { AuditCursor } from './audit/list-audit.ts';
 import { RUN_LISTS, type RunCursor } from './runs/run-cursor.ts';
 import { RUN_STATES } from './runs/schemas.ts';
@@ -28,7 +29,7 @@ export const anyWord: QueryParser<string> = { ...plain, read: (text) => text.toL
 
 export const wholeNumber: QueryParser<number> = {
   allowed: 'a whole number, at least 0',
-  read: (text) => (/^[0-9]{1,15}$/.test(text) ? Number(text) : undefined),
+  read: (text) => parseWholeNumber(text),
   schema: { type: 'integer', minimum: 0 },
 };
 
@@ -68,36 +69,30 @@ export function numberUpTo(high: number, low = 1): QueryParser<number> {
   const allowed = `a whole number from ${low} to ${high}`;
   return {
     allowed,
-    read: (text) =>
-      /^[0-9]{1,15}$/.test(text) && Number(text) >= low && Number(text) <= high ? Number(text) : undefined,
+    read: (text) => parseWholeNumber(text, low, high),
     schema: { type: 'integer', minimum: low, maximum: high },
   };
 }
 
 export function oneOf<Word extends string>(...words: readonly Word[]): QueryParser<Word> {
-  return { allowed: words.join(', '), read: (text) => wordIn(words, text), schema: { type: 'string', enum: words } };
-}
-
-function wordIn<Word extends string>(words: readonly Word[], text: string): Word | undefined {
-  return words.find((word) => word === text.trim().toLowerCase());
+  return {
+    allowed: words.join(', '),
+    read: (text) => parseKeyword(text, words),
+    schema: { type: 'string', enum: words },
+  };
 }
 
 export const durationUpToDay: QueryParser<number> = {
   allowed: 'a duration above 0s, at most 24h, such as 90s',
-  read: (text) => readWait(text, DAY_MS),
+  read: (text) => parseDurationBetween(text, 1, DAY_MS),
 };
-
-export function readWait(text: string, maxMs: number): number | undefined {
-  const ms = parseDuration(text);
-  return ms !== undefined && ms > 0 && ms <= maxMs ? ms : undefined;
-}
 
 /** The longest wait for a long poll. Many proxies time out after a minute of silence. */
 const LONG_POLL_MAX_MS = 50_000;
 
 export const shortWait: QueryParser<number> = {
   allowed: 'a duration above 0s, at most 50s; poll again to wait longer',
-  read: (text) => readWait(text, LONG_POLL_MAX_MS),
+  read: (text) => parseDurationBetween(text, 1, LONG_POLL_MAX_MS),
 };
 
 /** A flag that is set by being present, as in Dkron. See `isPresent`. */
@@ -110,18 +105,12 @@ export const fireCursor: QueryParser<string> = {
 
 export const missedKinds: QueryParser<readonly MissedKind[]> = {
   allowed: `one or more of ${MISSED_KINDS.join(', ')}, separated by commas`,
-  read(text) {
-    const kinds = text.split(',').map((kind) => wordIn(MISSED_KINDS, kind));
-    return kinds.every((kind) => kind !== undefined) ? kinds : undefined;
-  },
+  read: (text) => parseKeywords(text, MISSED_KINDS),
 };
 
 export const runStates: QueryParser<readonly RunState[]> = {
   allowed: `one or more of ${RUN_STATES.join(', ')}, separated by commas`,
-  read(text) {
-    const states = text.split(',').map((state) => wordIn(RUN_STATES, state));
-    return states.every((state) => state !== undefined) ? states : undefined;
-  },
+  read: (text) => parseKeywords(text, RUN_STATES),
 };
 
 export const runId: QueryParser<string> = {
@@ -180,15 +169,12 @@ export const targetsOrAll: QueryParser<number | 'all'> = {
 
 export const upToYears: QueryParser<number> = {
   allowed: 'a duration of at most ten years, such as 10m or 30d',
-  read(text) {
-    const ms = parseDuration(text);
-    return ms !== undefined && ms <= ENQUEUE_DELAY_MS_MAX ? ms : undefined;
-  },
+  read: (text) => parseDurationBetween(text, -Infinity, ENQUEUE_DELAY_MS_MAX),
 };
 
 export const positiveUpToYears: QueryParser<number> = {
   allowed: 'a duration above 0s, at most ten years, such as 90s',
-  read: (text) => readWait(text, ENQUEUE_DELAY_MS_MAX),
+  read: (text) => parseDurationBetween(text, 1, ENQUEUE_DELAY_MS_MAX),
 };
 
 export const runKey: QueryParser<string> = {
@@ -204,8 +190,5 @@ export const rate: QueryParser<Rate | null> = {
 
 export const longDuration: QueryParser<number> = {
   allowed: 'a duration such as 90d or 9600h, at least 1h',
-  read(text) {
-    const ms = parseDuration(text) ?? 0;
-    return ms < HOUR_MS ? undefined : ms;
-  },
+  read: (text) => parseDurationBetween(text, HOUR_MS),
 };

@@ -7,6 +7,7 @@ import type { SharedLimit } from './placement/concurrency-limit.ts';
 import { parseRate, RATE_SYNTAX, writeRate } from './placement/rate-limit.ts';
 import { CALENDAR_BYTES_MAX, CLOSURE_SYNTAX, CLOSURES_MAX, readCalendar } from './schedule/calendar.ts';
 import type { Json, JsonMap } from './values/field-types.ts';
+import { readWholeNumber } from './values/scalars.ts';
 
 export interface CalendarDefinition {
   readonly name: string;
@@ -78,12 +79,10 @@ function readCapacity(document: JsonMap, faults: ValidationError[]): Omit<LimitD
   const hasRate = written !== null && String(written).trim().toLowerCase() !== 'none';
   const rate = typeof written === 'string' ? parseRate(written) : undefined;
   if (hasRate && rate === undefined) faults.push(faultOf('rate', written, RATE_SYNTAX));
-  const units =
-    sent === null && hasRate ? UNITS_MAX : typeof sent === 'string' && /^\d+$/.test(sent) ? Number(sent) : sent;
-  const isValid = typeof units === 'number' && Number.isInteger(units) && units >= 0 && units <= UNITS_MAX;
-  if (!isValid)
+  const units = sent === null && hasRate ? UNITS_MAX : readWholeNumber(sent, 0, UNITS_MAX);
+  if (units === undefined)
     faults.push(faultOf('units', sent, `a whole number from 0 to ${UNITS_MAX}; optional if there is a rate`));
-  return { units: isValid ? units : UNITS_MAX, ...(rate === undefined ? {} : { rate: writeRate(rate) }) };
+  return { units: units ?? UNITS_MAX, ...(rate === undefined ? {} : { rate: writeRate(rate) }) };
 }
 
 const VALUE_LENGTH_MAX = 80;

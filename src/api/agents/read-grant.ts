@@ -3,9 +3,9 @@ import type { ValidationError } from '../../base/errors.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import type { Json } from '../../jobs/job.ts';
 import { readUntil } from '../../jobs/pause.ts';
-import { parseDuration } from '../../jobs/schedule/time/duration.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
+import { parseDurationBetween, readWholeNumber } from '../../jobs/values/scalars.ts';
 import type { JoinTokenGrant } from '../../scheduler/state/model/agent-rows.ts';
 import { parseJson, shorten, shortenValue } from '../json.ts';
 import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
@@ -82,9 +82,8 @@ function readMaxOffline(given: Json | undefined, ephemeral: Json, fail: Fail): n
   if (!readFlag('ephemeral', ephemeral, fail))
     return given === undefined ? undefined : fail('max_offline', given, 'both or neither', 'requires ephemeral');
   const text = given ?? '10m';
-  const offlineMs = (typeof text === 'string' && parseDuration(text)) || 0;
-  if (offlineMs >= OFFLINE_MS_MIN && offlineMs <= OFFLINE_MS_MAX) return offlineMs;
-  return fail('max_offline', text, 'a duration from 5s to 12h');
+  const offlineMs = typeof text === 'string' ? parseDurationBetween(text, OFFLINE_MS_MIN, OFFLINE_MS_MAX) : undefined;
+  return offlineMs ?? fail('max_offline', text, 'a duration from 5s to 12h');
 }
 
 function isTagText(text: string): boolean {
@@ -99,7 +98,5 @@ function readExpiry(given: Json, { nowMs, zone }: WallClock, fail: Fail): number
 
 function readUses(given: Json, fail: Fail): number | undefined {
   if (given === 'unlimited') return undefined;
-  const uses = typeof given === 'string' && /^[0-9]+$/.test(given) ? Number(given) : given;
-  if (typeof uses === 'number' && Number.isInteger(uses) && uses >= 1 && uses <= USES_MAX) return uses;
-  return fail('uses', given, `1 to ${USES_MAX}, or unlimited`);
+  return readWholeNumber(given, 1, USES_MAX) ?? fail('uses', given, `1 to ${USES_MAX}, or unlimited`);
 }

@@ -6,6 +6,7 @@ import type { ValidationError } from '../../base/errors.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { parseDuration } from '../schedule/time/duration.ts';
 import type { Json } from '../values/field-types.ts';
+import { parseDurationBetween } from '../values/scalars.ts';
 
 export type ExecutorConfig = Readonly<Record<string, Json>>;
 
@@ -134,8 +135,7 @@ export function secondsOrDuration(text: string): number | undefined {
 
 /** Returns milliseconds, null for `0s` (no limit, as in Dkron), or undefined if the text is invalid. */
 export function parseTimeLimit(text: string): number | null | undefined {
-  const durationMs = parseDuration(text) ?? -1;
-  if (durationMs < 0) return undefined;
+  const durationMs = parseDurationBetween(text, 0);
   return durationMs === 0 ? null : durationMs;
 }
 

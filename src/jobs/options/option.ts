@@ -2,6 +2,8 @@
  * Building blocks for executor option tables. One table drives validation, the executor's parsed values, the reference
  * and the form in the web UI. As in Dkron, a job stores option values as strings.
  */
+
+import { parseKeyword, readWholeNumber } from '../values/scalars.ts';
 import { parseSize } from '../values/size.ts';
 import {
   BOOLEAN_SYNTAX,
@@ -102,7 +104,7 @@ export function size(docs: OptionDocs): Option<number | null> {
 export function count(docs: OptionDocs, low: number, high: number, otherwise: number): Option<number> {
   return parsed(docs, {
     type: `${low} to ${high}`,
-    parse: (digits) => (/^[0-9]+$/.test(digits) && inRange(Number(digits), low, high) ? Number(digits) : undefined),
+    parse: (digits) => readWholeNumber(digits, low, high),
     allowed: `a whole number from ${low} to ${high}`,
     otherwise,
   });
@@ -115,7 +117,7 @@ export function choice<const Word extends string>(
 ): Option<Word> {
   return parsed(docs, {
     type: known.map((word) => `\`${word}\``).join(', '),
-    parse: (given) => known.find((word) => word.toLowerCase() === given.toLowerCase()),
+    parse: (given) => parseKeyword(given, known),
     allowed: known.join(', '),
     otherwise,
   });
@@ -154,8 +156,4 @@ function parseTexts(given: string): Readonly<Record<string, string>> | undefined
   return pairs.some(([, own]) => typeof own === 'object')
     ? undefined
     : Object.fromEntries(pairs.map(([name, own]) => [name, String(own)]));
-}
-
-function inRange(value: number, low: number, high: number): boolean {
-  return value >= low && value <= high;
 }

@@ -1,5 +1,6 @@
 /** Parses the options of the `shell` executor, which are compatible with Dkron's. */
 import { JOB_DEFAULTS } from '../job-fields.ts';
+import { parseWholeNumber } from '../values/scalars.ts';
 import { parseSize } from '../values/size.ts';
 import { readVariables, VARIABLE_NAME_SYNTAX, type Variables } from '../values/variables.ts';
 import { base64Digits } from './option.ts';
@@ -124,7 +125,7 @@ function readEnvironment(reader: OptionReader): Variables {
 }
 
 function parseProcesses(text: string): number | undefined {
-  return /^[0-9]{1,6}$/.test(text) && Number(text) > 0 ? Number(text) : undefined;
+  return parseWholeNumber(text, 1, 999_999, 6);
 }
 
 function withoutNul(text: string): string | undefined {

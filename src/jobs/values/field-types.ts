@@ -7,6 +7,7 @@ import * as shapes from '../../base/json/shape.ts';
 import { parseRate, RATE_SYNTAX, type Rate, writeRate } from '../placement/rate-limit.ts';
 import { formatDuration, parseDuration } from '../schedule/time/duration.ts';
 import { readInstant, writeInstant } from '../schedule/time/instant.ts';
+import { integerBetween, parseKeyword } from './scalars.ts';
 import { formatSize, parseSize } from './size.ts';
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
@@ -76,8 +77,7 @@ export function count(low: number, high: number): FieldType<number, number> {
     placeholder: '<n>',
     read(value, field, errors) {
       if (typeof value !== 'number') return wrongType(errors, field, value, allowed);
-      if (Number.isInteger(value) && value >= low && value <= high) return value;
-      return addError(errors, field, value, allowed, 'is out of range');
+      return integerBetween(value, low, high) ?? addError(errors, field, value, allowed, 'is out of range');
     },
     write: (value) => value,
   };
@@ -136,8 +136,7 @@ export function choice<Word extends string>(...words: readonly Word[]): FieldTyp
     shape: shapes.word(words),
     placeholder: `<${words.filter((word) => word !== '').join('|')}>`,
     read(value, field, errors) {
-      const given = typeof value === 'string' ? value.trim().toLowerCase() : value;
-      const word = words.find((one) => one === given);
+      const word = typeof value === 'string' ? parseKeyword(value, words) : undefined;
       return word !== undefined || value === '' ? word : addError(errors, field, value, allowed, 'is not allowed');
     },
     write: (value) => value,

@@ -4,7 +4,7 @@ import { domainToASCII } from 'node:url';
 import { parseNatsAddress } from '../../api/transports/nats-address.ts';
 import { parseNatsUrl } from '../../base/net/nats-url.ts';
 import { isNodeName } from '../../jobs/ids.ts';
-import { parseDuration } from '../../jobs/schedule/time/duration.ts';
+import { parseDurationBetween, parseKeyword, parseWholeNumber } from '../../jobs/values/scalars.ts';
 
 export function readName(text: string): string | undefined {
   const name = text.trim();
@@ -12,7 +12,7 @@ export function readName(text: string): string | undefined {
 }
 
 export function readBoolean(text: string): boolean | undefined {
-  const word = oneOf(['true', 'false'])(text);
+  const word = parseKeyword(text, ['true', 'false']);
   return word === undefined ? undefined : word === 'true';
 }
 
@@ -100,20 +100,16 @@ export function readPeers(text: string): readonly string[] | undefined {
 }
 
 export function oneOf<const Value extends string>(values: readonly Value[]): (text: string) => Value | undefined {
-  return (text) => values.find((value) => value === text.trim().toLowerCase());
+  return (text) => parseKeyword(text, values);
 }
 
+const DIGITS_MAX = 9;
+
 export function integer(low: number, high: number): (text: string) => number | undefined {
-  return (text) => {
-    const value = /^\s*[0-9]{1,9}\s*$/.test(text) ? Number(text) : Number.NaN;
-    return value >= low && value <= high ? value : undefined;
-  };
+  return (text) => parseWholeNumber(text.trim(), low, high, DIGITS_MAX);
 }
 
 /** Returns milliseconds. Both bounds are inclusive. */
 export function duration(lowMs: number, highMs: number): (text: string) => number | undefined {
-  return (text) => {
-    const ms = parseDuration(text.trim());
-    return ms !== undefined && ms >= lowMs && ms <= highMs ? ms : undefined;
-  };
+  return (text) => parseDurationBetween(text, lowMs, highMs);
 }

@@ -21,6 +21,7 @@ import { openClient } from '../../../client/open-client.ts';
 import { RetryPolicy } from '../../../client/retry.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
+import { parseWholeNumber } from '../../../jobs/values/scalars.ts';
 import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
 import { type SavedContext, selectContext } from './contexts.ts';
 import { type Address, connectionFlags, readCaPin, withScheme } from './server-address.ts';
@@ -280,8 +281,9 @@ export function collect(value: string, earlier: readonly string[] | undefined): 
 }
 
 export function wholeNumber(flag: string, text: string): number {
-  if (!/^[0-9]{1,15}$/.test(text)) throw new CodedError('invalid', `${flag} ${text}: must be a whole number`);
-  return Number(text);
+  const value = parseWholeNumber(text);
+  if (value === undefined) throw new CodedError('invalid', `${flag} ${text}: must be a whole number`);
+  return value;
 }
 
 /** `| head` and `| grep -q` close the pipe early. The remaining output is discarded; the exit code is unaffected. */
