@@ -7,7 +7,8 @@
  */
 import type { CodedError } from '../../base/errors.ts';
 import { jobsOfWorker, selectableExecutors, workerExecutorName } from '../../jobs/placement/node-executors.ts';
-import type { JobResult, Submission } from '../../scheduler/state/model/intent.ts';
+import type { Intent, JobResult, Submission } from '../../scheduler/state/model/intent.ts';
+import { blockingChild, hiddenChildRefusal } from '../../scheduler/state/model/parent-refusal.ts';
 import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { type Changes, hasNoChanges, joinChanges, NOTHING_CHANGED } from '../../scheduler/storage/changes.ts';
@@ -225,9 +226,9 @@ export function scopedBackend(
       const { intent } = submission;
       // This server's copy of the job may be stale.
       if (checkedJob(backend, intent) === undefined) await unscoped.catchUp();
-      if (intent.type === 'put-jobs') return submitted(await putOwn(submission, intent.jobs));
+      if (intent.type === 'put-jobs') return submitted(intent, await putOwn(submission, intent.jobs));
       const allowed = await authorizeIntent({ backend, limits, refuse }, intent);
-      return submitted(await submitCapped({ ...submission, intent: allowed }, waitMs));
+      return submitted(intent, await submitCapped({ ...submission, intent: allowed }, waitMs));
     },
     async membership(request) {
       if (request.type !== 'status') throw refuse('the servers');
@@ -317,11 +318,8 @@ async function ownChanges(unscoped: Backend, limits: TokenLimits, jobs: Changes[
 
 interface DependentsFilter {
   readonly view: (job: JobView) => Promise<JobView>;
-  readonly submitted: (result: Submitted | Failed) => Promise<Submitted | Failed>;
+  readonly submitted: (intent: Intent, result: Submitted | Failed) => Promise<Submitted | Failed>;
 }
-
-/** Matches the child's name in the error for deleting a parent. */
-const CHILD = /(?<=is the parent of )'([^']*)'/;
 
 /**
  * Hides out-of-scope dependent jobs, since another team's job can depend on one of the token's jobs. `ownNames` filters
@@ -339,7 +337,7 @@ function scopeDependents(
     ...result,
     job: await view(result.job),
   });
-  const submitted: DependentsFilter['submitted'] = async (result) => {
+  const submitted: DependentsFilter['submitted'] = async (intent, result) => {
     switch (result.type) {
       case 'job':
         return inResult(result);
@@ -354,9 +352,9 @@ function scopeDependents(
         return { ...(await inResult(result)), ...ended };
       }
       case 'refused': {
-        const child = CHILD.exec(result.message)?.[1];
-        if (child === undefined || (await ownNames([child])).has(child)) return result;
-        return { ...result, message: result.message.replace(CHILD, 'a job that this token cannot see') };
+        if (intent.type !== 'delete-job') return result;
+        const child = blockingChild(result, intent.name);
+        return child === undefined || (await ownNames([child])).has(child) ? result : hiddenChildRefusal(intent.name);
       }
       default:
         return result;

@@ -6,6 +6,7 @@ import { hashOfToken } from '../../../src/api/access/token-format.ts';
 import type { Backend } from '../../../src/api/backend.ts';
 import { API } from '../../../src/api/dispatch.ts';
 import { fullJob, type ShortJob } from '../../../src/jobs/job.ts';
+import { blockedByChild } from '../../../src/scheduler/state/model/parent-refusal.ts';
 import type { TokenLimits } from '../../../src/scheduler/state/model/record-rows.ts';
 import type { JobView } from '../../../src/scheduler/state/model/views.ts';
 import { executionView, type FakeBackend, jobView, NOW_MS, runView } from '../fake-backend.ts';
@@ -312,9 +313,6 @@ test('a scoped token does not see the names of dependent jobs that belong to oth
 
   const [single, list] = [await send('GET', '/v1/jobs/backup-a'), await send('GET', '/v1/jobs')];
   const run = await send('POST', '/v1/jobs/backup-a/run');
-  const message = "job 'backup-a' is the parent of 'report': delete its children first";
-  backend.answer = { type: 'refused', code: 'conflict', message };
-  const deleted = await send('DELETE', '/v1/jobs/backup-a');
 
   const visibleDependents = [
     at(single.json, 'dependent_jobs'),
@@ -322,7 +320,28 @@ test('a scoped token does not see the names of dependent jobs that belong to oth
     at(run.json, 'dependent_jobs'),
   ];
   assert.deepEqual(visibleDependents, Array(3).fill(['backup-b']));
-  assert.match(String(at(deleted.json, 'detail')), /is the parent of a job that this token cannot see/);
+});
+
+test("a refused deletion hides another team's child job, also if an older leader sends only the message", async () => {
+  const { send, backend } = setupScoped(DB_SCOPE);
+  store(backend, { name: 'backup-b', metadata: IN_SCOPE.metadata, tags: IN_SCOPE.tags });
+  const released = (child: string) => `job 'backup-a' is the parent of ${child}: delete its children first`;
+  const [own, hidden] = [released("'backup-b'"), released('a job that this token cannot see')];
+  const cases = [
+    [blockedByChild('backup-a', 'report'), hidden],
+    [blockedByChild('backup-a', 'backup-b'), own],
+    [{ message: 'report depends on it', child: 'report' }, hidden],
+    [{ message: released("'report'") }, hidden],
+    [{ message: own }, own],
+    [{ message: 'another conflict' }, 'another conflict'],
+  ] as const;
+
+  for (const [refusal, detail] of cases) {
+    backend.answer = { type: 'refused', code: 'conflict', ...refusal };
+    const { status, json, text } = await send('DELETE', '/v1/jobs/backup-a');
+
+    assert.deepEqual([status, at(json, 'detail'), text.includes('report')], [409, detail, false]);
+  }
 });
 
 test('a scoped token can save a job with an existing output processor that it may not add, but cannot change that processor', async () => {

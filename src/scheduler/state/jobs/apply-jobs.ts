@@ -40,6 +40,7 @@ import type { Closing, Command, JobPut, Opening, Replan } from '../model/command
 import { hasFeature } from '../model/feature-level.ts';
 import type { JobResult, Refusal } from '../model/intent.ts';
 import { jobContents } from '../model/job-contents.ts';
+import { blockedByChild } from '../model/parent-refusal.ts';
 import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -205,10 +206,9 @@ export function deleteJob(applying: ApplyContext, command: Extract<Command, { ty
   }
   if (children.length > 0) {
     const child = jobRow(state, children[0] as string);
-    return refused(
-      'conflict',
-      `job '${command.name}' is the parent of '${child?.job.name}': delete its children first`,
-    );
+    const refusal = blockedByChild(command.name, String(child?.job.name));
+    if (!hasFeature(state, 'blocking-children')) return refused(refusal.code, refusal.message);
+    return { result: refusal, answer: refusal };
   }
   const status = statusRow(state, name.uid);
   const { running: _running, ...cancelledRuns } = runCounts(status);

@@ -358,6 +358,8 @@ export interface Refusal {
   readonly field?: 'limits' | 'calendars';
   /** The run that an earlier request with the same ID created, and that retention has removed since. */
   readonly removedRun?: string;
+  /** The dependent job that prevents a deletion (`parent-refusal.ts`). */
+  readonly child?: string;
 }
 
 /** The result of a submission, remembered under its request id for ten minutes of cluster time. */
