@@ -171,12 +171,12 @@ async function attempt(
   operation: Operation,
   given: ApiRequest,
 ): Promise<ApiResponse> {
-  const { name, run, isRead, level = 1 } = operation;
+  const { name, run, isRead, level } = operation;
   try {
     const { context, call: request } = await authorizeRequest(fullContext, transport, operation, given);
     if (name in SELECTORS)
       rejectEmptySelectors(name as OperationName, operation.fields ? Object(jsonOf(request)) : request.query);
-    if (level > 1) await requireFeatureLevel(context, `'${name}'`, level);
+    if (level !== undefined) await requireFeatureLevel(context, `'${name}'`, level);
     const answer =
       isRead === true
         ? await read(context, operation, request)

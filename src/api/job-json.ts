@@ -3,7 +3,7 @@
 import { formatCaller } from '../jobs/caller.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { fullJob } from '../jobs/job.ts';
-import { JOB_FIELDS } from '../jobs/job-fields.ts';
+import { FIRST_RELEASE_FIELDS, fieldsUpTo, JOB_FIELDS } from '../jobs/job-fields.ts';
 import { hasPauseEnded } from '../jobs/pause.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
@@ -61,17 +61,16 @@ export const READ_ONLY_FIELDS: readonly string[] = [
 const FIELDS = Object.entries(JOB_FIELDS) as [keyof typeof JOB_FIELDS, Field<unknown>][];
 
 /**
- * Fields that existed at this cluster feature level are always included. Newer fields are omitted while they have their
+ * The fields of the early releases are always included. Newer fields are omitted while they have their
  * default value, so that an older client can save a job that it has read.
  */
-const ALWAYS_SHOWN_LEVEL = 6;
-const isAlwaysShown = ({ level = 1 }: Field<unknown>): boolean => level <= ALWAYS_SHOWN_LEVEL;
+const ALWAYS_SHOWN = fieldsUpTo('limits');
 
 /**
  * `BLANK` (below) has all keys in order and is copied for each job. Adding this many keys one by one would put the
  * object into V8's dictionary mode, which is many times slower to build and serialise.
  */
-const SHOWN = FIELDS.flatMap(([, field]) => (isAlwaysShown(field) ? [field.json] : []));
+const SHOWN = FIELDS.flatMap(([key, field]) => (ALWAYS_SHOWN.has(key) ? [field.json] : []));
 const NAMES = new Set(['id', ...SHOWN, ...READ_ONLY_FIELDS]);
 for (const name of [
   'run',
@@ -97,7 +96,7 @@ export function writeJob(view: JobView, nowMs: number): JobJson {
   shown['id'] = job.name;
   for (const [key, field] of FIELDS) {
     const value = job[key];
-    if (value !== null && (value !== field.standard || isAlwaysShown(field)))
+    if (value !== null && (value !== field.standard || ALWAYS_SHOWN.has(key)))
       shown[field.json] = field.kind.write(value);
   }
   if (job.executorConfig !== null) shown['executor_config'] = writeOptions(job.executorConfig);
@@ -147,7 +146,7 @@ function writeQuarantine({ sinceMs, index, commands }: Quarantine): JobJson {
 
 /** Fields added after the first release, with their default values. */
 const NEWER_FIELD_DEFAULTS: ReadonlyMap<string, JsonOut> = new Map([
-  ...FIELDS.filter(([, { level = 1 }]) => level > 1).map(
+  ...FIELDS.filter(([key]) => !FIRST_RELEASE_FIELDS.has(key)).map(
     ([, { json, kind, standard }]) => [json, standard === null ? null : kind.write(standard)] as const,
   ),
   ['paused', null] as const,

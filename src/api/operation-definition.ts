@@ -66,7 +66,7 @@ export interface OperationDefinition {
   readonly file?: 'application/gzip';
   /** What the operation modifies, if anything. */
   readonly changes?: 'jobs' | 'runs' | 'nodes' | 'limits' | 'cluster';
-  /** The cluster feature level that the operation needs. The level rises once all servers are upgraded. Default: 1. */
+  /** The feature level that the operation needs. Absent if every cluster in data format 2 supports it. */
   readonly level?: number;
   /** The response hands tasks to a worker, which needs their real values whatever its role. */
   readonly isUnredacted?: true;

@@ -60,11 +60,19 @@ type All<Union> = (Union extends unknown ? (one: Union) => void : never) extends
   ? Each
   : never;
 
-/** Fields of later feature levels are optional, so that a document written for level 10 still compiles. */
-type EarlyField = Extract<Fields[keyof Fields], { readonly level?: 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 }>;
+/** Fields that need a feature level are optional, so that an older document still compiles. */
+type EarlyField = Extract<Fields[keyof Fields], { readonly level?: 1 }>;
 
 export type JobDocument = All<Written<EarlyField>> & Partial<All<Written<Exclude<Fields[keyof Fields], EarlyField>>>>;
 
 export const JOB_DEFAULTS = Object.fromEntries(
   Object.entries(JOB_FIELDS).map(([key, { standard }]) => [key, standard]),
 ) as unknown as Job;
+
+/** New fields are always appended, so the last field of a release identifies all its fields. */
+export function fieldsUpTo(last: keyof Job): ReadonlySet<string> {
+  const keys = Object.keys(JOB_FIELDS);
+  return new Set(keys.slice(0, keys.indexOf(last) + 1));
+}
+
+export const FIRST_RELEASE_FIELDS = fieldsUpTo('keepRuns');

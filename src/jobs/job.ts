@@ -12,8 +12,7 @@
  *   secrets/                    secret references, and detection of plaintext secrets
  */
 import { withDefaults, withoutDefaults } from '../base/json/defaults.ts';
-import type { Field } from './fields/field.ts';
-import { JOB_DEFAULTS, JOB_FIELDS, type Job } from './job-fields.ts';
+import { FIRST_RELEASE_FIELDS, JOB_DEFAULTS, JOB_FIELDS, type Job } from './job-fields.ts';
 import { hasEventTriggers, type TriggerFields } from './triggers.ts';
 
 export type { Json } from './values/field-types.ts';
@@ -54,23 +53,15 @@ export function fullJob(job: ShortJob): Job {
   return withDefaults(job, JOB_DEFAULTS);
 }
 
-/** Drops the fields and values that servers at this feature level (the cluster's format version) do not know. */
+/** Drops the fields that servers at this feature level (the cluster's format version) do not know. */
 export function jobAtLevel(job: ShortJob, featureLevel: number): ShortJob {
-  const isKnown = ([key, value]: [string, unknown]) => levelOf(key, value) <= featureLevel;
+  const isKnown = ([key]: [string, unknown]) => (JOB_FIELDS[key as keyof Job]?.level ?? 1) <= featureLevel;
   return Object.fromEntries(Object.entries(job).filter(isKnown)) as ShortJob;
 }
 
 /** Omits newer fields that have their default value, so that old and new servers store identical bytes. */
 export function jobOfAllLevels(job: Job): Job {
-  const isWritten = ([key, value]: [string, unknown]) => levelOf(key) === 1 || value !== JOB_DEFAULTS[key as keyof Job];
+  const isWritten = ([key, value]: [string, unknown]) =>
+    FIRST_RELEASE_FIELDS.has(key) || value !== JOB_DEFAULTS[key as keyof Job];
   return Object.fromEntries(Object.entries(job).filter(isWritten)) as unknown as Job;
 }
-
-function levelOf(key: string, value?: unknown): number {
-  const { level = 1, valueLevels = {} } = (JOB_FIELDS as Readonly<Record<string, Levels>>)[key] ?? {};
-  // Use `hasOwn`, because the value is user input and could be an inherited name such as `constructor`.
-  const ofValue = typeof value === 'string' && Object.hasOwn(valueLevels, value) ? valueLevels[value] : undefined;
-  return Math.max(level, ofValue ?? 1);
-}
-
-type Levels = Pick<Field<unknown>, 'level' | 'valueLevels'>;

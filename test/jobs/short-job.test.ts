@@ -27,11 +27,10 @@ test('the field order of a job is canonical, whatever the order of the input', (
   assert.equal(JSON.stringify(fullJob(shortJob(reversed))), JSON.stringify(job));
 });
 
-test('jobAtLevel keeps values that equal Object.prototype property names', () => {
-  for (const name of Object.getOwnPropertyNames(Object.prototype)) {
-    const job = { name, owner: name, schedule: '@daily', concurrency: 'queue' } as const;
+test('jobAtLevel drops only the fields that need a higher feature level', () => {
+  const older = { name: 'a', schedule: '@daily', concurrency: 'queue', graceMs: 5 } as const;
+  const job = { ...older, natsStream: 'ORDERS' };
 
-    assert.deepEqual(jobAtLevel(job, 4), job);
-    assert.deepEqual(jobAtLevel(job, 3), { name, owner: name, schedule: '@daily' });
-  }
+  assert.deepEqual(jobAtLevel(job, 12), job);
+  assert.deepEqual(jobAtLevel(job, 11), older);
 });

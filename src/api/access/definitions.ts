@@ -60,7 +60,6 @@ export const ACCESS_OPERATIONS = {
     answer: NEW_TOKEN,
     status: 201,
     changes: 'cluster',
-    level: 8,
   },
   'token-revoke': {
     does: 'revokes a token on every server, and lists the remaining tokens',
@@ -69,6 +68,5 @@ export const ACCESS_OPERATIONS = {
     nats: 'token.revoke',
     answer: listOf(TOKEN),
     changes: 'cluster',
-    level: 8,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -37,7 +37,6 @@ export const AGENT_OPERATIONS = {
     answer: NEW_JOIN_TOKEN,
     status: 201,
     changes: 'cluster',
-    level: 10,
   },
   'join-token-revoke': {
     does: 'revokes a join token, and lists the remaining ones; agents that joined with it stay',
@@ -46,7 +45,6 @@ export const AGENT_OPERATIONS = {
     nats: 'join-token.revoke',
     answer: listOf(JOIN_TOKEN),
     changes: 'cluster',
-    level: 10,
   },
   'node-identities': {
     does: 'lists the identities of the agents that joined with a join token',
@@ -63,6 +61,5 @@ export const AGENT_OPERATIONS = {
     nats: 'node.revoke',
     answer: REVOKED_AGENT,
     changes: 'nodes',
-    level: 10,
   },
 } as const satisfies Record<string, OperationDefinition>;

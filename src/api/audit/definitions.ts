@@ -23,7 +23,6 @@ export const AUDIT_OPERATIONS = {
       after: param(auditCursor, 'the `newest` of an earlier response, to list only later entries'),
     },
     answer: AUDIT_PAGE,
-    level: 8,
     isRead: true,
   },
   versions: {
@@ -51,6 +50,5 @@ export const AUDIT_OPERATIONS = {
     answer: PUT_JOB,
     status: 201,
     changes: 'jobs',
-    level: 8,
   },
 } as const satisfies Record<string, OperationDefinition>;

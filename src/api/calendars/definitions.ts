@@ -10,7 +10,6 @@ export const CALENDAR_OPERATIONS = {
     http: ['GET /v1/calendars'],
     nats: 'calendar.list',
     answer: listOf(CALENDAR),
-    level: 9,
     isRead: true,
   },
   calendar: {
@@ -19,7 +18,6 @@ export const CALENDAR_OPERATIONS = {
     http: ['GET /v1/calendars/:calendar'],
     nats: 'calendar.get',
     answer: CALENDAR,
-    level: 9,
     isRead: true,
   },
   'calendar-put': {
@@ -35,7 +33,6 @@ export const CALENDAR_OPERATIONS = {
     },
     answer: CALENDAR,
     changes: 'cluster',
-    level: 9,
   },
   'calendar-delete': {
     does: 'deletes a calendar that no job uses',
@@ -44,6 +41,5 @@ export const CALENDAR_OPERATIONS = {
     nats: 'calendar.delete',
     answer: CALENDAR,
     changes: 'cluster',
-    level: 9,
   },
 } as const satisfies Record<string, OperationDefinition>;

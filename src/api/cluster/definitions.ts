@@ -39,7 +39,6 @@ export const CLUSTER_OPERATIONS = {
     nats: 'node.drain',
     answer: DRAINED_MEMBER,
     changes: 'nodes',
-    level: 4,
   },
   'node-undrain': {
     does: 'lets a drained node receive work again',
@@ -48,7 +47,6 @@ export const CLUSTER_OPERATIONS = {
     nats: 'node.undrain',
     answer: DRAINED_MEMBER,
     changes: 'nodes',
-    level: 4,
   },
   events: {
     does: 'streams change events',
@@ -85,7 +83,6 @@ export const CLUSTER_OPERATIONS = {
     },
     answer: listOf(LIMIT),
     changes: 'limits',
-    level: 4,
   },
   'limit-delete': {
     does: 'deletes a shared limit that no run is using',
@@ -94,7 +91,6 @@ export const CLUSTER_OPERATIONS = {
     nats: 'limit.delete',
     answer: listOf(LIMIT),
     changes: 'limits',
-    level: 4,
   },
   settings: {
     does: 'shows the cluster name, job defaults and retention periods',
@@ -126,7 +122,6 @@ export const CLUSTER_OPERATIONS = {
     body: RESTORE_STEP,
     answer: RESTORE_PROGRESS,
     changes: 'cluster',
-    level: 8,
   },
   leader: {
     does: 'shows the leader',

@@ -27,7 +27,6 @@ export const DKRON_OPERATIONS = {
     body: listOf(JOB_DOCUMENT),
     answer: text('a JSON-encoded list with `success create <job>` or `fail create <job>: <reason>` for each job'),
     changes: 'jobs',
-    level: 8,
   },
   'note-results': {
     does: 'imports job counters and last results from another scheduler; higher counts and later times are kept',
@@ -37,7 +36,6 @@ export const DKRON_OPERATIONS = {
     body: listOf(IMPORTED_RESULTS),
     answer: listOf(PUT_OUTCOME),
     changes: 'jobs',
-    level: 8,
   },
   'delete-executions': {
     does: 'deletes the finished runs of a job and resets its counters; schedule outcomes are kept',
@@ -46,7 +44,6 @@ export const DKRON_OPERATIONS = {
     nats: 'job.delete-executions',
     answer: JOB,
     changes: 'jobs',
-    level: 8,
   },
   stats: {
     does: 'counts the retained finished runs per day',

@@ -57,7 +57,6 @@ export const FAILURE_OPERATIONS = {
     },
     answer: KEPT_FAILURES,
     isRead: true,
-    level: 10,
   },
   'queue-retrying': {
     does: "lists a job's runs in the backoff before a retry, and groups them by error",
@@ -76,7 +75,6 @@ export const FAILURE_OPERATIONS = {
     query: { ...SELECTION, run: param(runId, 'one failed or missed run, even if it has no payload') },
     answer: RETRIED_FAILURES,
     changes: 'runs',
-    level: 10,
   },
   'queue-discard': {
     does: 'discards the matching failures, so that they are not retried',
@@ -86,6 +84,5 @@ export const FAILURE_OPERATIONS = {
     query: SELECTION,
     answer: DISCARDED_FAILURES,
     changes: 'runs',
-    level: 10,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -107,7 +107,6 @@ export const JOB_OPERATIONS = {
     body: listOf(JOB_DOCUMENT),
     answer: listOf(PUT_OUTCOME),
     changes: 'jobs',
-    level: 7,
   },
   get: {
     does: 'shows a job',
@@ -171,7 +170,6 @@ export const JOB_OPERATIONS = {
     },
     answer: PAUSE_RESULT,
     changes: 'jobs',
-    level: 4,
   },
   resume: {
     does: 'ends a pause',
@@ -181,7 +179,6 @@ export const JOB_OPERATIONS = {
     query: { metadata: LABELS, all: param(yesOrNo, '`true`: end the pause of all jobs') },
     answer: PAUSE_RESULT,
     changes: 'jobs',
-    level: 4,
   },
   take: {
     does: "acknowledges a job's current problems, showing others that you are working on them, until it succeeds",
@@ -195,7 +192,6 @@ export const JOB_OPERATIONS = {
     },
     answer: JOB,
     changes: 'jobs',
-    level: 9,
   },
   unquarantine: {
     does: 'releases a job that was quarantined after an internal error',
@@ -204,7 +200,6 @@ export const JOB_OPERATIONS = {
     nats: 'job.unquarantine',
     answer: JOB,
     changes: 'jobs',
-    level: 10,
   },
   run: {
     does: 'runs a job now or later, and waits for the result unless the run is delayed',

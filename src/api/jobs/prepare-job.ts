@@ -160,7 +160,7 @@ export function warningsOf({ full, warnings }: PreparedJob, { job }: JobView): r
 
 /** Fields that older servers drop. */
 const LATER_FIELDS = (Object.entries(JOB_FIELDS) as [keyof Job, Field<unknown>][]).filter(
-  ([, { level = 1, valueLevels }]) => level > 1 || valueLevels !== undefined,
+  ([, { level }]) => level !== undefined,
 );
 
 /** The state machine does not say which parent is missing, so look it up. */

@@ -25,7 +25,6 @@ export const QUEUE_OPERATIONS = {
       _end: { ...PAGE._end, meaning: 'index after the last item; a page has at most 1000' },
     },
     answer: QUEUES,
-    level: 10,
     isRead: true,
   },
   queue: {
@@ -34,7 +33,6 @@ export const QUEUE_OPERATIONS = {
     http: ['GET /v1/queues/:job'],
     nats: 'queue.get',
     answer: WHOLE_QUEUE,
-    level: 10,
     isRead: true,
   },
   'queue-history': {
@@ -65,6 +63,5 @@ export const QUEUE_OPERATIONS = {
     ),
     answer: SAVED_QUEUE,
     changes: 'jobs',
-    level: 10,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -54,7 +54,6 @@ export const PURGE_OPERATIONS = {
     status: 202,
     otherAnswer: { status: 200, meaning: 'with `preview`: the runs that it would cancel', shape: PURGE_PREVIEW },
     changes: 'runs',
-    level: 10,
   },
   'queue-purge-get': {
     does: "shows the progress of a job's latest purge",
@@ -63,6 +62,5 @@ export const PURGE_OPERATIONS = {
     nats: 'queue.purge-get',
     answer: PURGE,
     isRead: true,
-    level: 10,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -82,7 +82,6 @@ export const RUN_OPERATIONS = {
     answer: REPEATED_RUNS,
     status: 202,
     changes: 'runs',
-    level: 9,
   },
   failures: {
     does: 'lists jobs with failed or missed runs, infrequent jobs first',
@@ -114,7 +113,6 @@ export const RUN_OPERATIONS = {
     query: WAIT_PARAMS,
     answer: JOB_WITH_RUN,
     changes: 'runs',
-    level: 3,
   },
   logs: {
     does: 'shows the output of a run, as text or as events',
@@ -146,7 +144,6 @@ export const RUN_OPERATIONS = {
     answer: MANY_RUNS,
     status: 202,
     changes: 'runs',
-    level: 9,
   },
   enqueue: {
     does: 'enqueues independent runs of a job without forming a batch; client libraries send concurrent calls this way',
@@ -157,7 +154,6 @@ export const RUN_OPERATIONS = {
     answer: ENQUEUED_RUNS,
     status: 202,
     changes: 'runs',
-    level: 10,
   },
   stream: {
     does: 'carries `enqueue` requests over a WebSocket. The JSON line of each message is followed by the HTTP body',
@@ -180,7 +176,6 @@ export const RUN_OPERATIONS = {
     },
     answer: BATCH,
     isRead: true,
-    level: 9,
   },
   'batch-results': {
     does: 'lists the runs of a batch that has `then`, with their results, in request order',
@@ -190,7 +185,6 @@ export const RUN_OPERATIONS = {
     query: { limit: RUN_FILTERS.limit, cursor: param(wholeNumber, 'the `next` of the previous page') },
     answer: pageOf(BATCH_RESULT),
     isRead: true,
-    level: 10,
   },
   exec: {
     does: 'runs an ad hoc command and waits for the result',
@@ -201,7 +195,6 @@ export const RUN_OPERATIONS = {
     fields: OVERRIDE_PARAMS,
     answer: JOB_WITH_RUN,
     changes: 'runs',
-    level: 4,
   },
   hook: {
     does: 'triggers a job through its webhook, authenticated by `webhook_secret`, without waiting for the run',
@@ -223,7 +216,6 @@ export const RUN_OPERATIONS = {
       shape: object({ job: text('the name of the job'), ignored: text('why the delivery starts no run') }),
     },
     changes: 'runs',
-    level: 9,
     isOpen: true,
   },
   executions: {

@@ -11,7 +11,6 @@ export const SECRET_OPERATIONS = {
     http: ['GET /v1/secrets'],
     nats: 'secret.list',
     answer: listOf(SECRET),
-    level: 8,
     isRead: true,
   },
   'secret-set': {
@@ -22,7 +21,6 @@ export const SECRET_OPERATIONS = {
     fields: { value: param(plain, 'the value: text of at most 16 KiB') },
     answer: SECRET,
     changes: 'cluster',
-    level: 8,
   },
   'secret-delete': {
     does: 'deletes a secret; later runs of jobs that use it fail',
@@ -31,7 +29,6 @@ export const SECRET_OPERATIONS = {
     nats: 'secret.delete',
     answer: SECRET,
     changes: 'cluster',
-    level: 8,
   },
   'secret-rekey': {
     does: 're-encrypts all secrets with the current cluster key',
@@ -40,6 +37,5 @@ export const SECRET_OPERATIONS = {
     nats: 'secret.rekey',
     answer: REKEYED,
     changes: 'cluster',
-    level: 8,
   },
 } as const satisfies Record<string, OperationDefinition>;

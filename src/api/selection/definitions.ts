@@ -44,7 +44,6 @@ export const SELECTION_OPERATIONS = {
     nats: 'run.list',
     query: { ...RUN_FILTERS, ...LIST_SELECTOR },
     answer: pageOf(LISTED_RUN),
-    level: 4,
     isRead: true,
   },
   'run-find': {

@@ -25,7 +25,6 @@ export const SIGN_IN_OPERATIONS = {
     },
     answer: FLOW,
     isOpen: true,
-    level: 10,
   },
   'sign-in-finish': {
     does: 'completes an OpenID Connect sign-in, on any server',
@@ -38,7 +37,6 @@ export const SIGN_IN_OPERATIONS = {
     },
     answer: SESSION,
     isOpen: true,
-    level: 10,
   },
   'sign-out': {
     does: "ends all of the caller's sessions, on every server",
@@ -47,7 +45,6 @@ export const SIGN_IN_OPERATIONS = {
     nats: 'session.end',
     answer: SIGNED_OUT,
     changes: 'cluster',
-    level: 10,
   },
   'session-revoke': {
     does: 'ends all sessions of a person, on every server',
@@ -56,6 +53,5 @@ export const SIGN_IN_OPERATIONS = {
     nats: 'session.revoke',
     answer: SIGNED_OUT,
     changes: 'cluster',
-    level: 10,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -203,7 +203,6 @@ export const WORKER_OPERATIONS = {
     body: WORKER_CALL,
     answer: WORKER_ANSWER,
     changes: 'runs',
-    level: 9,
   },
   'work-socket': {
     does: 'exchanges the messages of `work` over a WebSocket, as JSON lines that carry only changes',
@@ -237,6 +236,5 @@ export const WORKER_OPERATIONS = {
       stall: optional(text('set once the worker is stalled and its unread tasks have expired')),
     }),
     changes: 'runs',
-    level: 10,
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -86,7 +86,6 @@ export const WORKFLOW_OPERATIONS = {
     },
     answer: pageOf(WORKFLOW_RUN),
     isRead: true,
-    level: 10,
   },
   workflow: {
     does: 'shows a workflow run with its steps, given its ID or the ID of one of its runs',
@@ -100,7 +99,6 @@ export const WORKFLOW_OPERATIONS = {
     },
     answer: WHOLE_WORKFLOW_RUN,
     isRead: true,
-    level: 10,
   },
   'workflow-cancel': {
     does: 'cancels the active runs and waiting steps of a workflow run, without waiting for the runs to stop',
@@ -109,7 +107,6 @@ export const WORKFLOW_OPERATIONS = {
     nats: 'workflow.cancel',
     answer: WHOLE_WORKFLOW_RUN,
     changes: 'runs',
-    level: 10,
   },
   'workflow-retry': {
     does: 'runs the jobs of a workflow run again that left work undone, and then their descendants, with the same logical time, inputs and parent results',
@@ -122,7 +119,6 @@ export const WORKFLOW_OPERATIONS = {
     },
     answer: WHOLE_WORKFLOW_RUN,
     changes: 'runs',
-    level: 10,
   },
   'workflow-retry-many': {
     does: 'retries the failed workflow runs of a root job in a period, up to 100 per request',

@@ -142,7 +142,6 @@ export const DKRON_FIELDS = {
     standard: 'allow',
     meaning:
       'what to do with a scheduled time or an event while the job has an active run: run it anyway (`allow`), skip it (`forbid`), wait until no run is active (`queue`), or replace the active run (`replace`). `queue-all` also queues manual and event-triggered runs, in order. For a queued run, `start_within` counts from its turn',
-    valueLevels: { queue: 4, replace: 4, 'queue-all': 9 },
   }),
   executor: field({
     json: 'executor',

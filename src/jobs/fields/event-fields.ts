@@ -34,7 +34,6 @@ export const EVENT_FIELDS = {
     standardText: 'all except `ping`',
     meaning:
       'the [webhook events](../webhooks.md#events) that start a run, such as `push, release` or `invoice.*`, in any letter case. Other deliveries are acknowledged and ignored',
-    level: 10,
   }),
   webhookInputs: field({
     json: 'webhook_inputs',
@@ -43,7 +42,6 @@ export const EVENT_FIELDS = {
     standardText: 'none',
     meaning:
       'the `inputs` that the query string of a signed delivery may set, although a signature does not cover it. A delivery that presents the secret itself may set any input',
-    level: 10,
   }),
   gatherPayloads: field({
     json: 'gather_payloads',
@@ -51,7 +49,6 @@ export const EVENT_FIELDS = {
     standard: 'newest',
     meaning:
       'what a run receives from the events that share it (`gather`): the newest payload, or all of them as a JSON array, oldest first',
-    level: 10,
   }),
   natsStream: field({
     json: 'nats_stream',

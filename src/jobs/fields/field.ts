@@ -10,10 +10,8 @@ export interface Field<Value, Default = Value, Name extends string = string, Wri
   readonly standardText?: string;
   /** The description in the manual and in `--help`. */
   readonly meaning: string;
-  /** The feature level (the version of the cluster's data format) that introduced the field. Default: 1. */
+  /** The feature level that the field needs. Absent if every cluster in data format 2 supports it. */
   readonly level?: number;
-  /** Feature levels of values that were added later. Below a value's level, the field falls back to its default. */
-  readonly valueLevels?: Readonly<Record<string, number>>;
   /** The flag name without `--`, or null for no flag. Default: the JSON name with hyphens. */
   readonly option?: string | null;
 }

@@ -31,7 +31,6 @@ export const QUEUE_FIELDS = {
     standardText: '90,000 waiting and 2,000,000 delayed runs',
     meaning:
       'how many runs of the job may be waiting or delayed. At this number new runs are rejected, and scheduled times are `missed: shed`',
-    level: 10,
   }),
   priorityOrder: field({
     json: 'priority_order',
@@ -39,7 +38,6 @@ export const QUEUE_FIELDS = {
     standard: 'aging',
     meaning:
       "how `priority` orders the job's waiting runs. `aging`: each level is worth one minute of waiting. `strict`: a higher priority always goes first",
-    level: 10,
   }),
   onPause: field({
     json: 'on_pause',
@@ -47,7 +45,6 @@ export const QUEUE_FIELDS = {
     standard: 'run',
     meaning:
       'what happens to manual and enqueued runs that arrive during a pause. `run`: they start. `hold`: they are accepted, and wait until the pause ends',
-    level: 10,
   }),
   releaseLimits: field({
     json: 'release_limits',
@@ -55,7 +52,6 @@ export const QUEUE_FIELDS = {
     standard: 'after-run',
     meaning:
       'when a run releases its units of `limits`. With `after-attempt`, a run on one node holds none while it waits for a retry',
-    level: 10,
   }),
   leaseMs: field({
     json: 'lease',
@@ -64,21 +60,18 @@ export const QUEUE_FIELDS = {
     standardText: '15s',
     meaning:
       'for the `worker` executor: how long a worker may be silent, as when its event loop is blocked, before its attempts are lost; `15s` to `1h`',
-    level: 10,
   }),
   keyConcurrency: field({
     json: 'key_concurrency',
     kind: count(1, KEY_CONCURRENCY_MAX),
     standard: 1,
     meaning: 'how many runs with the same `concurrency_key` may execute at once',
-    level: 10,
   }),
   keyRate: field({
     json: 'key_rate',
     kind: rate,
     standard: null,
     meaning: 'how often runs with the same `concurrency_key` may start, such as `100/minute`',
-    level: 10,
   }),
   keepFailuresForMs: field({
     json: 'keep_failures_for',
@@ -87,14 +80,12 @@ export const QUEUE_FIELDS = {
     standardText: '14 days; if the job sets `keep_runs` or `keep_runs_for`, no longer than they allow',
     meaning:
       'how long a failed or missed run that has a payload, key or parent is kept, unless it is retried or discarded',
-    level: 10,
   }),
   keepFailures: field({
     json: 'keep_failures',
     kind: count(1, KEEP_MAX),
     standard: 1_000_000,
     meaning: 'the maximum number of runs that `keep_failures_for` keeps; the oldest are dropped and counted',
-    level: 10,
   }),
   keepResultsForMs: field({
     json: 'keep_results_for',
@@ -102,13 +93,11 @@ export const QUEUE_FIELDS = {
     standard: null,
     standardText: '1 hour; none if the job sets `keep_runs` or `keep_runs_for`',
     meaning: 'how long an enqueued, manual or event run and its result stay available, even beyond `keep_runs`',
-    level: 10,
   }),
   keepResults: field({
     json: 'keep_results',
     kind: count(1, KEEP_MAX),
     standard: 100_000,
     meaning: 'the maximum number of runs that `keep_results_for` keeps; the oldest are dropped and counted',
-    level: 10,
   }),
 } as const;

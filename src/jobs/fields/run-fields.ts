@@ -99,7 +99,6 @@ export const RUN_FIELDS = {
     kind: duration(GRACE_MS_MAX),
     standard: 10_000,
     meaning: 'grace period between SIGTERM and SIGKILL when an attempt is terminated; at most `1h`',
-    level: 2,
   }),
   keepRunsForMs: field({
     json: 'keep_runs_for',
@@ -107,7 +106,6 @@ export const RUN_FIELDS = {
     standard: null,
     standardText: 'as long as `keep_runs` allows',
     meaning: 'how long to keep finished runs; expired runs are deleted when the next run finishes',
-    level: 3,
   }),
   catchUp: field({
     json: 'catch_up',
@@ -115,7 +113,6 @@ export const RUN_FIELDS = {
     standard: 'newest',
     meaning:
       'misfire policy: which scheduled times more than a minute overdue still run after downtime. `newest`: the most recent one, unless a time in the last minute runs. `none`: none. `all`: the most recent 1,000',
-    level: 4,
   }),
   catchUpWithinMs: field({
     json: 'catch_up_within',
@@ -123,7 +120,6 @@ export const RUN_FIELDS = {
     standard: null,
     standardText: 'no limit',
     meaning: 'maximum age of the scheduled times that `catch_up: all` runs',
-    level: 4,
   }),
   retry: field({
     json: 'retry',
@@ -132,7 +128,6 @@ export const RUN_FIELDS = {
     standardText: 'see retries',
     meaning:
       'retry policy: the exponential backoff, the node, and the outcomes that `retries` applies to. The default `max_delay` is raised to `delay` if that is longer. If the `same` node is draining or gone, another node takes over, except in runs on all nodes',
-    level: 4,
   }),
   pauseAfter: field({
     json: 'pause_after',
@@ -140,14 +135,12 @@ export const RUN_FIELDS = {
     standard: null,
     standardText: 'never',
     meaning: 'pause the job after this many consecutive failed runs',
-    level: 4,
   }),
   timeoutMs: field({
     json: 'timeout',
     kind: duration(),
     standard: null,
     meaning: 'time limit for each attempt. If the executor also sets `timeout`, the shorter one applies',
-    level: 4,
   }),
   memoryBytes: field({
     json: 'memory',
@@ -155,7 +148,6 @@ export const RUN_FIELDS = {
     standard: null,
     meaning:
       'memory limit for each attempt of a `shell` or `function` job. If the executor also sets `mem_limit`, the smaller one applies',
-    level: 4,
   }),
   keepOutputBytes: field({
     json: 'keep_output',
@@ -163,14 +155,12 @@ export const RUN_FIELDS = {
     standard: 256_000,
     meaning:
       "how many bytes to keep from the end of an attempt's output. Only `shell` jobs can keep more than 256,000, and the excess stays on the node, which keeps up to 1 GB and 10,000 outputs for a week",
-    level: 4,
   }),
   streams: field({
     json: 'streams',
     kind: choice('both', 'split'),
     standard: 'both',
     meaning: '`split` keeps stdout and stderr apart in the live output of a `shell` job',
-    level: 4,
   }),
   limits: field({
     json: 'limits',
@@ -182,14 +172,12 @@ export const RUN_FIELDS = {
     meaning:
       'how many units of each concurrency limit a run holds while it is running, such as `{"db-prod": 1}`. Jobs take turns for free units, which are reserved for the next run that needs nothing else',
     option: 'limit',
-    level: 4,
   }),
   env: field({
     json: 'env',
     kind: texts,
     standard: null,
     meaning: "environment variables of a `shell` job, in addition to the executor's `env`; values may contain commas",
-    level: 7,
   }),
   pipefail: field({
     json: 'pipefail',
@@ -197,14 +185,12 @@ export const RUN_FIELDS = {
     standard: false,
     meaning:
       'fail a `shell` job if any command in a pipeline fails, not only the last one. This includes SIGPIPE, as in `yes | head -1`',
-    level: 7,
   }),
   processes: field({
     json: 'processes',
     kind: count(1, PROCESSES_MAX),
     standard: 1_024,
     meaning: 'maximum number of concurrent processes for an attempt of a `shell` job',
-    level: 7,
   }),
   notify: field({
     json: 'notify',
@@ -213,7 +199,6 @@ export const RUN_FIELDS = {
     standardText: "only the servers' rules",
     meaning:
       'notification settings: `to` (receivers and email addresses; default: `owner_email`), `on` (event types; default: all problems and recoveries), `after` (consecutive failures before notifying), and `slower_than` (the duration after which a run is `slow`)',
-    level: 7,
   }),
   mustStartWithinMs: field({
     json: 'must_start_within',
@@ -221,7 +206,6 @@ export const RUN_FIELDS = {
     standard: null,
     standardText: 'no deadline',
     meaning: 'SLA: report `not-started` if no run has started this long after a scheduled time',
-    level: 7,
   }),
   mustSucceedBy: field({
     json: 'must_succeed_by',
@@ -230,7 +214,6 @@ export const RUN_FIELDS = {
     standardText: 'no deadline',
     meaning:
       "SLA: report `not-succeeded` if no run has succeeded by this deadline, which is a duration after each scheduled time (`2h`) or the next time of day in the job's time zone (`06:30`)",
-    level: 7,
   }),
   background: field({
     json: 'background',
@@ -238,7 +221,5 @@ export const RUN_FIELDS = {
     standard: 'leave',
     meaning:
       'what happens to processes that a `shell` job or a program leaves running when its first process exits. `leave`: they live on, and their later output is lost. `end`: they are terminated. `wait`: the run continues until no process holds its output open',
-    level: 9,
-    valueLevels: { wait: 10 },
   }),
 } as const;

@@ -82,14 +82,12 @@ export const START_FIELDS = {
     standardText: 'none',
     meaning:
       'job dependencies. Without a schedule, the job runs when all of them have succeeded: in the same [workflow run](../workflows.md) if they share one, and otherwise as `after_match` specifies. With a schedule, it runs at its scheduled time once all have succeeded that day. `load failed`, `load ended` and `load missed` wait for other outcomes, and `load always` for any',
-    level: 9,
   }),
   afterAny: field({
     json: 'after_any',
     kind: flag,
     standard: false,
     meaning: 'run each time any one of the jobs in `after` finishes as required, instead of waiting for all of them',
-    level: 9,
   }),
   calendars: field({
     json: 'calendars',
@@ -97,7 +95,6 @@ export const START_FIELDS = {
     standard: null,
     standardText: 'none',
     meaning: 'names of [calendars](../schedules.md#calendars) whose closed days and hours suppress scheduled runs',
-    level: 9,
   }),
   onClosed: field({
     json: 'on_closed',
@@ -105,7 +102,6 @@ export const START_FIELDS = {
     standard: 'skip',
     meaning:
       'what to do with a scheduled time on a closed day: skip it, or move it to the same time on the next or previous business day. It is skipped if 31 consecutive days are closed',
-    level: 9,
   }),
   clockChange: field({
     json: 'clock_change',
@@ -114,7 +110,6 @@ export const START_FIELDS = {
     standardText: '`skip`, `twice`',
     meaning:
       'daylight saving time (DST) policy: `missing` times are skipped or run right after the gap, and `repeated` times run twice or once',
-    level: 9,
   }),
   jitterMs: field({
     json: 'jitter',
@@ -123,7 +118,6 @@ export const START_FIELDS = {
     standardText: 'none',
     meaning:
       'maximum delay after the scheduled time, up to `24h`. Each job gets a fixed delay derived from its name, which never reaches the next scheduled time',
-    level: 9,
   }),
   webhookSecret: field({
     json: 'webhook_secret',
@@ -132,7 +126,6 @@ export const START_FIELDS = {
     standardText: 'none: no webhook',
     meaning:
       'each `POST /v1/hooks/<job>` that presents this secret starts a run, without a token; `secret:NAME` also works',
-    level: 9,
   }),
   natsSubjects: field({
     json: 'nats_subjects',
@@ -141,7 +134,6 @@ export const START_FIELDS = {
     standardText: 'none',
     meaning:
       'NATS subjects, such as `orders.created` or `orders.*`, on which each message starts a run. One server receives each message through the queue group `carillon-<cluster>` (`carillon-<cluster>-<hash>` for a subject with wildcards), and buffers it for up to a minute while there is no leader. Messages with the same `Nats-Msg-Id` or `Idempotency-Key` are deduplicated until ten minutes after their run ends. With `nats_stream`, the subjects only filter the stream',
-    level: 9,
   }),
   inputs: field({
     json: 'inputs',
@@ -151,7 +143,6 @@ export const START_FIELDS = {
     meaning:
       'run parameters, such as `{"city": "Rome|Paris"}`, which lists the allowed values with the default first. A command receives them as environment variables, a function in its input',
     option: 'inputs',
-    level: 9,
   }),
   gatherMs: field({
     json: 'gather',
@@ -160,7 +151,6 @@ export const START_FIELDS = {
     standardText: 'one run per event',
     meaning:
       'how long a run waits for more events before it starts, up to `24h`. The events share one run, which gets the newest payload, or all of them with `gather_payloads`',
-    level: 9,
   }),
   maxRuns: field({
     json: 'max_runs',
@@ -168,7 +158,6 @@ export const START_FIELDS = {
     standard: null,
     standardText: 'no end',
     meaning: 'end the schedule after this many scheduled runs; other runs do not count',
-    level: 9,
   }),
   blackout: field({
     json: 'blackout',
@@ -177,7 +166,6 @@ export const START_FIELDS = {
     standardText: 'none',
     meaning:
       'names of [calendars](../schedules.md#blackouts) whose closed days and hours block all runs, whatever triggers them: running attempts are terminated and new runs wait. Calendar changes apply immediately, so closing the current hour terminates the job now',
-    level: 9,
   }),
   delayMs: field({
     json: 'delay',
@@ -185,7 +173,6 @@ export const START_FIELDS = {
     standard: null,
     standardText: 'none',
     meaning: `default delay for manual and enqueued runs, at most ten years. ${CAN_OVERRIDE}`,
-    level: 9,
   }),
   key: field({
     json: 'key',
@@ -193,13 +180,11 @@ export const START_FIELDS = {
     standard: '',
     standardText: 'none',
     meaning: `default deduplication key for manual and enqueued runs: only one run per key is active at a time. ${CAN_OVERRIDE}`,
-    level: 9,
   }),
   priority: field({
     json: 'priority',
     kind: count(0, PRIORITY_MAX),
     standard: 0,
     meaning: `default priority of manual and enqueued runs among the job's waiting runs. ${CAN_OVERRIDE}`,
-    level: 9,
   }),
 } as const;

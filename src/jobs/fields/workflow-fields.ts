@@ -11,7 +11,6 @@ export const WORKFLOW_FIELDS = {
     standard: 'newest',
     meaning:
       'how the jobs in `after` are matched if they are not part of the same [workflow run](../workflows.md). `newest`: the newest run of each. `date`: runs with the same logical date',
-    level: 10,
   }),
   afterWindowMs: field({
     json: 'after_window',
@@ -20,7 +19,6 @@ export const WORKFLOW_FIELDS = {
     standardText: 'none',
     meaning:
       'how long before midnight the date changes for `after`, up to `23h`. With `2h`, a parent scheduled at 23:00 counts for the next day',
-    level: 10,
   }),
   afterTimeoutMs: field({
     json: 'after_timeout',
@@ -29,7 +27,6 @@ export const WORKFLOW_FIELDS = {
     standardText: '7 days with `after_match: date`, otherwise none',
     meaning:
       'how long a job without a schedule waits for its other parents once the first has finished. It is then `missed`',
-    level: 10,
   }),
   approveWithinMs: field({
     json: 'approve_within',

@@ -43,18 +43,18 @@ test('a bulk save returns warnings separately for each job', async () => {
 
 test('a field that an older server does not support is reported as not stored', async () => {
   const { call, backend } = setup();
-  const document = job('a', { grace: '1m', keep_runs_for: '24h' });
+  const document = job('a', { nats_subjects: ['orders.new'], nats_stream: 'ORDERS', nats_encoding: 'base64' });
   const notStored =
     'was not stored: a server runs a version that does not support it; save the job again after the upgrade';
 
   const warnings: (string | undefined)[] = [];
-  for (backend.level of [1, 2, 3]) {
+  for (backend.level of [11, 12, 13]) {
     const { headers } = await call('POST', '/v1/jobs', document);
     warnings.push(headers['carillon-warning'] as string | undefined);
   }
 
-  const [grace, keepRunsFor] = [`grace ${notStored}`, `keep_runs_for ${notStored}`];
-  assert.deepEqual(warnings, [`${grace}; ${keepRunsFor}`, keepRunsFor, undefined]);
+  const [stream, encoding] = [`nats_stream ${notStored}`, `nats_encoding ${notStored}`];
+  assert.deepEqual(warnings, [`${stream}; ${encoding}`, encoding, undefined]);
 });
 
 test('a bulk save falls back to saving concurrently changed jobs individually, parents first', async () => {
