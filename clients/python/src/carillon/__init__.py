@@ -19,9 +19,9 @@ from ._errors import (
 )
 from ._middleware import EnqueueRequest, Middleware
 from ._options import Duration, RunOptions
+from ._queue_handler import QueueHandler
 from ._schedules import Schedule, ScheduleOptions, StoredSchedule
 from ._selection import AsyncSelection, BulkOptions, BulkResult, RunCount, RunGroup, Selection, Selector
-from ._spec import QueueHandler
 from ._sync import Client, Queue, Run, Worker
 
 __all__ = [

@@ -12,8 +12,7 @@ import ssl
 import time
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 from urllib.parse import unquote
 
@@ -23,6 +22,7 @@ from ._errors import CarillonError, UnavailableError
 from ._http import NETWORK_ERRORS, Address, Connection, Head, error_from_response
 from ._request_stream import RequestStream
 from ._sequences import Sequences
+from ._settings import Settings
 
 logger = logging.getLogger("carillon")
 
@@ -35,14 +35,6 @@ _SEARCH_INTERVAL_SECONDS = 5.0
 _SEARCH_SECONDS = 2.0
 _FIRST_SEARCH_WAIT_SECONDS = 0.25
 _RECONNECTIONS_MAX = 2
-
-
-@dataclass(frozen=True)
-class Settings:
-    addresses: Sequence[Address]
-    headers: Mapping[str, str]
-    tls: ssl.SSLContext | None
-    retry_seconds: float
 
 
 def backoff_seconds(failures: int, addresses: int, longest: float) -> float:

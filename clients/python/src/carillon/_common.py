@@ -22,9 +22,10 @@ from ._codec import convert, dumps, loads
 from ._enqueuer import split
 from ._middleware import EnqueueRequest, Middleware, hooks_of
 from ._options import Duration, RunOptions, format_fields, format_run_options, to_seconds
-from ._remote import RemoteBackend, read_settings
+from ._remote import RemoteBackend
 from ._round_trip import check_payload
 from ._schedules import Schedule, format_schedule
+from ._settings import read_settings
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

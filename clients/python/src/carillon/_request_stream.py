@@ -5,15 +5,13 @@ from __future__ import annotations
 import asyncio
 import math
 import time
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from ._codec import dumps, loads
 from ._errors import CarillonError
 from ._http import NETWORK_ERRORS, Address, Connection, Head
+from ._settings import Settings
 from ._websocket import FALLBACK_SECONDS, UpgradeRefused, WebSocket
-
-if TYPE_CHECKING:
-    from ._cluster import Settings
 
 # A stream opens after this many requests, each within the gap of the one before.
 _STREAK_LENGTH = 3

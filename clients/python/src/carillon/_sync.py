@@ -15,9 +15,10 @@ from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_
 from ._context import Context
 from ._middleware import EnqueueRequest, call_through
 from ._options import Duration, RunOptions, format_options
+from ._queue_handler import QueueHandler, by_queue
 from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule
 from ._selection import FailureQuery, Selection, Selector
-from ._spec import QueueHandler, WorkerSpec, by_queue
+from ._spec import WorkerSpec
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack

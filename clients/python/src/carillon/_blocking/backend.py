@@ -12,11 +12,11 @@ from typing import Any, TypeVar
 from weakref import WeakValueDictionary
 
 from .._backend import completed
-from .._cluster import Settings
 from .._enqueuer import Call
 from .._http import Address
 from .._remote import RemoteBackend
 from .._requests import Requests
+from .._settings import Settings
 from . import run_inline
 from .callers import Callers
 from .cluster import BlockingCluster

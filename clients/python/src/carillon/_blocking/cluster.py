@@ -10,10 +10,11 @@ import time
 from collections import deque
 from collections.abc import Mapping
 
-from .._cluster import IDLE_CONNECTIONS_MAX, IDLE_SECONDS, BaseCluster, Settings
+from .._cluster import IDLE_CONNECTIONS_MAX, IDLE_SECONDS, BaseCluster
 from .._deadline import deadline_error, has_passed, timeout_until, within
 from .._errors import closed_error
 from .._http import NETWORK_ERRORS, Address, Head
+from .._settings import Settings
 from .connection import BlockingConnection
 from .stream import BlockingStream
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 
-from .._cluster import Settings
 from .._http import NETWORK_ERRORS, Head
 from .._request_stream import BODY_BYTES_MAX, OPEN_SECONDS, RETRY_SECONDS, StreamUsage, format_call, parse_reply
+from .._settings import Settings
 from .._websocket import FALLBACK_SECONDS, Framing, is_accepted, is_temporary, upgrade_headers
 from .connection import BlockingConnection
 

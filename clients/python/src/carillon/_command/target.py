@@ -10,7 +10,7 @@ import re
 from collections.abc import Awaitable, Sequence
 from typing import Any
 
-from .._spec import QueueHandler, by_queue
+from .._queue_handler import QueueHandler, by_queue
 
 
 class UsageError(Exception):

@@ -28,7 +28,7 @@ from .._context import Context
 from .._errors import Cancelled, CarillonError, Fail, Snooze
 from .._handler import check_result
 from .._options import RunOptions
-from .._spec import QueueHandler
+from .._queue_handler import QueueHandler
 from . import get_client
 from ._results import new_result, read_run, read_time, update
 
