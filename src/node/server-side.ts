@@ -200,7 +200,7 @@ export class ServerSide {
     return [
       leaderCheck(reader, leader, reachability),
       { name: 'not-draining', isOk: !isDraining, detail: isDraining ? 'the node is about to stop' : '' },
-      logCheck(this.progress?.isDiskHanging === true),
+      logCheck(this.progress ?? {}),
       stateCheck(reader, platform.clock.now()),
       sessionCheck(reader, self, config.slots),
       diskSpaceCheck(reader, diskSpace.shortage),

@@ -149,6 +149,7 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
       this.raft.step(message);
       if (from !== state.leader) return;
       this.#leaderHint.heard();
+      if (message.type === 'append') this.lag.recordCommit(message.commit);
       if (this.#ticks.takeWithHeartbeat()) this.#advanceTicks(1);
     } else {
       this.#snapshots.takeFrame(from, body);
@@ -180,6 +181,7 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
       this.#reads.beforeTick(nowMs);
       this.raft.tick();
       this.#snapshots.tick();
+      this.lag.tick(this.raft.state.log.applied);
     }
     this.#reads.tick(nowMs);
     this.#peers.tick(ticks);

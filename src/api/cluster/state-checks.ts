@@ -59,13 +59,13 @@ function explainNoLeader(reader: DiskReader, { voters, heard, standing }: Reacha
   return `${rule}, and ${namesOf(reader, silentVoters)} did not answer the last election: look at the log and the disk there`;
 }
 
-/** A server with a hung disk still serves reads, but cannot acknowledge writes. */
-export function logCheck(isDiskHanging: boolean): Check {
-  return {
-    name: 'log',
-    isOk: !isDiskHanging,
-    detail: isDiskHanging ? 'log writes to the disk have been stalled for several seconds' : '',
-  };
+/** A server that has a hung disk or is far behind still serves reads, but cannot acknowledge writes. */
+export function logCheck({ isDiskHanging, isLagging }: Pick<RoleStatus, 'isDiskHanging' | 'isLagging'>): Check {
+  const name = 'log';
+  if (isDiskHanging)
+    return { name, isOk: false, detail: 'log writes to the disk have been stalled for several seconds' };
+  if (isLagging) return { name, isOk: false, detail: 'this server is catching up with the leader: use another server' };
+  return { name, isOk: true, detail: '' };
 }
 
 function namesOf(reader: DiskReader, nodes: readonly string[]): string {

@@ -4,6 +4,7 @@ import { Raft } from '../core/raft.ts';
 import { DEFAULT_LIMITS, type RaftLimits } from '../core/state.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { RaftAnswer, RaftEvent, RaftRequest, SnapshotPort } from '../model/raft-protocol.ts';
+import { LagWatch } from './lag-watch.ts';
 
 export interface RaftActorOptions {
   readonly nodeId: string;
@@ -39,6 +40,7 @@ export class RaftDriver {
   readonly options: RaftActorOptions;
   readonly raft: Raft;
   readonly limits: RaftLimits;
+  readonly lag = new LagWatch();
   protected readonly context: ActorContext<RaftMessage, RaftAnswer>;
   /** Queued I/O callbacks. Kept outside the mailbox, so that a full mailbox can delay them but not drop them. */
   #callbacks: (() => void)[] = [];

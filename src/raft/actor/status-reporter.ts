@@ -24,7 +24,7 @@ export class StatusReporter {
 
   #announceRole(): void {
     const { listener, metrics, log, nameOf } = this.#driver.options;
-    const roleStatus = roleStatusOf(this.#driver.raft.state);
+    const roleStatus = roleStatusOf(this.#driver);
     const last = this.#roleStatus;
     if (last !== null && isSame(last, roleStatus)) return;
     const { role, term, leader, isDiskHanging } = roleStatus;
@@ -57,7 +57,7 @@ export class StatusReporter {
   }
 }
 
-function roleStatusOf(state: RaftState): RoleStatus {
+function roleStatusOf({ raft: { state }, lag }: RaftDriver): RoleStatus {
   const { term, leader, termStart, log, isWounded, isDiskHanging, silentVoters } = state;
   const role = roleOf(state);
   return {
@@ -67,6 +67,7 @@ function roleStatusOf(state: RaftState): RoleStatus {
     isReady: role === 'leader' && log.delivered >= termStart,
     ...(isWounded ? { isWounded } : {}),
     ...(isDiskHanging ? { isDiskHanging } : {}),
+    ...(role === 'follower' && leader !== null && lag.isLagging ? { isLagging: true } : {}),
     ...(leader === null && silentVoters.length > 0 ? { silentVoters } : {}),
   };
 }
@@ -80,6 +81,7 @@ function isSame(left: RoleStatus, right: RoleStatus): boolean {
     left.isReady === right.isReady &&
     left.isWounded === right.isWounded &&
     left.isDiskHanging === right.isDiskHanging &&
+    left.isLagging === right.isLagging &&
     String(left.silentVoters) === String(right.silentVoters)
   );
 }

@@ -94,11 +94,11 @@ export class Progress {
     return true;
   }
 
-  sent(count: number, bytes: number): void {
+  sent(count: number, bytes: number, appendedBytes = 0): void {
     if (this.state === 'replicate') {
       if (count > 0) {
         this.next += count;
-        this.inflights.add(this.next - 1, bytes);
+        this.inflights.add(this.next - 1, bytes, appendedBytes);
       }
       this.isPaused = this.inflights.isFull;
     } else if (count > 0) {
@@ -125,7 +125,11 @@ export class Progress {
 
 /** The window of unacknowledged appends to one follower, oldest first, limited by count and by bytes. */
 export class Inflights {
-  readonly #messages = new Ring<{ readonly lastIndex: number; readonly bytes: number }>();
+  readonly #messages = new Ring<{
+    readonly lastIndex: number;
+    readonly bytes: number;
+    readonly appendedBytes: number;
+  }>();
   readonly #countMax: number;
   readonly #bytesMax: number;
   #bytes = 0;
@@ -149,9 +153,16 @@ export class Inflights {
     return this.count === this.#countMax || this.#bytes >= this.#bytesMax;
   }
 
-  add(lastIndex: number, bytes: number): void {
+  /** The bytes in flight, less what the leader has appended since it sent the oldest of them. */
+  backlogBytes(appendedBytes: number): number {
+    const oldest = this.#messages.head;
+    return oldest === undefined ? 0 : this.#bytes - (appendedBytes - oldest.appendedBytes);
+  }
+
+  /** `appendedBytes` is the leader's running total, for `backlogBytes`. */
+  add(lastIndex: number, bytes: number, appendedBytes = 0): void {
     assert(!this.isFull, 'inflights: add to a full window');
-    this.#messages.push({ lastIndex, bytes });
+    this.#messages.push({ lastIndex, bytes, appendedBytes });
     this.#bytes += bytes;
   }
 

@@ -1,6 +1,6 @@
 /** The leader's side of replication: sends entries, tracks followers and advances the commit index (§5.3, §5.4.2). */
 import { strict as assert } from 'node:assert';
-import { jointCommittedIndex } from '../model/configuration.ts';
+import { jointCommittedIndex, jointVoteResult } from '../model/configuration.ts';
 import { chainEntry } from '../model/log-record.ts';
 import type { EntryKind } from '../model/raft-protocol.ts';
 import { type AppendAnswer, entryBytes, type HeartbeatAnswer, type LogEntry, type Probe } from '../model/types.ts';
@@ -34,6 +34,7 @@ export function appendEntries(state: RaftState, kind: EntryKind, data: readonly 
   if (!isQuiet) state.awaitedIndex = index;
   state.uncommitted.push({ index, bytes });
   state.uncommittedBytes += bytes;
+  state.appendedBytes += bytes;
   const { id, term } = state;
   state.progressOf(id).next = index + 1;
   state.sendAfterAppend({ type: 'append-answer', from: id, to: id, term, index, isRejected: false, hint: NO_HINT });
@@ -181,7 +182,7 @@ export function sendAppend(state: RaftState, peer: string, sendIfEmpty: boolean)
   if (progress.next - 1 < log.base.index) return requestSnapshot(state, peer, progress);
 
   let entries: readonly LogEntry[] = [];
-  if (!(progress.state === 'replicate' && progress.inflights.isFull)) {
+  if (!isWindowFull(state, progress)) {
     const end = Math.min(log.lastIndex + 1, progress.next + limits.appendEntriesMax);
     const found = log.slice(progress.next, end, limits.appendBytesMax);
     if (found === undefined) {
@@ -197,6 +198,22 @@ export function sendAppend(state: RaftState, peer: string, sendIfEmpty: boolean)
   return true;
 }
 
+/**
+ * All followers share the leader's link, so old entries for one of them delay heartbeats and commits. They get a small
+ * window, unless the quorum depends on them. It grows by the current write load, so that the follower always gains.
+ */
+function isWindowFull(state: RaftState, { state: phase, inflights, next }: Progress): boolean {
+  if (phase !== 'replicate') return false;
+  if (inflights.isFull) return true;
+  const { log, limits, appendedBytes, electorate } = state;
+  if (next > log.committed || inflights.backlogBytes(appendedBytes) < limits.catchUpBytesMax) return false;
+  const keepsUp = (voter: string): boolean => {
+    const { match, isRecentlyActive, wasRecentlyActive } = state.progressOf(voter);
+    return voter === state.id || (match >= log.committed && (isRecentlyActive || wasRecentlyActive));
+  };
+  return jointVoteResult(electorate, keepsUp) === 'won';
+}
+
 function sendEntries(state: RaftState, to: string, progress: Progress, entries: readonly LogEntry[]): void {
   const { id: from, term, log } = state;
   const commit = log.committed;
@@ -205,7 +222,9 @@ function sendEntries(state: RaftState, to: string, progress: Progress, entries: 
   progress.sent(
     entries.length,
     entries.reduce((sum, entry) => sum + entryBytes(entry), 0),
+    state.appendedBytes,
   );
+  progress.isPaused ||= isWindowFull(state, progress);
   progress.sentCommit = Math.max(progress.sentCommit, commit);
 }
 

@@ -31,6 +31,8 @@ export interface RaftLimits {
   readonly appendEntriesMax: number;
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
+  /** The smaller window for a follower that is catching up. New entries for the others queue behind these bytes. */
+  readonly catchUpBytesMax: number;
   /** Beyond this a leader rejects proposals, which bounds memory when there is no quorum. */
   readonly uncommittedBytesMax: number;
 }
@@ -43,6 +45,7 @@ export const DEFAULT_LIMITS: RaftLimits = {
   appendEntriesMax: 4_096,
   inflightMessagesMax: 64,
   inflightBytesMax: 4 * 1024 * 1024,
+  catchUpBytesMax: 512 * 1024,
   uncommittedBytesMax: 32 * 1024 * 1024,
 };
 
@@ -117,6 +120,8 @@ export class RaftState {
   /** This leader's uncommitted appends, kept to decrease `uncommittedBytes` as they commit. */
   uncommitted: { readonly index: number; readonly bytes: number }[] = [];
   uncommittedBytes = 0;
+  /** The running total of entry bytes that this server has appended as leader. */
+  appendedBytes = 0;
   /** A write is in flight. It blocks proposals even if it has no entries. */
   isWriting = false;
   stalledTicks = 0;

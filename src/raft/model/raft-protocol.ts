@@ -156,6 +156,8 @@ export interface RoleStatus {
   readonly isWounded?: true;
   /** A log write is stalled, so this server cannot acknowledge entries. */
   readonly isDiskHanging?: true;
+  /** This follower is seconds behind its leader, so its clients would wait that long for each write. */
+  readonly isLagging?: true;
   /** Voters that did not respond in the last failed election. */
   readonly silentVoters?: readonly string[];
 }

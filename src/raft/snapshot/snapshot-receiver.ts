@@ -29,6 +29,7 @@ export class SnapshotReceiver {
   }
 
   take(from: string, chunk: SnapshotChunk): void {
+    this.#driver.lag.recordCommit(chunk.point.index);
     const present = this.#transfer;
     const isSame =
       present !== null &&

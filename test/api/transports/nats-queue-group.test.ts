@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { logCheck } from '../../../src/api/cluster/state-checks.ts';
 import { JOIN_ANYWAY_MS, QueueGroupMembership } from '../../../src/api/transports/nats-queue-group.ts';
 
 function healthChecks(...failed: readonly string[]) {
@@ -23,6 +24,13 @@ test('a server that starts without quorum joins the queue group after a delay', 
 
   assert.equal(group.belongs(healthChecks('leader', 'session'), 1_000 + JOIN_ANYWAY_MS - 1), false);
   assert.equal(group.belongs(healthChecks('leader', 'session'), 1_000 + JOIN_ANYWAY_MS), true);
+});
+
+test('a restarted server stays out of the queue group for as long as it catches up', () => {
+  const group = new QueueGroupMembership(0);
+
+  assert.equal(group.belongs([...healthChecks('session'), logCheck({ isLagging: true })], JOIN_ANYWAY_MS), false);
+  assert.equal(group.belongs([...healthChecks('session'), logCheck({})], 60_000), true);
 });
 
 for (const name of ['not-draining', 'presence', 'a future check']) {
