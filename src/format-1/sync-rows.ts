@@ -8,7 +8,7 @@ import { findStatus, type Writing } from '../scheduler/state/core/apply-context.
 import { deleteRun, storeRun, storeTargetWait } from '../scheduler/state/core/run-store.ts';
 import { afterPrefix, type KeyOfKind, keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow } from '../scheduler/state/model/rows.ts';
-import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
+import { isFannedOut, numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import { convertMeta, DERIVED, reserveStatus, storeOldRow, uidInKey } from './rows/convert-rows.ts';
 import { asQueued, convertAttempt, convertRun, convertWait, ordinalOfWait, withWait } from './rows/convert-runs.ts';
 import { type OldRow, type OldRun, type OldStatus, type OldWait, prefixOf } from './rows/old-rows.ts';
@@ -49,7 +49,7 @@ function syncRun(syncing: Syncing, key: KeyOfKind<'run'>, old: OldRun | undefine
   if (!state.has(keys.status(uid)) && read(keys.status(uid)) !== undefined) reserveStatus(state, uid);
   const run = withOwnWait(syncing, convertRun(old, storeEarlierAttempts(syncing, old)));
   storeRun(syncing, run);
-  for (let ordinal = 0; run.tally !== undefined && ordinal < run.targets; ordinal += 1) {
+  for (let ordinal = 0; isFannedOut(run) && ordinal < run.targets; ordinal += 1) {
     const wait = read<OldWait>(keys.wait(run.id, ordinal));
     if (wait !== undefined) storeTargetWait(syncing, run, ordinal, convertWait(wait));
   }
@@ -79,7 +79,7 @@ function removeFurtherRows(syncing: Syncing, run: RunRow): void {
   const { state } = syncing;
   for (let attempt = 1; run.attempt !== undefined && attempt < numberOfAttempt(run.attempt); attempt += 1)
     state.delete(keys.execution(...partsOfRun(run.id), 0, attempt));
-  for (let ordinal = 0; run.tally !== undefined && ordinal < run.targets; ordinal += 1)
+  for (let ordinal = 0; isFannedOut(run) && ordinal < run.targets; ordinal += 1)
     if (state.has(keys.wait(run.id, ordinal))) storeTargetWait(syncing, run, ordinal, undefined);
 }
 

@@ -33,7 +33,14 @@ import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, FireRow, JobRow, NodeRow } from '../../src/scheduler/state/model/rows.ts';
 import { openRunIds } from '../../src/scheduler/state/model/run-index.ts';
 import { findAttempt, findRun, waitOf } from '../../src/scheduler/state/model/run-lookup.ts';
-import { type RunRow, reasonOf, stateOf, type Wait, type WaitId } from '../../src/scheduler/state/model/run-row.ts';
+import {
+  type RunRow,
+  reasonOf,
+  stateOf,
+  type Tally,
+  type Wait,
+  type WaitId,
+} from '../../src/scheduler/state/model/run-row.ts';
 import type { StateRow } from '../../src/scheduler/state/model/state-row.ts';
 import type { StatusRow } from '../../src/scheduler/state/model/status-row.ts';
 import type { RunView } from '../../src/scheduler/state/model/views.ts';
@@ -86,7 +93,9 @@ export function makeCall(intent: Intent, requestId: string, callId = requestId):
 }
 
 /** A run's row, with the `state` and `reason` that the API derives from it. */
-export type RunWithState = Omit<RunRow, 'reason'> & Pick<RunView, 'state' | 'reason'>;
+/** Assertions may read a phase's fields without narrowing. */
+export type RunWithState = Omit<RunRow, 'reason'> &
+  Pick<RunView, 'state' | 'reason'> & { readonly on?: string; readonly tally?: Tally };
 
 export function withState(row: RunRow): RunWithState {
   return { ...row, state: stateOf(row), reason: reasonOf(row) };

@@ -13,7 +13,7 @@ import {
   timerEntry,
   waitIdOfEntry,
 } from '../../scheduler/state/model/run-index.ts';
-import { type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
+import { type RunRow, stateOf, waitsOn } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { timersInOrder } from '../state/merged-indexes.ts';
@@ -93,8 +93,9 @@ function* inOrder(cursors: readonly RunCursor[], after: RunCursor | null): Itera
   for (const place of sorted) if (keyOf(place) > afterKey) yield { place };
 }
 
-function cursorOf({ beginsMs = 0, on, id }: RunRow): RunCursor {
-  return { list: 'delayed', at: on === 'key' ? BEHIND_AT : padded(beginsMs, 15), run: id };
+function cursorOf(run: RunRow): RunCursor {
+  const { beginsMs = 0, id } = run;
+  return { list: 'delayed', at: waitsOn(run, 'key') ? BEHIND_AT : padded(beginsMs, 15), run: id };
 }
 
 function keyOf({ at, run }: RunCursor): string {

@@ -8,7 +8,7 @@ import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import { historyOf, retainedRuns } from '../../scheduler/state/model/run-history.ts';
 import { groupOfEntry, OPEN_SECTIONS, SECTION, waitIdOfEntry } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
-import type { RunRow, WaitRow } from '../../scheduler/state/model/run-row.ts';
+import { isFannedOut, type RunRow, type WaitRow } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -141,7 +141,7 @@ export async function nextTryMs(
   { id, state }: Pick<RunView, 'id' | 'state'>,
 ): Promise<number | null> {
   const run = state === 'running' ? findRun(reader, id) : undefined;
-  if (run?.tally === undefined) return run?.wait?.fromMs ?? null;
+  if (run === undefined || !isFannedOut(run)) return run?.wait?.fromMs ?? null;
   const waits = await reader.page(...rangeOf('wait', id), WAITS_MAX);
   const times = waits.map(({ value }) => decodeRow<WaitRow>(value).fromMs);
   return times.length === 0 ? null : Math.min(...times);

@@ -4,7 +4,7 @@ import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { parseWaitId, partsOfTimer, TIME_LENGTH, timerEntry } from '../../scheduler/state/model/run-index.ts';
 import { attemptOf, backoffsOf, findRun } from '../../scheduler/state/model/run-lookup.ts';
-import type { RunRow, Wait } from '../../scheduler/state/model/run-row.ts';
+import { isFannedOut, type RunRow, type Wait } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
@@ -27,7 +27,7 @@ export function* timerPages(reader: DiskReader, uid: string, first: string): Ite
 export function runOfTimer(reader: DiskReader, entry: string, startMs: number): RunRow | undefined {
   const { run: id, ordinal } = parseWaitId(partsOfTimer(entry)[0]);
   const row = parseRunId(id) && findRun(reader, id);
-  if (row?.tally !== undefined && ordinal !== null) return atFirstBackoff(reader, row, ordinal, startMs);
+  if (row !== undefined && isFannedOut(row) && ordinal !== null) return atFirstBackoff(reader, row, ordinal, startMs);
   if (row?.phase !== 'delayed' && row?.phase !== 'retrying') return undefined;
   return entry.startsWith(dueTimeOf(row)) && (row.attempt?.assignedMs ?? 0) <= startMs ? row : undefined;
 }

@@ -62,9 +62,9 @@ function phaseOf(old: OldRun): Phase {
 }
 
 /** Returns which wait belongs in the row that `convertRun` has returned, if any. Collisions have left others behind. */
-export function ordinalOfWait({ phase, wait, tally, attempt }: RunRow): 0 | null | undefined {
-  if (wait !== undefined) return null;
-  return phase === 'running' && tally === undefined && attempt?.state !== 'assigned' ? 0 : undefined;
+export function ordinalOfWait(run: RunRow): 0 | null | undefined {
+  if (run.wait !== undefined) return null;
+  return run.phase === 'running' && run.tally === undefined && run.attempt?.state !== 'assigned' ? 0 : undefined;
 }
 
 export function withWait(run: RunRow, old: OldWait): RunRow {

@@ -12,6 +12,7 @@ import type { State } from '../../scheduler/state/core/state.ts';
 import { afterPrefix, keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
+import { isFannedOut } from '../../scheduler/state/model/run-row.ts';
 import { reserveStatus, storeOldRow, uidInKey } from './convert-rows.ts';
 import { asQueued, convertRun, convertWait, ordinalOfWait, withWait } from './convert-runs.ts';
 import type { OldRow, OldRun, OldWait } from './old-rows.ts';
@@ -41,6 +42,6 @@ function restoreWait(writing: Writing, old: OldWait): void {
   const run = findRun(writing.state, old.run);
   if (run === undefined) return;
   if (old.ordinal === ordinalOfWait(run)) storeRun(writing, withWait(run, old));
-  else if (run.tally !== undefined && old.ordinal !== null && old.ordinal < run.targets)
+  else if (isFannedOut(run) && old.ordinal !== null && old.ordinal < run.targets)
     storeTargetWait(writing, run, old.ordinal, convertWait(old));
 }

@@ -8,7 +8,7 @@ import { type KeyOfKind, keys } from '../state/model/row-keys.ts';
 import type { HeldRow } from '../state/model/rows.ts';
 import { runCounts } from '../state/model/run-counts.ts';
 import { type Listing, lanePrefix, listingsOfRun, listingsOfWait } from '../state/model/run-index.ts';
-import { hasEnded, type RunRow, stateOf, type WaitRow } from '../state/model/run-row.ts';
+import { hasEnded, isFannedOut, type RunRow, stateOf, type WaitRow, waitsOn } from '../state/model/run-row.ts';
 import type { StatusRow } from '../state/model/status-row.ts';
 import { timerId } from '../state/model/timer-kinds.ts';
 import { countInBatches } from './batch-checks.ts';
@@ -71,7 +71,7 @@ function checkTargets(inspection: Inspection, run: RunRow, uid: string): void {
     const rows = ordinal === 0 ? attempts - 1 : Math.max(1, attempts);
     for (let attempt = 1; attempt <= rows; attempt += 1)
       if (inspection.own(keys.execution(...partsOfRun(run.id), ordinal, attempt)) === undefined) return;
-    const isWaiting = run.tally !== undefined && inspection.get(keys.wait(run.id, ordinal)) !== undefined;
+    const isWaiting = isFannedOut(run) && inspection.get(keys.wait(run.id, ordinal)) !== undefined;
     if (isWaiting || lastOfTarget(inspection, run, ordinal)?.state === 'assigned') active += 1;
   }
   const expected = run.phase === 'running' ? (run.tally?.open ?? 1) : 0;
@@ -84,20 +84,20 @@ function countInStatus(inspection: Inspection, run: RunRow, status: string): voi
   if (stateOf(run) === 'delayed') return;
   inspection.count(status, 'active runs');
   if (run.cause === CAUSE.backfill) inspection.count(status, 'active backfill runs');
-  if (run.on === 'overlap') inspection.count(status, `queued run ${partsOfRun(run.id)[1]}`);
+  if (waitsOn(run, 'overlap')) inspection.count(status, `queued run ${partsOfRun(run.id)[1]}`);
 }
 
 function checkTurnOfRun(inspection: Inspection, run: RunRow, uid: string): void {
   if (run.line === undefined || run.phase === 'delayed') return;
   const hasTurn = inspection.need(keys.line(uid, hashKey(run.line)))?.turns.includes(partsOfRun(run.id)[1]);
-  inspection.expect(hasTurn !== (run.on === 'key'), 'must either hold its concurrency key or wait for it');
+  inspection.expect(hasTurn !== waitsOn(run, 'key'), 'must either hold its concurrency key or wait for it');
 }
 
 function checkWait(inspection: Inspection, wait: WaitRow, uid: string): void {
   inspection.count(keys.meta, 'waits');
   const run = inspection.need(keys.runById(wait.run));
   if (run === undefined) return;
-  inspection.expect(run.tally !== undefined && (wait.ordinal ?? run.targets) < run.targets, 'has no active target');
+  inspection.expect(isFannedOut(run) && (wait.ordinal ?? run.targets) < run.targets, 'has no active target');
   checkListings(inspection, listingsOfWait(run, wait), uid);
 }
 

@@ -13,7 +13,7 @@ import { RESTORED } from '../state/model/meta-fields.ts';
 import { afterPrefix, keys, rangeOf } from '../state/model/row-keys.ts';
 import { idsIn, OPEN_SECTIONS, SECTION } from '../state/model/run-index.ts';
 import { findRun, waitOf } from '../state/model/run-lookup.ts';
-import type { WaitId } from '../state/model/run-row.ts';
+import { isFannedOut, type WaitId, waitsOn } from '../state/model/run-row.ts';
 import { scanAll } from './cache/leader-cache.ts';
 import { afterRead, type Leader } from './leader.ts';
 import { isAppended } from './proposals.ts';
@@ -103,9 +103,9 @@ function* waitsOfJob(state: State, uid: string): Iterable<WaitId> {
   for (const prefix of OPEN_SECTIONS)
     for (const { run: id, ordinal } of idsIn(state, uid, { prefix })) {
       const run = ordinal === null ? findRun(state, id) : undefined;
-      if (run === undefined || run.on === 'key') continue;
+      if (run === undefined || waitsOn(run, 'key')) continue;
       if (run.phase !== 'running') yield { run: id, ordinal: run.wait?.ordinal ?? null };
-      for (let target = 0; run.tally !== undefined && target < run.targets; target += 1)
+      for (let target = 0; isFannedOut(run) && target < run.targets; target += 1)
         if (waitOf(state, run, target) !== undefined) yield { run: id, ordinal: target };
     }
   yield* idsIn(state, uid, { prefix: SECTION.behind });

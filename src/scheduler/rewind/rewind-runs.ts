@@ -9,14 +9,14 @@ import { keepPhase } from '../state/core/transitions.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { NEVER_MS } from '../state/model/rows.ts';
 import { historyText, parseHistoryEntry } from '../state/model/run-history.ts';
-import { hasEnded, isBackoff, type RunRow, type Wait } from '../state/model/run-row.ts';
+import { hasEnded, isBackoff, isFannedOut, type RunRow, type Wait } from '../state/model/run-row.ts';
 import type { FalseFuture } from './false-future.ts';
 
 export function rewindRun(writing: Writing, future: FalseFuture, before: RunRow): void {
   // Its hash may be sealed in the history.
   if (hasEnded(before) && before.finishedMs <= future.nowMs) return;
   const run = rewoundRun(future, before);
-  const targets = before.tally === undefined ? 0 : before.targets;
+  const targets = isFannedOut(before) ? before.targets : 0;
   const waits = Array.from({ length: targets }, (_, ordinal) => writing.state.get(keys.wait(before.id, ordinal)));
   if (targets === 0 && isDeepStrictEqual(run, before)) return;
   for (const [ordinal, wait] of waits.entries()) if (wait) storeTargetWait(writing, before, ordinal, undefined);

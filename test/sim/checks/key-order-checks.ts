@@ -6,7 +6,7 @@
 import { partsOfRun } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { placementKey } from '../../../src/jobs/runs/run-executor.ts';
-import { hasEnded, type RunRow } from '../../../src/scheduler/state/model/run-row.ts';
+import { hasEnded, type RunRow, waitsOn } from '../../../src/scheduler/state/model/run-row.ts';
 import type { Write } from './row-writes.ts';
 import { check } from './violation.ts';
 
@@ -58,7 +58,7 @@ export class KeyOrderChecks {
     const run = queue.get(row.id) ?? { row, dueMs: loggedMs, created: this.#writes, delayedMs: null, released: null };
     queue.set(row.id, Object.assign(run, { row }));
     if (row.phase === 'delayed') Object.assign(run, { dueMs: row.beginsMs, delayedMs: loggedMs });
-    if (row.phase === 'delayed' || row.on === 'key') run.released = null;
+    if (row.phase === 'delayed' || waitsOn(row, 'key')) run.released = null;
     else if (run.released === null) {
       run.released = this.#writes;
       checkReleaseOrder(run, [...queue.values()], job, loggedMs);

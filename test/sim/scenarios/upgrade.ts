@@ -10,7 +10,7 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { ExecutionRow, FireRow } from '../../../src/scheduler/state/model/rows.ts';
 import { type HistoryEntry, historyEntry } from '../../../src/scheduler/state/model/run-history.ts';
 import { attemptOf } from '../../../src/scheduler/state/model/run-lookup.ts';
-import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
+import { type RunRow, reasonOf } from '../../../src/scheduler/state/model/run-row.ts';
 import { check } from '../checks/violation.ts';
 import { pick, STREAMS, streamFor } from '../draw.ts';
 import type { Plan } from '../plan.ts';
@@ -154,7 +154,7 @@ function checkRuns(state: State, uid: string, uptimes: readonly Uptime[]): void 
   for (let number = finishedFirst; number < finishedNext; number += 1) {
     const { run: key } = historyEntry(state, uid, number) as HistoryEntry;
     const run = state.get(keys.run(uid, key)) as RunRow;
-    check(run.phase === 'succeeded', () => `${run.id} was ${run.phase} ${run.reason} during the upgrade`);
+    check(run.phase === 'succeeded', () => `${run.id} was ${run.phase} ${reasonOf(run)} during the upgrade`);
     const firstAttempts: ExecutionRow[] = [];
     for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
       const attempts = attemptsOf(state, run, ordinal);

@@ -17,6 +17,7 @@ import {
   type RunRow,
   type Wait,
   type WaitRow,
+  waitsOn,
 } from '../model/run-row.ts';
 import { countInMeta, findStatus, type Writing } from './apply-context.ts';
 import type { State } from './state.ts';
@@ -52,7 +53,7 @@ type Patch = RunNotes &
 export function patchRun(state: State, uid: string, key: string, change: Patch): RunRow {
   const row = state.get(keys.run(uid, key));
   if (row === undefined) throw new Error(`job ${uidKey(uid)} has no run ${key}`);
-  const listed = row.number === undefined ? undefined : historyEntry(state, uid, row.number);
+  const listed = hasEnded(row) && row.number !== undefined ? historyEntry(state, uid, row.number) : undefined;
   if (listed?.seal !== undefined) {
     state.index(keys.history(uid)).delete(listed.text);
     state.index(keys.history(uid)).add(historyText({ number: listed.number, run: key }));
@@ -98,7 +99,7 @@ function reindex(applying: Writing, before: RunRow | undefined, after: RunRow | 
   const status = state.editStatus(uid, stored);
   if (before !== undefined) countRun(status, before, -1);
   if (after !== undefined) countRun(status, after, 1);
-  if (after?.on === 'overlap') status.queued = key;
+  if (after !== undefined && waitsOn(after, 'overlap')) status.queued = key;
   else if (status.queued === key) status.queued = null;
 }
 

@@ -15,6 +15,7 @@ import {
   type RunRow,
   type Tally,
   type Wait,
+  waitsOn,
 } from '../model/run-row.ts';
 import type { ApplyContext, Writing } from './apply-context.ts';
 import { trackForPurge } from './purged-runs.ts';
@@ -70,7 +71,7 @@ export function markEnded(
   phase: RunEnd,
   { reason, number }: Required<Pick<Ending, 'reason' | 'number'>>,
 ): EndedRun {
-  const ended = run.on === 'key' && run.wait === undefined ? { ...run, beginsMs: applying.loggedMs } : run;
+  const ended = waitsOn(run, 'key') && run.wait === undefined ? { ...run, beginsMs: applying.loggedMs } : run;
   const next: Mutable<Extract<Phase, Ending>> = { phase, finishedMs: applying.loggedMs, reason, number };
   if (phase === 'succeeded' && run.targets * run.attempts === 1 && hasFeature(applying.state, 'packed-runs'))
     next.isPacked = true;
@@ -90,7 +91,7 @@ function move(applying: ApplyContext, before: Run & Partial<Phase>, next: Phase)
   return run;
 }
 
-function copyForNextPhase(run: Run & Partial<Phase>, next: Phase): Run {
+function copyForNextPhase(run: Run & Partial<Record<'on' | 'wait' | 'tally', unknown>>, next: Phase): Run {
   if (run.delayFromMs !== undefined && next.phase !== 'delayed') {
     const { delayFromMs: _delayFromMs, ...released } = run;
     return released;

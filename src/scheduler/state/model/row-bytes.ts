@@ -14,7 +14,7 @@ const META_VERSION = 3;
 const PACKED_RUN_VERSION = 4;
 
 export function encodeRow(row: StateRow): Uint8Array {
-  if (row.type === 'run' && row.isPacked === true)
+  if (row.type === 'run' && row.phase === 'succeeded' && row.isPacked === true)
     return Buffer.from(JSON.stringify([PACKED_RUN_VERSION, packRun(row)]));
   return Buffer.from(JSON.stringify([row.type === 'meta' ? META_VERSION : ROW_VERSION, shortRow(row)]), 'utf8');
 }

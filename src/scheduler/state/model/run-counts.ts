@@ -1,7 +1,7 @@
 /** A job's number of unfinished runs by condition, from the counters in its status row. */
 
 import { CAUSE } from '../../../jobs/run.ts';
-import { hasEnded, type RunRow, stateOf } from './run-row.ts';
+import { hasEnded, type RunRow, stateOf, waitsOn } from './run-row.ts';
 import type { StatusRow } from './status-row.ts';
 
 export interface RunCounts {
@@ -32,7 +32,7 @@ export function countRun(counters: Record<RunCounter, number>, run: RunRow, sign
   if (hasEnded(run)) return;
   if (stateOf(run) === 'delayed') {
     counters.delayedRuns += sign;
-    if (run.on === 'key') counters.behindRuns += sign;
+    if (waitsOn(run, 'key')) counters.behindRuns += sign;
     return;
   }
   counters.openRuns += sign;

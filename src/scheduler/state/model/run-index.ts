@@ -8,7 +8,17 @@ import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { isRequestedCause, type RunEnd } from '../../../jobs/run.ts';
 import { padded } from './key-parts.ts';
 import { keys } from './row-keys.ts';
-import { deadlineOf, hasEnded, isBackoff, type Run, type RunRow, stateOf, type Wait, type WaitId } from './run-row.ts';
+import {
+  deadlineOf,
+  hasEnded,
+  isBackoff,
+  type Run,
+  type RunRow,
+  stateOf,
+  type Wait,
+  type WaitId,
+  waitsOn,
+} from './run-row.ts';
 import { entriesOf, type IndexRange, type IndexSource, LAST, readIndex } from './sorted-index.ts';
 import { kindOfTimer } from './timer-kinds.ts';
 
@@ -36,7 +46,7 @@ export type Listing =
   | { readonly index: 'lane'; readonly entry: string; readonly lane: string };
 
 export function listingsOfRun(run: RunRow): readonly Listing[] {
-  const { id, phase, on, wait, group } = run;
+  const { id, phase, wait, group } = run;
   if (hasEnded(run)) return [{ index: 'ended', entry: endedEntry(run.finishedMs, id, run.phase) }];
   if (phase === 'delayed') return [{ index: 'timers', entry: timerEntry(id, run.beginsMs as number) }];
   const listings = wait === undefined ? [] : listingsOfWait(run, wait);
@@ -45,10 +55,10 @@ export function listingsOfRun(run: RunRow): readonly Listing[] {
   const state = stateOf(run);
   if (phase === 'running') list(SECTION.running);
   else if (state === 'running') list(SECTION.started);
-  else if (state === 'pending' && on !== 'slot') list(SECTION.pending);
+  else if (state === 'pending' && !waitsOn(run, 'slot')) list(SECTION.pending);
   else if (state === 'delayed') listings.push({ index: 'runs', entry: `${SECTION.keyed}${partsOfRun(id)[1]}` });
-  if (on === 'key') listings.push({ index: 'runs', entry: behindEntry(run) });
-  if (on === 'key' && wait === undefined && !isRequestedCause(run.cause)) list(SECTION.due);
+  if (waitsOn(run, 'key')) listings.push({ index: 'runs', entry: behindEntry(run) });
+  if (waitsOn(run, 'key') && wait === undefined && !isRequestedCause(run.cause)) list(SECTION.due);
   return listings;
 }
 

@@ -4,7 +4,7 @@ import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
 import type { RunState } from '../../../jobs/run.ts';
 import { keys } from './row-keys.ts';
 import type { ExecutionRow } from './rows.ts';
-import { isBackoff, numberOfAttempt, type Run, type RunRow, stateOf, type Wait } from './run-row.ts';
+import { isBackoff, isFannedOut, numberOfAttempt, type Run, type RunRow, stateOf, type Wait } from './run-row.ts';
 import type { RowLookup } from './state-row.ts';
 
 /** `id` must be a valid run ID. */
@@ -18,7 +18,7 @@ export function stateOfRun(source: RowLookup, id: string): RunState | undefined 
 }
 
 export function waitOf(source: RowLookup, run: RunRow | undefined, ordinal: number | null): Wait | undefined {
-  if (run?.tally !== undefined && ordinal !== null) return source.get(keys.wait(run.id, ordinal));
+  if (run !== undefined && isFannedOut(run) && ordinal !== null) return source.get(keys.wait(run.id, ordinal));
   return run?.wait?.ordinal === ordinal ? run.wait : undefined;
 }
 

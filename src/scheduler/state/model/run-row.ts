@@ -103,7 +103,7 @@ export interface Run extends RunRequest, RunNotes {
   readonly judgedBy?: readonly [ordinal: number, attempt: number];
 }
 
-export type Phase = Exclusive<
+export type Phase = WithSharedFields<
   | { readonly phase: 'delayed' }
   | { readonly phase: 'waiting'; readonly on: 'slot'; readonly wait: Wait }
   /** With a `wait`, it has had a turn of its key and lost it. */
@@ -130,9 +130,11 @@ export interface Ending {
   readonly isPacked?: true;
 }
 
-/** Lets code read any phase's field without narrowing first: it is undefined in the other phases. */
-type Exclusive<Union, All = Union> = Union extends unknown
-  ? Union & { readonly [Field in Exclude<All extends unknown ? keyof All : never, keyof Union>]?: never }
+/** Fields whose absence is itself an answer, such as "not retried". To read any other field, narrow the run by its phase. */
+type SharedField = 'wait' | 'finishedMs' | 'failure' | 'retriedAs' | 'isDiscarded';
+
+type WithSharedFields<Union> = Union extends unknown
+  ? Union & { readonly [Field in Exclude<SharedField, keyof Union>]?: never }
   : never;
 
 /** The targets of a run on several nodes, by outcome. */
@@ -181,22 +183,33 @@ export function hasEnded(run: RunRow): run is EndedRun {
   return run.finishedMs !== undefined;
 }
 
+export function waitsOn(run: RunRow, what: Extract<Phase, { readonly phase: 'waiting' }>['on']): boolean {
+  return run.phase === 'waiting' && run.on === what;
+}
+
+/** Whether the run is running on several nodes. The waits of its targets then have rows of their own. */
+export function isFannedOut(run: RunRow): run is RunRow & { readonly phase: 'running'; readonly tally: Tally } {
+  return run.phase === 'running' && run.tally !== undefined;
+}
+
 /** Whether the run succeeded at its only attempt, and has no rows but its own. */
 export function isPlainSuccess({ phase, targets, attempts, change, resultRows }: RunRow): boolean {
   return phase === 'succeeded' && targets * attempts === 1 && (change?.storedPayload ?? resultRows) === undefined;
 }
 
 /** The `state` of the API: a run is `running` between attempts, and `delayed` until the first turn of its key. */
-export function stateOf({ phase, on, wait }: RunRow): RunState {
+export function stateOf(run: RunRow): RunState {
+  const { phase, wait } = run;
   if (phase !== 'waiting' && phase !== 'retrying') return phase;
-  if (wait === undefined) return on === 'key' ? 'delayed' : 'pending';
+  if (wait === undefined) return waitsOn(run, 'key') ? 'delayed' : 'pending';
   return wait.ordinal === null ? 'pending' : 'running';
 }
 
 /** The `reason` of the API. */
-export function reasonOf({ reason, on, wait }: RunRow): FireReason {
-  if (on === 'key' || on === 'overlap') return 'overlap';
-  return reason ?? (wait?.lacksUnits === true ? 'limit' : '');
+export function reasonOf(run: RunRow): FireReason {
+  if (hasEnded(run)) return run.reason;
+  if (run.phase === 'waiting' && run.on !== 'slot') return 'overlap';
+  return run.wait?.lacksUnits === true ? 'limit' : '';
 }
 
 export function isBackoff({ lane, isBehind }: Wait): boolean {

@@ -16,7 +16,7 @@ import { RESTORED } from '../model/meta-fields.ts';
 import { type BatchMemberRow, type BatchRow, type FollowUp, MEMBER_PREFIX } from '../model/queue-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { type RunRow, stateOf } from '../model/run-row.ts';
+import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
 import { holdResults, releaseResults } from './batch-holds.ts';
 import { followUpRefusal } from './follow-up-refusal.ts';
 
@@ -103,7 +103,7 @@ export function joinBatch({ state, index }: ApplyContext, batch: string, run: Ru
 export function countInBatch(applying: ApplyContext, run: RunRow): void {
   const { batch, member, afterBatch } = run;
   const end = stateOf(run);
-  if (batch !== undefined) countEnd(applying, batch, end, run.reason === RESTORED);
+  if (batch !== undefined) countEnd(applying, batch, end, hasEnded(run) && run.reason === RESTORED);
   if (member !== undefined) countForMembers(applying, member, end);
   if (afterBatch !== undefined) endFollowUp(applying, afterBatch.id, end);
 }

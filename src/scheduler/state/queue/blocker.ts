@@ -12,7 +12,7 @@ import { awaitsParents } from '../dependencies/parent-runs.ts';
 import type { StateSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { isBackoff, type RunRequest, type RunRow, type Wait } from '../model/run-row.ts';
+import { isBackoff, type RunRequest, type RunRow, type Wait, waitsOn } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { isHeldByKeyRate } from './key-limits.ts';
 import { isAnyRunning, mustStartAlone } from './long-waits.ts';
@@ -45,8 +45,8 @@ export function blockerOf(
 ): Blocker | null {
   if (isPurged(source, run)) return 'purged';
   if (run.phase === 'delayed') return 'time';
-  if (run.on === 'key') return blockerOfKey(source, run, circumstances.nowMs);
-  if (wait === undefined) return run.on === 'overlap' ? 'overlap' : null;
+  if (waitsOn(run, 'key')) return blockerOfKey(source, run, circumstances.nowMs);
+  if (wait === undefined) return waitsOn(run, 'overlap') ? 'overlap' : null;
   if (isBackoff(wait) && wait.fromMs > circumstances.nowMs) return 'backoff';
   return startBlocker(source, row, run, wait, circumstances);
 }

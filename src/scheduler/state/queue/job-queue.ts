@@ -9,7 +9,7 @@ import { fireTimeOf } from '../history/fires.ts';
 import { releaseUnits } from '../limits/shared-limits.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
 import { findRun, waitOf } from '../model/run-lookup.ts';
-import type { Run, RunRow, Wait, WaitId } from '../model/run-row.ts';
+import { isFannedOut, type Run, type RunRow, type Wait, type WaitId } from '../model/run-row.ts';
 import { watchWait } from '../notifications/sla-deadlines.ts';
 import { laneOf } from './lanes.ts';
 import { withRecheck, withStartDeadline } from './start-deadlines.ts';
@@ -65,5 +65,5 @@ export function findWait({ state, events }: ApplyContext, { run: id, ordinal }: 
 
 /** Ends a target's wait. That of a run with one target ends with the run's next phase. */
 export function endTargetWait(applying: ApplyContext, run: RunRow, ordinal: number): void {
-  if (run.tally !== undefined) storeTargetWait(applying, run, ordinal, undefined);
+  if (isFannedOut(run)) storeTargetWait(applying, run, ordinal, undefined);
 }

@@ -13,7 +13,7 @@ import type { StateSource } from '../model/reader.ts';
 import type { JobRow } from '../model/rows.ts';
 import { openRunIds } from '../model/run-index.ts';
 import { findRun, waitOf } from '../model/run-lookup.ts';
-import { type RunRequest, type RunRow, stateOf, type Wait } from '../model/run-row.ts';
+import { isFannedOut, type RunRequest, type RunRow, stateOf, type Wait, waitsOn } from '../model/run-row.ts';
 import { LONG_WAIT_MS } from '../notifications/sla-deadlines.ts';
 
 /** Maximum rows examined, since the scan blocks every server. */
@@ -30,7 +30,7 @@ export function hasBlockingRun(
   const { openRuns: count, backfills, queued } = statusRow(state, uid);
   let left = count - (ignoresBackfills ? backfills : 0) - (ignoresQueued && queued !== null ? 1 : 0);
   for (const run of left === 0 ? [] : openRuns(state, uid)) {
-    if ((ignoresBackfills && run.cause === CAUSE.backfill) || (ignoresQueued && run.on === 'overlap')) continue;
+    if ((ignoresBackfills && run.cause === CAUSE.backfill) || (ignoresQueued && waitsOn(run, 'overlap'))) continue;
     if (!isRequestedCause(run.cause) || longWaits(state, run).length === 0) return true;
     left -= 1;
   }
@@ -44,10 +44,10 @@ export function longWaitingRuns(state: State, uid: string): readonly RunRow[] {
 
 /** Returns the run's waits if all its unfinished work is in a long wait, and otherwise none. */
 export function longWaits(state: StateSource, run: RunRow): readonly Wait[] {
-  const { targets, tally } = run;
   const isLong = (wait: Wait | undefined): wait is Wait =>
     wait !== undefined && wait.fromMs + LONG_WAIT_MS <= state.meta.loggedMs;
-  if (tally === undefined) return [run.wait].filter(isLong);
+  if (!isFannedOut(run)) return [run.wait].filter(isLong);
+  const { targets, tally } = run;
   if (targets > TARGETS_MAX) return [];
   const waits: Wait[] = [];
   // Usually the first target already shows that the run is progressing.

@@ -10,7 +10,7 @@ import { type ActOnRuns, appliesTo, type BulkAction } from '../model/bulk-action
 import type { Refusal } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';
 import { backoffsOf, findRun } from '../model/run-lookup.ts';
-import type { RunRow } from '../model/run-row.ts';
+import { isFannedOut, type RunRow } from '../model/run-row.ts';
 import { Promoter } from '../queue/promote-runs.ts';
 import { cancelActiveRun } from './apply-ends.ts';
 import { jobToRun } from './apply-enqueue.ts';
@@ -71,7 +71,7 @@ function actOnRun(
 ): Outcome {
   const { state, signature } = applying;
   // A run with a tally keeps its phase while some of its targets are retrying.
-  const backoffs = action === 'now' && run.tally !== undefined ? [...backoffsOf(state, run, applying.loggedMs)] : [];
+  const backoffs = action === 'now' && isFannedOut(run) ? [...backoffsOf(state, run, applying.loggedMs)] : [];
   if (backoffs.length > 0) {
     if (phases?.includes('retrying') === false || isPurged(state, run)) return 'phase-changed';
     for (const wait of backoffs) promoter.promote(run, wait);

@@ -28,7 +28,15 @@ import { executionsOf, finishedRun, jobView, runView } from '../model/reader.ts'
 import { keys } from '../model/row-keys.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
 import { waitOf } from '../model/run-lookup.ts';
-import { type EndedRun, hasEnded, isPlainSuccess, ONE_TARGET, type RunRow, stateOf } from '../model/run-row.ts';
+import {
+  type EndedRun,
+  hasEnded,
+  isFannedOut,
+  isPlainSuccess,
+  ONE_TARGET,
+  type RunRow,
+  stateOf,
+} from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { notifyEnd } from '../notifications/run-notifications.ts';
 import { countInBatch } from '../queue/batches.ts';
@@ -54,7 +62,7 @@ export function settleTarget(
   job = jobRow(applying.state, partsOfRun(before.id)[0]) as JobRow,
 ): void {
   const hasFailed = !COUNTED_ELSEWHERE.has(outcome);
-  const { open, succeeded, cancelled, failed } = before.tally ?? ONE_TARGET;
+  const { open, succeeded, cancelled, failed } = isFannedOut(before) ? before.tally : ONE_TARGET;
   const tally = {
     open: open - 1,
     succeeded: succeeded + Number(outcome === 'succeeded'),

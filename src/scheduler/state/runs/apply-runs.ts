@@ -15,7 +15,7 @@ import { attemptsOfTarget } from '../history/large-run.ts';
 import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem } from '../model/command.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
-import { ONE_TARGET, type Run, type RunNotes, type RunRequest, type RunRow } from '../model/run-row.ts';
+import { isFannedOut, ONE_TARGET, type Run, type RunNotes, type RunRequest, type RunRow } from '../model/run-row.ts';
 import { notifyStart } from '../notifications/run-notifications.ts';
 import { blockerOf, needsUnits } from '../queue/blocker.ts';
 import { openNodes, placeAfterWait } from '../queue/busy-nodes.ts';
@@ -97,7 +97,7 @@ export function assignWaiting(applying: ApplyContext, item: AssignItem): void {
   const units = needsUnits(wait) ? acquireUnits(applying, row.job, 1) : {};
   const startByMs = Math.max(untilMs, endMs);
   const assigned = assignTarget(applying, row, run, nodes[0] as NodeRow, { ordinal, tries, startByMs });
-  markRunning(applying, { ...run, ...units, ...assigned }, run.tally);
+  markRunning(applying, { ...run, ...units, ...assigned }, isFannedOut(run) ? run.tally : undefined);
   if (run.targets === 1) chargeKeyRate(applying, row, run);
 }
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Finish } from '../../../../src/jobs/execution.ts';
 import { decodeRow, encodeRow } from '../../../../src/scheduler/state/model/row-bytes.ts';
 import { findRun } from '../../../../src/scheduler/state/model/run-lookup.ts';
-import type { RunRow } from '../../../../src/scheduler/state/model/run-row.ts';
+import { type EndedRun, type RunRow } from '../../../../src/scheduler/state/model/run-row.ts';
 import { makeFinish } from '../../machine.ts';
 import { leadingServer, put } from '../../server.ts';
 
@@ -32,7 +32,7 @@ test('a successful run is stored in fewer bytes from feature level 12, and reads
 test('a run stored in the packed array format decodes to the expected fields, and encodes back to the same bytes', () => {
   const stored = '[4,[["0-5-s7","job","9",1,2,3],{"scheduledAtMs":7},["n1","one",4,5,6,8,10],{"exitCode":0}]]';
 
-  const run = decodeRow<RunRow>(Buffer.from(stored));
+  const run = decodeRow<EndedRun>(Buffer.from(stored));
 
   const { id, session, fence, assignedMs, startedMs, finishedMs } = run.attempt ?? {};
   assert.deepEqual([run.cause, run.group, run.createdMs, run.finishedMs, run.number], ['s', '9', 1, 2, 3]);

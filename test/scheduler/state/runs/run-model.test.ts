@@ -45,7 +45,9 @@ test('a run converted from an older format can be postponed before it is assigne
   machine.node('a');
   machine.put();
   const id = enqueue(machine, { key: 'k' });
-  const { on: _on, ...run } = machine.storedRun(id);
+  const stored = machine.storedRun(id);
+  assert.ok(stored.phase === 'waiting');
+  const { on: _on, ...run } = stored;
   const { lane: _lane, ...wait } = run.wait as Wait;
   storeRun({ state: machine.state, events: [] }, { ...run, phase: 'retrying', wait } as RunRow);
 
