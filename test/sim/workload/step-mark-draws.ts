@@ -8,7 +8,7 @@ import { drawWorkflow } from './recent-workflow.ts';
 const WORKFLOWS_EXAMINED = 5;
 
 /** Prefers a mark that fits its step, because nearly all others are refused. */
-export function drawStepMark(context: JobDrawContext): Intent | undefined {
+export function drawStepMark(context: JobDrawContext): Extract<Intent, { type: 'mark-step' }> | undefined {
   const { random, state } = context;
   const marks = Array.from({ length: WORKFLOWS_EXAMINED }, () => findWorkflow(state, drawWorkflow(context) ?? ''))
     .flatMap((row) => (row ? [...stepsOf(state, row)].map((step) => ({ workflow: row.id, step })) : []))
