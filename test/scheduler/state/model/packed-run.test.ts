@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Finish } from '../../../../src/jobs/execution.ts';
 import { decodeRow, encodeRow } from '../../../../src/scheduler/state/model/row-bytes.ts';
 import { findRun } from '../../../../src/scheduler/state/model/run-lookup.ts';
-import { type EndedRun, type RunRow } from '../../../../src/scheduler/state/model/run-row.ts';
+import type { EndedRun, RunRow } from '../../../../src/scheduler/state/model/run-row.ts';
 import { makeFinish } from '../../machine.ts';
 import { leadingServer, put } from '../../server.ts';
 
