@@ -104,6 +104,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     rowOf: (node) => server?.rowOf(node),
     isAssignee: async (execution, node) => (await server?.isAssignee(execution, node)) === true,
     assignedAttempts: async (node, executions) => (await server?.assignedAttempts(node, executions)) ?? [],
+    assignees: async () => (await server?.assignees()) ?? new Set(),
     platform: { clock, turns, onStopProcess },
     scheduler: () => server?.consensus?.scheduler ?? null,
     // A standalone node need not wait for a leader before resuming attempts: no other node can retry them.

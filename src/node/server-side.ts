@@ -18,6 +18,7 @@ import {
   sessionCheck,
   stateCheck,
 } from '../api/cluster/state-checks.ts';
+import { eachAssigned } from '../api/runs/list-executions.ts';
 import { secretsOfRun } from '../api/runs/run-secrets.ts';
 import { type ServerBackend, serverBackend } from '../api/server-backend.ts';
 import {
@@ -119,11 +120,20 @@ export class ServerSide {
     return assignee() === node;
   }
 
+  /** Returns the nodes with assigned attempts. */
+  async assignees(): Promise<ReadonlySet<string>> {
+    const nodes = new Set<string>();
+    await this.backend?.catchUp();
+    if (this.#reader !== null) await eachAssigned(this.#reader, (_run, { node }) => nodes.add(node));
+    return nodes;
+  }
+
   /** Returns those of the given executions that are still assigned to `node`. */
   async assignedAttempts(node: string, executions: readonly string[]): Promise<readonly StartedAttempt[]> {
     const [reader, backend] = [this.#reader, this.backend];
     if (reader === null || backend === null) return [];
-    await backend.catchUp();
+    // Catching up forces a flush, which thousands of idle workers must not cause. A job read confirms the leader too.
+    await (executions.length > 0 ? backend.catchUp() : backend.jobs.toRun('', true));
     return executions.flatMap((id) => {
       const parts = parseExecutionId(id);
       if (parts === undefined) return [];

@@ -45,6 +45,7 @@ export interface WorkOptions
   /** Resolves to whether the node was assigned the execution. Rejects if that is unknown, as without a leader. */
   readonly isAssignee: (execution: string, node: string) => Promise<boolean>;
   readonly assignedAttempts: WorkerRegistryOptions['begun'];
+  readonly assignees: WorkerRegistryOptions['assignees'];
   readonly platform: Pick<WorkerRegistryOptions, 'clock' | 'turns' | 'onStopProcess'>;
   /** Returns this node's scheduler, or null on an agent. */
   readonly scheduler: () => ActorRef<SchedulerMessage<FromNode>, unknown> | null;
@@ -135,6 +136,7 @@ function openWorkerRegistry(
     transport,
     servers,
     assignedAttempts,
+    assignees,
     rowOf,
     platform,
   }: WorkOptions,
@@ -146,6 +148,7 @@ function openWorkerRegistry(
     ...(secretBox === undefined ? {} : { secretBox }),
     ...{ ...platform, log: system.log, server: self.node, boot: self.boot, begun: assignedAttempts },
     rowOf,
+    assignees,
     ...to,
   });
 }

@@ -154,7 +154,7 @@ export async function listBusy(reader: DiskReader): Promise<ExecutionView[]> {
   return executions.sort((left, right) => left.assignedMs - right.assignedMs);
 }
 
-async function eachAssigned(reader: DiskReader, visit: (run: RunRow, row: ExecutionRow) => void): Promise<void> {
+export async function eachAssigned(reader: DiskReader, visit: (run: RunRow, row: ExecutionRow) => void): Promise<void> {
   let rows = 0;
   for await (const uid of reader.activeJobs())
     for (const { run: id } of idsIn(reader, uid, { prefix: SECTION.running })) {

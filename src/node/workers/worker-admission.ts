@@ -1,66 +1,97 @@
 /**
  * Paces new leases. Each costs a log entry, so thousands of workers that reconnect after a failover would otherwise
  * delay scheduled jobs. Workers with attempts have permits of their own, because their leases are running out.
+ *
+ * A worker that reports no attempt may still have one that its dead host never delivered. That run cannot start
+ * anywhere until the worker has confirmed this, so the waiting workers are looked up in the state.
  */
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, pauseOn } from '../../base/clock.ts';
 
-/** A permit is used at most once in this time: for 2,000 busy workers and 500 idle ones per second. */
-const PAUSE_MS = 50;
-const BUSY_PERMITS = 100;
-const IDLE_PERMITS = 25;
-/** An idle worker's permit rests this many times as long as the cluster took to answer, so a busy one admits fewer. */
-const PAUSE_FACTOR = 3;
-const PAUSE_MS_MAX = 1_000;
+export interface AdmissionOptions {
+  readonly clock: Clock;
+  /** Returns the nodes with assigned attempts, according to the latest state. */
+  readonly assignees: () => Promise<ReadonlySet<string>>;
+}
+
+/** A permit is used at most once per period: for 2,000 busy workers and 500 idle ones per second. */
+const PERMITS = 100;
+const BUSY_PERIOD_MS = 50;
+const IDLE_PERIOD_MS = 200;
+/** An idle worker's permit rests at least as long as the cluster took to answer, up to this, so a slow one admits fewer. */
+const REST_MS_MAX = 1_000;
+const LOOKUP_PAUSE_MS = 2_000;
 
 export class WorkerAdmission {
-  readonly #clock: Clock;
-  readonly #busy = new Permits(BUSY_PERMITS);
-  readonly #idle = new Permits(IDLE_PERMITS);
+  readonly #options: AdmissionOptions;
+  readonly #busy = new Permits();
+  readonly #idle = new Permits();
+  #isLookingUp = false;
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(options: AdmissionOptions) {
+    this.#options = options;
   }
 
-  /** Calls `openLease` when it is the worker's turn. */
-  async admit(hasAttempts: boolean, openLease: () => Promise<void>): Promise<void> {
-    const clock = this.#clock;
-    if (hasAttempts) {
-      await this.#busy.take();
-      clock.after(PAUSE_MS, () => this.#busy.release());
+  /** Calls `openLease` when it is the worker's turn. A worker must not wait twice at the same time. */
+  async admit(node: string, hasAttempts: boolean, openLease: () => Promise<void>): Promise<void> {
+    const { clock } = this.#options;
+    const permits = await new Promise<Permits>((grant) => {
+      (hasAttempts ? this.#busy : this.#idle).request(node, grant);
+      if (!this.#isLookingUp) void this.#promoteAssignees();
+    });
+    if (permits === this.#busy) {
+      clock.after(BUSY_PERIOD_MS, () => permits.release());
       return openLease();
     }
-    await this.#idle.take();
     const startedMs = clock.monotonic();
     try {
       await openLease();
     } finally {
-      const pauseMs = Math.max(PAUSE_MS, PAUSE_FACTOR * (clock.monotonic() - startedMs));
-      clock.after(Math.min(PAUSE_MS_MAX, pauseMs), () => this.#idle.release());
+      const tookMs = clock.monotonic() - startedMs;
+      clock.after(Math.max(IDLE_PERIOD_MS - tookMs, Math.min(tookMs, REST_MS_MAX)), () => permits.release());
     }
   }
 
   /** Lets all waiting workers pass, so that their requests end. */
   close(): void {
-    for (const permits of [this.#busy, this.#idle]) while (permits.waiting.length > 0) permits.release();
+    for (const permits of [this.#busy, this.#idle]) while (permits.waiting.size > 0) permits.release();
+  }
+
+  async #promoteAssignees(): Promise<void> {
+    const { clock, assignees } = this.#options;
+    const { waiting } = this.#idle;
+    this.#isLookingUp = true;
+    while (waiting.size > 0) {
+      await pauseOn(clock, LOOKUP_PAUSE_MS);
+      if (waiting.size === 0) break;
+      // The lookup fails without a leader, and no lease can be opened then.
+      for (const node of await assignees().catch(() => [])) {
+        const grant = waiting.get(node);
+        waiting.delete(node);
+        if (grant !== undefined) this.#busy.request(node, grant);
+      }
+    }
+    this.#isLookingUp = false;
   }
 }
 
+type Grant = (permits: Permits) => void;
+
 class Permits {
-  /** Bounded by the registry's limit on workers. */
-  readonly waiting: (() => void)[] = [];
-  #free: number;
+  /** By node ID, oldest first. Bounded by the registry's limit on workers. */
+  readonly waiting = new Map<string, Grant>();
+  #free = PERMITS;
 
-  constructor(count: number) {
-    this.#free = count;
-  }
-
-  async take(): Promise<void> {
-    if (this.#free > 0) this.#free -= 1;
-    else await new Promise<void>((resolve) => this.waiting.push(resolve));
+  request(node: string, grant: Grant): void {
+    if (this.#free === 0) return void this.waiting.set(node, grant);
+    this.#free -= 1;
+    grant(this);
   }
 
   release(): void {
-    if (this.waiting.length === 0) this.#free += 1;
-    this.waiting.shift()?.();
+    const [next] = this.waiting;
+    this.#free += 1;
+    if (next === undefined) return;
+    this.waiting.delete(next[0]);
+    this.request(...next);
   }
 }

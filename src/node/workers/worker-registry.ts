@@ -22,14 +22,14 @@ import {
 } from '../../executors/workers/worker-call.ts';
 import { parseLocation, type WorkerLocation } from './place-token.ts';
 import { StreamRelay } from './stream-relay.ts';
-import { WorkerAdmission } from './worker-admission.ts';
+import { type AdmissionOptions, WorkerAdmission } from './worker-admission.ts';
 import { WorkerHost } from './worker-host.ts';
 import type { WorkerHostOptions, WorkerLease } from './worker-lease.ts';
 import type { StartedAttempt } from './worker-orders.ts';
 import { abandonPoll, heldMs, poll } from './worker-poll.ts';
 import { WorkerStream } from './worker-stream.ts';
 
-export interface WorkerRegistryOptions extends WorkerHostOptions {
+export interface WorkerRegistryOptions extends WorkerHostOptions, AdmissionOptions {
   readonly transport: Transport | null;
   /** Returns those of the given executions that are still assigned to `node` or may report a late result, according to the latest state. */
   readonly begun: (node: string, executions: readonly string[]) => Promise<readonly StartedAttempt[]>;
@@ -74,7 +74,7 @@ export class WorkerRegistry {
   constructor(options: WorkerRegistryOptions) {
     this.#options = options;
     this.#host = new WorkerHost(options);
-    this.#admission = new WorkerAdmission(options.clock);
+    this.#admission = new WorkerAdmission(options);
     this.#relay = new StreamRelay({ ...options, attachHere: this.attach, send: (...sent) => this.#send(...sent) });
   }
 
@@ -185,7 +185,8 @@ export class WorkerRegistry {
     if (this.#host.leases.size + this.#takeovers.size >= WORKERS_MAX && !this.#takeovers.has(node))
       throw new CodedError('overloaded', `this server has reached its limit of ${WORKERS_MAX} workers`);
     const takeover =
-      this.#takeovers.get(node) ?? this.#admission.admit(call.runs.length > 0, () => this.#takeOver(node, call, last));
+      this.#takeovers.get(node) ??
+      this.#admission.admit(node, call.runs.length > 0, () => this.#takeOver(node, call, last));
     this.#takeovers.set(node, takeover);
     try {
       await takeover;

@@ -94,6 +94,7 @@ export class WorkerServers {
       toLeader: (_leader, message) => queueMicrotask(() => this.#replyAsLeader(server, message)),
       toServer() {},
       begun: async (_node, executions) => this.started.filter(({ execution }) => executions.includes(execution)),
+      assignees: async () => new Set(),
       rowOf: (node) => this.rows.get(node),
       onStopProcess(error) {
         throw error;
