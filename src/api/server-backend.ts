@@ -1,6 +1,6 @@
 /** The production backend. Writes go to the actor that forwards them to the leader; reads use the state on disk. */
 
-import type { ActorRef } from '../actors/actor.ts';
+import type { ActorRef, AskOutcome } from '../actors/actor.ts';
 import { askPromise } from '../actors/ask.ts';
 import { type BackupScope, refusePartial } from '../backup/state-items.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer } from '../calls/calls-message.ts';
@@ -27,6 +27,7 @@ import { notificationReads } from './notifications/reads.ts';
 import { queueScheduleReads } from './queue-schedules/reads.ts';
 import { QueueReader } from './queues/list-queues.ts';
 import { queueReads } from './queues/reads.ts';
+import { EnqueueGroups } from './runs/enqueue-groups.ts';
 import { executionReads, type OutputSources } from './runs/execution-reads.ts';
 import { runReads } from './runs/reads.ts';
 import { WaitingRuns } from './runs/waiting-runs.ts';
@@ -81,6 +82,7 @@ export function serverBackend(options: ServerBackendOptions) {
     hasLeader: () => progressNow().leader !== null,
     loggedMs: () => meta()?.loggedMs ?? 0,
   });
+  const groups = new EnqueueGroups(clock);
   const caps = new WaitingCaps({ reader, jobIndex, clock, stored });
   const facts = new ClusterInfoCache(reader, options.cluster);
   const queues = new QueueReader(reader, clock);
@@ -109,7 +111,9 @@ export function serverBackend(options: ServerBackendOptions) {
     workflows: new WorkflowReader(state),
     async submit(submission: Submission, waitMs?: number): Promise<Submitted | Failed> {
       const message = { type: 'submit', submission, ...(waitMs === undefined ? {} : { waitMs }) } as const;
-      const outcome = await askPromise(calls, message, SUBMIT_MS + (waitMs ?? 0));
+      const send = (respond: (outcome: AskOutcome<CallsAnswer>) => void): void =>
+        calls.ask(message, SUBMIT_MS + (waitMs ?? 0), respond);
+      const outcome = await ('isUnbatched' in submission.intent ? groups.submit(send) : new Promise(send));
       if (outcome.type === 'failed') return unknown('the request was accepted but not answered');
       const answer = outcome.answer as SubmitAnswer;
       if (answer.type === 'failed')
