@@ -118,6 +118,7 @@ export class PendingAsk {
     if (settle === undefined) return;
     this.#settle = undefined;
     this.timer?.cancel();
+    this.timer = undefined;
     this.#group.delete(this.id);
     settle(outcome);
   }

@@ -253,7 +253,7 @@ function completeRunList(
   const list = Object.assign({ nowMs, request, uid }, intent, utcOffsetOf(completing.schedules, state, row, nowMs));
   if (intent.isUnbatched !== true) return command(list);
   const targets = placeFirstRuns(completing, row, intent.runs);
-  if (targets.length > 0) return command({ ...list, targets }, targets.flat());
+  if (targets.length > 0) return command(Object.assign(list, { targets }), targets.flat());
   if (awaitsWorker(job) || intent.runs.every(({ terms }) => startsLater(withEnqueueDefaults(job, terms), nowMs)))
     return command(list);
   const placed = roster.place(job, state.meta.settings.defaultTargets, random);

@@ -146,7 +146,11 @@ export function jobOfRun(state: Pick<State, 'get'>, run: string): JobOfRun | und
 
 /** Returns the job with the overrides that decide where a run executes. */
 export function withPlacement(job: Job, change: RunOverrides | undefined): JobOfRun {
-  return change === undefined ? job : { ...job, ...change, executor: executorOfRun(job, change) };
+  if (change === undefined) return job;
+  const executor = executorOfRun(job, change);
+  // Most runs only add a payload. V8 builds a new hidden class, of several kilobytes, for each extended copy of a job.
+  const isSame = executor === job.executor && !Object.keys(change).some((field) => field === 'node' || field in job);
+  return isSame ? job : { ...job, ...change, executor };
 }
 
 /** Returns the run's overrides, if any. Skips the row lookup for scheduled runs, of which thousands may be waiting. */

@@ -123,7 +123,7 @@ export function storeResponse(applying: ApplyContext, request: RequestKey, given
   const isSequenced = producer !== undefined && answer.type !== 'refused' && hasFeature(state, 'sequenced-requests');
   const scope = isSequenced ? producer : answer.type === 'refused' ? callId : request.scope;
   const row = { type: 'request', bodyHash, atMs: loggedMs, newer: null, answer } as const;
-  if (isSequenced) putResponse(state, scope, { ...row, sequence });
+  if (isSequenced) putResponse(state, scope, Object.assign(row, { sequence }));
   else if (holder !== undefined && answer.type !== 'refused' && hasFeature(state, 'held-responses'))
     putHeldResponse(applying, scope, holder || scope, row);
   else putResponse(state, scope, row);

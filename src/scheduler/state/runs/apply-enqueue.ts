@@ -94,10 +94,10 @@ export function runJobs(applying: ApplyContext, command: RunJobs): Applied {
   const order = new ListOrder();
   const submit = (run: RunJobs['runs'][number], place: number, batch?: string): RunOutcome => {
     const outcome = submitRun(applying, found, {
-      ...order.mark(run),
-      ...offsetOf(command),
       batch,
       targets: command.targets?.[place] ?? [],
+      ...order.mark(run),
+      ...offsetOf(command),
     });
     order.record(run, outcome);
     return outcome;
