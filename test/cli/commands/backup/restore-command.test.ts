@@ -91,7 +91,7 @@ test('a restore retries twice a second for 15 seconds, and then reports the miss
   const { code, error, refused } = await restoreWhileForming(100);
 
   assert.deepEqual([code, refused], [125, 32]);
-  assert.match(error, /cannot use 'restore' until the cluster reaches feature level/);
+  assert.match(error, /cannot use this backup until the cluster reaches feature level 8/);
 });
 
 const FUTURE_ROW: BackupRow = { key: 'run/1', value: '[2,{"type":"future"}]' };
