@@ -35,6 +35,12 @@ export async function store(connection: NatsConnection, storing: Storing, contex
     throw new AttemptFailure('not stored', `nats: ${subject} was not stored: ${error.description}`);
   if (stream === undefined)
     throw new AttemptFailure('not stored', `nats: ${subject} was answered by something other than a stream`);
+  if (duplicate === true && task.attempt === 1) {
+    const cause = 'a run of another cluster, or one before a restore, had the same ID';
+    const message = `nats: stream ${stream} discarded the message as a duplicate of message ${seq}: ${cause}`;
+    // A retry would take that message for its own.
+    throw new AttemptFailure('not stored', message, null, 'failed', null);
+  }
   log(`${duplicate === true ? 'an earlier attempt was stored' : 'stored'} in stream ${stream} as message ${seq}`);
 }
 

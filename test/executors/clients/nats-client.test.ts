@@ -76,6 +76,16 @@ test("JetStream stores a run's message only once, however many attempts send it"
   assert.equal(textOf(second), 'an earlier attempt was stored in stream ORDERS as message 1\n');
 });
 
+test("a first attempt fails for good if the stream discards its message as another cluster's duplicate", async () => {
+  const task = natsTask({ subject: 'orders.open', mode: 'jetstream' });
+  await run(executor, task);
+
+  const second = await run(executor, task);
+
+  assert.deepEqual([second.outcome, second.reason, second.retryInMs], ['failed', 'not stored', null]);
+  assert.match(textOf(second), /discarded the message as a duplicate of message \d+: a run of another cluster/);
+});
+
 test("a retry does not store its message twice, even after the stream's duplicate window", async () => {
   // The default duplicate window is two minutes: https://docs.nats.io/nats-concepts/jetstream/streams
   const stream = {
