@@ -19,6 +19,8 @@ export class ChangeFeed {
   readonly #listeners = new Set<ChangeListener>();
   #leader = '';
   #index = 0;
+  /** Whether the state actor has confirmed that it collects changes. Until then, listeners are not notified. */
+  #isFollowing = false;
 
   /** `follow` turns the state actor's change collection on or off. */
   constructor(follow: (isOn: boolean) => void) {
@@ -29,8 +31,10 @@ export class ChangeFeed {
     // Wrap the listener, so that subscribing the same function twice creates two subscriptions.
     const own: ChangeListener = (changes, index) => listener(changes, index);
     this.#listeners.add(own);
-    if (this.#listeners.size === 1) this.#follow(true);
-    else own(ALL_CHANGED, this.#index);
+    if (this.#listeners.size === 1) {
+      this.#isFollowing = false;
+      this.#follow(true);
+    } else if (this.#isFollowing) own(ALL_CHANGED, this.#index);
     return () => {
       if (this.#listeners.delete(own) && this.#listeners.size === 0) this.#follow(false);
     };
@@ -42,7 +46,10 @@ export class ChangeFeed {
     const newLeader = `${leader} ${term} ${isReady}`;
     const isOtherLeader = newLeader !== this.#leader;
     this.#leader = newLeader;
-    if (isOtherLeader) this.#notify({ ...(changes ?? NOTHING_CHANGED), nodes: true, cluster: true });
+    if (!this.#isFollowing && changes !== undefined) {
+      this.#isFollowing = true;
+      this.#notify(ALL_CHANGED);
+    } else if (isOtherLeader) this.#notify({ ...(changes ?? NOTHING_CHANGED), nodes: true, cluster: true });
     else if (changes !== undefined) this.#notify(changes);
   }
 
@@ -51,7 +58,7 @@ export class ChangeFeed {
   }
 
   #notify(changes: Changes): void {
-    if (hasNoChanges(changes)) return;
+    if (!this.#isFollowing || hasNoChanges(changes)) return;
     for (const listener of this.#listeners) listener(changes, this.#index);
   }
 }

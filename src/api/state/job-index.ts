@@ -40,6 +40,8 @@ export class JobIndex {
   #isStale = true;
   /** Null while not subscribed to the change feed. */
   #stopListening: (() => void) | null = null;
+  /** The feed's first notification is "all changed", which would invalidate an earlier scan. */
+  #isNotified = false;
   #running: Promise<unknown> = Promise.resolve();
   #isRunning = false;
   #next: Promise<JobEntries> | null = null;
@@ -85,12 +87,8 @@ export class JobIndex {
 
   async #awaitFeed(index: number): Promise<void> {
     const { changes, notifiedIndex } = this.#options;
-    let isNotified = this.#stopListening !== null;
-    this.#stopListening ??= changes.listen((change) => {
-      isNotified = true;
-      this.#onChanges(change);
-    });
-    for (let waitedMs = 0; !isNotified || notifiedIndex() < index; waitedMs += 1) {
+    this.#stopListening ??= changes.listen((change) => this.#onChanges(change));
+    for (let waitedMs = 0; !this.#isNotified || notifiedIndex() < index; waitedMs += 1) {
       if (waitedMs >= FEED_WAIT_MS_MAX)
         throw new CodedError('deadline', 'timed out waiting for the change feed: try again');
       await pauseFor(1);
@@ -98,6 +96,7 @@ export class JobIndex {
   }
 
   #onChanges({ jobs }: Changes): void {
+    this.#isNotified = true;
     if (jobs === 'all') this.#isStale = true;
     else if (!this.#isStale) for (const uid of jobs) this.#changed.add(uid);
     // On failure, the next query retries and reports the error.
@@ -107,6 +106,7 @@ export class JobIndex {
   #evict(): void {
     this.#stopListening?.();
     this.#stopListening = null;
+    this.#isNotified = false;
     this.#isStale = true;
     this.#changed.clear();
     this.#entries = new JobEntries(this.#options.reader);

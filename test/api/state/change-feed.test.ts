@@ -18,9 +18,10 @@ function setup(): {
 }
 
 test('changes are collected only while there is a listener', () => {
-  const { trackingChanges, listen } = setup();
+  const { feed, trackingChanges, listen } = setup();
 
   const first = listen();
+  feed.onProgress({ ...NO_PROGRESS, changes: ALL_CHANGED });
   const second = listen();
   assert.deepEqual(trackingChanges, [true]);
   first.end();
@@ -32,12 +33,24 @@ test('changes are collected only while there is a listener', () => {
   assert.deepEqual(second.received, [ALL_CHANGED]);
 });
 
+test('each listener first gets "all changed", once the state actor collects changes', () => {
+  const { feed, listen } = setup();
+  const listeners = [listen(), listen()];
+
+  feed.onProgress({ ...NO_PROGRESS, term: 2 });
+  feed.onConfiguration();
+  feed.onProgress({ ...NO_PROGRESS, term: 2, changes: { jobs: ['0-1'], nodes: false, cluster: false } });
+
+  for (const { received } of listeners) assert.deepEqual(received, [ALL_CHANGED]);
+});
+
 test('listeners are notified of data, leader and membership changes, but not of a plain flush', () => {
   const { feed, listen } = setup();
   const { received } = listen();
   const progress = { ...NO_PROGRESS, leader: 's1', term: 2, isReady: true };
   const changes: Changes = { jobs: ['0-1'], nodes: false, cluster: false };
 
+  feed.onProgress({ ...NO_PROGRESS, changes: ALL_CHANGED });
   feed.onProgress(progress);
   feed.onProgress({ ...progress, storedIndex: 5 });
   feed.onProgress({ ...progress, storedIndex: 6, changes });
@@ -45,6 +58,7 @@ test('listeners are notified of data, leader and membership changes, but not of 
   feed.onConfiguration();
 
   assert.deepEqual(received, [
+    ALL_CHANGED,
     { jobs: [], nodes: true, cluster: true },
     changes,
     { jobs: ['0-1'], nodes: true, cluster: true },

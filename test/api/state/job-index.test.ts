@@ -3,13 +3,14 @@ import { test } from 'node:test';
 import { ChangeFeed, NO_PROGRESS } from '../../../src/api/state/change-feed.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobIndex } from '../../../src/api/state/job-index.ts';
+import { pause } from '../../../src/base/system-clock.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { ALL_CHANGED, type Changes, NOTHING_CHANGED } from '../../../src/scheduler/storage/changes.ts';
 import { Machine } from '../../scheduler/machine.ts';
 import { storageOf } from '../machine-disk.ts';
 
 /** `notify` simulates the state actor's notification after a flush. */
-function setup(names: readonly string[]) {
+function setup(names: readonly string[], isFeedDelayed = false) {
   const machine = new Machine();
   for (const name of names) machine.put({ name });
   let storage = storageOf(machine);
@@ -24,7 +25,7 @@ function setup(names: readonly string[]) {
     return page.apply(reader, range);
   };
   let notifiedIndex = 1;
-  const changes: ChangeFeed = new ChangeFeed((isOn) => isOn && notify(ALL_CHANGED));
+  const changes: ChangeFeed = new ChangeFeed((isOn) => isOn && !isFeedDelayed && notify(ALL_CHANGED));
   const notify = (changed: Changes, index = notifiedIndex): void => {
     notifiedIndex = index;
     changes.onProgress({ ...NO_PROGRESS, storedIndex: index, changes: changed });
@@ -34,6 +35,7 @@ function setup(names: readonly string[]) {
     machine,
     index,
     notify,
+    changes,
     scans: () => scans,
     /** Sets the log index up to which the state is readable. */
     show: (index: number) => {
@@ -59,6 +61,19 @@ test('the job index reads all jobs once, and afterwards rereads only changed job
 
   assert.equal(await namesAt(2), 'a c d');
   assert.equal(scans(), before);
+});
+
+test('neither a second query nor a new leader starts a scan before the change feed has started', async () => {
+  const { namesAt, notify, changes, scans } = setup(['a'], true);
+
+  const pending = Promise.all([namesAt(0), namesAt(0)]);
+  changes.onProgress({ ...NO_PROGRESS, term: 2 });
+  const later = namesAt(0);
+  await pause();
+  assert.equal(scans(), 0);
+  notify(ALL_CHANGED);
+
+  assert.deepEqual([...(await pending), await later], ['a', 'a', 'a']);
 });
 
 test('a job index query waits until all changes up to the requested log index have arrived', async () => {
