@@ -115,7 +115,7 @@ export class JobEntries {
     else this.take(row, status);
   }
 
-  take(row: JobRow, status: StatusRow): void {
+  take(row: JobRow, status: StatusRow, mayHaveSchedules = true): void {
     const { uid, job } = row;
     const { fireHead } = status;
     const fire = fireHead === null ? undefined : this.#reader.get(keys.fire(uid, fireHead));
@@ -124,7 +124,7 @@ export class JobEntries {
       fire?.outcome === 'open'
         ? newestMiss(this.#reader, uid, fireHead) !== null
         : fire?.outcome === 'missed' && fire.isMadeUp !== true;
-    const hasMissedSchedule = scheduleMisses(this.#reader, uid).length > 0;
+    const hasMissedSchedule = mayHaveSchedules && scheduleMisses(this.#reader, uid).length > 0;
     const lists = status.children.length === 0 ? undefined : this.#reader.get(keys.workflows(uid));
     const isRoot = lists !== undefined || (status.children.length > 0 && triggersOf(job).parents.length === 0);
     const acknowledged = acknowledgedKinds(status);
@@ -227,7 +227,8 @@ function shared<Value>(known: Map<string, Value>, key: string, make: () => Value
 }
 
 /** Drops whatever does not affect the schedule, so that jobs with the same times can share the result. */
-function timedIn({ job, ...row }: ScheduledJob): ScheduledJob {
+function timedIn(row: ScheduledJob): ScheduledJob {
+  const { job } = row;
   const { disabled, startsAtMs, expiresAtMs } = job;
   const schedule = triggersOf(job).isScheduled ? job.schedule : '@manually';
   const name = dependsOnName(schedule) ? job.name : '';

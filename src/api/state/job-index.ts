@@ -29,8 +29,8 @@ const CACHED_MAX = 2_000_000;
  * threshold would waste CPU on every server during a burst of runs.
  */
 const CHANGED_MAX = 20_000;
+/** The rows of a larger page would outlive the young generation, and pile up until the next full collection. */
 const JOBS_PER_TURN = 200;
-const JOBS_PER_PAGE = 1_000;
 const FEED_WAIT_MS_MAX = 5_000;
 
 export class JobIndex {
@@ -163,24 +163,27 @@ export class JobIndex {
     const { reader } = this.#options;
     this.#isStale = false;
     const entries = new JobEntries(reader);
+    // Few jobs have queue schedules, so one scan replaces a point read per job.
+    const withSchedules = new Set<string>();
+    await reader.each('schedules', (_row, key) => void withSchedules.add(afterPrefix(key)));
+    this.#assertOpen();
     for (let from = ''; ; ) {
       // Both ranges are ordered by UID, and paging is several times faster than point reads.
       const [jobs, statuses] = await Promise.all([
-        reader.page(...rangeFrom('job', from), JOBS_PER_PAGE),
-        reader.page(...rangeFrom('status', from), JOBS_PER_PAGE),
+        reader.page(...rangeFrom('job', from), JOBS_PER_TURN),
+        reader.page(...rangeFrom('status', from), JOBS_PER_TURN),
       ]);
       this.#assertOpen();
       const statusOf = new Map(statuses.map(({ key, value }) => [afterPrefix(key), value]));
-      for (const [at, { key, value }] of jobs.entries()) {
+      for (const { key, value } of jobs) {
         from = afterPrefix(key);
         const status = statusOf.get(from);
         const row = decodeRow<JobRow>(value);
         // A job created between the two scans shifted the end of the status page.
         if (status === undefined) entries.read(row.uid);
-        else entries.take(row, decodeRow<StatusRow>(status));
-        if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await this.#yield();
+        else entries.take(row, decodeRow<StatusRow>(status), withSchedules.has(from));
       }
-      if (jobs.length < JOBS_PER_PAGE) break;
+      if (jobs.length < JOBS_PER_TURN) break;
       from += '\0';
     }
     this.#entries = entries;

@@ -5,6 +5,7 @@ import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobIndex } from '../../../src/api/state/job-index.ts';
 import { pause } from '../../../src/base/system-clock.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import type { SchedulesRow } from '../../../src/scheduler/state/model/schedule-rows.ts';
 import { ALL_CHANGED, type Changes, NOTHING_CHANGED } from '../../../src/scheduler/storage/changes.ts';
 import { Machine } from '../../scheduler/machine.ts';
 import { storageOf } from '../machine-disk.ts';
@@ -74,6 +75,23 @@ test('neither a second query nor a new leader starts a scan before the change fe
   notify(ALL_CHANGED);
 
   assert.deepEqual([...(await pending), await later], ['a', 'a', 'a']);
+});
+
+test('a full scan reads every page, and finds the jobs with missed queue schedules', async () => {
+  const { machine, index, flush } = setup(Array.from({ length: 401 }, (_none, number) => `job-${number}`));
+  const missed = { firstMs: 1_000, lastMs: 2_000, count: 2 };
+  const summary = { type: 'schedules', count: 1, calendarUses: {}, timerMs: null, missed } as unknown as SchedulesRow;
+  const rows = new Map(machine.rows()).set(keys.schedules(machine.uid('job-300') as string), summary);
+  machine.rows = () => rows;
+  flush();
+
+  const entries = [...(await index.entries(1))];
+
+  assert.equal(entries.length, 401);
+  assert.deepEqual(
+    entries.filter(({ isWatched }) => isWatched).map(({ name }) => name),
+    ['job-300'],
+  );
 });
 
 test('a job index query waits until all changes up to the requested log index have arrived', async () => {
