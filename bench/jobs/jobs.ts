@@ -1,6 +1,6 @@
 /**
  * Measures the cost of 10,000, 150,000 and 1,000,000 stored jobs that are not due, on three servers and an agent:
- * memory, the idle leader's work, saving more jobs, a burst of 10,000 due jobs, and failover.
+ * a restart, memory, the idle leader's work, saving more jobs, a burst of 10,000 due jobs, and failover.
  */
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,6 +15,7 @@ import { findLeader } from '../leader.ts';
 import { type MeasuredProcess, processTree, treeUsage } from '../processes.ts';
 import { expectSuccess } from '../run-and-wait.ts';
 import { writeManyJobs } from './many-jobs.ts';
+import { TICK_JOB, timeRestart, ZONE_VERSION_MS } from './restart.ts';
 import { type StateReads, TEMPORARY_SUFFIX } from './state-reads.ts';
 
 const CLUSTER_SIZE = { servers: 3, agents: 1 };
@@ -56,10 +57,12 @@ async function measure(context: BenchContext, count: number): Promise<Figure[]> 
     agentSettings: ['--slots', String(scale.jobsAtOnce)],
   });
   try {
-    await putFile(system, [noopJob(TEMPLATE_JOB)]);
+    await putFile(system, [noopJob(TEMPLATE_JOB), TICK_JOB]);
+    await pause(ZONE_VERSION_MS);
     const startedMs = await fill(context, system, count);
-    await untilIdle(system, statsDirectory);
-    report('server start until all jobs are loaded', { maxMs: performance.now() - startedMs });
+    for (const [label, maxMs] of await timeRestart(system.urls, startedMs)) report(label, { maxMs });
+    await untilClusterReady(system.urls, CLUSTER_SIZE.servers + CLUSTER_SIZE.agents, () => system.children.exitedChild);
+    await putFile(system, [{ ...TICK_JOB, schedule: '@manually' }]);
     await warmUp(context, system, (connection) => expectSuccess(connection, TEMPLATE_JOB));
     await untilIdle(system, statsDirectory);
     for (const { name, pid } of serversOf(system))
@@ -86,7 +89,7 @@ async function measure(context: BenchContext, count: number): Promise<Figure[]> 
 
 /** Stops the servers, writes the jobs into their state, and restarts them. Returns the time of the restart. */
 async function fill({ progress }: BenchContext, system: SystemUnderTest, count: number): Promise<number> {
-  const { children, urls } = system;
+  const { children } = system;
   if (children === undefined) throw new Error('cannot stop an external cluster');
   const names = serversOf(system).map(({ name }) => name);
   await Promise.all(names.map((name) => children.stop(name)));
@@ -97,9 +100,8 @@ async function fill({ progress }: BenchContext, system: SystemUnderTest, count: 
     count,
   );
   progress.step('jobs: restarting the servers');
-  const startedMs = performance.now();
+  const startedMs = Date.now();
   await Promise.all(names.map((name) => children.restart(name)));
-  await untilClusterReady(urls, CLUSTER_SIZE.servers + CLUSTER_SIZE.agents, () => children.exitedChild);
   return startedMs;
 }
 
@@ -107,7 +109,7 @@ function serversOf({ processes }: SystemUnderTest): readonly MeasuredProcess[] {
   return processes.filter(({ url }) => url !== undefined);
 }
 
-/** Waits until row reads subside. After start-up, each server reads all jobs once to build its job list. */
+/** Waits until row reads subside. */
 async function untilIdle(system: SystemUnderTest, statsDirectory: string): Promise<void> {
   const endMs = performance.now() + LOAD_MS_MAX;
   const rowsRead = async () => {
