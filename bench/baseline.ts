@@ -11,7 +11,10 @@ export interface Baseline {
 }
 
 export function findBaseline({ baselineDirectory: directory }: Scale): Baseline | undefined {
-  if (directory === null) return undefined;
+  return directory === null ? undefined : baselineIn(directory);
+}
+
+export function baselineIn(directory: string): Baseline {
   const library = join(directory, 'dist/src/client/connect.js');
   if (!existsSync(library)) throw new Error(`--baseline ${directory} is not a built checkout`);
   const packaged = process.env['CARILLON_BENCH_BASELINE_PROGRAM'];

@@ -10,7 +10,7 @@ export interface HttpResponse {
   readonly body: Buffer;
 }
 
-export type Method = 'GET' | 'POST' | 'DELETE';
+export type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
 
 interface PendingRequest {
   readonly resolve: (response: HttpResponse) => void;

@@ -60,6 +60,10 @@ export const SUITES = {
     command: 'node dist/test/year/main.js',
     debian: ['libfaketime'],
   },
+  release: {
+    about: 'CPU time and memory, compared with the latest release',
+    command: 'node dist/bench/release/main.js',
+  },
   fuzzer: { about: 'the API fuzzer', command: 'node scripts/schema-fuzz.mjs', debian: ['python3-venv'] },
   brokers: {
     about: 'Kafka, RabbitMQ, email, S3, traces and alerts against real servers',

@@ -8,6 +8,7 @@ import { projectRoot } from './project-root.ts';
 
 export const LATEST_RELEASE = 'b9ba543a';
 
+const STARTER = 'src/executors/shell/starter';
 const run = promisify(execFile);
 
 export async function releasedMain(commit?: string): Promise<string> {
@@ -45,6 +46,9 @@ async function build(commit: string, folder: string): Promise<void> {
   const tsc = join(projectRoot(), 'node_modules/typescript/bin/tsc');
   for (const project of ['source.json', 'src/client/tsconfig.json'].filter((file) => existsSync(join(folder, file))))
     await run(process.execPath, [tsc, '--project', project, '--noCheck'], options);
+  // As in a full build, the starter is optional. Without it, shell runs cost twice the CPU time.
+  const starter = `dist/${STARTER}-${process.platform}-${process.arch}`;
+  await run('cc', ['-O2', '-static', '-o', starter, `${STARTER}.c`], options).catch(() => {});
   if (!existsSync(join(folder, 'format-1/server.tar.gz'))) return;
   await mkdir(join(folder, 'dist/format-1'));
   await run('tar', ['-xzf', 'format-1/server.tar.gz', '-C', 'dist/format-1'], options);

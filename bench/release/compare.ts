@@ -1,0 +1,48 @@
+/** Measures both builds in alternating rounds, and repeats the loads that look worse. */
+import { type Cost, type Round, regressions } from './verdict.ts';
+
+export interface Comparison {
+  readonly loads: readonly string[];
+  readonly rounds: number;
+  /** Rounds that would not fit are omitted, except the first of each pass. */
+  readonly budgetMs: number;
+  readonly elapsedMs: () => number;
+  readonly measure: (load: string, build: keyof Round) => Promise<Cost>;
+}
+
+export interface LoadResult {
+  readonly load: string;
+  /** The rounds of the first pass, and of the repeat if there was one. */
+  readonly passes: Round[][];
+}
+
+/** The rest of the budget is reserved for the repeat. */
+const FIRST_PASS_SHARE = 2 / 3;
+
+export async function compare(comparison: Comparison): Promise<readonly LoadResult[]> {
+  const results = comparison.loads.map((load): LoadResult => ({ load, passes: [] }));
+  await addPass(comparison, results, FIRST_PASS_SHARE * comparison.budgetMs);
+  const suspects = results.filter(({ passes }) => regressions(passes).length > 0);
+  await addPass(comparison, suspects, comparison.budgetMs);
+  return results;
+}
+
+async function addPass(
+  { rounds, elapsedMs, measure }: Comparison,
+  results: readonly LoadResult[],
+  endMs: number,
+): Promise<void> {
+  for (const { passes } of results) passes.push([]);
+  for (let round = 0; round < rounds; round += 1) {
+    const startMs = elapsedMs();
+    for (const { load, passes } of results) {
+      const isReleaseFirst = passes.flat().length % 2 === 0;
+      const costs: Round = isReleaseFirst
+        ? { release: await measure(load, 'release'), current: await measure(load, 'current') }
+        : { current: await measure(load, 'current'), release: await measure(load, 'release') };
+      passes.at(-1)?.push(costs);
+    }
+    const roundMs = elapsedMs() - startMs;
+    if (elapsedMs() + roundMs > endMs) return;
+  }
+}

@@ -1,0 +1,224 @@
+/** The loads of the release comparison. Each does a fixed amount of work on a fresh node. */
+import { pathToFileURL } from 'node:url';
+import type * as library from '../../src/client/connect.ts';
+import type { Baseline } from '../baseline.ts';
+import { type BenchJob, echoJob, noopJob, putJobs } from '../bench-jobs.ts';
+import { connectTo, type NodeProcess, pause, waitFor } from '../harness.ts';
+import { callJson, type HttpConnection } from '../http-client.ts';
+import { INDEXED_LIST, ZONE_VERSION_MS } from '../jobs/restart.ts';
+import { treeCpuMs } from '../processes.ts';
+import { type Payload, payloadOf } from '../queues/queue.ts';
+import { expectSuccess } from '../run-and-wait.ts';
+import { dailyAt } from '../schedules/schedulers.ts';
+import { readTimes } from '../study/thread-time.ts';
+
+export interface Trial {
+  readonly node: NodeProcess;
+  readonly build: Baseline;
+  readonly count: number;
+}
+
+export interface Load {
+  readonly count: number;
+  readonly unit: string;
+  readonly flags?: readonly string[];
+  /** Runs once, on the release. Every trial then starts from a copy of that node's data. */
+  readonly fill?: (trial: Trial) => Promise<void>;
+  /** Returns the CPU time in ms. */
+  readonly run: (trial: Trial) => Promise<number>;
+}
+
+export const LOADS: Readonly<Record<string, Load>> = {
+  'start-up': { count: 20_000, unit: 'stored job', fill: storeJobs, run: startUp },
+  save: { count: 3_000, unit: 'job', run: save },
+  'job-burst': { count: 2_000, unit: 'job', flags: ['--slots', '10000'], run: jobBurst },
+  'schedule-burst': { count: 4_000, unit: 'schedule', run: scheduleBurst },
+  'shell-run': { count: 600, unit: 'run', run: shellRuns },
+  'queued-run': { count: 4_000, unit: 'run', run: queuedRuns },
+  idle: { count: 5, unit: 'second', run: idle },
+};
+
+/** The machine stalled while a burst was being saved, so the trial is void. */
+export class DueTooEarly extends Error {}
+
+const CLIENTS = 32;
+const BURST_SLOTS = 256;
+const ITEMS_PER_CALL = 500;
+const WARM_UP_SHARE = 0.25;
+const WAIT_MS_MAX = 60_000;
+const QUIET_WINDOW_MS = 200;
+const QUIET_CPU_MS_MAX = 10;
+const MARGIN_MS = 200;
+const HALF_DAY_MS = 43_200_000;
+
+async function storeJobs({ node, count }: Trial): Promise<void> {
+  await pause(ZONE_VERSION_MS);
+  const { schedule } = dailyAt(Date.now() + HALF_DAY_MS, 'UTC');
+  await saveList(node, count, (number) => echoJob(`job-${number}`, schedule));
+}
+
+async function startUp({ node, count }: Trial): Promise<number> {
+  const response = await fetch(`${node.urls[0]}${INDEXED_LIST}`);
+  await response.arrayBuffer();
+  const listed = Number(response.headers.get('X-Total-Count'));
+  if (listed !== count) throw new Error(`${listed} of ${count} jobs are listed`);
+  return settledCpuMs(node);
+}
+
+function save(trial: Trial): Promise<number> {
+  let saved = 0;
+  return withConnections(trial.node, CLIENTS, (connections) =>
+    warmCpuMs(trial, (count) => putJobs(connections, count, () => echoJob(`job-${saved++}`, '@every 24h'))),
+  );
+}
+
+async function jobBurst({ node, count }: Trial): Promise<number> {
+  // Start the function host.
+  await saveList(node, 1, () => noopJob('first'));
+  await withConnections(node, 1, (connections) => share(connections, 1, (one) => expectSuccess(one, 'first')));
+  await untilDue(({ schedule }) => saveList(node, count, (number) => noopJob(`job-${number}`, schedule)));
+  return cpuMsOf(node, () =>
+    until('all jobs have succeeded', async () => {
+      // A scrape costs CPU time too, so wait for the burst to end.
+      await settledCpuMs(node);
+      const metrics = await (await fetch(`${node.urls[0]}/metrics`)).text();
+      return Number(/^carillon_runs_total{.*outcome="succe.*} (\d+)/m.exec(metrics)?.[1]) === count + 1;
+    }),
+  );
+}
+
+function scheduleBurst(trial: Trial): Promise<number> {
+  return withQueue(trial, async (queue) => {
+    const handled = new Set<number>();
+    queue.work(({ customer }) => void handled.add(customer), { slots: BURST_SLOTS });
+    await untilDue(async (timing) => {
+      for (const part of partsOf(trial.count))
+        await queue.scheduleMany(part.map((number) => ({ key: `c-${number}`, payload: payloadOf(number), ...timing })));
+    });
+    return cpuMsOf(trial.node, () => until('all schedules have run', () => handled.size === trial.count));
+  });
+}
+
+async function shellRuns(trial: Trial): Promise<number> {
+  await saveList(trial.node, 1, () => echoJob('echo'));
+  return withConnections(trial.node, CLIENTS, (connections) =>
+    warmCpuMs(trial, (count) => share(connections, count, (connection) => expectSuccess(connection, 'echo'))),
+  );
+}
+
+function queuedRuns(trial: Trial): Promise<number> {
+  return withQueue(trial, (queue) => {
+    const handled = new Set<number>();
+    let enqueued = 0;
+    queue.work(({ customer }) => void handled.add(customer), { slots: CLIENTS });
+    return warmCpuMs(trial, async (count) => {
+      await share(Array.from({ length: CLIENTS }), count, () => queue.enqueue(payloadOf(enqueued++)));
+      await until('all runs are handled', () => handled.size === enqueued);
+    });
+  });
+}
+
+/** Reads the scheduler's statistics, because an idle node uses only a few clock ticks. */
+async function idle({ node, count }: Trial): Promise<number> {
+  const busyMs = (): number => {
+    const { machine: _machine, ...threads } = readTimes(node.processes, []);
+    return Object.values(threads).reduce((sum, time) => sum + time.busyMs, 0);
+  };
+  await settledCpuMs(node);
+  const beforeMs = busyMs();
+  await pause(1_000 * count);
+  return busyMs() - beforeMs;
+}
+
+/** Saves twice: the first time shows how far ahead the scheduled time must be. Returns just before that time. */
+async function untilDue(saveAll: (timing: ReturnType<typeof dailyAt>) => Promise<void>): Promise<void> {
+  const startMs = Date.now();
+  await saveAll(dailyAt(startMs + HALF_DAY_MS, 'UTC'));
+  const tookMs = Date.now() - startMs;
+  const dueMs = 1_000 * Math.ceil((Date.now() + 1.25 * tookMs + 2 * MARGIN_MS) / 1_000);
+  await saveAll(dailyAt(dueMs, 'UTC'));
+  await pause(Math.max(0, dueMs - MARGIN_MS / 2 - Date.now()));
+  if (Date.now() >= dueMs) throw new DueTooEarly('the burst fell due before the measurement started');
+}
+
+async function warmCpuMs({ node, count }: Trial, work: (count: number) => Promise<void>): Promise<number> {
+  await work(Math.ceil(WARM_UP_SHARE * count));
+  return cpuMsOf(node, () => work(count));
+}
+
+async function cpuMsOf(node: NodeProcess, work: () => Promise<void>): Promise<number> {
+  const beforeMs = treeCpuMs(node.pid);
+  await work();
+  return (await settledCpuMs(node)) - beforeMs;
+}
+
+/** Returns the total CPU time once the node is idle, so that deferred work counts too. */
+async function settledCpuMs({ pid }: NodeProcess): Promise<number> {
+  let cpuMs = treeCpuMs(pid);
+  await until('the node is idle', async () => {
+    const beforeMs = cpuMs;
+    await pause(QUIET_WINDOW_MS);
+    cpuMs = treeCpuMs(pid);
+    return cpuMs - beforeMs <= QUIET_CPU_MS_MAX;
+  });
+  return cpuMs;
+}
+
+async function until(what: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
+  if (!(await waitFor(isMet, WAIT_MS_MAX, 10))) throw new Error(`timed out waiting until ${what}`);
+}
+
+/** Makes `count` calls in total, one at a time per caller. */
+async function share<Caller>(
+  callers: readonly Caller[],
+  count: number,
+  call: (caller: Caller) => Promise<unknown>,
+): Promise<void> {
+  let started = 0;
+  await Promise.all(
+    callers.map(async (caller) => {
+      while (started++ < count) await call(caller);
+    }),
+  );
+}
+
+function saveList(node: NodeProcess, count: number, job: (number: number) => BenchJob): Promise<void> {
+  const parts = partsOf(count);
+  return withConnections(node, 2, (connections) =>
+    share(connections, parts.length, (connection) => {
+      const body = parts.shift()?.map((number) => ({ ...job(number), timezone: 'UTC' }));
+      return callJson(connection, { method: 'PUT', path: '/v1/jobs', body, status: 200 });
+    }),
+  );
+}
+
+function partsOf(count: number): number[][] {
+  const numbers = [...new Array(count).keys()];
+  return Array.from({ length: Math.ceil(count / ITEMS_PER_CALL) }, () => numbers.splice(0, ITEMS_PER_CALL));
+}
+
+async function withConnections<Result>(
+  node: NodeProcess,
+  clients: number,
+  use: (connections: readonly HttpConnection[]) => Promise<Result>,
+): Promise<Result> {
+  const connections = connectTo(node, clients);
+  try {
+    return await use(connections);
+  } finally {
+    for (const connection of connections) connection.close();
+  }
+}
+
+async function withQueue(
+  { node, build }: Trial,
+  use: (queue: library.Queue<Payload>) => Promise<number>,
+): Promise<number> {
+  const { connect } = (await import(pathToFileURL(build.library).href)) as typeof library;
+  const carillon = await connect(node.urls, { note: () => {} });
+  try {
+    return await use(await carillon.queue<Payload>('reports'));
+  } finally {
+    await carillon.close();
+  }
+}

@@ -1,0 +1,114 @@
+/** Entry point of `npm run bench:release`, which compares this build with the latest release. See METHODS.md. */
+import { existsSync } from 'node:fs';
+import { cp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { exitWithUsageError, readArguments } from '../../test/helpers/arguments.ts';
+import { LATEST_RELEASE, releasedBuild } from '../../test/helpers/released-build.ts';
+import { type Baseline, baselineIn } from '../baseline.ts';
+import { ChildGroup } from '../child-group.ts';
+import { formatNumber, table } from '../markdown.ts';
+import { median } from '../median.ts';
+import { carillon, startNode } from '../node.ts';
+import { peakResidentBytes } from '../processes.ts';
+import { createProgress } from '../progress.ts';
+import { compare, type LoadResult } from './compare.ts';
+import { DueTooEarly, LOADS, type Load } from './loads.ts';
+import { type Cost, RESOURCES, type Resource, type Round, ratios, regressions } from './verdict.ts';
+
+const USAGE = `npm run bench:release -- [--loads NAME,…] [--rounds N] [--scale N] [--minutes N] [--baseline COMMIT|DIR]; loads: ${Object.keys(LOADS).join(', ')}`;
+const TRIES_MAX = 3;
+const RESOURCE_NAMES: Readonly<Record<Resource, string>> = { cpuMs: 'CPU', megabytes: 'memory' };
+const HEAD = ['Load', 'CPU ms, release → current', 'Ratio (range)', 'Peak MB', 'Ratio (range)', 'Rounds', 'Verdict'];
+
+const { values } = readArguments('bench:release', USAGE, {
+  options: {
+    loads: { type: 'string' },
+    rounds: { type: 'string' },
+    scale: { type: 'string' },
+    minutes: { type: 'string' },
+    baseline: { type: 'string' },
+  },
+});
+const loads = values.loads?.split(',') ?? Object.keys(LOADS);
+for (const load of loads) if (!Object.hasOwn(LOADS, load)) fail(`unknown load: ${load}`);
+const [rounds, scale, minutes] = [integer('rounds', 3), integer('scale', 1), integer('minutes', 9)];
+if ('CARILLON_BENCH_PROGRAM' in process.env !== 'CARILLON_BENCH_BASELINE_PROGRAM' in process.env)
+  fail('set both CARILLON_BENCH_PROGRAM and CARILLON_BENCH_BASELINE_PROGRAM, or neither');
+// Exit handlers kill the child processes.
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
+
+const progress = createProgress(process.stderr);
+progress.step(`comparing with ${values.baseline ?? LATEST_RELEASE}`);
+const builds: Readonly<Record<keyof Round, Baseline>> = {
+  current: { program: carillon(), library: fileURLToPath(new URL('../../src/client/connect.js', import.meta.url)) },
+  release: baselineIn(await releasedBuild(values.baseline)),
+};
+const scratch = await ChildGroup.open();
+for (const load of loads) await prepare(load);
+const results = await compare({
+  loads,
+  rounds,
+  budgetMs: 60_000 * minutes,
+  elapsedMs: () => performance.now(),
+  measure,
+});
+await scratch.close();
+progress.done();
+console.log(table(HEAD, results.flatMap(rowsOf)).join('\n'));
+process.exit(results.some(({ passes }) => regressions(passes).length > 0) ? 1 : 0);
+
+async function prepare(load: string): Promise<void> {
+  const { fill, count } = LOADS[load] as Load;
+  if (fill === undefined) return;
+  progress.step(`${load}: filling a data directory`);
+  const node = await startNode({ program: builds.release.program, directory: join(scratch.directory, load) });
+  await fill({ node, build: builds.release, count: scale * count }).finally(() => node.close());
+}
+
+async function measure(load: string, side: keyof Round): Promise<Cost> {
+  const { run, count, flags = [] } = LOADS[load] as Load;
+  const [filled, directory] = [join(scratch.directory, load), join(scratch.directory, 'data')];
+  for (let tries = 1; ; tries += 1) {
+    if (existsSync(filled)) await cp(filled, directory, { recursive: true });
+    const node = await startNode({ program: builds[side].program, directory, args: flags });
+    try {
+      const cpuMs = (await run({ node, build: builds[side], count: scale * count })) / (scale * count);
+      const megabytes = peakResidentBytes(node.pid) / 1e6;
+      progress.step(`${load}, ${side}: ${formatNumber(cpuMs)} ms, ${formatNumber(megabytes)} MB`);
+      return { cpuMs, megabytes };
+    } catch (cause) {
+      if (!(cause instanceof DueTooEarly) || tries === TRIES_MAX) throw new Error(`${load}, ${side}`, { cause });
+    } finally {
+      await node.close();
+      await rm(directory, { recursive: true, force: true, maxRetries: 5 });
+    }
+  }
+}
+
+function rowsOf({ load, passes }: LoadResult): string[][] {
+  const worse = regressions(passes).map((resource) => RESOURCE_NAMES[resource]);
+  const verdict = worse.length === 0 ? 'passed' : `FAILED: ${worse.join(', ')}`;
+  return passes.map((pass, at) => [
+    `${load}, per ${LOADS[load]?.unit}`,
+    ...RESOURCES.flatMap((resource) => cellsOf(pass, resource)),
+    String(pass.length),
+    at === passes.length - 1 ? verdict : 'repeated',
+  ]);
+}
+
+function cellsOf(pass: readonly Round[], resource: Resource): string[] {
+  const cost = (side: keyof Round): string => formatNumber(median(pass.map((round) => round[side][resource])));
+  const all = ratios(pass, resource);
+  const [middle, low, high] = [median(all), Math.min(...all), Math.max(...all)].map((ratio) => ratio.toFixed(2));
+  return [`${cost('release')} → ${cost('current')}`, `${middle} (${low}–${high})`];
+}
+
+function integer(name: keyof typeof values, defaultValue: number): number {
+  const text = values[name] ?? String(defaultValue);
+  return /^[1-9][0-9]?$/.test(text) ? Number(text) : fail(`--${name} ${text}: expected an integer from 1 to 99`);
+}
+
+function fail(message: string): never {
+  return exitWithUsageError('bench:release', USAGE, new Error(message));
+}
