@@ -26,9 +26,9 @@ export function scheduleCommands(): Command {
       'after',
       "\nExamples:\n  carillon schedule preview backup --count 3\n  carillon schedule preview '30 2 * * *' --timezone Europe/Berlin --from 2027-03-26T12:00:00Z",
     );
-  requestAction<PreviewFlags>(
+  requestAction(
     preview.allowExcessArguments(),
-    ({ tz, timezone = tz, from, count }, text, ...more) => {
+    ({ tz, timezone = tz, from, count }: PreviewFlags, text, ...more) => {
       if (more.length > 0) {
         const example = "carillon schedule preview '0 3 * * *'";
         throw new CodedError('invalid', `expected one schedule; quote it if it contains spaces: ${example}`);

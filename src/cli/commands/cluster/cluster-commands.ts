@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { type Client, type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
 import { relativeTime, table } from '../common/output.ts';
 import { type ClientFlags, cellText, clientGroup, definedFields, requestAction } from '../common/session.ts';
+import type { Call } from '../common/typed-calls.ts';
 import { addDiskCommand } from './disk-usage.ts';
 import { grantedTagsText, identityKindText } from './join-tokens.ts';
 import { addKeyCommands } from './keys.ts';
@@ -228,9 +229,9 @@ function addSetCommand(cluster: Command): void {
       'after',
       '\nExamples:\n  carillon cluster set --default-zone Europe/Berlin\n  carillon cluster set --default-targets 1',
     );
-  requestAction<SetFlags>(
+  requestAction(
     set,
-    ({ defaultZone, defaultTargets, keepFires, keepAudit }) => {
+    ({ defaultZone, defaultTargets, keepFires, keepAudit }: SetFlags): Call<'settings' | 'settings-set'> => {
       const query = definedFields({
         default_zone: defaultZone,
         default_targets: defaultTargets,

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { Links } from '../../../api/cluster/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { type ClientCall, parseReply } from '../../../client/client.ts';
+import { parseReply } from '../../../client/client.ts';
 import { table } from '../common/output.ts';
 import {
   type ClientFlags,
@@ -13,8 +13,11 @@ import {
   type Session,
   sessionAction,
 } from '../common/session.ts';
+import type { Call } from '../common/typed-calls.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
+
+type ChangeCall = Call<'server-add' | 'server-promote' | 'server-replace'>;
 
 interface ChangeFlags extends ClientFlags {
   readonly wait: boolean;
@@ -84,7 +87,7 @@ export function addServerCommands(cluster: Command): void {
 }
 
 /** Sets up a command that requests a membership change and waits until the server has its new role. */
-function addMembershipChange(command: Command, buildCall: (flags: ChangeFlags, name: string) => ClientCall): void {
+function addMembershipChange(command: Command, buildCall: (flags: ChangeFlags, name: string) => ChangeCall): void {
   sessionAction<ChangeFlags>(command.addOption(NO_WAIT), async (session, flags, name) => {
     const call = buildCall(flags, name);
     const newcomer = flags.with ?? name;
@@ -95,7 +98,7 @@ function addMembershipChange(command: Command, buildCall: (flags: ChangeFlags, n
 }
 
 /** Waits until the cluster has discovered a newly started server. On failure it just returns: the caller reports it. */
-async function waitForDiscovery({ ask, note }: Session, name: string, { operation }: ClientCall): Promise<void> {
+async function waitForDiscovery({ ask, note }: Session, name: string, { operation }: ChangeCall): Promise<void> {
   const endMs = Date.now() + START_MS;
   for (let isNoted = false; Date.now() < endMs; isNoted = true) {
     const view = await ask({ operation: 'cluster' }).then(parseReply, () => undefined);

@@ -2,22 +2,18 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
+import type { OperationName } from '../../../api/operation-table.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
-import { type ClientCall, isRequestError, parseItems, parseReply } from '../../../client/client.ts';
-import { fetchList } from '../../../client/pagination.ts';
+import { isRequestError, parseItems, parseReply } from '../../../client/client.ts';
 import { secretNamesIn } from '../../../jobs/secrets/references.ts';
 import { confirm, isInteractive } from '../common/confirm.ts';
-import { type ClientFlags, type Document, type Session, sessionAction } from '../common/session.ts';
+import { fetchList } from '../common/pages.ts';
+import { type ClientFlags, type Document, itemsOf, type Session, sessionAction } from '../common/session.ts';
+import type { Call } from '../common/typed-calls.ts';
 
 type Counts = Record<'tokens' | 'join_tokens' | 'identities', number>;
 
-/** Each kind can create those after it. */
-const KINDS: readonly (readonly [keyof Counts, ClientCall['operation'], (item: Document) => ClientCall])[] = [
-  ['tokens', 'token-list', ({ name }) => ({ operation: 'token-revoke', name: String(name) })],
-  ['join_tokens', 'join-token-list', ({ id }) => ({ operation: 'join-token-revoke', id: String(id) })],
-  ['identities', 'node-identities', ({ node }) => ({ operation: 'node-revoke', name: String(node) })],
-];
 const CONSISTENT = { consistent: 'true' };
 const PASSES_MAX = 10;
 /** Lets requests finish that were authorised just before their token was revoked. */
@@ -52,15 +48,16 @@ export function addRevokeCredentials(cluster: Command): void {
 
 async function revokeAll({ ask }: Session): Promise<Counts> {
   const counts: Counts = { tokens: 0, join_tokens: 0, identities: 0 };
+  const revoke = (call: Call<OperationName>): Promise<number> => ask(call).then(() => 1, unlessGone);
   for (let pass = 0; pass < PASSES_MAX; pass += 1) {
-    let found = 0;
-    for (const [kind, operation, revoke] of KINDS) {
-      for (const item of parseItems(await ask({ operation, query: CONSISTENT }))) {
-        found += 1;
-        counts[kind] += await ask(revoke(item)).then(() => 1, unlessGone);
-      }
-    }
-    if (found === 0) return counts;
+    // Each kind can create those after it.
+    const tokens = itemsOf(await ask({ operation: 'token-list', query: CONSISTENT }));
+    for (const { name } of tokens) counts.tokens += await revoke({ operation: 'token-revoke', name });
+    const joinTokens = itemsOf(await ask({ operation: 'join-token-list', query: CONSISTENT }));
+    for (const { id } of joinTokens) counts.join_tokens += await revoke({ operation: 'join-token-revoke', id });
+    const agents = itemsOf(await ask({ operation: 'node-identities', query: CONSISTENT }));
+    for (const { node } of agents) counts.identities += await revoke({ operation: 'node-revoke', name: node });
+    if (tokens.length + joinTokens.length + agents.length === 0) return counts;
     await pause(SETTLE_MS);
   }
   throw new CodedError('conflict', 'credentials remain or keep appearing: block other clients, and run this again');

@@ -26,7 +26,7 @@ export async function confirm(question: string, undone: string): Promise<void> {
 
 /** Counts everything that goes with a deleted job. Undefined if the job does not exist. */
 export async function readContents(session: Session, name: string): Promise<Partial<JobContents> | undefined> {
-  const contents = await askIfSupported<JobContents>(session, {
+  const contents = await askIfSupported(session, {
     operation: 'job-contents',
     name,
     query: { consistent: 'true' },

@@ -3,22 +3,23 @@ import { readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { Command } from 'commander';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
+import type { OperationName } from '../../../api/operation-table.ts';
 import { rejectEmptySelectors } from '../../../api/selectors.ts';
 import { CodedError, messageOf, stackOf } from '../../../base/errors.ts';
 import { decodeText } from '../../../base/text/decode.ts';
 import { URL_DEFAULT } from '../../../client/addresses.ts';
 import {
   type Client,
-  type ClientCall,
-  type ClientReply,
   isRequestError,
   type OptionNames,
+  parseItems,
+  parseReply,
   redactUrl,
-  type SendRequest,
   throwIfError,
 } from '../../../client/client.ts';
 import { openClient } from '../../../client/open-client.ts';
 import { RetryPolicy } from '../../../client/retry.ts';
+import type { AnswerOf } from '../../../client/typed-call.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
 import { parseWholeNumber } from '../../../jobs/values/scalars.ts';
@@ -28,8 +29,9 @@ import { type Address, connectionFlags, readCaPin, withScheme } from './server-a
 import { warningPrinter } from './server-warnings.ts';
 import { withSuggestion } from './suggestions.ts';
 import { printError, printOut } from './terminal.ts';
+import type { Ask, Call, Reply } from './typed-calls.ts';
 
-/** A JSON object in a request or response, such as a job. */
+/** A JSON object that no server has validated, such as a job in a file. */
 export type Document = Readonly<Record<string, unknown>>;
 
 export interface ClientFlags extends Address {
@@ -62,15 +64,26 @@ export function withClientFlags(command: Command): Command {
 
 /** A command's connection and output. Notes go to stderr, so that scripts can parse stdout. */
 export interface Session extends Reporter {
-  readonly client: Client;
+  readonly client: { readonly call: Ask } & Client;
   readonly isJson: boolean;
   /** The connection flags to append to a suggested command. */
   readonly where: string;
   readonly retryPolicy: RetryPolicy;
   /** Sends a request and throws if it is rejected. Prints any server warning, prefixed with `subject` if given. */
-  readonly ask: SendRequest;
+  readonly ask: Ask;
   print(text: string): void;
 }
+
+type Parse = (text: string) => unknown;
+
+/** Parses a response. The type is that of the current API: an older server may omit fields that it declares. */
+export const answerOf = parseReply as <Name extends OperationName>(reply: Reply<Name>, parse?: Parse) => AnswerOf<Name>;
+
+/** Like `answerOf`, but throws unless the response is a list. */
+export const itemsOf = parseItems as <Name extends OperationName>(
+  reply: Reply<Name>,
+  parse?: Parse,
+) => Extract<AnswerOf<Name>, readonly unknown[]>;
 
 const NAMES: OptionNames = {
   url: '--url or CARILLON_URL',
@@ -184,10 +197,10 @@ export async function forEachItem<Item>(
  * Sets a command's action to a single request, or one per name if the last argument is variadic. Prints the raw
  * response with `--json`, otherwise the result of `describe`.
  */
-export function requestAction<Flags extends ClientFlags>(
+export function requestAction<Flags extends ClientFlags, Name extends OperationName>(
   command: Command,
-  buildCall: (flags: Flags, ...args: string[]) => ClientCall,
-  describe: (reply: ClientReply, session: Session, ...args: string[]) => string | Promise<string>,
+  buildCall: (flags: Flags, ...args: string[]) => Call<Name>,
+  describe: (reply: Reply<Name>, session: Session, ...args: string[]) => string | Promise<string>,
 ): void {
   const takesSeveral = command.registeredArguments.at(-1)?.variadic === true;
   sessionAction<Flags>(command, (session, flags, ...args) => {
@@ -207,7 +220,7 @@ export function noteMore({ isJson, note }: Session, text: string, limit: string 
 }
 
 /** Like `session.ask`, for a command that reports the subject of the server's warning itself. */
-export function withoutWarnings({ client, where }: Session): SendRequest {
+export function withoutWarnings({ client, where }: Session): Ask {
   return async (call) => throwIfError(await client.call(call), client, where);
 }
 

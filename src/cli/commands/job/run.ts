@@ -15,6 +15,7 @@ import {
   withPayloadFile,
 } from '../common/override-flags.ts';
 import { type ClientFlags, collect, type Session, sessionAction } from '../common/session.ts';
+import type { Call } from '../common/typed-calls.ts';
 import { printFinishedRun, type RunResponse } from '../run/finished-run.ts';
 import { watchRun } from '../run/logs.ts';
 import { readTimeout, stopOnInterrupt, waitForRun, withRetries } from '../run/wait.ts';
@@ -81,7 +82,7 @@ Examples:
   sessionAction<RunFlags>(run, (session, flags, name) => runJob(session, name, withPayloadFile(flags)));
 }
 
-interface RunCall extends ClientCall {
+interface RunCall extends Call<'run'> {
   readonly name: string;
 }
 

@@ -28,9 +28,9 @@ Examples:
   carillon queue create mail
   carillon queue create resize --command ./resize.sh --retries 3`,
   );
-  requestAction<ClientFlags & JobFlags>(
+  requestAction(
     create,
-    (flags, name) => ({
+    (flags: ClientFlags & JobFlags, name) => ({
       operation: 'queue-put',
       name,
       body: JSON.stringify({ name, ...fieldsOf(flags) }, removedAsNull),

@@ -38,7 +38,7 @@ export function addQueueFailures(queue: Command): void {
     const query = { ...filterQuery(flags), limit: flags.limit ?? LISTED };
     const reply = await session.ask({ operation: 'queue-failures', name, query });
     const found = parseReply(reply) as unknown as KeptFailures;
-    const retries = await askIfSupported<RetryingRuns>(session, { operation: 'queue-retrying', name, query });
+    const retries = await askIfSupported(session, { operation: 'queue-retrying', name, query });
     if (session.isJson) session.print(`${JSON.stringify({ ...found, retrying: retries })}\n`);
     else if (found.count === 0 && retries?.count) session.print(retryingText(retries).trimStart());
     else session.print(`${failuresText(found)}${retries === undefined ? '' : retryingText(retries)}`);

@@ -16,7 +16,7 @@ const LEGEND =
   'WAITING, RETRYING and RUNNING are peaks; ERRORS are failed attempts; WAIT and DURATION are mean / maximum';
 
 export function addQueueHistory(queue: Command): void {
-  requestAction<HistoryFlags>(
+  requestAction(
     queue
       .command('history')
       .description('show the depth, throughput, errors and latency of a queue over a period of the last two weeks')
@@ -31,7 +31,7 @@ export function addQueueHistory(queue: Command): void {
         'after',
         '\nExamples:\n  carillon queue history emails --since "last night"\n  carillon queue history emails --since 02:00 --until 04:00',
       ),
-    (flags, name) => ({ operation: 'queue-history', name, query: historyQuery(flags) }),
+    (flags: HistoryFlags, name) => ({ operation: 'queue-history', name, query: historyQuery(flags) }),
     async (reply, session, name) => historyText(name, parseReply(reply) as QueuePeriod, await zoneOfJob(session, name)),
   );
 }

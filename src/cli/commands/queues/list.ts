@@ -5,12 +5,15 @@ import { duration, table } from '../common/output.ts';
 import { type ClientFlags, definedFields, requestAction } from '../common/session.ts';
 
 export function addQueueList(queue: Command): void {
-  requestAction<ClientFlags & { readonly search?: string }>(
+  requestAction(
     queue
       .command('list')
       .description('list queues with their depth, throughput and workers')
       .option('--search <text>', 'only queues whose name or display name contains the text'),
-    ({ search }) => ({ operation: 'queues', query: definedFields({ q: search }) }),
+    ({ search }: ClientFlags & { readonly search?: string }) => ({
+      operation: 'queues',
+      query: definedFields({ q: search }),
+    }),
     (reply, { note }) => {
       const { items, total } = parseReply(reply) as Queues;
       if (total > items.length) note(`showing ${items.length} of ${total} queues: narrow the list with --search`);

@@ -36,7 +36,7 @@ export function addRunFailures(run: Command): void {
   sessionAction<FailuresFlags>(failures, async (session, { since, label, limit }) => {
     const query = { ...metadataQuery(label), limit: String(wholeNumber('--limit', limit)) };
     const reply = await session.ask({ operation: 'failures', query: { since: pastTime('--since', since), ...query } });
-    const attention = await askIfSupported<Attention>(session, {
+    const attention = await askIfSupported(session, {
       operation: 'attention',
       query: session.isJson ? query : { ...query, limit: RANKED_MAX },
     });
