@@ -1,9 +1,18 @@
 /** The `carillon cluster`, `node` and `limit` command groups. */
 import type { Command } from 'commander';
-import { type Client, type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
+import type { Member } from '../../../api/cluster/schemas.ts';
 import { relativeTime, table } from '../common/output.ts';
-import { type ClientFlags, cellText, clientGroup, definedFields, requestAction } from '../common/session.ts';
-import type { Call } from '../common/typed-calls.ts';
+import {
+  answerOf,
+  type ClientFlags,
+  cellText,
+  clientGroup,
+  definedFields,
+  itemsOf,
+  requestAction,
+  type Session,
+} from '../common/session.ts';
+import type { Call, Reply } from '../common/typed-calls.ts';
 import { addDiskCommand } from './disk-usage.ts';
 import { grantedTagsText, identityKindText } from './join-tokens.ts';
 import { addKeyCommands } from './keys.ts';
@@ -18,20 +27,20 @@ export function clusterCommands(): Command {
     cluster.command('members').description('list all nodes'),
     () => ({ operation: 'members' }),
     async (reply, { client }) => {
-      const members = parseItems(reply);
+      const members = itemsOf(reply);
       const unreachable = await unreachableServers(client, members);
       const rows = members.map((member) => [
-        cellText(member['Name']),
-        member['is_server'] === true ? (member['is_leader'] === true ? 'leader' : 'server') : agentText(member),
+        cellText(member.Name),
+        member.is_server === true ? (member.is_leader === true ? 'leader' : 'server') : agentText(member),
         statusText(member, unreachable),
-        `${cellText(member['slots_used'])}/${cellText(member['slots'])}`,
-        tagsText(member['Tags']),
-        cellText(member['address']),
-        cellText(member['version']),
+        `${cellText(member.slots_used)}/${cellText(member.slots)}`,
+        tagsText(member.Tags),
+        cellText(member.address),
+        cellText(member.version),
       ]);
       const shown = table(['NAME', 'ROLE', 'STATUS', 'SLOTS', 'TAGS', 'ADDRESS', 'VERSION'], rows, 'no members');
       // Only a leader detects failed nodes, so without one the statuses may be stale.
-      const hasLeader = members.some((member) => member['is_leader'] === true);
+      const hasLeader = members.some((member) => member.is_leader === true);
       return hasLeader ? shown : `${shown}there is no leader: the status may be out of date\n`;
     },
   );
@@ -40,8 +49,8 @@ export function clusterCommands(): Command {
     cluster.command('leader').description('show the current leader'),
     () => ({ operation: 'leader' }),
     (reply) => {
-      const leader = parseReply(reply);
-      return `${cellText(leader['Name'])} ${cellText(leader['address'])}\n`;
+      const leader = answerOf(reply);
+      return `${cellText(leader.Name)} ${cellText(leader.address)}\n`;
     },
   );
   addDiskCommand(cluster);
@@ -53,27 +62,25 @@ export function clusterCommands(): Command {
   return cluster;
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
 const STATUS_MS = 2_000;
 
 /** Returns the IDs of unreachable servers. The member list still shows them as alive until a timeout expires. */
-async function unreachableServers(client: Client, members: readonly Fields[]): Promise<readonly unknown[]> {
-  if (!members.some((member) => member['is_server'] === true && member['is_leader'] !== true)) return [];
+async function unreachableServers(client: Session['client'], members: readonly Member[]): Promise<readonly string[]> {
+  if (!members.some((member) => member.is_server === true && member.is_leader !== true)) return [];
   // The status request can fail during an election; show the list anyway.
   const reply = await client.call({ operation: 'cluster', timeoutMs: STATUS_MS }).catch(() => undefined);
   if (reply?.status !== 200) return [];
-  const servers = parseReply(reply)['servers'] as readonly Fields[];
+  const { servers } = answerOf(reply);
   return servers.filter(({ alive }) => alive === false).map(({ node }) => node);
 }
 
-function agentText({ credential }: Fields): string {
+function agentText({ credential }: Member): string {
   return credential === 'identity' || credential === 'revoked' ? `agent (${credential})` : 'agent';
 }
 
 function statusText(
-  { id, statusText: status, is_drained: isDrained, stalled }: Fields,
-  unreachable: readonly unknown[],
+  { id, statusText: status, is_drained: isDrained, stalled }: Member,
+  unreachable: readonly string[],
 ): string {
   const shown =
     status === 'alive' && unreachable.includes(id) ? 'unreachable' : cellText(stalled === true ? 'stalled' : status);
@@ -125,10 +132,8 @@ export function limitCommands(): Command {
   return limit;
 }
 
-function limitsText(reply: ClientReply): string {
-  const rows = parseItems(reply).map((limit) =>
-    ['name', 'units', 'used', 'rate'].map((field) => cellText(limit[field])),
-  );
+function limitsText(reply: Reply<'limits' | 'limit-set' | 'limit-delete'>): string {
+  const rows = itemsOf(reply).map(({ name, units, used, rate }) => [name, units, used, rate].map(cellText));
   return rows.length === 0 ? 'there are no limits\n' : table(['NAME', 'UNITS', 'USED', 'RATE'], rows, '');
 }
 
@@ -138,13 +143,13 @@ export function nodeAdminCommands(): Command {
     node.command('list').description('list nodes with their executors and tags'),
     () => ({ operation: 'members' }),
     async (reply, { client }) => {
-      const members = parseItems(reply);
+      const members = itemsOf(reply);
       const unreachable = await unreachableServers(client, members);
       const rows = members.map((member) => [
-        cellText(member['Name']),
+        cellText(member.Name),
         statusText(member, unreachable),
-        executorsText(member['executors']),
-        tagsText(member['Tags']),
+        executorsText(member.executors),
+        tagsText(member.Tags),
       ]);
       return table(['NAME', 'STATUS', 'EXECUTORS', 'TAGS'], rows, 'no nodes');
     },
@@ -175,38 +180,38 @@ export function nodeAdminCommands(): Command {
       )
       .argument('<node>', 'agent name or node ID, as shown by carillon node identities'),
     (_flags, name) => ({ operation: 'node-revoke', name }),
-    (reply) => `agent ${cellText(parseReply(reply)['name'])} is revoked\n`,
+    (reply) => `agent ${cellText(answerOf(reply).name)} is revoked\n`,
   );
   return node;
 }
 
-function identitiesText(reply: ClientReply): string {
+function identitiesText(reply: Reply<'node-identities'>): string {
   const nowMs = Date.now();
-  const rows = parseItems(reply).map((agent) => [
-    cellText(agent['name']),
-    cellText(agent['node']),
-    grantedTagsText(agent['tags']),
-    relativeTime(agent['joined_at'], nowMs),
-    cellText(agent['join_token']),
-    agent['is_online'] === true ? 'online' : relativeTime(agent['last_seen_at'], nowMs),
-    identityKindText(agent['max_offline']),
+  const rows = itemsOf(reply).map((agent) => [
+    cellText(agent.name),
+    cellText(agent.node),
+    grantedTagsText(agent.tags),
+    relativeTime(agent.joined_at, nowMs),
+    cellText(agent.join_token),
+    agent.is_online === true ? 'online' : relativeTime(agent.last_seen_at, nowMs),
+    identityKindText(agent.max_offline),
   ]);
   return table(['NAME', 'ID', 'TAGS', 'JOINED', 'JOIN TOKEN', 'LAST SEEN', 'KIND'], rows, 'no agent has an identity');
 }
 
 /** Older servers do not report executors. */
-function executorsText(executors: unknown): string {
-  return Array.isArray(executors) ? executors.join(' ') : '-';
+function executorsText(executors: readonly string[] | undefined): string {
+  return executors?.join(' ') ?? '-';
 }
 
-function nameIn(reply: ClientReply): string {
-  return cellText(parseReply(reply)['Name']);
+function nameIn(reply: Reply<'node-drain' | 'node-undrain'>): string {
+  return cellText(answerOf(reply).Name);
 }
 
-function runningText(reply: ClientReply): string {
-  const running = parseReply(reply)['running'] as readonly Readonly<Record<string, unknown>>[];
+function runningText(reply: Reply<'node-drain'>): string {
+  const { running } = answerOf(reply);
   if (running.length === 0) return 'nothing runs there\n';
-  const rows = running.map((execution) => ['job_name', 'started_at', 'run'].map((field) => cellText(execution[field])));
+  const rows = running.map((execution) => [execution.job_name, execution.started_at, execution.run].map(cellText));
   return `${running.length} still run there\n${table(['JOB', 'SINCE', 'RUN'], rows, '')}`;
 }
 
@@ -244,7 +249,7 @@ function addSetCommand(cluster: Command): void {
   );
 }
 
-function settingsText(reply: ClientReply): string {
-  const rows = Object.entries(parseReply(reply)).map(([name, value]) => [name.replaceAll('_', '-'), cellText(value)]);
+function settingsText(reply: Reply<'settings' | 'settings-set'>): string {
+  const rows = Object.entries(answerOf(reply)).map(([name, value]) => [name.replaceAll('_', '-'), cellText(value)]);
   return table(['SETTING', 'VALUE'], rows, '');
 }

@@ -2,9 +2,8 @@
 import type { Command } from 'commander';
 import type { DiskUsage } from '../../../api/disk/schemas.ts';
 import { bytesText, DELETED_JOB, remainingText, sizesText } from '../../../base/text/disk-text.ts';
-import { parseReply } from '../../../client/client.ts';
 import { table } from '../common/output.ts';
-import { requestAction } from '../common/session.ts';
+import { answerOf, requestAction } from '../common/session.ts';
 
 const TIMEOUT_MS = 60_000;
 
@@ -12,7 +11,7 @@ export function addDiskCommand(cluster: Command): void {
   requestAction(
     cluster.command('disk').description("show a server's free disk space and the jobs that use the most"),
     () => ({ operation: 'disk-usage', timeoutMs: TIMEOUT_MS }),
-    (reply) => usageText(parseReply(reply) as DiskUsage),
+    (reply) => usageText(answerOf(reply)),
   );
 }
 

@@ -1,11 +1,19 @@
 /** The `carillon join-token` command group. */
 import type { Command } from 'commander';
-import type { NewJoinToken } from '../../../api/agents/schemas.ts';
 import { joinInstructions } from '../../../base/text/join-command.ts';
-import { type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
 import { pairs } from '../common/name-values.ts';
 import { relativeTime, table } from '../common/output.ts';
-import { type ClientFlags, cellText, clientGroup, collect, requestAction, sessionAction } from '../common/session.ts';
+import {
+  answerOf,
+  type ClientFlags,
+  cellText,
+  clientGroup,
+  collect,
+  itemsOf,
+  requestAction,
+  sessionAction,
+} from '../common/session.ts';
+import type { Reply } from '../common/typed-calls.ts';
 
 interface CreateFlags extends ClientFlags {
   readonly tag?: readonly string[];
@@ -41,7 +49,7 @@ export function joinTokenCommands(): Command {
     const limits = { expires, uses, ephemeral, max_offline: maxOffline };
     const body = JSON.stringify({ tags: tag && pairs('--tag', tag), any_tags: anyTags, ...limits, description });
     const reply = await ask({ operation: 'join-token-create', body });
-    const made = parseReply(reply) as NewJoinToken;
+    const made = answerOf(reply);
     const { advice, command } = joinInstructions(made);
     print(`${isJson ? reply.text : made.token}\n`);
     note(`this token cannot be shown again. ${advice}:\n  ${command}`);
@@ -63,17 +71,17 @@ export function joinTokenCommands(): Command {
   return group;
 }
 
-function tokensText(reply: ClientReply): string {
+function tokensText(reply: Reply<'join-token-list'>): string {
   const nowMs = Date.now();
-  const rows = parseItems(reply).map((token) => [
-    cellText(token['id']),
-    token['is_old_key'] === true ? 'expired (earlier key)' : cellText(token['state']),
-    `${cellText(token['uses'])}/${cellText(token['max_uses'] ?? 'unlimited')}`,
-    token['expires_at'] === null ? 'never' : relativeTime(token['expires_at'], nowMs),
-    grantedTagsText(token['tags']),
-    cellText(token['by']),
-    cellText(token['description']),
-    identityKindText(token['max_offline']),
+  const rows = itemsOf(reply).map((token) => [
+    cellText(token.id),
+    token.is_old_key === true ? 'expired (earlier key)' : cellText(token.state),
+    `${cellText(token.uses)}/${cellText(token.max_uses ?? 'unlimited')}`,
+    token.expires_at === null ? 'never' : relativeTime(token.expires_at, nowMs),
+    grantedTagsText(token.tags),
+    cellText(token.by),
+    cellText(token.description),
+    identityKindText(token.max_offline),
   ]);
   return table(
     ['ID', 'STATE', 'USES', 'EXPIRES', 'TAGS', 'CREATED BY', 'DESCRIPTION', 'IDENTITIES'],
@@ -82,7 +90,7 @@ function tokensText(reply: ClientReply): string {
   );
 }
 
-export function identityKindText(maxOffline: unknown): string {
+export function identityKindText(maxOffline: string | undefined): string {
   return maxOffline === undefined ? 'permanent' : `ephemeral (${cellText(maxOffline)})`;
 }
 

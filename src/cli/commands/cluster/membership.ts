@@ -1,11 +1,11 @@
 /** `carillon cluster status`, and the commands that change Raft membership or leadership. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
-import type { Links } from '../../../api/cluster/schemas.ts';
+import type { Cluster, Links } from '../../../api/cluster/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { parseReply } from '../../../client/client.ts';
 import { table } from '../common/output.ts';
 import {
+  answerOf,
   type ClientFlags,
   cellText,
   definedFields,
@@ -15,7 +15,7 @@ import {
 } from '../common/session.ts';
 import type { Call } from '../common/typed-calls.ts';
 
-type Fields = Readonly<Record<string, unknown>>;
+type Server = Cluster['servers'][number];
 
 type ChangeCall = Call<'server-add' | 'server-promote' | 'server-replace'>;
 
@@ -35,7 +35,7 @@ export function addServerCommands(cluster: Command): void {
       .command('status')
       .description("show each server's role and replication lag, servers waiting to be added, and broken links"),
     () => ({ operation: 'cluster' }),
-    (reply) => describeCluster(parseReply(reply)) + describeLinks(parseReply(reply)['links'] as Links | undefined),
+    (reply) => describeCluster(answerOf(reply)) + describeLinks(answerOf(reply).links),
   );
   addMembershipChange(
     cluster
@@ -74,7 +74,7 @@ export function addServerCommands(cluster: Command): void {
       .argument('<server>', 'server name or ID')
       .description('remove a server from the cluster, unless that would lose quorum'),
     (_flags, name) => ({ operation: 'server-remove', name }),
-    (reply, _session, name) => `${name} is removed\n${describeCluster(parseReply(reply))}`,
+    (reply, _session, name) => `${name} is removed\n${describeCluster(answerOf(reply))}`,
   );
   requestAction(
     cluster
@@ -82,7 +82,7 @@ export function addServerCommands(cluster: Command): void {
       .argument('[server]', 'the new leader (default: the most up-to-date server)')
       .description('transfer leadership to another server'),
     (_flags, to) => ({ operation: 'transfer', query: definedFields({ to }) }),
-    (reply) => `${cellText(parseReply(reply)['leader'])} leads\n`,
+    (reply) => `${cellText(answerOf(reply).leader)} leads\n`,
   );
 }
 
@@ -101,10 +101,10 @@ function addMembershipChange(command: Command, buildCall: (flags: ChangeFlags, n
 async function waitForDiscovery({ ask, note }: Session, name: string, { operation }: ChangeCall): Promise<void> {
   const endMs = Date.now() + START_MS;
   for (let isNoted = false; Date.now() < endMs; isNoted = true) {
-    const view = await ask({ operation: 'cluster' }).then(parseReply, () => undefined);
+    const view = await ask({ operation: 'cluster' }).then(answerOf, () => undefined);
     if (view === undefined) return;
-    const servers = [...(view['waiting'] as readonly Fields[]), ...(operation === 'server-add' ? serversOf(view) : [])];
-    if (servers.some((server) => server['name'] === name || String(server['node']).startsWith(name))) return;
+    const servers = [...view.waiting, ...(operation === 'server-add' ? view.servers : [])];
+    if (servers.some((server) => server.name === name || server.node.startsWith(name))) return;
     if (!isNoted) note(`${name} has not been discovered yet: waiting up to ${START_MS / 1_000} s for it to start`);
     await pause(POLL_MS);
   }
@@ -122,11 +122,11 @@ async function waitForRole(
   let noted = '';
   for (;;) {
     const reply = await ask({ operation: 'cluster' });
-    const view = parseReply(reply);
+    const view = answerOf(reply);
     // During a replacement two servers can share a name; prefer the joining one.
-    const named = serversOf(view).filter((other) => other['name'] === name && other['role'] !== 'leaving');
-    const server = named.find((other) => other['role'] === 'joining') ?? named[0];
-    const hasRole = server?.['role'] === role && view['settled'] === true;
+    const named = view.servers.filter((other) => other.name === name && other.role !== 'leaving');
+    const server = named.find((other) => other.role === 'joining') ?? named[0];
+    const hasRole = server?.role === role && view.settled === true;
     if (hasRole || !flags.wait) {
       print(isJson ? `${reply.text}\n` : describeCluster(view));
       return 0;
@@ -144,39 +144,37 @@ async function waitForRole(
   }
 }
 
-function progressOf(name: string, server: Fields | undefined, view: Fields): string {
+function progressOf(name: string, server: Server | undefined, view: Cluster): string {
   if (server === undefined) return `${name} is being added`;
-  if (server['alive'] !== true) return `${name} is being notified of its membership`;
-  if (server['replication'] === 'snapshot') return `${name} is receiving a snapshot`;
-  const behind = Number(view['last_index']) - Number(server['match_index']);
+  if (server.alive !== true) return `${name} is being notified of its membership`;
+  if (server.replication === 'snapshot') return `${name} is receiving a snapshot`;
+  const behind = view.last_index - server.match_index;
   if (behind > 0) return `${name} is ${behind} log entries behind`;
   return `${name} has caught up: waiting for the membership change to commit`;
 }
 
-function describeCluster(view: Fields): string {
-  const last = Number(view['last_index']);
-  const rows = serversOf(view).map((server) => [
-    cellText(server['name'] === '' ? String(server['node']).slice(0, 8) : server['name']),
-    server['is_leader'] === true ? 'leader' : roleText(server),
-    server['alive'] === null ? '-' : server['alive'] === true ? 'alive' : 'unreachable',
+function describeCluster(view: Cluster): string {
+  const last = view.last_index;
+  const rows = view.servers.map((server) => [
+    cellText(server.name === '' ? server.node.slice(0, 8) : server.name),
+    server.is_leader === true ? 'leader' : roleText(server),
+    server.alive === null ? '-' : server.alive === true ? 'alive' : 'unreachable',
     behindText(server, last),
-    server['wounded'] === true
+    server.wounded === true
       ? 'recovering lost log entries'
-      : server['replication'] === 'snapshot'
+      : server.replication === 'snapshot'
         ? 'receiving a snapshot'
         : '-',
-    String(server['node']).slice(0, 8),
+    server.node.slice(0, 8),
   ]);
-  const waiting = (view['waiting'] as readonly Fields[]).map(
-    ({ name, node }) => `${cellText(name)} (${String(node).slice(0, 8)})`,
-  );
+  const waiting = view.waiting.map(({ name, node }) => `${cellText(name)} (${node.slice(0, 8)})`);
   const lines = [
     table(['SERVER', 'ROLE', 'STATUS', 'BEHIND', 'NOTE', 'ID'], rows, 'no servers'),
-    view['leader'] === null ? `${noLeaderText(view)}; this is the view of the responding server\n` : '',
-    `term ${cellText(view['term'])}, committed up to ${cellText(view['commit_index'])}, feature level ${cellText(view['feature_level'])}`,
-    view['settled'] === true ? '' : ', a change is under way',
+    view.leader === null ? `${noLeaderText(view)}; this is the view of the responding server\n` : '',
+    `term ${cellText(view.term)}, committed up to ${cellText(view.commit_index)}, feature level ${cellText(view.feature_level)}`,
+    view.settled === true ? '' : ', a change is under way',
     '\n',
-    ...((view['level_issues'] ?? []) as readonly string[]).map((issue) => `the feature level cannot rise: ${issue}\n`),
+    ...(view.level_issues ?? []).map((issue) => `the feature level cannot rise: ${issue}\n`),
     waiting.length === 0 ? '' : `waiting to be added: ${waiting.join(', ')}\n`,
   ];
   return lines.join('');
@@ -198,20 +196,16 @@ function describeLinks(links: Links | undefined): string {
 }
 
 /** Formats a server's replication lag in log entries. It is unknown until the server responds to the current leader. */
-function behindText({ is_leader: isLeader, alive, match_index: matchIndex }: Fields, lastIndex: number): string {
+function behindText({ is_leader: isLeader, alive, match_index: matchIndex }: Server, lastIndex: number): string {
   if (isLeader === true || alive === null) return '-';
-  return alive === false && matchIndex === 0 ? 'unknown' : String(Math.max(0, lastIndex - Number(matchIndex)));
+  return alive === false && matchIndex === 0 ? 'unknown' : String(Math.max(0, lastIndex - matchIndex));
 }
 
-function noLeaderText({ issues }: Fields): string {
+function noLeaderText({ issues }: Cluster): string {
   return Array.isArray(issues) && issues.length > 0 ? issues.join('; ') : 'there is no leader';
 }
 
-function roleText({ role, replaces }: Fields): string {
+function roleText({ role, replaces }: Server): string {
   if (role === 'joining') return replaces === null ? 'joins' : `replaces ${cellText(replaces)}`;
   return role === 'leaving' ? 'leaves' : cellText(role);
-}
-
-function serversOf(view: Fields): readonly Fields[] {
-  return view['servers'] as readonly Fields[];
 }

@@ -5,11 +5,11 @@ import type { Command } from 'commander';
 import type { OperationName } from '../../../api/operation-table.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
-import { isRequestError, parseItems, parseReply } from '../../../client/client.ts';
+import { isRequestError } from '../../../client/client.ts';
 import { secretNamesIn } from '../../../jobs/secrets/references.ts';
 import { confirm, isInteractive } from '../common/confirm.ts';
 import { fetchList } from '../common/pages.ts';
-import { type ClientFlags, type Document, itemsOf, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, itemsOf, type Session, sessionAction } from '../common/session.ts';
 import type { Call } from '../common/typed-calls.ts';
 
 type Counts = Record<'tokens' | 'join_tokens' | 'identities', number>;
@@ -26,14 +26,14 @@ export function addRevokeCredentials(cluster: Command): void {
     .description(`after replacing a leaked cluster key: revoke ${EFFECT}`)
     .option('--yes', 'do not ask for confirmation; required without a terminal');
   sessionAction<ClientFlags & { readonly yes?: boolean }>(command, async (session, { yes }) => {
-    const { token } = parseReply(await session.ask({ operation: 'whoami' }));
+    const { token } = answerOf(await session.ask({ operation: 'whoami' }));
     if (token !== null)
-      throw new CodedError('invalid', `token '${String(token)}' would revoke itself: use the cluster's admin token`);
+      throw new CodedError('invalid', `token '${token}' would revoke itself: use the cluster's admin token`);
     if (!yes && !isInteractive()) throw new CodedError('invalid', `nothing was revoked: add --yes to revoke ${EFFECT}`);
     if (!yes) await confirm(`Revoke ${EFFECT}?`, 'nothing was revoked');
     const counts = await revokeAll(session);
     const { webhooks, failed } = await replaceWebhookSecrets(session);
-    const secrets = parseItems(await session.ask({ operation: 'secrets' })).map(({ name }) => String(name));
+    const secrets = itemsOf(await session.ask({ operation: 'secrets' })).map(({ name }) => name);
     const lines = [
       `revoked tokens: ${counts.tokens}, join tokens: ${counts.join_tokens}, agent identities: ${counts.identities}`,
       `jobs with a new webhook secret: ${webhooks.join(', ') || 'none'}`,
@@ -78,20 +78,24 @@ export async function replaceWebhookSecrets(
 ): Promise<Record<'webhooks' | 'failed', readonly string[]>> {
   const webhooks: string[] = [];
   const failed: string[] = [];
-  for (const job of partsOf((await fetchList(session, { operation: 'list', query: CONSISTENT }, {})).text)) {
-    const { name, webhook_secret: secret, modified_index: version } = JSON.parse(job) as Document;
+  const reply = await fetchList(session, { operation: 'list', query: CONSISTENT }, {});
+  const texts = partsOf(reply.text);
+  for (const [index, { name, webhook_secret: secret, modified_index: version }] of itemsOf(reply).entries()) {
     if (typeof secret !== 'string' || secret === '' || secretNamesIn(secret).length > 0) continue;
     // Edit the text, because parsing rounds large numbers.
-    const fields = new Map(membersOf(job)).set('webhook_secret', `"${randomBytes(24).toString('hex')}"`);
+    const fields = new Map(membersOf(texts[index] ?? '{}')).set(
+      'webhook_secret',
+      `"${randomBytes(24).toString('hex')}"`,
+    );
     const body = `{${[...fields].map(([field, value]) => `${JSON.stringify(field)}:${value}`).join()}}`;
     try {
-      await session.ask({ operation: 'put', body, ifMatch: `"${String(version)}"` }, String(name));
-      webhooks.push(String(name));
+      await session.ask({ operation: 'put', body, ifMatch: `"${version}"` }, name);
+      webhooks.push(name);
     } catch (error) {
       // For example, only the revoked agents had its executor.
       if (!(error instanceof CodedError && isRequestError(error))) throw error;
-      session.warn(`job ${String(name)} cannot be saved: ${error.message}`);
-      failed.push(String(name));
+      session.warn(`job ${name} cannot be saved: ${error.message}`);
+      failed.push(name);
     }
   }
   return { webhooks, failed };
