@@ -1,11 +1,11 @@
 /** `carillon backfill`: lists, shows, cancels and resumes the backfills that run on the server. */
 import type { Command } from 'commander';
 import type { Backfill, BackfillTimeJson } from '../../../api/backfills/schemas.ts';
-import { parseReply } from '../../../client/client.ts';
 import { describeProgress } from '../../../jobs/runs/backfill.ts';
 import { JOB_FAILED } from '../../exit-codes.ts';
 import { formatTime, table } from '../common/output.ts';
 import {
+  answerOf,
   type ClientFlags,
   clientGroup,
   definedFields,
@@ -44,20 +44,19 @@ export function backfillCommands(): Command {
   requestAction(
     withId('cancel', 'cancel the times that have not started; active runs continue'),
     (_flags, id = '') => ({ operation: 'backfill-cancel', id }),
-    (reply) => `${summaryOf(parseReply(reply) as unknown as Backfill)}\n`,
+    (reply) => `${summaryOf(answerOf(reply))}\n`,
   );
   requestAction(
     withId('resume', 'continue a cancelled backfill with the times that have not started'),
     (_flags, id = '') => ({ operation: 'backfill-resume', id }),
-    (reply) => `${summaryOf(parseReply(reply) as unknown as Backfill)}\n`,
+    (reply) => `${summaryOf(answerOf(reply))}\n`,
   );
   return group;
 }
 
 async function listBackfills(session: Session, { active, limit }: ListFlags, job?: string): Promise<number> {
   const query = definedFields({ job, limit, active: active?.toString() });
-  const { items, next } = parseReply(await session.ask({ operation: 'backfills', query }));
-  const backfills = items as readonly Backfill[];
+  const { items: backfills, next } = answerOf(await session.ask({ operation: 'backfills', query }));
   const rows = backfills.map(({ id, job: name, state, first, last, zone, counts, incomplete }) => [
     id,
     name,

@@ -4,14 +4,12 @@ import type { BackfillTimeJson } from '../../../api/backfills/schemas.ts';
 import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseReply, pollUntilFinished } from '../../../client/client.ts';
+import { pollUntilFinished } from '../../../client/client.ts';
 import { fetchWorkflow, pollWorkflow } from '../../../client/workflows.ts';
 import { countedAs, BACKFILL_TIMES_MAX as TIMES_MAX } from '../../../jobs/runs/backfill.ts';
 import { type BackfillNeeds, backfillRefusal, type Period, PeriodTimes } from '../../../jobs/runs/backfill-rules.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
-import type { Inputs } from '../../../jobs/values/inputs.ts';
-import type { Document, Session } from '../common/session.ts';
-import type { RunResponse } from '../run/finished-run.ts';
+import { answerOf, type Session } from '../common/session.ts';
 import { fetchMissed, type MissedFlags, type MissedQuery } from './missed-times.ts';
 
 /** How long the request that starts a run waits for the result. Most runs finish within this time. */
@@ -55,9 +53,9 @@ export async function backfillTimes(
       counts.left -= 1;
       counts[countedAs(filled.state, whole)] += 1;
       onFinished({ scheduled_at: time, ...filled, ...(whole === undefined ? {} : { workflow_state: whole }) });
-      const current = whole === undefined ? job : parseReply(await session.ask({ operation: 'get', name }));
+      const current = whole === undefined ? job : answerOf(await session.ask({ operation: 'get', name }));
       // A pause that predates the backfill is ignored; a later one stops it.
-      isPaused ||= Date.parse(String((current['paused'] as Document | null | undefined)?.['since'])) > startedMs;
+      isPaused ||= Date.parse(current.paused?.since ?? '') > startedMs;
     }
   };
   await Promise.all(Array.from({ length: parallel }, worker));
@@ -67,11 +65,11 @@ export async function backfillTimes(
 
 /** The server sees only single runs, so it cannot refuse the backfill as a whole. */
 async function checkJob({ ask }: Session, name: string, needs: BackfillNeeds): Promise<void> {
-  const { ephemeral, inputs = null, approve_within: approval } = parseReply(await ask({ operation: 'get', name }));
+  const { ephemeral, inputs = null, approve_within: approval } = answerOf(await ask({ operation: 'get', name }));
   const job = {
     name,
     ephemeral: ephemeral === true,
-    inputs: inputs as Inputs | null,
+    inputs,
     approveWithinMs: approval || null,
   };
   const refusal = backfillRefusal(job, needs);
@@ -102,8 +100,8 @@ export function stoppedText(name: string, { left }: Outcome): string {
 async function runFor(session: Session, name: string, time: string, inputs?: object) {
   const body = JSON.stringify({ scheduled_at: time, inputs });
   // Start and wait in one request: retention (`keep_runs`) could delete the run before a second request reads it.
-  const job = parseReply(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
-  const { id, workflow, ...run } = job['run'] as RunResponse;
+  const job = answerOf(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
+  const { id, workflow, ...run } = job.run;
   const state = run.executions === undefined ? await finalState(session, id) : run.state;
   return { job, run: id, state, ...(workflow === undefined ? {} : { workflow }) };
 }
@@ -158,8 +156,7 @@ export async function scheduledTimes({ ask }: Session, name: string, period: Per
   const found = new PeriodTimes(period);
   for (;;) {
     const query = { from: String(found.cursorMs), count: String(PREVIEW_MAX) };
-    const page = parseReply(await ask({ operation: 'preview', name, query }))['times'] as readonly Document[];
-    if (!found.add(page.map(({ utc }) => Date.parse(utc as string))))
-      return found.times.map((atMs) => writeInstant(atMs));
+    const page = answerOf(await ask({ operation: 'preview', name, query })).times;
+    if (!found.add(page.map(({ utc }) => Date.parse(utc)))) return found.times.map((atMs) => writeInstant(atMs));
   }
 }

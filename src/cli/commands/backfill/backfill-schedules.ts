@@ -1,13 +1,12 @@
 /** The part of `carillon job backfill --missing` that enqueues the missed times of queue schedules. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MissedLine } from '../../../api/job-schemas.ts';
-import type { BackfilledSchedules } from '../../../api/queue-schedules/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { isRequestError, parseReply } from '../../../client/client.ts';
+import { isRequestError } from '../../../client/client.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../../exit-codes.ts';
 import { oneLine } from '../common/output.ts';
-import type { Session } from '../common/session.ts';
+import { answerOf, type Session } from '../common/session.ts';
 import { excludedText, fetchWithSchedules, type MissedQuery, scheduleSelector } from './missed-times.ts';
 import { noteUnlisted, type ScheduleMisses, scanScheduleMisses } from './schedule-misses.ts';
 
@@ -83,7 +82,7 @@ async function enqueue(session: Session, { job, paused }: MissedLine, misses: Sc
         query,
         requestId: crypto.randomUUID(),
       });
-      const step = parseReply(reply) as unknown as BackfilledSchedules;
+      const step = answerOf(reply);
       enqueued += step.enqueued;
       if (step.next === null) return true;
       if (step.enqueued > 0 || step.next !== query['cursor']) progressMs = performance.now();

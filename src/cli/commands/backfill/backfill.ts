@@ -5,7 +5,6 @@ import type { BackfillTimeJson } from '../../../api/backfills/schemas.ts';
 import { past } from '../../../api/query-parsers.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseReply } from '../../../client/client.ts';
 import { BACKFILL_PARALLEL_MAX, BACKFILL_TIMES_MAX } from '../../../jobs/runs/backfill.ts';
 import type { Period } from '../../../jobs/runs/backfill-rules.ts';
 import { type WallClock, writeInstant } from '../../../jobs/schedule/time/instant.ts';
@@ -15,10 +14,10 @@ import { JOB_FAILED } from '../../exit-codes.ts';
 import { pairs } from '../common/name-values.ts';
 import { formatTime } from '../common/output.ts';
 import {
+  answerOf,
   type ClientFlags,
   cellText,
   collect,
-  type Document,
   type Session,
   sessionAction,
   wholeNumber,
@@ -129,7 +128,7 @@ async function backfillJob(
   { first, last, parallel }: ParsedFlags,
 ): Promise<number> {
   const { missing, from, to } = flags;
-  const document = parseReply(await session.ask({ operation: 'get', name }));
+  const document = answerOf(await session.ask({ operation: 'get', name }));
   const { zone, created_at: created } = document;
   const nowMs = Date.now();
   const clock = { nowMs, zone: openZones().table(String(zone)) ?? UTC };
@@ -141,7 +140,7 @@ async function backfillJob(
   const periodText = `from ${shown(fromMs)} to ${shown(period.toMs)}`;
   const { times, others } =
     missing === true
-      ? await missingTimes(session, name, flags, { ...period, createdMs: Date.parse(String(created)) })
+      ? await missingTimes(session, name, flags, { ...period, createdMs: Date.parse(created) })
       : { times: await scheduledTimes(session, name, period), others: '' };
   const { waitWorkflow = false, detach = false, dryRun = false } = flags;
   const inputs = flags.input && pairs('--input', flags.input);
@@ -175,10 +174,10 @@ async function backfillJob(
         'cannot check --input: with --detach, it requires the role runner and upgraded servers',
       );
     const body = JSON.stringify({ ...(check?.total === times.length ? selection : { times }), ...options });
-    const started = parseReply(
+    const started = answerOf(
       await session.ask({ operation: 'backfill-start', name, body, requestId: crypto.randomUUID() }),
     );
-    const id = String(started['id']);
+    const { id } = started;
     session.print(lineOf(session, started, id));
     if (!session.isJson) session.note(`to watch it: carillon backfill wait ${id}${session.where}`);
     return 0;
@@ -199,7 +198,7 @@ async function backfillJob(
   return outcome.failed + outcome.left === 0 ? 0 : JOB_FAILED;
 }
 
-function lineOf({ isJson }: Session, document: Document, text: string): string {
+function lineOf({ isJson }: Session, document: object, text: string): string {
   return `${isJson ? JSON.stringify(document) : text}\n`;
 }
 
@@ -240,6 +239,6 @@ async function noTimesText(session: Session, name: string, period: string): Prom
   if (line?.schedules !== undefined)
     return `job ${name} has no scheduled time of its own ${period}; to run the missed times of its queue schedules, add --missing`;
   // Listing the times has already printed the preview's warnings.
-  const { meaning } = parseReply(await withoutWarnings(session)({ operation: 'preview', name }));
+  const { meaning } = answerOf(await withoutWarnings(session)({ operation: 'preview', name }));
   return `job ${name} has no scheduled time ${period}; it runs ${cellText(meaning)}`;
 }

@@ -1,10 +1,9 @@
 /** Finds the warnings for a backfill before it starts. */
 import type { BackfillCheck } from '../../../api/backfills/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { parseReply } from '../../../client/client.ts';
 import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
-import { type Document, type Session, withoutWarnings } from '../common/session.ts';
+import { answerOf, type Document, type Session, withoutWarnings } from '../common/session.ts';
 
 /** Returns undefined if the server is too old to check a backfill, or the token may not start one. */
 export async function checkBackfill(
@@ -15,7 +14,7 @@ export async function checkBackfill(
   try {
     // Without retries: over NATS, an older server does not respond at all.
     const reply = await withoutWarnings(session)({ operation: 'backfill-check', name, body: JSON.stringify(request) });
-    return parseReply(reply) as unknown as BackfillCheck;
+    return answerOf(reply);
   } catch (error) {
     if (!(error instanceof CodedError) || (error.code === 'invalid' && 'inputs' in request)) throw error;
     return undefined;

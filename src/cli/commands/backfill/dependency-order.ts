@@ -1,9 +1,9 @@
 /** Orders a backfill of several jobs so that parents run first, because backfill runs do not wait for them. */
 import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { isRequestError, parseItems, parseReply, pollUntilFinished } from '../../../client/client.ts';
+import { isRequestError, pollUntilFinished } from '../../../client/client.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
-import { cellText, type Session } from '../common/session.ts';
+import { answerOf, itemsOf, type Session } from '../common/session.ts';
 import { queryFor } from './backfill-runs.ts';
 import { fetchMissed, type MissedFlags } from './missed-times.ts';
 
@@ -48,7 +48,7 @@ async function waitForAncestors(session: Requester, names: readonly string[], se
     if (seen.has(name)) continue;
     seen.add(name);
     try {
-      await waitForAncestors(session, parentsIn(parseReply(await session.ask({ operation: 'get', name }))), seen);
+      await waitForAncestors(session, parentsIn(answerOf(await session.ask({ operation: 'get', name }))), seen);
       await waitForChildRun(session, name);
     } catch (error) {
       // Do not wait for this job: it or its run was deleted, or the token cannot access it.
@@ -65,10 +65,10 @@ const PENDING_MS_MAX = 30_000;
 /** Waits for the job's newest active run that a parent triggered. */
 async function waitForChildRun(session: Requester, name: string): Promise<void> {
   const query = { _end: String(RUNS_MAX), consistent: 'true' };
-  const runs = parseItems(await session.ask({ operation: 'runs', name, query }));
+  const runs = itemsOf(await session.ask({ operation: 'runs', name, query }));
   const open = runs.find(({ cause, state }) => cause === 'parent' && (state === 'pending' || state === 'running'));
   if (open === undefined) return;
-  const id = cellText(open['id']);
+  const { id } = open;
   session.note(`waiting for run ${id} of job ${name}, which a parent triggered`);
   while ((await pollUntilFinished(session, id, PENDING_MS_MAX)).run.state === 'running');
 }

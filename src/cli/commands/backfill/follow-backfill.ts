@@ -1,8 +1,7 @@
 /** Reads the results of a backfill on the server as they arrive. */
 import type { BackfillTimeJson, WholeBackfill } from '../../../api/backfills/schemas.ts';
-import { parseReply } from '../../../client/client.ts';
 import { formatTime } from '../common/output.ts';
-import type { Session } from '../common/session.ts';
+import { answerOf, type Session } from '../common/session.ts';
 
 /** A change of state between two requests is noticed this late. */
 const WAIT = '2s';
@@ -17,7 +16,7 @@ export async function followBackfill(
   for (let skip = 0; ; ) {
     // After a failover, another server may not have the backfill yet.
     const query = { skip: String(skip), ...(waits && { wait: WAIT, consistent: 'true' }) };
-    const page = parseReply(await ask({ operation: 'backfill', id, query })) as unknown as WholeBackfill;
+    const page = answerOf(await ask({ operation: 'backfill', id, query }));
     await onPage(page);
     skip += page.results.length;
     const { active, left } = page.counts;

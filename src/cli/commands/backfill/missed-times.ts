@@ -3,13 +3,13 @@
 import type { Command } from 'commander';
 import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { parseItems } from '../../../client/client.ts';
 import { isTooLarge } from '../../../client/pagination.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { oneLine, pastTime, relativeTime, table } from '../common/output.ts';
 import {
   type ClientFlags,
   definedFields,
+  itemsOf,
   noteMore,
   type Session,
   sessionAction,
@@ -53,7 +53,7 @@ export async function fetchMissed(
   extra: Readonly<Record<string, string>> = {},
 ): Promise<readonly MissedLine[]> {
   const query = { ...definedFields({ from, to, also: alsoOf(flags) }), ...extra };
-  if (name !== undefined) return parseLines(await ask({ operation: 'missed', name, query }));
+  if (name !== undefined) return itemsOf(await ask({ operation: 'missed', name, query }));
   const lines: MissedLine[] = [];
   for (let [start, jobs, size] = [0, 1, JOBS_PER_CALL]; start < jobs; ) {
     const page = { _start: String(start), _end: String(start + size) };
@@ -64,7 +64,7 @@ export async function fetchMissed(
     });
     if (reply === undefined) continue;
     jobs = Number(reply.header('X-Total-Count'));
-    lines.push(...parseLines(reply));
+    lines.push(...itemsOf(reply));
     start += size;
   }
   return lines;
@@ -89,10 +89,6 @@ export async function fetchWithSchedules(
 
 export function scheduleSelector({ key, from, to, ...flags }: MissedQuery): ScheduleMisses['query'] {
   return definedFields({ key, from, to, also: alsoOf(flags) });
-}
-
-function parseLines(reply: Parameters<typeof parseItems>[0]): readonly MissedLine[] {
-  return parseItems(reply) as readonly unknown[] as readonly MissedLine[];
 }
 
 function alsoOf({ paused, restored, skipped }: MissedFlags): string | undefined {

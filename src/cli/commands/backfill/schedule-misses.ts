@@ -1,8 +1,7 @@
 /** Pages through the missed times of a queue's schedules. */
 import type { MissedSchedules } from '../../../api/queue-schedules/schemas.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseReply } from '../../../client/client.ts';
-import type { Session } from '../common/session.ts';
+import { answerOf, type Session } from '../common/session.ts';
 
 export interface ScheduleMisses extends Pick<MissedSchedules, 'others'> {
   readonly count: number;
@@ -23,7 +22,7 @@ export async function scanScheduleMisses(
   for (let [query, position, count] = [selector, {}, 0]; ; ) {
     const paged = { ...query, ...position, limit: RANGES_PER_PAGE };
     const reply = await ask({ operation: 'queue-schedule-missed', name, query: paged });
-    const page = parseReply(reply) as unknown as MissedSchedules;
+    const page = answerOf(reply);
     onPage(page.items);
     for (const item of page.items) count += item.count;
     for (const kind of Object.keys(others) as (keyof typeof others)[]) others[kind] += page.others[kind];
