@@ -5,12 +5,13 @@ import { isOpenAttempt, levelOfRows, restoreSteps } from '../../../backup/restor
 import { CodedError } from '../../../base/errors.ts';
 import { levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
+import type { AnswerOf } from '../../../client/typed-call.ts';
 import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
 import { exitOnUsageError } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
-import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, itemsOf, type Session, sessionAction } from '../common/session.ts';
+import type { Ask } from '../common/typed-calls.ts';
 
 interface RestoreFlags extends ClientFlags {
   readonly jobsOnly?: boolean;
@@ -54,19 +55,13 @@ export function restoreCommand(): Command {
   return restore;
 }
 
-interface Progress {
-  readonly after: string;
-  readonly rows: number;
-  readonly done: boolean;
-}
-
 async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: Backup): Promise<void> {
   const { isJson, note, print, retryPolicy } = session;
   const backup = end.sha256;
-  const ask = retrying(session.ask, retryPolicy);
-  const send = async (step: object): Promise<Progress> => {
+  const ask: Ask = retrying(session.ask, retryPolicy);
+  const send = async (step: object): Promise<AnswerOf<'restore'>> => {
     const reply = await ask({ operation: 'restore', body: JSON.stringify({ backup, ...step }) });
-    return parseReply(reply) as unknown as Progress;
+    return answerOf(reply);
   };
   if (hasLargeRows) await whenFormed(() => requireRowParts(ask));
   const startedMs = performance.now();
@@ -110,10 +105,10 @@ async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: B
 }
 
 /** Older servers would reject a part only after the restore has begun. */
-async function requireRowParts(ask: Session['ask']): Promise<void> {
-  const { feature_level: level, level_issues: issues } = parseReply(await ask({ operation: 'cluster' }));
-  if (Number(level) >= levelOf('row-parts')) return;
-  const why = Array.isArray(issues) ? issues.join('; ') : 'upgrade all of them first';
+async function requireRowParts(ask: Ask): Promise<void> {
+  const { feature_level: level, level_issues: issues } = answerOf(await ask({ operation: 'cluster' }));
+  if (level >= levelOf('row-parts')) return;
+  const why = issues?.join('; ') ?? 'upgrade all of them first';
   throw new CodedError('conflict', `the backup has rows that are too large for these servers: ${why}`, {
     reason: 'upgrade-pending',
   });
@@ -121,8 +116,8 @@ async function requireRowParts(ask: Session['ask']): Promise<void> {
 
 /** Warns about secrets that cannot be decrypted: backups do not include the cluster key. */
 async function warnUndecryptableSecrets({ ask, warn, where }: Session): Promise<void> {
-  const secrets = parseItems(await ask({ operation: 'secrets' }));
-  const undecryptable = secrets.filter((secret) => secret['is_old_key'] === true).map(({ name }) => String(name));
+  const secrets = itemsOf(await ask({ operation: 'secrets' }));
+  const undecryptable = secrets.filter((secret) => secret.is_old_key === true).map(({ name }) => name);
   if (undecryptable.length === 0) return;
   const names = `${undecryptable.slice(0, NAMES_MAX).join(', ')}${undecryptable.length > NAMES_MAX ? ' …' : ''}`;
   warn(

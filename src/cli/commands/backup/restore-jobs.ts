@@ -6,8 +6,6 @@ import { writeJson } from '../../../api/json.ts';
 import type { Backup } from '../../../backup/backup-file.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseItems } from '../../../client/client.ts';
-import { fetchList } from '../../../client/pagination.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
 import { writeRate } from '../../../jobs/placement/rate-limit.ts';
 import { calendarsOf } from '../../../scheduler/state/cluster/records.ts';
@@ -17,7 +15,8 @@ import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow } from '../../../scheduler/state/model/rows.ts';
 import type { RowAt, StateRow } from '../../../scheduler/state/model/state-row.ts';
-import { type Document, definedFields, type Session } from '../common/session.ts';
+import { fetchList } from '../common/pages.ts';
+import { type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
 import { putJobs } from '../job/put.ts';
 import { omittedSchedules } from './backup-text.ts';
 import { restoreSchedules } from './restore-schedules.ts';
@@ -49,8 +48,8 @@ export async function restoreJobs(
       `--jobs-only omits ${pluralize(total, 'schedule')} of ${pluralize(summaries.length, 'queue')}: add --schedules to restore them`,
     );
   await restoreLimits(session, limits, isReplacing);
-  const stored = parseItems(await fetchList(session, { operation: 'list' }, {}));
-  const streams = new Map(stored.map((job) => [job['name'], job['nats_stream']]));
+  const stored = itemsOf(await fetchList(session, { operation: 'list' }, {}));
+  const streams = new Map(stored.map((job) => [job.name, job.nats_stream]));
   const documents: Document[] = [];
   const calendars = new Set(hasSchedules ? summaries.flatMap(({ calendarUses }) => Object.keys(calendarUses)) : []);
   let kept = 0;
@@ -106,7 +105,7 @@ async function restoreLimits(
 ): Promise<void> {
   if (limits.length === 0) return;
   const { ask, print, isJson } = session;
-  const known = new Map(parseItems(await ask({ operation: 'limits' })).map((limit) => [limit['name'], limit['rate']]));
+  const known = new Map(itemsOf(await ask({ operation: 'limits' })).map((limit) => [limit.name, limit.rate]));
   for (const { name, units, rate } of limits) {
     const isKept = known.has(name) && !isReplacing;
     // Clear an existing rate explicitly, but only if there is one: older clusters do not support rates.
@@ -128,7 +127,7 @@ async function restoreCalendars(
   isReplacing: boolean,
 ): Promise<void> {
   if (calendars.length === 0) return;
-  const known = new Map(parseItems(await ask({ operation: 'calendars' })).map(({ name, closed }) => [name, closed]));
+  const known = new Map(itemsOf(await ask({ operation: 'calendars' })).map(({ name, closed }) => [name, closed]));
   for (const { name, value } of calendars) {
     const here = known.get(name);
     if (isDeepStrictEqual(here, value.closed)) continue;

@@ -5,14 +5,15 @@ import { SCHEDULES_MAX } from '../../../api/queue-schedules/schemas.ts';
 import type { Backup } from '../../../backup/backup-file.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { everyItem } from '../../../client/pagination.ts';
 import { retrying } from '../../../client/retry.ts';
+import type { ItemOf } from '../../../client/typed-call.ts';
 import type { RowSource } from '../../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
 import type { JobRow } from '../../../scheduler/state/model/rows.ts';
 import type { ScheduleRow } from '../../../scheduler/state/model/schedule-rows.ts';
+import { everyItem } from '../common/pages.ts';
 import type { Session } from '../common/session.ts';
 
 /** Leaves room for the schedule that exceeds it. */
@@ -72,7 +73,7 @@ class QueueRestore {
   readonly #session: Session;
   readonly #counts: Counts;
   /** The cluster lists schedules in the backup's order, so one pass over both finds the existing ones. */
-  #existing: ReturnType<typeof everyItem> | undefined;
+  #existing: AsyncGenerator<ItemOf<'queue-schedules'>> | undefined;
   #existingKey = '';
   #batch: { readonly key: string; readonly json: string }[] = [];
   #bytes = 0;
@@ -117,7 +118,7 @@ class QueueRestore {
     while (this.#existing !== undefined && this.#existingKey < wanted) {
       const next = await this.#existing.next();
       if (next.done) this.#existing = undefined;
-      else this.#existingKey = keys.schedule(uid, String(next.value['key']));
+      else this.#existingKey = keys.schedule(uid, next.value.key);
     }
     return this.#existingKey === wanted;
   }
