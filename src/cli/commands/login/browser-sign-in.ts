@@ -6,8 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 import type { NewSession, SignInFlow } from '../../../api/sign-in/schemas.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
-import { parseReply } from '../../../client/client.ts';
-import type { Session } from '../common/session.ts';
+import { answerOf, type Session } from '../common/session.ts';
 
 /** As long as the server accepts a flow. */
 const WAIT_MS = 10 * 60_000;
@@ -15,13 +14,9 @@ const WAIT_MS = 10 * 60_000;
 export async function signIn(session: Session, hasBrowser: boolean, group: string | undefined): Promise<NewSession> {
   const browser = hasBrowser ? browserCommand() : undefined;
   const start = async (returnTo: string): Promise<SignInFlow> =>
-    parseReply(
-      await session.ask({ operation: 'sign-in-start', body: JSON.stringify({ return_to: returnTo, group }) }),
-    ) as SignInFlow;
+    answerOf(await session.ask({ operation: 'sign-in-start', body: JSON.stringify({ return_to: returnTo, group }) }));
   const finish = async ({ flow }: SignInFlow, response: string): Promise<NewSession> =>
-    parseReply(
-      await session.ask({ operation: 'sign-in-finish', body: JSON.stringify({ flow, response }) }),
-    ) as NewSession;
+    answerOf(await session.ask({ operation: 'sign-in-finish', body: JSON.stringify({ flow, response }) }));
   if (browser === undefined) {
     const flow = await start('paste');
     session.note(

@@ -1,10 +1,9 @@
 /** `carillon login`, `logout` and `session revoke`. */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import type { Whoami } from '../../../api/access/schemas.ts';
 import { SESSION_PREFIX } from '../../../api/access/token-format.ts';
 import { CodedError, messageOf } from '../../../base/errors.ts';
-import { parseReply, redactUrl } from '../../../client/client.ts';
+import { redactUrl } from '../../../client/client.ts';
 import {
   type Contexts,
   contextNamed,
@@ -18,6 +17,7 @@ import {
 import { relativeTime } from '../common/output.ts';
 import { withScheme } from '../common/server-address.ts';
 import {
+  answerOf,
   type ClientFlags,
   clientGroup,
   createReporter,
@@ -63,7 +63,7 @@ async function logIn(url: string | undefined, flags: LoginFlags): Promise<void> 
   if (token === undefined) return;
   await withSession({ ...flags, saved: { ...target, token } }, async ({ ask, print, warn, isJson }) => {
     const reply = await ask({ operation: 'whoami' });
-    const me = parseReply(reply) as Whoami;
+    const me = answerOf(reply);
     const user = me.sign_in === undefined ? (me.token === null ? 'the API token' : `token ${me.token}`) : me.name;
     const others = readContexts().contexts.filter(({ name }) => name !== target.name);
     const context = { ...target, token, user, expires_at: me.expires_at ?? undefined };
@@ -121,7 +121,7 @@ async function requireOidc({ client }: Session): Promise<void> {
     throw new CodedError('invalid', `signing in needs an http:// or https:// address: use one, or ${advice}`);
   const reply = await client.call({ operation: 'sign-in-methods' });
   // Older servers do not know the route, and may ask for a token first.
-  if (reply.status === 200 ? parseReply(reply)['oidc'] === null : [401, 404].includes(reply.status))
+  if (reply.status === 200 ? answerOf(reply).oidc === null : [401, 404].includes(reply.status))
     throw new CodedError('invalid', `${redactUrl(client.url)} does not offer OpenID Connect: ${advice}`);
 }
 
