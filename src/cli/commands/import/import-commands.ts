@@ -1,10 +1,9 @@
 import { type Command, Option } from 'commander';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseItems } from '../../../client/client.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
 import { namesFor } from '../../import/job-names.ts';
 import { TASK_EXECUTORS } from '../../import/kubernetes-task.ts';
-import { clientGroup, collect, fail, sessionAction } from '../common/session.ts';
+import { clientGroup, collect, fail, itemsOf, sessionAction } from '../common/session.ts';
 import type { Source } from './run-import.ts';
 
 export function importCommands(): Command {
@@ -72,7 +71,7 @@ function addResults(group: Command): void {
       const body = JSON.stringify(jobs.slice(start, start + RESULTS_AT_ONCE));
       const reply = await session.ask({ operation: 'note-results', body });
       if (session.isJson) session.print(`${reply.text}\n`);
-      refused.push(...parseItems(reply).flatMap(({ name, outcome }) => (outcome === 'refused' ? [String(name)] : [])));
+      refused.push(...itemsOf(reply).flatMap(({ name, outcome }) => (outcome === 'refused' ? [String(name)] : [])));
     }
     if (refused.length > 0) session.warn(`not in this cluster: ${refused.join(', ')}`);
     if (!session.isJson)
