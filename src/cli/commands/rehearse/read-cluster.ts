@@ -1,10 +1,8 @@
 /** Fetches the jobs, nodes, limits and run durations that `carillon rehearse` needs to simulate the cluster. */
-import type { CalendarAnswer } from '../../../api/calendars/schemas.ts';
-import type { Limit, Member } from '../../../api/cluster/schemas.ts';
+import type { Member } from '../../../api/cluster/schemas.ts';
 import { readCheckedJob } from '../../../api/jobs/job-document.ts';
 import type { ListedRun } from '../../../api/runs/schemas.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
-import { fetchList, fetchPages } from '../../../client/pagination.ts';
+import type { AnswerOf } from '../../../client/typed-call.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
 import type { Job, Json } from '../../../jobs/job.ts';
 import { sharedLimitOf } from '../../../jobs/resources.ts';
@@ -12,11 +10,12 @@ import { openZones } from '../../../jobs/schedule/time/system-zones.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../../scheduler/state/model/settings.ts';
 import type { Scenario, ScenarioJob } from '../../rehearse/rehearsal.ts';
 import type { JobPlan } from '../apply/plan.ts';
-import { cellText, type Document, type Session } from '../common/session.ts';
+import { fetchList, fetchPages } from '../common/pages.ts';
+import { answerOf, cellText, type Document, itemsOf, type Session } from '../common/session.ts';
 
 export type Cluster = Pick<Scenario, 'zones' | 'settings' | 'limits' | 'calendars'> & {
   readonly members: readonly Member[];
-  readonly jobs: readonly Document[];
+  readonly jobs: AnswerOf<'list'>;
 };
 
 export async function readCluster(session: Session): Promise<Cluster> {
@@ -28,16 +27,16 @@ export async function readCluster(session: Session): Promise<Cluster> {
     ask({ operation: 'calendars' }),
     ask({ operation: 'settings' }),
   ]);
-  const { default_zone: defaultZone, default_targets: defaultTargets } = parseReply(settings);
+  const { default_zone: defaultZone, default_targets: defaultTargets } = answerOf(settings);
   return {
-    jobs: parseItems(jobs),
-    members: parseItems(members) as readonly unknown[] as readonly Member[],
-    limits: (parseItems(limits) as readonly unknown[] as readonly Limit[]).map(sharedLimitOf),
-    calendars: parseItems(calendars) as readonly unknown[] as readonly CalendarAnswer[],
+    jobs: itemsOf(jobs),
+    members: itemsOf(members),
+    limits: itemsOf(limits).map(sharedLimitOf),
+    calendars: itemsOf(calendars),
     zones: openZones(),
     settings: {
       ...DEFAULT_CLUSTER_SETTINGS,
-      defaultZone: String(defaultZone),
+      defaultZone,
       defaultTargets: defaultTargets === 'all' ? 'all' : Number(defaultTargets),
     },
   };
@@ -56,7 +55,7 @@ export function withResources(cluster: Cluster, plan: JobPlan | undefined): Clus
 }
 
 export function jobsOf({ jobs, zones, settings }: Cluster, nowMs: number, plan?: JobPlan): readonly ScenarioJob[] {
-  const documents = new Map(jobs.map((job) => [job['name'], job]));
+  const documents = new Map<string | null, Document>(jobs.map((job) => [job.name, job]));
   for (const { name } of plan?.removals ?? []) documents.delete(name);
   for (const { found, planned } of plan?.puts ?? []) {
     const { paused = null, created_at: createdAt = null } = documents.get(planned.name) ?? {};
@@ -96,7 +95,7 @@ export async function readHistory(session: Session, fromMs: number): Promise<His
   const query = { since: new Date(fromMs).toISOString(), state: 'succeeded' };
   const { items, next } = await fetchPages(session, { operation: 'run-list', query }, HISTORY_MAX);
   if (next !== null) session.note(`job durations are estimated from the latest ${items.length} runs`);
-  return historyOf(items as readonly unknown[] as readonly Took[]);
+  return historyOf(items);
 }
 
 type Took = Pick<ListedRun, 'job' | 'scheduled_at' | 'took_ms'>;
