@@ -3,15 +3,16 @@ import type { Command } from 'commander';
 import type { RetriedWorkflow } from '../../../api/workflows/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { type ClientReply, RUN_TIMEOUT } from '../../../client/client.ts';
+import { RUN_TIMEOUT } from '../../../client/client.ts';
 import { stepsOf } from '../../../client/scans.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
 import { describeMark, type MarkKind } from '../../../jobs/workflows/workflow.ts';
 import { JOB_FAILED } from '../../exit-codes.ts';
 import { table } from '../common/output.ts';
-import { type ClientFlags, definedFields, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, definedFields, type Session, sessionAction } from '../common/session.ts';
+import type { Reply } from '../common/typed-calls.ts';
 import { readTimeout } from '../run/wait.ts';
-import { EXIT_STATUS, ID, TIMEOUT, workflowIn } from './arguments.ts';
+import { EXIT_STATUS, ID, TIMEOUT } from './arguments.ts';
 import { waitForWorkflow } from './wait.ts';
 
 interface WaitFlags extends ClientFlags {
@@ -49,7 +50,7 @@ export function addRetry(workflow: Command): void {
       throw new CodedError('invalid', 'specify either an ID, optionally with --from or --only, or --job and --date');
     if (flags.dryRun) throw new CodedError('invalid', '--dry-run can only be used with --job and --date');
     const reply = await session.ask({ operation: 'workflow-retry', id, query: definedFields({ from, only }) });
-    const { steps, changed_steps: changed = 0 } = workflowIn(reply);
+    const { steps, changed_steps: changed = 0 } = answerOf(reply);
     const blocked = steps.find((step) => step.job === (from ?? only) && step.state === 'upstream-failed');
     const flag = only === undefined ? '--from' : '--only';
     if (blocked !== undefined)
@@ -121,7 +122,7 @@ export function addMarks(workflow: Command): void {
         const as = fixed ?? flags.as.trim().toLowerCase();
         const query = definedFields({ step, as, reason: flags.reason });
         const reply = await session.ask({ operation: 'workflow-mark', id, query });
-        const { why, run } = workflowIn(reply).steps.find(({ job }) => job === step) ?? {};
+        const { why, run } = answerOf(reply).steps.find(({ job }) => job === step) ?? {};
         if (as === 'approved' && why && !run) session.warn(`job ${step} did not start: ${why}`);
         return report(session, flags, reply, `${step} ${describeMark(as as MarkKind)}`);
       },
@@ -139,10 +140,10 @@ function withWait(command: Command): Command {
 async function report(
   session: Session,
   { wait, timeout }: WaitFlags,
-  reply: ClientReply,
+  reply: Reply<'workflow-retry' | 'workflow-mark'>,
   change: string,
 ): Promise<number> {
-  const { id } = workflowIn(reply);
+  const { id } = answerOf(reply);
   const text = `workflow run ${id}: ${change}`;
   if (!wait) {
     session.print(`${session.isJson ? reply.text : text}\n`);

@@ -1,16 +1,16 @@
 /** `carillon workflow`: lists, shows, waits for, cancels and retries workflow runs. */
 
 import type { Command } from 'commander';
-import type { WorkflowRun } from '../../../api/workflows/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { RUN_TIMEOUT } from '../../../client/client.ts';
-import { fetchPages } from '../../../client/pagination.ts';
 import { fetchWorkflow } from '../../../client/workflows.ts';
 import { WORKFLOW_STATES } from '../../../jobs/workflows/workflow.ts';
 import { addSuggestions } from '../common/command-group.ts';
 import { pastTime } from '../common/output.ts';
+import { fetchPages } from '../common/pages.ts';
 import {
+  answerOf,
   type ClientFlags,
   clientGroup,
   definedFields,
@@ -20,7 +20,7 @@ import {
   wholeNumber,
 } from '../common/session.ts';
 import { readTimeout } from '../run/wait.ts';
-import { EXIT_STATUS, ID, TIMEOUT, workflowIn } from './arguments.ts';
+import { EXIT_STATUS, ID, TIMEOUT } from './arguments.ts';
 import { addMarks, addRetry } from './repair.ts';
 import { printWorkflow, waitForWorkflow } from './wait.ts';
 import { workflowTable } from './workflow-text.ts';
@@ -74,7 +74,7 @@ function addList(workflow: Command): void {
     const query = definedFields({ job, state, date, ...times });
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
     const { items, next, text } = await fetchPages(session, { operation: 'workflows', query }, limit);
-    session.print(session.isJson ? `${text}\n` : workflowTable(items as readonly WorkflowRun[], Date.now()));
+    session.print(session.isJson ? `${text}\n` : workflowTable(items, Date.now()));
     const hint = items.length < limit ? 'older ones were not searched; use --until to find them' : '--limit shows them';
     if (next !== null) noteMore(session, `there may be more: ${hint}`, flags.limit);
     return 0;
@@ -102,7 +102,7 @@ function addWait(workflow: Command): void {
   sessionAction<ClientFlags & { readonly timeout: string }>(wait, async (session, { timeout }, id = '') => {
     readTimeout(timeout);
     // Check the address with a quick request first: a blocking one cannot tell a wrong address from a server restart.
-    const found = workflowIn(await session.ask({ operation: 'workflow', id, query: { limit: '1' } }));
+    const found = answerOf(await session.ask({ operation: 'workflow', id, query: { limit: '1' } }));
     return waitForWorkflow(session, found.id, timeout);
   });
 }
@@ -117,7 +117,7 @@ function addCancel(workflow: Command): void {
     cancel,
     (_flags, id = '') => ({ operation: 'workflow-cancel', id }),
     (reply) => {
-      const { id, state, changed_steps: steps = 0 } = workflowIn(reply);
+      const { id, state, changed_steps: steps = 0 } = answerOf(reply);
       if (steps === 0) return `workflow run ${id}: nothing to cancel; its state is ${state}\n`;
       const stopping = state === 'running' ? '; its runs are being cancelled' : '';
       return `workflow run ${id}: ${pluralize(steps, 'step')} cancelled${stopping}\n`;
