@@ -2,15 +2,14 @@
  * Applies a plan: saves calendars and limits, then jobs, and deletes in the opposite order. Whatever has changed since
  * the plan was made is left untouched.
  */
-import type { PutOutcome } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { failureOf, isRequestError, type Problem, parseItems } from '../../../client/client.ts';
-import { cellText, type Document, type Session } from '../common/session.ts';
+import { failureOf, isRequestError, type Problem } from '../../../client/client.ts';
+import { cellText, type Document, itemsOf, type Session } from '../common/session.ts';
 import { pauseOf, putPaused } from '../job/carry-over-pauses.ts';
 import { batchesOf } from '../job/put.ts';
 import { storedJob } from '../job/stored-jobs.ts';
 import { applyResources } from './apply-resources.ts';
-import type { JobPlan, PlannedPut } from './plan.ts';
+import type { JobPlan, PlannedPut, RemovedJob } from './plan.ts';
 import { resourceCounts } from './plan-text.ts';
 import type { ResourceChange } from './resource-plan.ts';
 
@@ -100,7 +99,7 @@ function versionedDocument({ found: { document }, planned }: PlannedPut): Docume
 /** Returns one entry per job: its error, or undefined if it was stored. */
 async function applyBatch(session: Session, part: readonly Document[]): Promise<readonly (CodedError | undefined)[]> {
   const reply = await session.ask({ operation: 'apply', body: JSON.stringify(part) });
-  const outcomes = parseItems(reply) as unknown as readonly PutOutcome[];
+  const outcomes = itemsOf(reply);
   return outcomes.map(({ outcome, problem }) =>
     outcome === 'refused' ? failureOf((problem ?? {}) as Problem, session.where) : undefined,
   );
@@ -110,7 +109,7 @@ async function applyBatch(session: Session, part: readonly Document[]): Promise<
 async function applyPaused(session: Session, document: Document): Promise<CodedError | undefined> {
   let isStored = false;
   const outcome = await putPaused(session, document, async (wanted) => {
-    const version = isStored ? (await storedJob(session, document))?.['modified_index'] : null;
+    const version = isStored ? (await storedJob(session, document))?.modified_index : null;
     const [failure] = await applyBatch(session, [{ ...wanted, modified_index: version ?? null }]);
     isStored = true;
     return failure ?? { isReplaced: false, text: JSON.stringify((await storedJob(session, document)) ?? {}) };
@@ -118,9 +117,9 @@ async function applyPaused(session: Session, document: Document): Promise<CodedE
   return outcome instanceof CodedError ? outcome : undefined;
 }
 
-async function remove({ ask }: Session, job: Document): Promise<CodedError | undefined> {
+async function remove({ ask }: Session, job: RemovedJob): Promise<CodedError | undefined> {
   try {
-    await ask({ operation: 'delete', name: cellText(job['name']), ifMatch: `"${job['modified_index']}"` });
+    await ask({ operation: 'delete', name: job.name, ifMatch: `"${job.modified_index}"` });
   } catch (error) {
     if (error instanceof CodedError && error.code === 'not-found') return undefined;
     if (error instanceof CodedError && isRequestError(error)) return error;

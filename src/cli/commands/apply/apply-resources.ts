@@ -1,10 +1,11 @@
 /** Saves and deletes the calendars and limits of a plan. Those that changed since it was made are left untouched. */
 import { CodedError } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
-import { isRequestError, type SendRequest } from '../../../client/client.ts';
+import { isRequestError } from '../../../client/client.ts';
 import type { ResourceKind } from '../../../jobs/resources.ts';
 import { putCalendar } from '../common/put-calendar.ts';
 import { type Document, definedFields, type Session, withoutWarnings } from '../common/session.ts';
+import type { Ask } from '../common/typed-calls.ts';
 import { allJobs, type Definition, type ResourceChange, storedResources, usersOf } from './resource-plan.ts';
 
 /** Yields each change with its error, or with undefined once it has been made. */
@@ -30,7 +31,7 @@ export async function* applyResources(
 }
 
 function applyChange(
-  ask: SendRequest,
+  ask: Ask,
   change: ResourceChange,
   current: Definition | null,
   jobs: readonly Document[],

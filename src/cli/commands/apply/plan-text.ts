@@ -4,7 +4,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { RESOURCE_KINDS, type ResourceKind } from '../../../jobs/resources.ts';
 import { formatTime, namesText, oneLine } from '../common/output.ts';
 import { cellText, type Document } from '../common/session.ts';
-import type { JobPlan, PlannedPut } from './plan.ts';
+import type { JobPlan, PlannedPut, RemovedJob } from './plan.ts';
 import type { Definition, ResourceChange } from './resource-plan.ts';
 
 type Change = NonNullable<PlannedJob['changes']>[number];
@@ -123,9 +123,9 @@ function putText({ found: { file }, planned }: PlannedPut): string {
   return `${isNew ? '+' : '~'} ${cellText(name)}${from}\n${aligned([...rows, ...(isMoved ? times : [])])}`;
 }
 
-function removalText({ name, next, zone }: Document): string {
+function removalText({ name, next, zone }: RemovedJob): string {
   const [time] = timesOf(next);
-  const shown = time === undefined ? '-' : formatTime(Date.parse(time), typeof zone === 'string' ? zone : undefined);
+  const shown = time === undefined ? '-' : formatTime(Date.parse(time), zone);
   return `- ${cellText(name)}\n${aligned([['next', `${shown} -> never`]])}`;
 }
 

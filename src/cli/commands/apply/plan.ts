@@ -2,17 +2,17 @@
  * Builds a plan: the jobs to create, update and delete so that the cluster matches a set of job files. The server
  * validates and diffs each job. Dependencies are checked here, because the server sees only one batch at a time.
  */
-import type { PlannedJob } from '../../../api/job-schemas.ts';
+import type { Job, PlannedJob } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { parseItems, validationErrorText } from '../../../client/client.ts';
-import { fetchList } from '../../../client/pagination.ts';
+import { validationErrorText } from '../../../client/client.ts';
 import { parentsIn, sortParentsFirst } from '../../../jobs/dependencies.ts';
 import type { ResourceKind } from '../../../jobs/resources.ts';
 import { locationOf } from '../../formats/parse-jobs.ts';
 import { LABEL } from '../../import/previous-jobs.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { namesText } from '../common/output.ts';
-import { cellText, type Document, type Session } from '../common/session.ts';
+import { fetchList } from '../common/pages.ts';
+import { cellText, type Document, itemsOf, type Session } from '../common/session.ts';
 import { batchesOf } from '../job/put.ts';
 import type { LoadedJob, LoadedJobs } from './job-directory.ts';
 import {
@@ -36,11 +36,14 @@ interface LocatedPut extends PlannedPut {
   readonly found: LoadedJob;
 }
 
+/** The fields that a saved plan keeps of a job to delete. */
+export type RemovedJob = Pick<Job, 'name' | 'modified_index' | 'next' | 'zone'>;
+
 export interface JobPlan {
   /** New and changed jobs, parents first. */
   readonly puts: readonly PlannedPut[];
   /** Stored jobs to delete, children first. */
-  readonly removals: readonly Document[];
+  readonly removals: readonly RemovedJob[];
   /** Jobs that stay disabled: an operator disabled them and their files do not set `disabled`. */
   readonly kept: readonly string[];
   readonly unchanged: number;
@@ -124,7 +127,7 @@ async function ask(
   try {
     const body = JSON.stringify(isPlain ? part : { jobs: part, calendars, limits });
     const reply = await session.ask({ operation: 'plan', body });
-    return parseItems(reply) as unknown as readonly PlannedJob[];
+    return itemsOf(reply);
   } catch (error) {
     if (!isPlain && error instanceof CodedError && error.message.includes('is not a list'))
       throw new CodedError('invalid', OLD_SERVER, { cause: error });
@@ -154,7 +157,7 @@ async function errorsOf({ found, planned: { name, problem, changes = [] } }: Loc
 
 async function dependencyErrors(
   planned: readonly LocatedPut[],
-  removals: readonly Document[],
+  removals: readonly RemovedJob[],
 ): Promise<readonly string[]> {
   const removed = new Set(removals.map(({ name }) => name));
   const inFiles = new Map(planned.map(({ found }) => [String(found.document['name']), parentsIn(found.document)]));
@@ -187,7 +190,7 @@ function ancestorsOf(document: Document, parents: ReadonlyMap<string, readonly s
 }
 
 interface Removals {
-  readonly removals: readonly Document[];
+  readonly removals: readonly RemovedJob[];
   readonly faults: readonly string[];
 }
 
@@ -198,10 +201,10 @@ async function findRemovals(
   names: ReadonlySet<unknown>,
 ): Promise<Removals> {
   const reply = await fetchList(session, { operation: 'list', query: metadataQuery(labels) }, {});
-  const removals = sortParentsFirst(parseItems(reply).filter(({ name }) => !names.has(name))).toReversed();
+  const removals = sortParentsFirst(itemsOf(reply).filter(({ name }) => !names.has(name))).toReversed();
   const gone = new Set(removals.map(({ name }) => name));
   const faults = removals.flatMap(({ name, dependent_jobs: children }) => {
-    const left = ((children ?? []) as readonly string[]).filter((child) => !gone.has(child) && !names.has(child));
+    const left = (children ?? []).filter((child) => !gone.has(child) && !names.has(child));
     if (left.length === 0) return [];
     return [`job ${cellText(name)} cannot be removed: ${left.join(', ')} depends on it and would not be pruned`];
   });

@@ -1,8 +1,7 @@
 /** Plans the changes to calendars and limits, by comparing those in the files with those in the cluster. */
 import { matchesGlob } from '../../../api/access/scope.ts';
+import type { Job } from '../../../api/job-schemas.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
-import { parseItems } from '../../../client/client.ts';
-import { fetchList } from '../../../client/pagination.ts';
 import { JOB_FIELDS } from '../../../jobs/job-fields.ts';
 import { limitWarnings, type Units } from '../../../jobs/placement/concurrency-limit.ts';
 import {
@@ -13,7 +12,8 @@ import {
   sharedLimitOf,
 } from '../../../jobs/resources.ts';
 import type { Json } from '../../../jobs/values/field-types.ts';
-import { type Document, type Session, withoutWarnings } from '../common/session.ts';
+import { fetchList } from '../common/pages.ts';
+import { type Document, itemsOf, type Session, withoutWarnings } from '../common/session.ts';
 import type { LoadedResource } from './resource-files.ts';
 
 export type Definition = Definitions[ResourceKind];
@@ -67,15 +67,20 @@ export async function planResources(
 
 /** Omits the server's warnings about ending calendars, which the files may be about to extend. */
 export async function storedResources(session: Session, kind: ResourceKind): Promise<Map<string, Definition>> {
-  const items = parseItems(await withoutWarnings(session)({ operation: `${kind}s`, query: { consistent: 'true' } }));
-  const definitions = items.map(({ name, closed, units, rate }) =>
-    kind === 'calendar' ? { name, closed } : { name, units, ...(rate === undefined ? {} : { rate }) },
+  const ask = withoutWarnings(session);
+  const query = { consistent: 'true' };
+  if (kind === 'calendar') {
+    const calendars = itemsOf(await ask({ operation: 'calendars', query }));
+    return new Map(calendars.map(({ name, closed }) => [name, { name, closed }]));
+  }
+  const limits = itemsOf(await ask({ operation: 'limits', query }));
+  return new Map(
+    limits.map(({ name, units, rate }) => [name, { name, units, ...(rate === undefined ? {} : { rate }) }]),
   );
-  return new Map((definitions as Definition[]).map((definition) => [definition.name, definition]));
 }
 
-export async function allJobs(session: Session): Promise<readonly Document[]> {
-  return parseItems(await fetchList(session, { operation: 'list', query: { consistent: 'true' } }, {}));
+export async function allJobs(session: Session): Promise<readonly Job[]> {
+  return itemsOf(await fetchList(session, { operation: 'list', query: { consistent: 'true' } }, {}));
 }
 
 /** Returns the names of the calendars or limits that a job document refers to. */

@@ -11,7 +11,7 @@ test("the JSON output of `apply` contains the server's plan and the source file 
 
   const plan = planJson({
     puts: [{ found: { file: 'jobs/a.yaml', document: { name: 'a' } }, planned }],
-    removals: [{ name: 'b', next: '2026-11-25T12:04:00Z' }],
+    removals: [{ name: 'b', modified_index: 5, next: '2026-11-25T12:04:00Z', zone: 'Europe/Berlin' }],
     ...{ kept: [], unchanged: 3, faults: [] },
   });
 
