@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { Audited, AuditPage } from '../../api/audit/schemas.ts';
-import { parseReply } from '../../client/client.ts';
-import { fetchPages } from '../../client/pagination.ts';
 import { retrying } from '../../client/retry.ts';
 import { changesText, formatTime, pastTime, relativeTime, table } from './common/output.ts';
+import { fetchPages } from './common/pages.ts';
 import {
+  answerOf,
   type ClientFlags,
   cellText,
   definedFields,
@@ -50,7 +50,7 @@ export function auditCommand(): Command {
     const query = queryOf(flags);
     if (flags.follow === true) return follow(session, query, wholeNumber('--limit', flags.limit ?? LIMIT));
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
-    const { items, next } = await ask(session, query, limit);
+    const { items, next } = await fetchPages(session, { operation: 'audit', query }, limit);
     session.print(session.isJson ? jsonLines(items) : auditTable(items, Date.now()));
     if (next !== null) noteMore(session, 'there may be more: --limit shows them', flags.limit);
     return 0;
@@ -67,11 +67,6 @@ function queryOf({ since, until, job, by, operation, refused }: AuditFlags): Que
     operation,
     refused: refused === true ? 'true' : undefined,
   });
-}
-
-async function ask(session: Session, query: Query, limit: number) {
-  const page = await fetchPages(session, { operation: 'audit', query }, limit);
-  return { next: page.next, items: page.items as readonly unknown[] as readonly Audited[] };
 }
 
 /** Polls until Ctrl-C, retrying across server restarts. */
@@ -101,7 +96,7 @@ async function entriesAfter(
 }
 
 async function fetchPage({ ask }: Pick<Session, 'ask'>, query: Query): Promise<AuditPage> {
-  return parseReply(await ask({ operation: 'audit', query })) as unknown as AuditPage;
+  return answerOf(await ask({ operation: 'audit', query }));
 }
 
 function jsonLines(items: readonly Audited[]): string {

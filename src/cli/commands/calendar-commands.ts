@@ -1,12 +1,20 @@
 /** `carillon calendar`: manages calendars, the days and hours on which jobs do not run. */
 import type { Command } from 'commander';
 import { pluralize } from '../../base/text/pluralize.ts';
-import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { calendarEnd } from '../../jobs/schedule/calendar-end.ts';
 import { readClosures } from '../formats/calendar-file.ts';
 import { table } from './common/output.ts';
 import { putCalendar, withEnd } from './common/put-calendar.ts';
-import { type ClientFlags, cellText, clientGroup, requestAction, sessionAction } from './common/session.ts';
+import {
+  answerOf,
+  type ClientFlags,
+  cellText,
+  clientGroup,
+  itemsOf,
+  requestAction,
+  sessionAction,
+} from './common/session.ts';
+import type { Reply } from './common/typed-calls.ts';
 
 export function calendarCommands(): Command {
   const calendar = clientGroup('calendar', 'manage calendars: days and hours on which jobs do not run');
@@ -50,7 +58,7 @@ export function calendarCommands(): Command {
       .argument('<name>', 'calendar name'),
     (_flags, name) => ({ operation: 'calendar', name }),
     (reply, { note }, name) => {
-      const closed = parseReply(reply)['closed'] as string[];
+      const { closed } = answerOf(reply);
       const end = calendarEnd(closed);
       if (end !== null && reply.header('Carillon-Warning') === undefined) note(`calendar ${name} ends on ${end}`);
       return closed.map((line) => `${line}\n`).join('');
@@ -64,13 +72,13 @@ export function calendarCommands(): Command {
   return calendar;
 }
 
-function listText(reply: ClientReply): string {
-  const rows = parseItems(reply).map((calendar) => [
-    cellText(calendar['name']),
-    String((calendar['closed'] as unknown[]).length),
-    cellText(calendar['modified_at']),
-    cellText(calendar['by']),
-    calendarEnd(calendar['closed'] as string[]) ?? 'never',
+function listText(reply: Reply<'calendars'>): string {
+  const rows = itemsOf(reply).map((calendar) => [
+    cellText(calendar.name),
+    String(calendar.closed.length),
+    cellText(calendar.modified_at),
+    cellText(calendar.by),
+    calendarEnd(calendar.closed) ?? 'never',
   ]);
   return rows.length === 0 ? 'there are no calendars\n' : table(['NAME', 'LINES', 'CHANGED', 'BY', 'ENDS'], rows, '');
 }

@@ -4,8 +4,7 @@ import { checkList } from '../../api/doctor/definitions.ts';
 import { diagnosisOf, unknown } from '../../api/doctor/findings.ts';
 import { CHECK_NAMES, type CheckName, type Diagnosis, type Finding } from '../../api/doctor/schemas.ts';
 import { CodedError } from '../../base/errors.ts';
-import { parseReply } from '../../client/client.ts';
-import { type ClientFlags, clientGroup, collect, type Session, sessionAction } from './common/session.ts';
+import { answerOf, type ClientFlags, clientGroup, collect, type Session, sessionAction } from './common/session.ts';
 
 const EXIT_CODES: Readonly<Record<Diagnosis['status'], number>> = { ok: 0, failed: 1, unknown: 2 };
 const TIMEOUT_MS = 60_000;
@@ -38,7 +37,7 @@ function readSkip(text: string | undefined): readonly CheckName[] {
 async function fetchDiagnosis({ ask }: Session, skip: readonly CheckName[]): Promise<Diagnosis> {
   try {
     const query = skip.length === 0 ? {} : { skip: skip.join() };
-    return parseReply(await ask({ operation: 'doctor', query, timeoutMs: TIMEOUT_MS })) as Diagnosis;
+    return answerOf(await ask({ operation: 'doctor', query, timeoutMs: TIMEOUT_MS }));
   } catch (error) {
     // An older server has no such route or subject, but it does report its cluster.
     const isMissing = error instanceof CodedError && (error.code === 'not-found' || error.code === 'no-leader');

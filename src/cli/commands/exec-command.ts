@@ -1,10 +1,8 @@
 import { Command } from 'commander';
-import { parseReply } from '../../client/client.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { exitOnUsageError } from '../exit-codes.ts';
 import { type OverrideFlags, overridesOf } from './common/override-flags.ts';
-import { type ClientFlags, collect, type Session, sessionAction } from './common/session.ts';
-import type { RunResponse } from './run/finished-run.ts';
+import { answerOf, type ClientFlags, collect, type Session, sessionAction } from './common/session.ts';
 import { watchRun } from './run/logs.ts';
 import { stopOnInterrupt, withRetries } from './run/wait.ts';
 
@@ -36,7 +34,7 @@ async function run(session: Session, words: readonly string[], flags: OverrideFl
   const command = words.length === 1 ? (words[0] as string) : words.map(shellQuote).join(' ');
   const call = { operation: 'exec', ...overridesOf({ ...flags, command }), query: { wait: 'false' } } as const;
   const retrySession = withRetries(session);
-  const { id } = parseReply(await retrySession.ask(call))['run'] as RunResponse;
+  const { id } = answerOf(await retrySession.ask(call)).run;
   stopOnInterrupt(session, { id });
   return watchRun(retrySession, id);
 }

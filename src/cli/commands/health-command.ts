@@ -2,7 +2,8 @@
 import type { Command } from 'commander';
 import { warningsOf } from '../../api/health-checks.ts';
 import { CodedError } from '../../base/errors.ts';
-import { type ClientReply, parseReply, throwIfError } from '../../client/client.ts';
+import { type ClientReply, type Problem, parseReply, throwIfError } from '../../client/client.ts';
+import type { AnswerOf } from '../../client/typed-call.ts';
 import { cellText, clientGroup, sessionAction } from './common/session.ts';
 
 const UNHEALTHY = 1;
@@ -50,14 +51,14 @@ function read(reply: ClientReply): Health {
 }
 
 function readDocument(reply: ClientReply): Health {
-  const body = parseReply(reply);
+  const body: Partial<AnswerOf<'health'>> & Problem = parseReply(reply);
   // Over NATS, a node that has not joined a cluster rejects every request and says what it is waiting for.
-  if (typeof body['detail'] === 'string') return { isHealthy: false, lines: `unhealthy\n  ${body['detail']}\n` };
-  const issues = Array.isArray(body['issues']) ? body['issues'].map((issue) => `  ${String(issue)}\n`) : [];
+  if (typeof body.detail === 'string') return { isHealthy: false, lines: `unhealthy\n  ${body.detail}\n` };
+  const issues = Array.isArray(body.issues) ? body.issues.map((issue) => `  ${String(issue)}\n`) : [];
   return {
-    isHealthy: body['status'] === 'healthy',
-    lines: `${cellText(body['status'])}, leader: ${cellText(body['leader_name'])}\n${issues.join('')}`,
-    warnings: Array.isArray(body['warnings']) ? body['warnings'].map(String) : [],
+    isHealthy: body.status === 'healthy',
+    lines: `${cellText(body.status)}, leader: ${cellText(body.leader_name)}\n${issues.join('')}`,
+    warnings: Array.isArray(body.warnings) ? body.warnings.map(String) : [],
   };
 }
 

@@ -1,8 +1,15 @@
 import type { Command } from 'commander';
 import type { Messages, Tested, WaitingMessage } from '../../api/notifications/schemas.ts';
-import { parseItems, parseReply } from '../../client/client.ts';
 import { relativeTime, table } from './common/output.ts';
-import { type ClientFlags, clientGroup, definedFields, requestAction, sessionAction } from './common/session.ts';
+import {
+  answerOf,
+  type ClientFlags,
+  clientGroup,
+  definedFields,
+  itemsOf,
+  requestAction,
+  sessionAction,
+} from './common/session.ts';
 
 interface TestFlags extends ClientFlags {
   readonly job?: string;
@@ -13,7 +20,7 @@ export function notificationCommands(): Command {
   requestAction(
     group.command('list').description('list undelivered notifications and why they failed'),
     () => ({ operation: 'message-list' }),
-    (reply) => messagesText(parseReply(reply) as unknown as Messages, Date.now()),
+    (reply) => messagesText(answerOf(reply), Date.now()),
   );
   sessionAction<TestFlags>(
     group
@@ -23,7 +30,7 @@ export function notificationCommands(): Command {
       .addHelpText('after', '\nExamples:\n  carillon notification test\n  carillon notification test --job backup'),
     async ({ ask, isJson, print, where }, { job }) => {
       const reply = await ask({ operation: 'message-test', query: definedFields({ job }) });
-      const tested = parseItems(reply) as unknown as readonly Tested[];
+      const tested = itemsOf(reply);
       print(isJson ? `${reply.text}\n` : testedText(tested, job, where));
       return tested.length === 0 || tested.some(({ error }) => error !== null) ? 1 : 0;
     },

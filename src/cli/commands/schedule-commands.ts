@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
+import type { Preview } from '../../api/job-schemas.ts';
 import { CodedError } from '../../base/errors.ts';
-import { parseReply } from '../../client/client.ts';
 import { isJobName } from '../../jobs/ids.ts';
 import { table } from './common/output.ts';
-import { type ClientFlags, clientGroup, definedFields, requestAction } from './common/session.ts';
+import { answerOf, type ClientFlags, clientGroup, definedFields, requestAction } from './common/session.ts';
 
 interface PreviewFlags extends ClientFlags {
   readonly timezone?: string;
@@ -38,32 +38,18 @@ export function scheduleCommands(): Command {
       if (isJobName(text)) return { operation: 'preview', name: text, query: definedFields(query) };
       return { operation: 'preview', query: definedFields({ ...query, schedule: text }) };
     },
-    (reply) => previewText(parseReply(reply) as unknown as PreviewJson),
+    (reply) => previewText(answerOf(reply)),
   );
   return schedule;
 }
 
-interface TimeJson {
-  readonly local: string;
-  readonly utc: string;
-  readonly clock_change: string | null;
-  readonly count?: number;
-  readonly skipped?: string;
-  readonly moved_by?: string;
-}
+/** Only the times that a clock change leaves out have a `count`. */
+type PreviewedTime = Preview['times'][number] & { readonly count?: number };
 
-interface PreviewJson {
-  readonly schedule: string;
-  readonly meaning: string;
-  readonly zone: string;
-  readonly times: readonly TimeJson[];
-  readonly left_out: readonly TimeJson[];
-}
-
-function previewText({ schedule, meaning, zone, times, left_out: leftOut }: PreviewJson): string {
+function previewText({ schedule, meaning, zone, times, left_out: leftOut }: Preview): string {
   const rows = [...times, ...leftOut]
     .sort((left, right) => Date.parse(left.utc) - Date.parse(right.utc))
-    .map(({ local, utc, clock_change: change, count, skipped, moved_by: calendars }) => {
+    .map(({ local, utc, clock_change: change, count, skipped, moved_by: calendars }: PreviewedTime) => {
       const day = new Date(`${local.slice(0, 10)}T00:00:00Z`).toLocaleDateString('en', {
         weekday: 'short',
         timeZone: 'UTC',

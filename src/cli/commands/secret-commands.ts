@@ -3,10 +3,19 @@ import { Writable } from 'node:stream';
 import type { Command } from 'commander';
 import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
-import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
 import { table } from './common/output.ts';
-import { type ClientFlags, cellText, clientGroup, readText, requestAction, sessionAction } from './common/session.ts';
+import {
+  answerOf,
+  type ClientFlags,
+  cellText,
+  clientGroup,
+  itemsOf,
+  readText,
+  requestAction,
+  sessionAction,
+} from './common/session.ts';
 import { printError } from './common/terminal.ts';
+import type { Reply } from './common/typed-calls.ts';
 
 interface SetFlags extends ClientFlags {
   readonly file?: string;
@@ -54,17 +63,17 @@ export function secretCommands(): Command {
   requestAction(
     secret.command('rekey').description('re-encrypt all secrets with the current cluster key after a key rotation'),
     () => ({ operation: 'secret-rekey' }),
-    (reply) => `${pluralize(Number(parseReply(reply)['rekeyed']), 'secret')} re-encrypted\n`,
+    (reply) => `${pluralize(answerOf(reply).rekeyed, 'secret')} re-encrypted\n`,
   );
   return secret;
 }
 
-function listText(reply: ClientReply): string {
-  const rows = parseItems(reply).map((secret) => [
-    cellText(secret['name']),
-    cellText(secret['modified_at']),
-    cellText(secret['by']),
-    secret['is_old_key'] === true ? 'earlier' : 'present',
+function listText(reply: Reply<'secrets'>): string {
+  const rows = itemsOf(reply).map((secret) => [
+    cellText(secret.name),
+    cellText(secret.modified_at),
+    cellText(secret.by),
+    secret.is_old_key === true ? 'earlier' : 'present',
   ]);
   return rows.length === 0 ? 'there are no secrets\n' : table(['NAME', 'SET', 'BY', 'KEY'], rows, '');
 }

@@ -1,17 +1,19 @@
 import type { Command } from 'commander';
-import { type ClientReply, parseItems, parseReply } from '../../client/client.ts';
+import type { TokenAnswer, Whoami } from '../../api/access/schemas.ts';
 import { TOKEN_ROLES } from '../../jobs/role.ts';
 import { pairs } from './common/name-values.ts';
 import { relativeTime, table } from './common/output.ts';
 import {
+  answerOf,
   type ClientFlags,
   cellText,
   clientGroup,
   collect,
-  type Document,
+  itemsOf,
   requestAction,
   sessionAction,
 } from './common/session.ts';
+import type { Reply } from './common/typed-calls.ts';
 
 interface CreateFlags extends ClientFlags {
   readonly role: string;
@@ -75,7 +77,7 @@ export function tokenCommands(): Command {
       name,
       body: JSON.stringify({ role, jobs, su, secrets, limits, subjects, max_waiting: maxWaiting, expires, ...maps }),
     });
-    print(isJson ? `${reply.text}\n` : `${cellText(parseReply(reply)['token'])}\n`);
+    print(isJson ? `${reply.text}\n` : `${cellText(answerOf(reply).token)}\n`);
     note('save this token now: it cannot be shown again. Clients read it from CARILLON_TOKEN');
     return 0;
   });
@@ -96,16 +98,16 @@ export function whoamiCommand(): Command {
     whoami,
     () => ({ operation: 'whoami' }),
     (reply) => {
-      const me = parseReply(reply);
+      const me = answerOf(reply);
       const rows = [
-        ['NAME', cellText(me['name'])],
-        me['sign_in'] === undefined ? ['TOKEN', cellText(me['token'])] : ['GROUP', cellText(me['group'])],
-        ['ROLE', cellText(me['role'])],
+        ['NAME', cellText(me.name)],
+        me.sign_in === undefined ? ['TOKEN', cellText(me.token)] : ['GROUP', cellText(me.group)],
+        ['ROLE', cellText(me.role)],
       ];
       const [header = [], ...rest] = [
         ...rows,
         ['ONLY', scopeText(me)],
-        ['EXPIRES', relativeTime(me['expires_at'], Date.now())],
+        ['EXPIRES', relativeTime(me.expires_at, Date.now())],
       ];
       return table(header, rest, '');
     },
@@ -113,20 +115,29 @@ export function whoamiCommand(): Command {
   return whoami;
 }
 
-function tokensText(reply: ClientReply): string {
+function tokensText(reply: Reply<'token-list'>): string {
   const nowMs = Date.now();
-  const rows = parseItems(reply).map((token) => [
-    cellText(token['name']),
-    cellText(token['role']),
+  const rows = itemsOf(reply).map((token) => [
+    cellText(token.name),
+    cellText(token.role),
     scopeText(token),
-    relativeTime(token['expires_at'], nowMs),
-    cellText(token['by']),
-    cellText(token['nats_user']),
+    relativeTime(token.expires_at, nowMs),
+    cellText(token.by),
+    cellText(token.nats_user),
   ]);
   return table(['NAME', 'ROLE', 'ONLY', 'EXPIRES', 'MADE BY', 'NATS USER'], rows, 'there are no tokens');
 }
 
-function scopeText({ jobs, labels, nodes, su, secrets, limits, subjects, max_waiting: maxWaiting }: Document): string {
+function scopeText({
+  jobs,
+  labels,
+  nodes,
+  su,
+  secrets,
+  limits,
+  subjects,
+  max_waiting: maxWaiting,
+}: TokenAnswer | Whoami): string {
   const list = (word: string, items: unknown): string[] =>
     Array.isArray(items) ? items.map((item) => `${word} ${cellText(item)}`) : [];
   const map = (word: string, items: unknown): string[] =>

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { ListedRun, RepeatedRuns } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseReply, type SendRequest } from '../../../client/client.ts';
+import { parseReply } from '../../../client/client.ts';
 import { type BulkResult, changeRuns, SAMPLE_MAX } from '../../../client/scans.ts';
 import { relativeTime, table } from './output.ts';
 import { withProgress } from './scan-progress.ts';
@@ -16,6 +16,7 @@ import {
   selectorQuery,
 } from './selector-flags.ts';
 import { cellText, type Session } from './session.ts';
+import type { Ask } from './typed-calls.ts';
 
 export interface BulkFlags extends SelectorFlags {
   readonly all?: boolean;
@@ -82,10 +83,11 @@ export async function bulkAction(session: Session, action: Action, flags: BulkFl
 export class DroppedFailures {
   readonly #byJob = new Map<string, NonNullable<RepeatedRuns['dropped']>[number]>();
 
-  watch(ask: SendRequest): SendRequest {
+  watch(ask: Ask): Ask {
     return async (call) => {
       const reply = await ask(call);
-      for (const one of (parseReply(reply) as unknown as RepeatedRuns).dropped ?? []) this.#byJob.set(one.job, one);
+      const { dropped }: Pick<RepeatedRuns, 'dropped'> = parseReply(reply);
+      for (const one of dropped ?? []) this.#byJob.set(one.job, one);
       return reply;
     };
   }

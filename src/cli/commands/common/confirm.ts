@@ -4,10 +4,9 @@ import type { JobContents } from '../../../api/job-schemas.ts';
 import type { WholeQueue } from '../../../api/queues/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseReply } from '../../../client/client.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { askIfSupported } from './ask-if-supported.ts';
-import type { Session } from './session.ts';
+import { answerOf, type Session } from './session.ts';
 import { escapeControls } from './terminal.ts';
 
 export function isInteractive(): boolean {
@@ -57,7 +56,7 @@ export function describeContents(contents: Partial<JobContents> = {}): string {
 /** Returns undefined if the job does not exist, or the server is too old to count its runs. */
 export async function readBacklog({ ask }: Pick<Session, 'ask'>, name: string): Promise<WholeQueue | undefined> {
   try {
-    return parseReply(await ask({ operation: 'queue', name, query: { consistent: 'true' } })) as WholeQueue;
+    return answerOf(await ask({ operation: 'queue', name, query: { consistent: 'true' } }));
   } catch (error) {
     if (error instanceof CodedError) return undefined;
     throw error;

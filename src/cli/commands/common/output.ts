@@ -3,10 +3,10 @@ import { stripVTControlCharacters } from 'node:util';
 import type { FieldChange } from '../../../api/common-schemas.ts';
 import { shorten } from '../../../api/json.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { type ClientReply, parseReply } from '../../../client/client.ts';
+import type { ClientReply } from '../../../client/client.ts';
 import { writeInstant, writeInstantIn } from '../../../jobs/schedule/time/instant.ts';
 import { readStaleness } from '../../../jobs/staleness.ts';
-import { cellText, type Session } from './session.ts';
+import { answerOf, cellText, type Session } from './session.ts';
 
 /** Formats aligned columns under a header, or returns the text `empty` if there are no rows. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[], empty: string): string {
@@ -23,13 +23,13 @@ export function table(header: readonly string[], rows: readonly (readonly string
 }
 
 /** Formats a time as `in 1m 30s (2026-11-25T12:02:00Z)`, or `-` for never. For `zone`, see `formatTime`. */
-export function relativeTime(instant: unknown, nowMs: number, zone?: unknown): string {
+export function relativeTime(instant: unknown, nowMs: number, zone?: string): string {
   if (typeof instant !== 'string' || instant.startsWith('0001-')) return '-';
   const ms = Date.parse(instant);
   if (Number.isNaN(ms)) return instant;
   const distance = duration(Math.abs(ms - nowMs));
   const relative = Math.abs(ms - nowMs) < 1_000 ? 'now' : ms > nowMs ? `in ${distance}` : `${distance} ago`;
-  const time = formatTime(Math.floor(ms / 1_000) * 1_000, typeof zone === 'string' ? zone : undefined);
+  const time = formatTime(Math.floor(ms / 1_000) * 1_000, zone);
   return `${relative} (${time})`;
 }
 
@@ -98,7 +98,7 @@ export function staleCaveat({ header }: ClientReply, zone?: string): string {
 /** Fetches a job's time zone for `formatTime`. Returns undefined on failure; times are then shown in the local zone. */
 export async function zoneOfJob({ ask }: Pick<Session, 'ask'>, name: string): Promise<string | undefined> {
   const reply = await ask({ operation: 'get', name }).catch(() => undefined);
-  return reply && (parseReply(reply)['zone'] as string | undefined);
+  return reply && answerOf(reply).zone;
 }
 
 /** Validates a time flag. The server would read `--since 24` as milliseconds since 1970. */

@@ -1,11 +1,11 @@
 /** Saves a calendar, for `calendar put` and `apply`. */
 import { CodedError } from '../../../base/errors.ts';
-import type { ClientReply, SendRequest } from '../../../client/client.ts';
 import { declaredEnd } from '../../../jobs/schedule/calendar-end.ts';
 import { withoutPeriods } from '../../../jobs/schedule/closed-period.ts';
+import type { Ask, Reply } from './typed-calls.ts';
 
 /** Servers below feature level 10 refuse periods, so they get the same time as days and hours. */
-export async function putCalendar(ask: SendRequest, name: string, closed: readonly string[]): Promise<ClientReply> {
+export async function putCalendar(ask: Ask, name: string, closed: readonly string[]): Promise<Reply<'calendar-put'>> {
   const [body, plain] = [JSON.stringify({ closed }), JSON.stringify({ closed: withoutPeriods(closed) })];
   try {
     return await ask({ operation: 'calendar-put', name, body });

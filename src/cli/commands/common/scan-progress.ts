@@ -1,10 +1,11 @@
 /** Shows the progress of a scan by selector on stderr, and warns of anything that it could not search. */
 import type { FoundRuns } from '../../../api/selection/schemas.ts';
-import { parseReply, type SendRequest } from '../../../client/client.ts';
+import { parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
 import { omissionsText } from '../../../jobs/runs/search-progress.ts';
 import type { Session } from './session.ts';
 import { printProgress } from './terminal.ts';
+import type { Ask } from './typed-calls.ts';
 
 type Step = Partial<FoundRuns & Record<'count' | 'matched', number>>;
 
@@ -12,11 +13,8 @@ type Step = Partial<FoundRuns & Record<'count' | 'matched', number>>;
 const NOTE_MS = 2_000;
 
 /** Runs `scan` with an `ask` that reports each step, and rides out a failover. */
-export async function withProgress<Result>(
-  session: Session,
-  scan: (ask: SendRequest) => Promise<Result>,
-): Promise<Result> {
-  const ask = retrying(session.ask, session.retryPolicy);
+export async function withProgress<Result>(session: Session, scan: (ask: Ask) => Promise<Result>): Promise<Result> {
+  const ask: Ask = retrying(session.ask, session.retryPolicy);
   const isLive = !session.isJson && process.stderr.isTTY === true;
   const sum = { matches: 0, scanned: 0, total: 0, skipped_payloads: 0, partial_outputs: 0 };
   let noteMs = 0;

@@ -2,10 +2,9 @@
 import { type Command, Option } from 'commander';
 import type { Attention } from '../../../api/attention/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { parseReply } from '../../../client/client.ts';
 import { ATTENTION_KINDS } from '../../../jobs/attention.ts';
 import { formatTime } from '../common/output.ts';
-import { type ClientFlags, definedFields, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, definedFields, type Session, sessionAction } from '../common/session.ts';
 
 interface AcknowledgeFlags extends ClientFlags {
   readonly kind?: string;
@@ -48,7 +47,7 @@ async function kindsToAcknowledge(session: Session, name: string): Promise<reado
 }
 
 async function attentionOf({ ask }: Session, job: string): Promise<Attention> {
-  return parseReply(await ask({ operation: 'attention', query: { job, consistent: 'true' } })) as Attention;
+  return answerOf(await ask({ operation: 'attention', query: { job, consistent: 'true' } }));
 }
 
 function problemsText(subject: string, { items }: Attention): string {

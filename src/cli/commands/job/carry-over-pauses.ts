@@ -3,10 +3,10 @@
  * would otherwise fire. An existing job keeps its current pause state, so a file can be applied repeatedly.
  */
 import { CodedError } from '../../../base/errors.ts';
-import { isRequestError, parseItems } from '../../../client/client.ts';
+import { isRequestError } from '../../../client/client.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { isPaused, pauseText } from '../common/pause-text.ts';
-import { cellText, type Document, definedFields, type Session } from '../common/session.ts';
+import { cellText, type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
 
 /** Returns the document's `paused` field, unless the pause has expired. */
 export function pauseOf({ paused }: Document): Document | undefined {
@@ -26,7 +26,7 @@ export async function withSharedPauses(
   const paused = documents.filter((document) => pauseOf(document) !== undefined);
   const shared = paused.filter((document) => pauseOf(document)?.['label'] !== undefined);
   if (shared.length === 0 || documents.length === 1) return new Set(paused);
-  if (parseItems(await ask({ operation: 'list', query: { _end: '1' } })).length > 0) return new Set(paused);
+  if (itemsOf(await ask({ operation: 'list', query: { _end: '1' } })).length > 0) return new Set(paused);
   const pauses = new Map(shared.map((document) => [pauseOf(document)?.['label'], pauseOf(document)]));
   for (const [label, pause] of pauses) {
     const of = label === null ? { all: 'true' } : metadataQuery([cellText(label)]);

@@ -1,10 +1,8 @@
 import type { Command } from 'commander';
-import type { Job, JobContents } from '../../../api/job-schemas.ts';
 import type { Execution } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
 import { confirm, describeContents, isInteractive, readContents } from '../common/confirm.ts';
-import { type ClientFlags, forEachItem, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, forEachItem, itemsOf, type Session, sessionAction } from '../common/session.ts';
 import { storedJob } from './stored-jobs.ts';
 
 /** For the groups `job` and `queue`. */
@@ -32,7 +30,7 @@ export function addDelete(group: Command): void {
           await confirm(`Delete ${noun} ${name} with ${describeContents(before)}?`, `${noun} ${name} was not deleted`);
         // Look up running executions first, because no list shows them afterwards. On failure, skip the warning.
         const busy = isJson ? undefined : await ask({ operation: 'busy' }).catch(() => undefined);
-        const nodes = busy === undefined ? [] : busyNodes(parseItems(busy) as readonly Execution[], name);
+        const nodes = busy === undefined ? [] : busyNodes(itemsOf(busy), name);
         const reply = await ask({ operation: 'delete', name });
         print(isJson ? `${reply.text}\n` : `${noun} ${name} is deleted\n`);
         const lost = describeContents(before);
@@ -44,13 +42,13 @@ export function addDelete(group: Command): void {
 
 async function previewDeletion({ ask, isJson, print }: Session, noun: string, name: string): Promise<void> {
   const reply = await ask({ operation: 'job-contents', name, query: { consistent: 'true' } });
-  const contents = describeContents(parseReply(reply) as JobContents) || 'no runs';
+  const contents = describeContents(answerOf(reply)) || 'no runs';
   print(`${isJson ? reply.text : `dry run: ${noun} ${name} would be deleted, with ${contents}`}\n`);
 }
 
 /** Jobs and queues share their names, so a mistyped queue name could delete a scheduled job with its history. */
 async function refuseOtherJob(session: Session, name: string): Promise<void> {
-  const job = (await storedJob(session, { name })) as Job | undefined;
+  const job = await storedJob(session, { name });
   if (job === undefined || job.executor === 'worker' || job.on_pause === 'hold') return;
   const advice = `to delete it: carillon job delete ${name}${session.where}`;
   throw new CodedError('conflict', `job ${name} was not created as a queue; ${advice}`);

@@ -1,14 +1,22 @@
 /** `carillon job attempts` lists a job's attempts; `job fires` lists its scheduled times and their outcomes. */
 import { type Command, Option } from 'commander';
+import type { Fire } from '../../../api/job-schemas.ts';
+import type { Execution } from '../../../api/runs/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
-import { fetchList, fetchPages } from '../../../client/pagination.ts';
 import { duration, outputText, pastTime, relativeTime, table, zoneOfJob } from '../common/output.ts';
-import { type ClientFlags, cellText, definedFields, noteMore, sessionAction, wholeNumber } from '../common/session.ts';
+import { fetchList, fetchPages } from '../common/pages.ts';
+import {
+  answerOf,
+  type ClientFlags,
+  cellText,
+  definedFields,
+  itemsOf,
+  noteMore,
+  sessionAction,
+  wholeNumber,
+} from '../common/session.ts';
 import { printError, printJobOutput } from '../common/terminal.ts';
 import { formatOutput } from '../run/finished-run.ts';
-
-type Row = Readonly<Record<string, unknown>>;
 
 /** How many runs to fetch to count the pending ones, which are listed first. This many fit in a NATS message. */
 const RUNS_MAX = 1_000;
@@ -37,7 +45,7 @@ function addExecutions(job: Command): void {
       const reply = await ask({ operation: 'execution', name, id });
       if (isJson) print(`${reply.text}\n`);
       else {
-        const row = parseReply(reply, parseExactly);
+        const row = answerOf(reply, parseExactly);
         print(executionTable([row], await zoneOfJob(session, name)));
         printOutput(row, print);
       }
@@ -48,16 +56,16 @@ function addExecutions(job: Command): void {
     const query = hasOutput ? {} : { output_size_limit: '0' };
     const end = wholeNumber('--limit', flags.limit ?? EXECUTIONS);
     const reply = await fetchList(session, { operation: 'executions', name, query }, { end });
-    const rows = parseItems(reply, parseExactly);
+    const rows = itemsOf(reply, parseExactly);
     print(isJson ? `${reply.text}\n` : executionTable(rows, await zoneOfJob(session, name)));
     for (const row of hasOutput && !isJson ? rows : []) {
-      print(`\n${cellText(row['id'])}\n`);
+      print(`\n${cellText(row.id)}\n`);
       printOutput(row, print);
     }
     const total = Number(reply.header('X-Total-Count') ?? rows.length);
     if (total > rows.length) noteMore(session, `${rows.length} of ${total} attempts; --limit shows more`, flags.limit);
     if (!isJson) {
-      const runs = parseItems(await ask({ operation: 'runs', name, query: { _end: String(RUNS_MAX) } }));
+      const runs = itemsOf(await ask({ operation: 'runs', name, query: { _end: String(RUNS_MAX) } }));
       print(waitingText(runs.filter(({ state }) => state === 'pending').length));
     }
     return 0;
@@ -78,34 +86,34 @@ function waitingText(runs: number): string {
   return `${runs} ${runs === 1 ? 'run waits' : 'runs wait'} for a node with a free slot\n`;
 }
 
-function executionTable(rows: readonly Row[], zone: string | undefined): string {
+function executionTable(rows: readonly Execution[], zone: string | undefined): string {
   const nowMs = Date.now();
   const lines = rows.map((row) => [
-    cellText(row['id']),
-    cellText(row['node_name']),
-    cellText(row['attempt']),
-    cellText(row['outcome'] ?? 'running'),
-    cellText(row['exit_code'] ?? row['signal']),
-    relativeTime(row['started_at'], nowMs, zone),
+    cellText(row.id),
+    cellText(row.node_name),
+    cellText(row.attempt),
+    cellText(row.outcome ?? 'running'),
+    cellText(row.exit_code ?? row.signal),
+    relativeTime(row.started_at, nowMs, zone),
     took(row),
   ]);
   return table(['ID', 'NODE', 'ATTEMPT', 'OUTCOME', 'EXIT', 'STARTED', 'TOOK'], lines, 'no executions');
 }
 
-function took(row: Row): string {
+function took(row: Execution): string {
   const { started_at: started, finished_at: finished } = row;
   if (typeof started !== 'string' || typeof finished !== 'string' || finished.startsWith('0001-')) return '-';
   return duration(Math.max(0, Date.parse(finished) - Date.parse(started)));
 }
 
-function printOutput(row: Row, print: (text: string) => void): void {
+function printOutput(row: Execution, print: (text: string) => void): void {
   const { text, cut, ending } = formatOutput(row);
-  printJobOutput(outputText([{ node: cellText(row['node_name']), output: text }]));
+  printJobOutput(outputText([{ node: cellText(row.node_name), output: text }]));
   print(ending);
-  if (cut !== undefined) printError(`${cellText(row['id'])}: ${cut}\n`);
+  if (cut !== undefined) printError(`${cellText(row.id)}: ${cut}\n`);
   // Otherwise the empty output would suggest that the job prints nothing.
-  if (cellText(row['outcome']) === '-')
-    printError(`${cellText(row['id'])}: still running; its output is shown when it finishes\n`);
+  if (cellText(row.outcome) === '-')
+    printError(`${cellText(row.id)}: still running; its output is shown when it finishes\n`);
 }
 
 interface FiresFlags extends ClientFlags {
@@ -145,16 +153,16 @@ function addFires(job: Command): void {
 
 const FIRES = '50';
 
-export function firesTable(items: readonly Row[], zone: string | undefined, none: string): string {
+export function firesTable(items: readonly Fire[], zone: string | undefined, none: string): string {
   const nowMs = Date.now();
   const rows = items.map((item) => [
-    relativeTime(item['scheduled_at'] ?? item['first'], nowMs, zone),
-    item['last'] === undefined || item['last'] === item['first'] ? '-' : relativeTime(item['last'], nowMs, zone),
-    cellText(item['count'] ?? 1),
-    `${cellText(item['outcome'])}${item['made_up'] === true ? ', made up' : ''}`,
-    cellText(item['reason']),
-    typeof item['lateness_ms'] === 'number' ? duration(item['lateness_ms']) : '-',
-    cellText(item['run']),
+    relativeTime(item.scheduled_at ?? item.first, nowMs, zone),
+    item.last === undefined || item.last === item.first ? '-' : relativeTime(item.last, nowMs, zone),
+    cellText(item.count ?? 1),
+    `${cellText(item.outcome)}${item.made_up === true ? ', made up' : ''}`,
+    cellText(item.reason),
+    typeof item.lateness_ms === 'number' ? duration(item.lateness_ms) : '-',
+    cellText(item.run),
   ]);
   return table(['SCHEDULED', 'UNTIL', 'COUNT', 'OUTCOME', 'REASON', 'LATE', 'RUN'], rows, none);
 }

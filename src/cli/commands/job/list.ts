@@ -1,24 +1,26 @@
 /** `carillon job list` and `carillon job get`. */
 import { type Command, Option } from 'commander';
+import type { Job } from '../../../api/job-schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
-import { fetchList, fetchPages, isNoBacklog } from '../../../client/pagination.ts';
+import { isNoBacklog } from '../../../client/pagination.ts';
 import { describeTriggers, nextRunTime } from '../../../jobs/dependencies.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, relativeTime, table } from '../common/output.ts';
+import { fetchList, fetchPages } from '../common/pages.ts';
 import { isPaused, shortPauseText } from '../common/pause-text.ts';
 import {
+  answerOf,
   type ClientFlags,
   cellText,
   collect,
-  type Document,
   definedFields,
+  itemsOf,
   noteMore,
   requestAction,
-  type Session,
   sessionAction,
   wholeNumber,
 } from '../common/session.ts';
+import type { Ask } from '../common/typed-calls.ts';
 import { nextTryText } from '../run/waiting-notes.ts';
 
 interface ListFlags extends ClientFlags {
@@ -67,18 +69,18 @@ export function addListCommand(job: Command): void {
       print(`${reply.text}\n`);
       return 0;
     }
-    const items = parseItems(reply);
+    const items = itemsOf(reply);
     const nowMs = Date.now();
     const active = await activeRuns(ask, nowMs);
     const rows = items.map((item) => [
-      cellText(item['name']),
+      cellText(item.name),
       cellText(describeTriggers(item)),
-      stateText(item, active.get(item['name'])),
+      stateText(item, active.get(item.name)),
       // A paused or quarantined job still has a next time, at which it will not run.
-      relativeTime(isPaused(item['paused'], nowMs) || 'quarantine' in item ? undefined : nextRunTime(item), nowMs),
-      relativeTime(later(item['last_success'], item['last_error']), nowMs),
-      cellText(item['success_count']),
-      cellText(item['error_count']),
+      relativeTime(isPaused(item.paused, nowMs) || 'quarantine' in item ? undefined : nextRunTime(item), nowMs),
+      relativeTime(later(item.last_success, item.last_error), nowMs),
+      cellText(item.success_count),
+      cellText(item.error_count),
     ]);
     print(table(['NAME', 'SCHEDULE', 'STATUS', 'NEXT', 'LAST', 'OK', 'FAILED'], rows, 'no jobs'));
     const total = Number(reply.header('X-Total-Count') ?? items.length);
@@ -91,17 +93,17 @@ export function addListCommand(job: Command): void {
 const RUNNING_MAX = 10_000;
 
 /** Maps job names to `running`, or to the next retry time if no attempt is running. Empty if the request fails. */
-async function activeRuns(ask: Session['ask'], nowMs: number): Promise<ReadonlyMap<unknown, string>> {
+async function activeRuns(ask: Ask, nowMs: number): Promise<ReadonlyMap<string, string>> {
   const call = { operation: 'run-list', query: { state: 'running' } } as const;
   // Do not search backlogs for retries: the list starts with a sample of them.
   const { items } = await fetchPages({ ask }, call, RUNNING_MAX, isNoBacklog).catch(() => ({ items: [] }));
-  const texts = items.map((run) => [run['job'], nextTryText(run, nowMs) ?? 'running'] as const);
+  const texts = items.map((run) => [run.job, nextTryText(run, nowMs) ?? 'running'] as const);
   // Sort `running` last, so that it wins in the map.
   return new Map(texts.sort(([, left], [, right]) => Number(left === 'running') - Number(right === 'running')));
 }
 
 /** Formats the STATUS column. It includes active runs, because a stuck job looks healthy by its finished runs alone. */
-function stateText(job: Document, active: string | undefined): string {
+function stateText(job: Job, active: string | undefined): string {
   const status = statusText(job);
   const parts = [status === '-' ? undefined : status, active, waitingText(job)].filter((part) => part !== undefined);
   return parts.length === 0 ? '-' : parts.join(', ');
@@ -110,19 +112,19 @@ function stateText(job: Document, active: string | undefined): string {
 const LONG_WAIT_MS = 60_000;
 
 /** Reports only long waits, which mean that no node can take the run or that the job is paused. */
-function waitingText({ waiting_since: since }: Document): string | undefined {
+function waitingText({ waiting_since: since }: Job): string | undefined {
   const forMs = typeof since === 'string' ? Date.now() - Date.parse(since) : 0;
   return forMs < LONG_WAIT_MS ? undefined : `waits for ${duration(forMs)}`;
 }
 
 /** Whatever keeps a job from running takes precedence over the status of its last run. */
-function statusText({ disabled, paused, zone, status, missed, parent_status: parent, quarantine }: Document): string {
+function statusText({ disabled, paused, zone, status, missed, parent_status: parent, quarantine }: Job): string {
   if (quarantine !== undefined) return 'quarantined';
   if (disabled === true) return 'disabled';
-  if (isPaused(paused, Date.now())) return shortPauseText(paused as Document, zone);
+  if (paused && isPaused(paused, Date.now())) return shortPauseText(paused, zone);
   if (parent === 'missing' || parent === 'disabled') return `parent is ${parent}`;
   if (parent === 'failed' || parent === 'partially_failed') return 'parent failed';
-  const { reason } = (missed ?? {}) as { readonly reason?: unknown };
+  const reason = missed?.reason;
   return reason === undefined ? cellText(status) : `missed: ${cellText(reason)}`;
 }
 
@@ -140,7 +142,7 @@ function schedulesQuery(isJson: boolean): Readonly<Record<string, string>> {
   return isJson ? {} : { queue_schedules: 'true' };
 }
 
-function later(left: unknown, right: unknown): unknown {
+function later(left: string | null, right: string | null): string | null {
   if (typeof left !== 'string') return right;
   if (typeof right !== 'string') return left;
   return Date.parse(left) > Date.parse(right) ? left : right;
@@ -152,11 +154,11 @@ export function addGet(job: Command): void {
     (flags, name) => ({ operation: 'get', name, query: schedulesQuery(flags.json === true) }),
     (reply) => {
       const nowMs = Date.now();
-      const job = parseReply(reply, parseExactly);
-      const isPausedNow = isPaused(job['paused'], nowMs);
+      const job = answerOf(reply, parseExactly);
+      const isPausedNow = isPaused(job.paused, nowMs);
       const rows = Object.entries({ ...job, next: nextRunTime(job) })
         .filter(([key, value]) => key !== 'id' && value !== null && value !== '' && !(isPausedNow && key === 'next'))
-        .map(([key, value]) => [key, TIME_FIELDS.has(key) ? relativeTime(value, nowMs, job['zone']) : cellText(value)]);
+        .map(([key, value]) => [key, TIME_FIELDS.has(key) ? relativeTime(value, nowMs, job.zone) : cellText(value)]);
       return table(['FIELD', 'VALUE'], rows, '');
     },
   );

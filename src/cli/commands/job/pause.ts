@@ -1,21 +1,25 @@
 /** `carillon job pause`, `resume`, `enable`, `disable`, `toggle` and `unquarantine`. */
 import type { Command } from 'commander';
+import type { Pause } from '../../../api/common-schemas.ts';
+import type { Job } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { type ClientReply, parseItems, parseReply } from '../../../client/client.ts';
-import { fetchList, fetchPages, isNoBacklog } from '../../../client/pagination.ts';
+import { isNoBacklog } from '../../../client/pagination.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
 import { metadataQuery } from '../common/name-values.ts';
+import { fetchList, fetchPages } from '../common/pages.ts';
 import { isPaused, pausedSuffix, pauseText } from '../common/pause-text.ts';
 import {
+  answerOf,
   type ClientFlags,
   cellText,
-  type Document,
   definedFields,
   forEachItem,
+  itemsOf,
   requestAction,
   type Session,
   sessionAction,
 } from '../common/session.ts';
+import type { Ask, Reply } from '../common/typed-calls.ts';
 
 interface PauseFlags extends ClientFlags {
   readonly label?: string;
@@ -84,16 +88,25 @@ export function addPauseCommands(group: Command): void {
         const paused = await session.ask(call);
         const reply = hold && name !== undefined ? await holdRuns(session, name, paused) : paused;
         if (session.isJson) session.print(`${reply.text}\n`);
-        else if (name === undefined) session.print(await sharedOutcome(session, operation, parseItems(reply), label));
-        else session.print(await jobOutcome(session, operation, { noun, name }, parseReply(reply)));
+        else if (name === undefined) session.print(await sharedOutcome(session, operation, itemsOf(reply), label));
+        else session.print(await jobOutcome(session, operation, { noun, name }, jobIn(reply)));
       });
     });
   }
 }
 
+type JobReply = Reply<'pause' | 'resume' | 'get'>;
+
+/** `pause` and `resume` return the job if the request has a name, and otherwise the shared pauses. */
+function jobIn(reply: JobReply): Job {
+  const answer = answerOf(reply);
+  if ('length' in answer) throw new CodedError('invalid', 'the server did not respond with a job');
+  return answer;
+}
+
 /** Returns the job as it is afterwards. */
-async function holdRuns(session: Session, name: string, job: ClientReply): Promise<ClientReply> {
-  if (parseReply(job)['on_pause'] === 'hold') return job;
+async function holdRuns(session: Session, name: string, job: JobReply): Promise<JobReply> {
+  if (jobIn(job).on_pause === 'hold') return job;
   await session.ask({ operation: 'queue-put', name, body: JSON.stringify({ name, on_pause: 'hold' }) });
   session.note(`job ${name} now has on_pause: hold, which also applies to later pauses`);
   return session.ask({ operation: 'get', name, query: { consistent: 'true' } });
@@ -103,12 +116,12 @@ async function jobOutcome(
   session: Session,
   operation: 'pause' | 'resume',
   { noun, name }: Readonly<Record<'noun' | 'name', string>>,
-  job: Document,
+  job: Job,
 ): Promise<string> {
   const text = jobText(`${noun} ${name}`, job);
-  if (operation === 'resume') return `${text}${resumeAdvice(job['paused'], session.where)}\n`;
-  const isOnDemand = job['executor'] === 'worker' || (job['schedule'] === '@manually' && parentsIn(job).length === 0);
-  if ((noun === 'queue' || isOnDemand) && job['on_pause'] !== 'hold') {
+  if (operation === 'resume') return `${text}${resumeAdvice(job.paused, session.where)}\n`;
+  const isOnDemand = job.executor === 'worker' || (job.schedule === '@manually' && parentsIn(job).length === 0);
+  if ((noun === 'queue' || isOnDemand) && job.on_pause !== 'hold') {
     session.warn(`newly enqueued runs still start, because job ${name} does not have on_pause: hold`);
     session.note('to hold them, repeat the command with --hold');
   }
@@ -118,7 +131,7 @@ async function jobOutcome(
 async function sharedOutcome(
   session: Session,
   operation: 'pause' | 'resume',
-  pauses: readonly Document[],
+  pauses: readonly Pause[],
   label: string | undefined,
 ): Promise<string> {
   const [isPause, isAny] = [operation === 'pause', pauses.length > 0];
@@ -132,39 +145,38 @@ async function sharedOutcome(
 }
 
 /** Warns if no job has the label, which may be a typo. */
-async function unmatchedLabelText(ask: Session['ask'], label: string | undefined): Promise<string> {
+async function unmatchedLabelText(ask: Ask, label: string | undefined): Promise<string> {
   if (label === undefined) return '';
-  const jobs = parseItems(await ask({ operation: 'list', query: { ...metadataQuery(label), _end: '1' } }));
+  const jobs = itemsOf(await ask({ operation: 'list', query: { ...metadataQuery(label), _end: '1' } }));
   return jobs.length > 0 ? '' : `no job has ${label} now\n`;
 }
 
 /** Describes the pause that applies to a job: its own, or a shared one (of all jobs or of those with a label). */
-function jobText(subject: string, job: Document): string {
+function jobText(subject: string, job: Job): string {
   const { paused, zone, on_pause: onPause } = job;
   if ((onPause === 'hold' || parentsIn(job).length > 0) && !isPaused(paused, Date.now()))
     return `${subject} is resumed`;
-  const { label } = (paused ?? {}) as Document;
+  const label = paused?.label;
   return `${subject}${label === undefined ? '' : ':'} ${pauseText(paused, zone)}`;
 }
 
 /** Says how to lift a shared pause, which remains in effect when a job is resumed by name. */
-function resumeAdvice(paused: unknown, where: string): string {
+function resumeAdvice(paused: Pause | null, where: string): string {
   if (!isPaused(paused, Date.now())) return '';
-  const { label } = paused as Document;
+  const label = paused?.label;
   return `; to resume them: carillon job resume ${label === null ? '--all' : `--label ${cellText(label)}`}${where}`;
 }
 
 /** Lists jobs that are still paused individually. `isAny` is true if shared pauses remain too. */
 async function stillPausedText(session: Session, isAny: boolean): Promise<string> {
-  const jobs = parseItems(await fetchList(session, { operation: 'list' }, {}));
-  const isByName = ({ paused }: Document) =>
-    isPaused(paused, Date.now()) && (paused as Document)['label'] === undefined;
+  const jobs = itemsOf(await fetchList(session, { operation: 'list' }, {}));
+  const isByName = ({ paused }: Job) => isPaused(paused, Date.now()) && paused?.label === undefined;
   const names = jobs.filter(isByName).map(({ name }) => cellText(name));
   if (names.length > 0) return `still paused individually: ${names.join(', ')}\n`;
   return isAny ? '' : 'no job is paused any more\n';
 }
 
-function sharedText(pauses: readonly Document[]): string {
+function sharedText(pauses: readonly Pause[]): string {
   return pauses.map((pause) => `${pauseText(pause)}\n`).join('');
 }
 
@@ -223,9 +235,9 @@ function addEnableCommand(job: Command, operation: 'enable' | 'disable' | 'toggl
     job.command(operation).description(description).argument('<name...>', 'job names'),
     (_flags, name) => ({ operation, name }),
     (reply, _session, name) => {
-      const job = parseReply(reply);
+      const job = answerOf(reply);
       const pauseNote = pausedSuffix(job);
-      return `job ${name} is ${job['disabled'] === true ? 'disabled' : 'enabled'}${pauseNote && `, ${pauseNote}`}\n`;
+      return `job ${name} is ${job.disabled === true ? 'disabled' : 'enabled'}${pauseNote && `, ${pauseNote}`}\n`;
     },
   );
 }

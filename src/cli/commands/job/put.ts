@@ -1,14 +1,16 @@
 /** Saves jobs in batches for `carillon job put` and `restore --jobs-only`, and reports each job's outcome. */
+
+import type { Job, PutOutcome } from '../../../api/job-schemas.ts';
 import { unknownFieldsError } from '../../../api/jobs/unknown-fields.ts';
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../../api/json.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { failureOf, isRequestError, type Problem, parseItems, parseReply } from '../../../client/client.ts';
+import { failureOf, isRequestError, type Problem } from '../../../client/client.ts';
 import { describeDependencies } from '../../../jobs/dependencies.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
 import { DEFAULT_RETRY, retryPolicy } from '../../../jobs/runs/retry.ts';
 import { relativeTime } from '../common/output.ts';
 import { pausedSuffix } from '../common/pause-text.ts';
-import { cellText, type Document, type Session } from '../common/session.ts';
+import { answerOf, cellText, type Document, itemsOf, type Session } from '../common/session.ts';
 import { putPaused, withSharedPauses } from './carry-over-pauses.ts';
 import {
   conflictError,
@@ -98,7 +100,8 @@ export function* batchesOf(
 const UNSUPPORTED_CODES: ReadonlySet<string> = new Set(['not-found', 'no-leader']);
 
 interface Stored {
-  readonly job: Document;
+  /** Not needed with `--json`. */
+  readonly job: Job | undefined;
   readonly text: string;
   readonly isReplaced: boolean;
   /** Unset for single requests, whose warnings the session has already printed. */
@@ -141,7 +144,7 @@ async function putBatch(
   return outcomes.map((outcome, place) => {
     const [was, wanted] = [before[place], batch[place]];
     if (outcome instanceof CodedError || was === undefined || wanted === undefined) return outcome;
-    return { ...outcome, lost: lostSettings({ before: was, wanted, after: outcome.job }) };
+    return { ...outcome, lost: lostSettings({ before: was, wanted, after: outcome.job ?? {} }) };
   });
 }
 
@@ -179,7 +182,7 @@ async function putTogether(
         if (!(error instanceof CodedError && UNSUPPORTED_CODES.has(error.code))) throw error;
       });
   const outcomes: (Stored | CodedError)[] = [];
-  for (const [place, item] of (reply === undefined ? [] : parseItems(reply)).entries()) {
+  for (const [place, item] of (reply === undefined ? [] : itemsOf(reply)).entries()) {
     const outcome = readItem(item, session.where);
     outcomes.push(
       outcome instanceof CodedError ? await resolveConflict(session, batch[place] ?? {}, outcome) : outcome,
@@ -208,7 +211,7 @@ async function putSingle(session: Session, document: Document, context: PutConte
       // `putPaused` first saves a disabled copy of the job. Do not apply --run-on-create to that copy.
       const reply = await session.ask({ ...call, query: wanted === document ? query : {} }, subjectOf(document));
       const isReplaced = reply.header('Carillon-Replaced') === 'true';
-      return { job: session.isJson ? {} : parseReply(reply), text: reply.text, isReplaced };
+      return { job: session.isJson ? undefined : answerOf(reply), text: reply.text, isReplaced };
     } catch (error) {
       if (!(error instanceof CodedError && isRequestError(error))) throw error;
       return resolveConflict(session, document, error);
@@ -217,9 +220,9 @@ async function putSingle(session: Session, document: Document, context: PutConte
   return paused.has(document) && stored === undefined ? putPaused(session, document, put) : put(document);
 }
 
-function readItem({ outcome, job, warnings, problem }: Document, where: string): Stored | CodedError {
+function readItem({ outcome, job, warnings, problem }: PutOutcome, where: string): Stored | CodedError {
   if (outcome === 'refused') return failureOf(problem as Problem, where);
-  const stored = { job: job as Document, text: JSON.stringify(job), isReplaced: outcome !== 'created' };
+  const stored = { job, text: JSON.stringify(job), isReplaced: outcome !== 'created' };
   return Array.isArray(warnings) ? { ...stored, warnings: warnings.join('; ') } : stored;
 }
 
@@ -228,10 +231,10 @@ function reportStored(
   { job, text, isReplaced, warnings, lost = [] }: Stored,
 ): void {
   if (warnings !== undefined) warn(`${subjectOf(job)}: ${warnings}`);
-  if (isJson) return print(`${text}\n`);
+  if (isJson || job === undefined) return print(`${text}\n`);
   // Make an accidental overwrite visible.
   const place = isReplaced ? ' in place of the one before' : '';
-  print(`job ${cellText(job['name'])} is stored${place}, ${pausedSuffix(job) || nextText(job, where)}\n`);
+  print(`job ${cellText(job.name)} is stored${place}, ${pausedSuffix(job) || nextText(job, where)}\n`);
   if (lost.length > 0) warn(`${subjectOf(job)}: the job lost: ${lost.join(', ')}`);
 }
 
@@ -239,16 +242,16 @@ function subjectOf(document: Document | undefined): string {
   return `job ${cellText(document?.['name'])}`;
 }
 
-function nextText(job: Document, where: string): string {
-  if (job['disabled'] === true) return 'disabled';
-  const next = relativeTime(job['next'], Date.now(), job['zone']);
+function nextText(job: Job, where: string): string {
+  if (job.disabled === true) return 'disabled';
+  const next = relativeTime(job.next, Date.now(), job.zone);
   if (next !== '-') return `next ${next}`;
   const parents = describeDependencies(job);
   if (parents !== '') return `runs ${parents}`;
-  if (job['nats_stream'])
-    return `runs for messages of stream ${cellText(job['nats_stream'])}; if none start: carillon job why ${cellText(job['name'])}${where}`;
-  const hook = typeof job['webhook'] === 'string' ? `; its webhook is POST ${job['webhook']}` : '';
-  return `with no scheduled time${hook}; to run it: carillon job run ${cellText(job['name'])}${where}`;
+  if (job.nats_stream)
+    return `runs for messages of stream ${cellText(job.nats_stream)}; if none start: carillon job why ${cellText(job.name)}${where}`;
+  const hook = typeof job.webhook === 'string' ? `; its webhook is POST ${job.webhook}` : '';
+  return `with no scheduled time${hook}; to run it: carillon job run ${cellText(job.name)}${where}`;
 }
 
 function summaryText(stored: number, refused: number): string {

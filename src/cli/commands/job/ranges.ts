@@ -1,10 +1,8 @@
 /** `carillon job ranges`: lists, runs or dismisses the JetStream messages that started no run. */
 import { type Command, Option } from 'commander';
-import type { StreamRanges } from '../../../api/streams/schemas.ts';
-import { parseReply } from '../../../client/client.ts';
 import { describeSequences } from '../../../jobs/runs/describe-ranges.ts';
 import { table } from '../common/output.ts';
-import { type ClientFlags, cellText, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, cellText, sessionAction } from '../common/session.ts';
 
 interface RangeFlags extends ClientFlags {
   readonly run?: string;
@@ -25,7 +23,7 @@ export function addRanges(job: Command): void {
     const reply = await session.ask(
       range === undefined ? { operation: 'ranges', name } : { operation: write, name, query: { range } },
     );
-    const { items } = parseReply(reply) as unknown as StreamRanges;
+    const { items } = answerOf(reply);
     const rows = items.map((item) =>
       [item.stream, describeSequences(item), item.state, item.explanation].map((cell) => cellText(cell)),
     );

@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
-import { parseReply, warningOf } from '../../../client/client.ts';
+import { warningOf } from '../../../client/client.ts';
 import { describeRefusals, type RunProblem } from '../../../jobs/runs/describe-refusals.ts';
 import { ignoredFollowUp } from '../../../jobs/runs/ended-batch.ts';
 import { splitRuns } from '../../formats/run-list.ts';
 import { overridesOf, payloadFor } from '../common/override-flags.ts';
 import {
+  answerOf,
   type ClientFlags,
   collect,
   readText,
@@ -13,7 +14,7 @@ import {
   sessionAction,
   withoutWarnings,
 } from '../common/session.ts';
-import { waitForBatch } from '../run/wait.ts';
+import { problemOf, waitForBatch } from '../run/wait.ts';
 
 interface ManyFlags extends ClientFlags {
   readonly wait?: boolean;
@@ -64,20 +65,13 @@ async function runMany(
   const body = `{"runs":${runs}${followUp}}`;
   const reply = await withoutWarnings(session)({ operation: 'run-many', name, body, requestId });
   if (session.isJson && !wait) session.print(`${reply.text}\n`);
-  const {
-    batch,
-    runs: made,
-    follow_up: next,
-  } = parseReply(reply) as unknown as {
-    readonly batch: string;
-    readonly follow_up?: string;
-    readonly runs: readonly { readonly id?: string; readonly problem?: RunProblem }[];
-  };
+  const { batch, runs: made, follow_up: next } = answerOf(reply);
   const refused: RunProblem[] = [];
-  for (const [place, { id, problem }] of made.entries()) {
-    if (id === undefined) refused.push(problem ?? {});
+  for (const [place, { id, problem: refusal }] of made.entries()) {
+    const problem = problemOf(refusal);
+    if (id === undefined) refused.push(problem);
     if (id === undefined)
-      session.note(`${source}:${given[place]?.line}: ${problem?.detail ?? problem?.code ?? 'refused'}`);
+      session.note(`${source}:${given[place]?.line}: ${problem.detail ?? problem.code ?? 'refused'}`);
     else if (!session.isJson) session.print(`${id}\n`);
   }
   if (followUp !== '' && next === undefined) throw new CodedError('conflict', ignoredFollowUp(batch));
@@ -95,7 +89,7 @@ async function followUpField(session: Session, flags: ManyFlags): Promise<string
     if (payload === undefined && input === undefined) return '';
     throw new CodedError('invalid', '--then-payload and --then-input need --then');
   }
-  const job = payload === undefined ? {} : parseReply(await session.ask({ operation: 'get', name }));
+  const job = payload === undefined ? undefined : answerOf(await session.ask({ operation: 'get', name }));
   const given = { ...(payload === undefined ? {} : { payload }), ...(input === undefined ? {} : { input }) };
-  return `,"then":${overridesOf({ ...given, payload: payloadFor(job['executor'], given, session.warn) }, { job: name }).body}`;
+  return `,"then":${overridesOf({ ...given, payload: payloadFor(job?.executor, given, session.warn) }, { job: name }).body}`;
 }

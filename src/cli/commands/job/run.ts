@@ -1,9 +1,10 @@
 /** `carillon job run`: starts a manual run and, by default, waits for it and prints its output. */
 import { type Command, Option } from 'commander';
+import type { StartedRun } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
-import { type ClientCall, type ClientReply, isRequestError, parseReply, RUN_TIMEOUT } from '../../../client/client.ts';
-import { isFinished, type RunState } from '../../../jobs/run.ts';
+import { type ClientCall, isRequestError, RUN_TIMEOUT } from '../../../client/client.ts';
+import { isFinished } from '../../../jobs/run.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
 import { exitCodeOfRun, INTERRUPTED } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
@@ -14,9 +15,9 @@ import {
   payloadFor,
   withPayloadFile,
 } from '../common/override-flags.ts';
-import { type ClientFlags, collect, type Session, sessionAction } from '../common/session.ts';
-import type { Call } from '../common/typed-calls.ts';
-import { printFinishedRun, type RunResponse } from '../run/finished-run.ts';
+import { answerOf, type ClientFlags, collect, type Session, sessionAction } from '../common/session.ts';
+import type { Call, Reply } from '../common/typed-calls.ts';
+import { printFinishedRun } from '../run/finished-run.ts';
 import { watchRun } from '../run/logs.ts';
 import { readTimeout, stopOnInterrupt, waitForRun, withRetries } from '../run/wait.ts';
 import { noteWaiting, waitText } from '../run/waiting-notes.ts';
@@ -98,13 +99,14 @@ export async function runJob(session: Session, name: string, flags: RunFlags): P
   const terms = enqueueFields(flags);
   const mayExist = flags.requestId !== undefined || flags.key !== undefined;
   const isNamed = flags.wait && (isLive || flags.stopOnInterrupt === true || mayExist || waitWorkflow);
-  const job = isNamed || flags.payload !== undefined ? parseReply(await session.ask({ operation: 'get', name })) : {};
-  const given = overridesOf({ ...flags, payload: payloadFor(job['executor'], flags, session.warn) }, terms);
+  const job =
+    isNamed || flags.payload !== undefined ? answerOf(await session.ask({ operation: 'get', name })) : undefined;
+  const given = overridesOf({ ...flags, payload: payloadFor(job?.executor, flags, session.warn) }, terms);
   const call: RunCall = { operation: 'run', name, ...given, requestId: flags.requestId ?? crypto.randomUUID() };
-  const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job['delay']);
+  const isLater = flags.at !== undefined || hasDelay(flags.delay ?? job?.delay);
   if (!flags.wait || (isLater && !waitWorkflow)) return enqueueRun(session, call, flags);
   // An ephemeral job is deleted with its run, so only the request that started the run can return the result.
-  return isNamed && job['ephemeral'] !== true
+  return isNamed && job?.ephemeral !== true
     ? followRun(session, call, flags, isLive)
     : awaitRun(session, call, flags, timeoutMs);
 }
@@ -121,25 +123,25 @@ function noteWorkflow({ isJson, note, where }: Session, id: string | undefined):
 }
 
 /** Describes what the request changed in an existing delayed run with the same key. */
-function deduplicatedText(flags: RunFlags, { begins_at: begins }: RunResponse, zone: unknown): string {
+function deduplicatedText(flags: RunFlags, { begins_at: begins }: StartedRun, zone: string | undefined): string {
   const { onSameKey = 'keep', at, delay } = flags;
-  const until = begins === undefined ? '' : ` until ${formatTime(Date.parse(begins), zone as string | undefined)}`;
+  const until = begins === undefined ? '' : ` until ${formatTime(Date.parse(begins), zone)}`;
   const isUpdated = onSameKey !== 'keep' && overridesOf(flags).body !== undefined;
   const given = isUpdated ? 'it will start with the new input' : 'it will start with its original input';
   const isTimeKept = onSameKey !== 'postpone' && (at ?? delay) !== undefined && begins !== undefined;
   return `${until}: ${given}${isTimeKept ? '; to move it to another time: --on-same-key postpone' : ''}`;
 }
 
-async function startOnce(session: Session, call: RunCall, flags: RunFlags): Promise<ClientReply> {
+async function startOnce(session: Session, call: RunCall, flags: RunFlags): Promise<Reply<'run'>> {
   const { requestId, retryFailed } = flags;
   const started = await startRun(session, call);
-  if (parseReply(started)['repeated'] !== true) return started;
+  if (answerOf(started).repeated !== true) return started;
   const { id, state } = runIn(started);
   if (requestId === undefined) {
     noteKey(session, started, flags);
     return started;
   }
-  const hasFailed = isFinished(state as RunState) && state !== 'succeeded';
+  const hasFailed = isFinished(state) && state !== 'succeeded';
   if (retryFailed === true && hasFailed) return startRun(session, call, { again: id });
   const advice = hasFailed ? '; to retry it, add --retry-failed' : '';
   session.note(`run ${id} was already started with this request ID, and is ${state}${advice}`);
@@ -147,15 +149,15 @@ async function startOnce(session: Session, call: RunCall, flags: RunFlags): Prom
 }
 
 /** Reports that an existing run with the same key was reused. Without a key, the request was only our own retry. */
-function noteKey(session: Session, started: ClientReply, flags: RunFlags): void {
-  const { key = parseReply(started)['key'] } = flags;
+function noteKey(session: Session, started: Reply<'run'>, flags: RunFlags): void {
+  const { key = answerOf(started).key } = flags;
   const run = runIn(started);
-  const news = run.state === 'delayed' ? deduplicatedText(flags, run, parseReply(started)['zone']) : '';
+  const news = run.state === 'delayed' ? deduplicatedText(flags, run, answerOf(started).zone) : '';
   if (key) session.note(`run ${run.id} has the key ${key}, and is ${run.state}${news}`);
 }
 
 /** Starts the run without waiting for it. Repeating the request returns the same run. */
-function startRun({ ask }: Session, call: RunCall, query: ClientCall['query'] = {}): Promise<ClientReply> {
+function startRun({ ask }: Session, call: RunCall, query: ClientCall['query'] = {}): Promise<Reply<'run'>> {
   return ask({ ...call, query: { wait: 'false', ...query } }).catch((cause: unknown) => {
     throw withMayHaveStarted(call.name, cause);
   });
@@ -165,7 +167,7 @@ function startRun({ ask }: Session, call: RunCall, query: ClientCall['query'] = 
 async function followRun(session: Session, call: RunCall, flags: RunFlags, isLive: boolean): Promise<number> {
   const retrySession = withRetries(session);
   const startedMs = performance.now();
-  let run: RunResponse | undefined;
+  let run: StartedRun | undefined;
   if (flags.stopOnInterrupt !== true)
     process.once('SIGINT', () => interrupt(session, call.name, run?.id, awaitedWorkflow(flags, run)));
   run = runIn(await startOnce(retrySession, call, flags));
@@ -180,12 +182,12 @@ async function followRun(session: Session, call: RunCall, flags: RunFlags, isLiv
   return exitCode || ofWorkflow;
 }
 
-function awaitedWorkflow({ waitWorkflow }: RunFlags, run: RunResponse | undefined): string | undefined {
+function awaitedWorkflow({ waitWorkflow }: RunFlags, run: StartedRun | undefined): string | undefined {
   return waitWorkflow === true ? run?.workflow : undefined;
 }
 
 /** Waits for the run's workflow run if the flags ask for that, and returns its exit code. */
-async function finishWorkflow(session: Session, run: RunResponse, flags: RunFlags, startedMs: number): Promise<number> {
+async function finishWorkflow(session: Session, run: StartedRun, flags: RunFlags, startedMs: number): Promise<number> {
   const workflow = awaitedWorkflow(flags, run);
   if (workflow === undefined) {
     noteWorkflow(session, run.workflow);
@@ -201,7 +203,7 @@ async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeou
   const startedMs = performance.now();
   const waiting = noteWaiting(session, call.name);
   const answer = session.ask({ ...call, query: { timeout: flags.timeout }, timeoutMs: timeoutMs + GRACE_MS });
-  let run: RunResponse | undefined;
+  let run: StartedRun | undefined;
   if (flags.stopOnInterrupt !== true)
     process.once('SIGINT', () => interrupt(session, call.name, run?.id, awaitedWorkflow(flags, run)));
   // Fetch the run ID only once a signal arrives, by repeating the request. Sent earlier, the repeat could overtake the
@@ -217,7 +219,7 @@ async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeou
     })
     .finally(() => waiting.end());
   run = runIn(reply);
-  if (parseReply(reply)['repeated'] === true) noteKey(session, reply, flags);
+  if (answerOf(reply).repeated === true) noteKey(session, reply, flags);
   if (session.isJson) session.print(`${reply.text}\n`);
   const isOver = performance.now() - startedMs >= timeoutMs;
   if (run.state === 'delayed' && awaitedWorkflow(flags, run) !== undefined)
@@ -234,15 +236,15 @@ async function awaitRun(session: Session, call: RunCall, flags: RunFlags, timeou
 
 /** Whether the job has a default delay. The command does not wait for delayed runs. */
 async function isDelayed({ ask }: Session, name: string): Promise<boolean> {
-  return hasDelay(parseReply(await ask({ operation: 'get', name }))['delay']);
+  return hasDelay(answerOf(await ask({ operation: 'get', name })).delay);
 }
 
 function hasDelay(written: unknown): boolean {
   return (parseDuration(String(written ?? '')) ?? 0) > 0;
 }
 
-function runIn(reply: ClientReply): RunResponse {
-  const run = parseReply(reply, parseExactly)['run'] as RunResponse | undefined;
+function runIn(reply: Reply<'run'>): StartedRun {
+  const { run } = answerOf(reply, parseExactly);
   if (run !== undefined) return run;
   throw new CodedError('invalid', 'the response contains no run: does --url lead to a Carillon server?');
 }
@@ -272,7 +274,7 @@ function interrupt({ note, where, isJson }: Session, name: string, id?: string, 
 /** Throws for a run that is still unfinished. `isOver` means that the timeout has expired. */
 async function throwUnfinished(
   session: Session,
-  asked: { readonly name: string; readonly run: RunResponse; readonly flags: RunFlags; readonly isOver: boolean },
+  asked: { readonly name: string; readonly run: StartedRun; readonly flags: RunFlags; readonly isOver: boolean },
 ): Promise<never> {
   const { name, run, flags, isOver } = asked;
   const hint = `carillon run logs ${run.id} -f`;
@@ -291,8 +293,8 @@ async function throwUnfinished(
 async function currentState(
   session: Session,
   name: string,
-  run: RunResponse,
-): Promise<Pick<RunResponse, 'state' | 'reason'>> {
+  run: StartedRun,
+): Promise<Pick<StartedRun, 'state' | 'reason'>> {
   const seen = await session.ask({ operation: 'run-get', name, id: run.id }).catch(() => undefined);
-  return seen === undefined ? run : (parseReply(seen) as unknown as RunResponse);
+  return seen === undefined ? run : answerOf(seen);
 }

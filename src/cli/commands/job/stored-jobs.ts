@@ -1,20 +1,21 @@
 /** Compares job documents with the stored jobs of the same name, for optimistic concurrency control. */
-import { CodedError } from '../../../base/errors.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
-import { fetchList } from '../../../client/pagination.ts';
-import { cellText, type Document, type Session } from '../common/session.ts';
 
-export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Document): Promise<Document | undefined> {
+import type { Job } from '../../../api/job-schemas.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { fetchList } from '../common/pages.ts';
+import { answerOf, cellText, type Document, itemsOf, type Session } from '../common/session.ts';
+
+export async function storedJob({ ask }: Pick<Session, 'ask'>, document: Document): Promise<Job | undefined> {
   const name = cellText(document['name']);
   try {
-    return parseReply(await ask({ operation: 'get', name }));
+    return answerOf(await ask({ operation: 'get', name }));
   } catch (error) {
     if (error instanceof CodedError && error.code === 'not-found') return undefined;
     throw error;
   }
 }
 
-export type StoredJobs = ReadonlyMap<unknown, Document>;
+export type StoredJobs = ReadonlyMap<unknown, Job>;
 
 /** Above this many jobs, listing all is cheaper than individual lookups. */
 export const LOOKUPS_MAX = 100;
@@ -22,9 +23,9 @@ export const LOOKUPS_MAX = 100;
 export async function storedJobs(session: Session, documents: readonly Document[]): Promise<StoredJobs> {
   const found =
     documents.length > LOOKUPS_MAX
-      ? parseItems(await fetchList(session, { operation: 'list' }, {}))
+      ? itemsOf(await fetchList(session, { operation: 'list' }, {}))
       : await Promise.all(documents.map((document) => storedJob(session, document)));
-  return new Map(found.flatMap((job) => (job === undefined ? [] : [[job['name'], job]])));
+  return new Map(found.flatMap((job) => (job === undefined ? [] : [[job.name, job]])));
 }
 
 /**
@@ -36,7 +37,7 @@ export function withVersions(documents: readonly Document[], stored: StoredJobs)
   if (!documents.some(isSeen)) return undefined;
   return documents.map((document) => {
     const { id, name, modified_index: seen } = document;
-    const now = stored.get(name)?.['modified_index'] ?? null;
+    const now = stored.get(name)?.modified_index ?? null;
     // An exported job that no longer exists was deleted since the export.
     const isGone = now === null && id === name && typeof seen === 'number';
     return { ...document, modified_index: isSeen(document) || isGone ? seen : now };
@@ -46,7 +47,7 @@ export function withVersions(documents: readonly Document[], stored: StoredJobs)
 export async function matchesStored({ ask }: Session, document: Document): Promise<boolean> {
   // Older servers do not support `plan`.
   const reply = await ask({ operation: 'plan', body: JSON.stringify([document]) }).catch(() => undefined);
-  return reply !== undefined && parseItems(reply)[0]?.['outcome'] === 'unchanged';
+  return reply !== undefined && itemsOf(reply)[0]?.outcome === 'unchanged';
 }
 
 /**

@@ -1,12 +1,13 @@
 import type { Command } from 'commander';
 import type { Version, WholeVersion } from '../../../api/audit/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
 import { changesText, relativeTime, table } from '../common/output.ts';
 import {
+  answerOf,
   type ClientFlags,
   cellText,
   definedFields,
+  itemsOf,
   requestAction,
   type Session,
   sessionAction,
@@ -31,7 +32,7 @@ export function addVersions(job: Command): void {
   sessionAction<VersionsFlags>(versions, async (session, { from }, name = '', version) => {
     if (version !== undefined) return showVersion(session, { name, version, from });
     const reply = await session.ask({ operation: 'versions', name });
-    const items = parseItems(reply) as unknown as readonly Version[];
+    const items = itemsOf(reply);
     session.print(session.isJson ? `${reply.text}\n` : versionsTable(items, Date.now()));
     return 0;
   });
@@ -52,7 +53,7 @@ async function showVersion(
 ): Promise<number> {
   const query = definedFields({ from: from && numberOf(from, '--from') });
   const reply = await ask({ operation: 'version', name, id: numberOf(version), query });
-  print(isJson ? `${reply.text}\n` : versionText(parseReply(reply, parseExactly) as unknown as WholeVersion));
+  print(isJson ? `${reply.text}\n` : versionText(answerOf(reply, parseExactly)));
   return 0;
 }
 

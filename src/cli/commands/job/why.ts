@@ -1,20 +1,17 @@
 /** `carillon job why`: explains what happened to a job at one of its scheduled times. */
 import type { Command } from 'commander';
+import type { Why } from '../../../api/job-schemas.ts';
 import type { Run } from '../../../api/runs/schemas.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
 import { formatTime, oneLine, staleCaveat } from '../common/output.ts';
-import { type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
-
-interface Why {
-  readonly time: string | null;
-  /** The job's time zone. Older servers omit it. */
-  readonly zone?: string;
-  readonly outcome: string;
-  readonly answer: string;
-  readonly steps: readonly { readonly at: string; readonly text: string }[];
-  readonly run: string | null;
-  readonly next: string | null;
-}
+import {
+  answerOf,
+  type ClientFlags,
+  cellText,
+  definedFields,
+  itemsOf,
+  type Session,
+  sessionAction,
+} from '../common/session.ts';
 
 export function addWhy(job: Command): void {
   const why = job
@@ -33,9 +30,8 @@ export function addWhy(job: Command): void {
     const reply = await ask(session, name, time);
     if (session.isJson) session.print(`${reply.text}\n`);
     else {
-      let why = parseReply(reply) as unknown as Why;
-      if (WHOLE_MINUTE.test(time ?? '') && isDueWithinMinute(why))
-        why = parseReply(await ask(session, name, why.next)) as unknown as Why;
+      let why = answerOf(reply);
+      if (WHOLE_MINUTE.test(time ?? '') && isDueWithinMinute(why)) why = answerOf(await ask(session, name, why.next));
       session.print(`${await whyText(session, name, why)}${staleCaveat(reply, why.zone)}`);
     }
     return 0;
@@ -49,7 +45,7 @@ export async function explainSchedule(
   time: readonly string[],
 ): Promise<number> {
   const reply = await session.ask({ operation: 'queue-schedule-why', name, query: { key, time: time.join(' ') } });
-  const why = parseReply(reply) as unknown as Why;
+  const why = answerOf(reply);
   session.print(
     session.isJson
       ? `${reply.text}\n`
@@ -81,7 +77,7 @@ async function whyText(session: Session, name: string, why: Why): Promise<string
     const how = `run ${run.id}, started by ${run.cause}, was active then: ${run.state}`;
     return answerText(subject, { ...why, answer: `${how}; its output: carillon run logs ${run.id}${session.where}` });
   }
-  const scheduledWhy = parseReply(await ask(session, name, run.scheduled_at)) as unknown as Why;
+  const scheduledWhy = answerOf(await ask(session, name, run.scheduled_at));
   return answerText(subject, scheduledWhy, `, whose run was active at ${formatTime(Date.parse(time), why.zone)}`);
 }
 
@@ -90,7 +86,7 @@ const RUNS_MAX = 1_000;
 /** Finds the run that was active at a time: users often pass a start or end time instead of the scheduled time. */
 async function runAt(session: Session, name: string, time: string): Promise<Run | undefined> {
   const reply = await session.ask({ operation: 'runs', name, query: { _end: String(RUNS_MAX) } });
-  const runs = parseItems(reply) as readonly unknown[] as readonly Run[];
+  const runs = itemsOf(reply);
   const atMs = Date.parse(time);
   return runs.find(
     ({ created_at: from, finished_at: to }) =>
@@ -98,6 +94,7 @@ async function runAt(session: Session, name: string, time: string): Promise<Run 
   );
 }
 
+/** Older servers omit `zone`. */
 function answerText(subject: string, { time, zone = 'UTC', answer, steps, run }: Why, aside = ''): string {
   const about = time === null ? '' : formatTime(Date.parse(time), zone);
   const lines = steps.map(({ at, text }) => `  ${stepTime(Date.parse(at), zone, about)}  ${text}`);

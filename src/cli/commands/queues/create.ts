@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import type { SavedQueue } from '../../../api/queues/schemas.ts';
-import { parseReply } from '../../../client/client.ts';
-import { type ClientFlags, requestAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, requestAction } from '../common/session.ts';
 import { addJobOptions, fieldsOf, type JobFlags, REMOVED } from '../job/put-options.ts';
 
 /** The flags that the help lists. All other job fields are accepted too. */
@@ -35,7 +34,7 @@ Examples:
       name,
       body: JSON.stringify({ name, ...fieldsOf(flags) }, removedAsNull),
     }),
-    (reply) => savedText(parseReply(reply) as SavedQueue),
+    (reply) => savedText(answerOf(reply)),
   );
 }
 

@@ -4,14 +4,15 @@ import type { Command } from 'commander';
 import type { DiscardedFailures, KeptFailures, RetriedFailures, RetryingRuns } from '../../../api/failures/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { type ClientCall, parseReply } from '../../../client/client.ts';
+import type { ClientCall } from '../../../client/client.ts';
 import { settleFailures } from '../../../client/failures.ts';
 import { retrying } from '../../../client/retry.ts';
 import { SAMPLE_MAX } from '../../../client/scans.ts';
 import { askIfSupported } from '../common/ask-if-supported.ts';
 import { DRY_RUN, printPreview } from '../common/bulk-action.ts';
 import { oneLine, pastTime, relativeTime, table } from '../common/output.ts';
-import { type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
+import type { Ask } from '../common/typed-calls.ts';
 
 interface FailureFlags extends ClientFlags {
   readonly group?: string;
@@ -37,7 +38,7 @@ export function addQueueFailures(queue: Command): void {
   sessionAction<FailureFlags>(failures, async (session, flags, name = '') => {
     const query = { ...filterQuery(flags), limit: flags.limit ?? LISTED };
     const reply = await session.ask({ operation: 'queue-failures', name, query });
-    const found = parseReply(reply) as unknown as KeptFailures;
+    const found = answerOf(reply);
     const retries = await askIfSupported(session, { operation: 'queue-retrying', name, query });
     if (session.isJson) session.print(`${JSON.stringify({ ...found, retrying: retries })}\n`);
     else if (found.count === 0 && retries?.count) session.print(retryingText(retries).trimStart());
@@ -112,9 +113,7 @@ async function preview(
   if (flags.run !== undefined) throw new CodedError('invalid', '--dry-run and --run cannot be used together');
   const { all: _all, ...filter } = selection(`queue-${action}`, job, flags).query ?? {};
   const query = { ...filter, limit: String(SAMPLE_MAX), consistent: 'true' };
-  const { count, items } = parseReply(
-    await session.ask({ operation: 'queue-failures', name: job, query }),
-  ) as KeptFailures;
+  const { count, items } = answerOf(await session.ask({ operation: 'queue-failures', name: job, query }));
   const sample = items.map(({ run: id, failed_at, group: _group, ...failure }) => ({
     id,
     job,
@@ -129,7 +128,7 @@ async function settle<Answer extends RetriedFailures | DiscardedFailures>(
   call: ClientCall,
   describe: (total: Answer) => string,
 ): Promise<Answer> {
-  const ask = retrying(session.ask, session.retryPolicy);
+  const ask: Ask = retrying(session.ask, session.retryPolicy);
   const total = await settleFailures<Answer>(ask, call, (part) => session.note(`${describe(part)} so far`));
   const text = `${describe(total)}; job ${total.job} keeps ${pluralize(total.remaining, 'failed run')}`;
   session.print(`${session.isJson ? JSON.stringify(total) : text}\n`);

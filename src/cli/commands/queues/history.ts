@@ -1,8 +1,7 @@
 import type { Command } from 'commander';
 import type { QueueInterval, QueuePeriod } from '../../../api/queues/schemas.ts';
-import { parseReply } from '../../../client/client.ts';
 import { duration, formatTime, pastTime, table, zoneOfJob } from '../common/output.ts';
-import { type ClientFlags, definedFields, requestAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, definedFields, requestAction } from '../common/session.ts';
 
 interface HistoryFlags extends ClientFlags {
   readonly since?: string;
@@ -32,7 +31,7 @@ export function addQueueHistory(queue: Command): void {
         '\nExamples:\n  carillon queue history emails --since "last night"\n  carillon queue history emails --since 02:00 --until 04:00',
       ),
     (flags: HistoryFlags, name) => ({ operation: 'queue-history', name, query: historyQuery(flags) }),
-    async (reply, session, name) => historyText(name, parseReply(reply) as QueuePeriod, await zoneOfJob(session, name)),
+    async (reply, session, name) => historyText(name, answerOf(reply), await zoneOfJob(session, name)),
   );
 }
 

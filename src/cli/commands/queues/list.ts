@@ -1,8 +1,7 @@
 import type { Command } from 'commander';
-import type { Queue, Queues } from '../../../api/queues/schemas.ts';
-import { parseReply } from '../../../client/client.ts';
+import type { Queue } from '../../../api/queues/schemas.ts';
 import { duration, table } from '../common/output.ts';
-import { type ClientFlags, definedFields, requestAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, definedFields, requestAction } from '../common/session.ts';
 
 export function addQueueList(queue: Command): void {
   requestAction(
@@ -15,7 +14,7 @@ export function addQueueList(queue: Command): void {
       query: definedFields({ q: search }),
     }),
     (reply, { note }) => {
-      const { items, total } = parseReply(reply) as Queues;
+      const { items, total } = answerOf(reply);
       if (total > items.length) note(`showing ${items.length} of ${total} queues: narrow the list with --search`);
       const nowMs = Date.now();
       const rows = items.map((item) => rowOf(item, nowMs));

@@ -3,13 +3,13 @@ import { type Command, Option } from 'commander';
 import type { Purge } from '../../../api/queues/purge-definitions.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
 import { describeBacklog, PURGED_KINDS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import { bulkAction, DRY_RUN } from '../common/bulk-action.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
-import { type ClientFlags, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, type Session, sessionAction } from '../common/session.ts';
 import { printProgress } from '../common/terminal.ts';
+import type { Ask } from '../common/typed-calls.ts';
 
 interface PurgeFlags extends ClientFlags {
   readonly only?: PurgedKind;
@@ -57,20 +57,20 @@ export async function startPurge(
   deletesPayloads = false,
 ): Promise<Purge> {
   const query = { ...(only !== null && { only }), ...(deletesPayloads && { delete_payloads: 'true' }) };
-  return parseReply(await ask({ operation: 'queue-purge', name, query })) as Purge;
+  return answerOf(await ask({ operation: 'queue-purge', name, query }));
 }
 
 /** Waits through failovers, and shows the progress on a terminal. */
 export async function awaitPurge(session: Session, started: Purge): Promise<Purge> {
   const { name } = started;
-  const ask = retrying(session.ask, session.retryPolicy);
+  const ask: Ask = retrying(session.ask, session.retryPolicy);
   const showsProgress = !started.done && !session.isJson && process.stderr.isTTY === true;
   let last = started;
   try {
     while (!last.done) {
       if (showsProgress) printProgress(`${last.runs - last.remaining} of ${last.runs} runs cancelled`);
       await delay(POLL_MS);
-      last = parseReply(await ask({ operation: 'queue-purge-get', name, query: { consistent: 'true' } })) as Purge;
+      last = answerOf(await ask({ operation: 'queue-purge-get', name, query: { consistent: 'true' } }));
     }
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;

@@ -11,13 +11,12 @@ import {
 import { CodedError } from '../../../base/errors.ts';
 import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseReply } from '../../../client/client.ts';
 import { requestParts } from '../../../client/request-parts.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { splitRuns } from '../../formats/run-list.ts';
 import { oneLine, relativeTime } from '../common/output.ts';
 import { overridesOf, type PayloadFlags, payloadFor, withPayloadFile } from '../common/override-flags.ts';
-import { type ClientFlags, readText, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, readText, type Session, sessionAction } from '../common/session.ts';
 import { addEnqueueFlags, type EnqueueFlags, enqueueFields } from '../job/enqueue-flags.ts';
 import { addJobOptions, fieldsOf, type JobFlags } from '../job/put-options.ts';
 
@@ -76,9 +75,9 @@ async function readSchedules(
   flags: ScheduleFlags,
 ): Promise<readonly string[]> {
   const { file, payload } = flags;
-  const job = payload === undefined ? {} : parseReply(await ask({ operation: 'get', name }));
+  const job = payload === undefined ? undefined : answerOf(await ask({ operation: 'get', name }));
   const fields = { ...(fieldsOf(flags) as JsonMap), ...enqueueFields(flags), key, inherit: flags.inherit };
-  const { body } = overridesOf({ ...flags, payload: payloadFor(job['executor'], flags, warn) }, fields);
+  const { body } = overridesOf({ ...flags, payload: payloadFor(job?.executor, flags, warn) }, fields);
   if (file === undefined && key !== undefined && body !== undefined) return [body];
   if (file === undefined || body !== undefined)
     throw new CodedError('invalid', 'specify either a key with --schedule and other flags, or only --file');
@@ -100,7 +99,7 @@ async function save({ ask, note }: Session, name: string, schedules: readonly st
   try {
     for (const part of requestParts(schedules, SCHEDULES_MAX, (text) => text)) {
       const body = `{"name":${JSON.stringify(name)},"schedules":[${part.join()}]}`;
-      saved.push(...(parseReply(await ask({ operation: 'queue-schedule', name, body })) as SavedSchedules).schedules);
+      saved.push(...answerOf(await ask({ operation: 'queue-schedule', name, body })).schedules);
     }
   } catch (error) {
     if (saved.length > 0)
@@ -119,7 +118,7 @@ function countsText(saved: Saved): string {
 
 async function nextText({ ask }: Session, name: string, key: string): Promise<string> {
   const reply = await ask({ operation: 'queue-schedules', name, query: { key, consistent: 'true' } });
-  const [item] = (parseReply(reply) as QueueSchedules).items;
+  const [item] = answerOf(reply).items;
   return item?.next
     ? `next: ${relativeTime(item.next, Date.now(), item.zone ?? item.timezone)}`
     : 'it has no next time';

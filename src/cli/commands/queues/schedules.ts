@@ -1,12 +1,12 @@
 /** Commands that list, remove and explain the schedules of a queue. */
 import type { Command } from 'commander';
 import { shorten } from '../../../api/json.ts';
-import type { QueueSchedule, QueueSchedules, RemovedSchedule } from '../../../api/queue-schedules/schemas.ts';
+import type { QueueSchedule } from '../../../api/queue-schedules/schemas.ts';
 import { membersOf, partsOf } from '../../../base/json/json-parts.ts';
-import { parseReply } from '../../../client/client.ts';
-import { fetchPages } from '../../../client/pagination.ts';
 import { oneLine, relativeTime, table } from '../common/output.ts';
+import { fetchPages } from '../common/pages.ts';
 import {
+  answerOf,
   type ClientFlags,
   definedFields,
   forEachItem,
@@ -63,7 +63,7 @@ export function addQueueUnschedule(queue: Command): void {
   sessionAction(remove, (session, _flags, name, ...keys) =>
     forEachItem(session, keys, async (key) => {
       const reply = await session.ask({ operation: 'queue-unschedule', name, query: { key } });
-      const { removed } = parseReply(reply) as RemovedSchedule;
+      const { removed } = answerOf(reply);
       session.print(
         `${session.isJson ? reply.text : `schedule ${oneLine(key)} ${removed ? 'is removed' : 'does not exist'}`}\n`,
       );
@@ -83,9 +83,7 @@ export function addQueueFires(queue: Command): void {
     const { items, next, text } = await fetchPages(session, call, wholeNumber('--limit', limit ?? LIMIT));
     if (session.isJson) session.print(`${text}\n`);
     else {
-      const found = parseReply(
-        await session.ask({ operation: 'queue-schedules', name, query: { key } }),
-      ) as QueueSchedules;
+      const found = answerOf(await session.ask({ operation: 'queue-schedules', name, query: { key } }));
       session.print(firesTable(items, found.items[0]?.zone ?? found.items[0]?.timezone, 'no outcomes are recorded'));
     }
     if (next !== null) noteMore(session, 'there are more; --limit shows them', limit);

@@ -1,9 +1,8 @@
 import type { Command } from 'commander';
 import type { WholeQueue } from '../../../api/queues/schemas.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { parseReply } from '../../../client/client.ts';
 import { oneLine, relativeTime, table } from '../common/output.ts';
-import { requestAction } from '../common/session.ts';
+import { answerOf, requestAction } from '../common/session.ts';
 import { drainText, rateText } from './list.ts';
 
 export function addQueueShow(queue: Command): void {
@@ -14,7 +13,7 @@ export function addQueueShow(queue: Command): void {
       .argument('<name>', 'the name of a queue or any other job')
       .addHelpText('after', '\nFor a past period, such as last night, see carillon queue history.'),
     (_flags, name) => ({ operation: 'queue', name }),
-    (reply) => queueText(parseReply(reply) as WholeQueue, Date.now()),
+    (reply) => queueText(answerOf(reply), Date.now()),
   );
 }
 

@@ -1,13 +1,15 @@
 import type { Command } from 'commander';
 import type { Attention } from '../../../api/attention/schemas.ts';
-import type { Taken } from '../../../api/common-schemas.ts';
 import { shorten } from '../../../api/json.ts';
-import { type ClientReply, parseReply } from '../../../client/client.ts';
+import type { Failures } from '../../../api/runs/schemas.ts';
 import { askIfSupported } from '../common/ask-if-supported.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, pastTime, relativeTime, staleCaveat, table } from '../common/output.ts';
-import { type ClientFlags, cellText, collect, type Document, sessionAction, wholeNumber } from '../common/session.ts';
+import { answerOf, type ClientFlags, cellText, collect, sessionAction, wholeNumber } from '../common/session.ts';
+import type { Reply } from '../common/typed-calls.ts';
 import { attentionText, mostPressing } from './attention-text.ts';
+
+type Failure = Failures['items'][number];
 
 interface FailuresFlags extends ClientFlags {
   readonly since: string;
@@ -42,15 +44,15 @@ export function addRunFailures(run: Command): void {
     });
     session.print(
       session.isJson
-        ? `${JSON.stringify({ ...parseReply(reply), attention })}\n`
+        ? `${JSON.stringify({ ...answerOf(reply), attention })}\n`
         : failuresText(reply, attention && mostPressing(attention, Number(query.limit))),
     );
     return 0;
   });
 }
 
-function failuresText(reply: ClientReply, attention: Attention | undefined): string {
-  const items = ranked(parseReply(reply)['items'] as readonly Document[], attention);
+function failuresText(reply: Reply<'failures'>, attention: Attention | undefined): string {
+  const items = ranked(answerOf(reply).items, attention);
   const [nowMs, caveat] = [Date.now(), staleCaveat(reply)];
   const problems = attention === undefined ? '' : attentionText(attention, new Set(items.map(({ job }) => job)), nowMs);
   if (items.length > 0) return `${failuresTable(items, nowMs)}${problems && `\n${problems}`}${caveat}`;
@@ -59,39 +61,39 @@ function failuresText(reply: ClientReply, attention: Attention | undefined): str
 }
 
 /** Jobs with a current problem come first, in the order of their problems. */
-function ranked(items: readonly Document[], attention: Attention | undefined): readonly Document[] {
+function ranked(items: readonly Failure[], attention: Attention | undefined): readonly Failure[] {
   const jobs: readonly unknown[] = attention?.items.flatMap(({ job, step }) => [job, step]) ?? [];
-  const rankOf = ({ job }: Document): number => (jobs.includes(job) ? jobs.indexOf(job) : jobs.length);
+  const rankOf = ({ job }: Failure): number => (jobs.includes(job) ? jobs.indexOf(job) : jobs.length);
   return items.toSorted((left, right) => rankOf(left) - rankOf(right));
 }
 
-function failuresTable(items: readonly Document[], nowMs: number): string {
+function failuresTable(items: readonly Failure[], nowMs: number): string {
   const rows = items.map((item) => [
-    cellText(item['job']),
+    cellText(item.job),
     countsOf(item),
     failsText(item, nowMs),
-    relativeTime(item['last_at'], nowMs),
-    cellText(item['reason']),
-    cellText(item['run']),
-    shorten(cellText(item['exception'] ?? item['last_line']), LINE_MAX),
+    relativeTime(item.last_at, nowMs),
+    cellText(item.reason),
+    cellText(item.run),
+    shorten(cellText(item.exception ?? item.last_line), LINE_MAX),
   ]);
   const header = ['JOB', 'COUNT', 'FAILS', 'LAST', 'WHY', 'RUN', 'LAST LINE'];
   const hints = items
-    .filter((item) => item['quarantine'] !== undefined)
-    .map((item) => `to release a quarantined job: carillon job unquarantine ${cellText(item['job'])}\n`);
+    .filter((item) => item.quarantine !== undefined)
+    .map((item) => `to release a quarantined job: carillon job unquarantine ${cellText(item.job)}\n`);
   return `${table(header, rows, '')}${hints.join('')}`;
 }
 
 /** Says whether the job still fails, and who has acknowledged the failure. */
-function failsText({ is_lasting: isLasting, disabled, taken }: Document, nowMs: number): string {
+function failsText({ is_lasting: isLasting, disabled, taken }: Failure, nowMs: number): string {
   if (isLasting !== true) return disabled === true ? 'disabled' : 'no more';
-  const { by = 'somebody', until, is_indefinite: isIndefinite } = (taken ?? {}) as Partial<Taken>;
+  const { by = 'somebody', until, is_indefinite: isIndefinite } = taken ?? {};
   if (isIndefinite) return `still; ${by} is on it`;
   return until === undefined ? 'still' : `still; ${by} is on it for ${duration(Date.parse(until) - nowMs)} more`;
 }
 
 /** For example `3 runs failed, 1 missed`. The count is a lower bound if retention has deleted older runs. */
-function countsOf({ failed, missed, counted_from: from }: Document): string {
+function countsOf({ failed, missed, counted_from: from }: Failure): string {
   const counts = [
     ...(failed === 0
       ? []

@@ -1,12 +1,10 @@
 import type { Command } from 'commander';
-import type { Member } from '../../../api/cluster/schemas.ts';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import type { Execution, ListedRun, WholeRun } from '../../../api/runs/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
-import { parseItems, parseReply } from '../../../client/client.ts';
-import { fetchPages } from '../../../client/pagination.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
 import { duration, oneLine, relativeTime, table } from '../common/output.ts';
+import { fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
 import {
   addSelectorFlags,
@@ -16,8 +14,9 @@ import {
   selectorQuery,
   stateQuery,
 } from '../common/selector-flags.ts';
-import { cellText, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
+import { answerOf, cellText, itemsOf, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
 import { didYouMean } from '../common/suggestions.ts';
+import type { Ask } from '../common/typed-calls.ts';
 import { resultLine } from './finished-run.ts';
 import { nextTryText } from './waiting-notes.ts';
 
@@ -53,7 +52,7 @@ export function addRunList(run: Command): void {
           fetchPages({ ask }, { operation: 'run-find', query: selectorQuery(flags) }, limit),
         )
       : await fetchPages(session, { operation: 'run-list', query: stateQuery(flags) }, limit);
-    print(isJson ? `${text}\n` : runTable(items as readonly ListedRun[], Date.now()));
+    print(isJson ? `${text}\n` : runTable(items, Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
     if (!isJson && items.length === 0) noteNoMatch(session, flags);
     if (!isJson && !isScan && flags.since !== undefined) await noteDelayedRuns(session, flags);
@@ -73,10 +72,10 @@ async function noteDelayedRuns(session: Session, flags: SelectorFlags): Promise<
     session.note('delayed runs are omitted: add --phase active to list the runs that carillon run cancel would select');
 }
 
-async function unknownNodeText(ask: Session['ask'], node: string): Promise<string> {
+async function unknownNodeText(ask: Ask, node: string): Promise<string> {
   const reply = await ask({ operation: 'members' }).catch(() => undefined);
   if (reply === undefined) return '';
-  const names = (parseItems(reply) as readonly Member[]).map((member) => member.Name);
+  const names = itemsOf(reply).map((member) => member.Name);
   return names.includes(node) ? '' : `there is no node '${node}'${didYouMean(node, names)}\n`;
 }
 
@@ -116,9 +115,7 @@ export function addRunShow(run: Command): void {
     .argument('<run>', 'run ID, as shown by carillon run list');
   sessionAction(show, async (session, _flags, id = '') => {
     const reply = await session.ask({ operation: 'run-get', id });
-    session.print(
-      session.isJson ? `${reply.text}\n` : runText(parseReply(reply, parseExactly) as unknown as WholeRun, Date.now()),
-    );
+    session.print(session.isJson ? `${reply.text}\n` : runText(answerOf(reply, parseExactly), Date.now()));
     return 0;
   });
 }

@@ -3,11 +3,10 @@ import type { Command } from 'commander';
 import type { LogEvent } from '../../../api/request.ts';
 import { gapText, OutputLines } from '../../../api/runs/output-text.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
-import { parseItems } from '../../../client/client.ts';
 import { resumableEvents } from '../../../client/retry.ts';
 import { isFinished } from '../../../jobs/run.ts';
 import { exitCodeOfRun } from '../../exit-codes.ts';
-import { type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
+import { type ClientFlags, definedFields, itemsOf, type Session, sessionAction } from '../common/session.ts';
 import { escapeControls, printJobOutput } from '../common/terminal.ts';
 import { endText, printFinishedRun, resultLine, runEndText } from './finished-run.ts';
 import { waitUntilFinished } from './wait.ts';
@@ -29,8 +28,8 @@ export function addRunLogs(run: Command): void {
 export function addJobLogs(job: Command): void {
   const logs = job.command('logs').description("show the output of a job's latest run").argument('<name>', 'job name');
   sessionAction<LogsFlags>(withLogsFlags(logs), async (session, flags, name) => {
-    const [newest] = parseItems(await session.ask({ operation: 'runs', name, query: { _end: '1' } }));
-    if (newest !== undefined) return showLogs(session, cellText(newest['id']), flags);
+    const [newest] = itemsOf(await session.ask({ operation: 'runs', name, query: { _end: '1' } }));
+    if (newest !== undefined) return showLogs(session, newest.id, flags);
     session.note(`job ${name} has not run yet; to run it: carillon job run ${name}${session.where}`);
     return 0;
   });

@@ -4,7 +4,7 @@ import type { Queue } from '../../../api/queues/schemas.ts';
 import type { PromotedRuns } from '../../../api/repairs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { type ClientCall, parseReply } from '../../../client/client.ts';
+import type { ClientCall } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
 import { stepsOf } from '../../../client/scans.ts';
 import {
@@ -18,7 +18,8 @@ import {
 } from '../common/bulk-action.ts';
 import { readBacklog } from '../common/confirm.ts';
 import { hasFilterBeyond, type Query, selectorQuery } from '../common/selector-flags.ts';
-import { definedFields, forEachItem, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, definedFields, forEachItem, type Session, sessionAction } from '../common/session.ts';
+import type { Ask } from '../common/typed-calls.ts';
 
 /** Short enough for proxies and NATS. */
 const STEP = '3s';
@@ -72,13 +73,13 @@ function filterQuery({ delayed, retrying, group, key }: BulkFlags): Query {
 }
 
 async function runOne(session: Session, id: string): Promise<void> {
-  const result = parseReply(await session.ask({ operation: 'run-now', id })) as PromotedRuns;
+  const result = answerOf(await session.ask({ operation: 'run-now', id }));
   const unchanged = `is not waiting for a delay or backoff: see carillon run show ${id}${session.where}`;
   await report(session, result, `run ${id} ${result.promoted === 0 ? unchanged : 'is due now'}`);
 }
 
 async function runMatching(session: Session, call: ClientCall): Promise<void> {
-  const ask = retrying(session.ask, session.retryPolicy);
+  const ask: Ask = retrying(session.ask, session.retryPolicy);
   const requestId = crypto.randomUUID();
   let total: PromotedRuns = { job: '', promoted: 0, next: null };
   for await (const part of stepsOf<PromotedRuns>(ask, {

@@ -1,9 +1,6 @@
 import type { Command } from 'commander';
-import type { Job } from '../../../api/job-schemas.ts';
-import type { ListedRun, WholeRun } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { parseReply, type SendRequest } from '../../../client/client.ts';
-import { fetchPages } from '../../../client/pagination.ts';
+import type { ItemOf } from '../../../client/typed-call.ts';
 import {
   addBulkFlags,
   type BulkFlags,
@@ -19,8 +16,11 @@ import {
   payloadFor,
   withPayloadFile,
 } from '../common/override-flags.ts';
+import { fetchPages } from '../common/pages.ts';
 import { hasFilterBeyond, selectorQuery, stateQuery } from '../common/selector-flags.ts';
-import { forEachItem, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
+import { answerOf, forEachItem, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
+import type { Ask } from '../common/typed-calls.ts';
+import { problemOf } from './wait.ts';
 
 interface RetryFlags extends BulkFlags, PayloadFlags {
   readonly limit?: string;
@@ -64,16 +64,16 @@ Examples:
 async function retryOne({ ask, isJson, print, warn }: Session, id: string, flags: PayloadFlags): Promise<void> {
   const payload = flags.payload === undefined ? undefined : payloadFor(await executorOf(ask, id), flags, warn);
   const reply = await ask({ operation: 'run-retry', id, ...overridesOf({ ...flags, payload }) });
-  print(isJson ? `${reply.text}\n` : outcomeText(parseReply(reply) as unknown as RetriedRun));
+  print(isJson ? `${reply.text}\n` : outcomeText(answerOf(reply)));
 }
 
-async function executorOf(ask: SendRequest, id: string): Promise<string> {
-  const { job: name } = parseReply(await ask({ operation: 'run-get', id })) as WholeRun;
-  return String((parseReply(await ask({ operation: 'get', name })) as Job).executor);
+async function executorOf(ask: Ask, id: string): Promise<string> {
+  const { job: name } = answerOf(await ask({ operation: 'run-get', id }));
+  return String(answerOf(await ask({ operation: 'get', name })).executor);
 }
 
-function outcomeText({ of, job, id, repeated, problem }: RetriedRun): string {
-  if (id === undefined) return `${of} of ${job} refused: ${problem?.detail}\n`;
+function outcomeText({ of, job, id, repeated, problem }: ItemOf<'run-again'>): string {
+  if (id === undefined) return `${of} of ${job} refused: ${problemOf(problem).detail}\n`;
   if (id === of) return `${of} of ${job} is edited, and its next attempt is due now\n`;
   return `${of} of ${job} ${repeated === true ? 'was already' : 'is'} retried as ${id}\n`;
 }
@@ -89,7 +89,7 @@ function retryMatching(session: Session, flags: RetryFlags): Promise<number> {
 async function previewNewest(session: Session, flags: RetryFlags, limit: number): Promise<number> {
   const query = { ...stateQuery({ ...flags, failed: true }), consistent: 'true' };
   const { items, next } = await fetchPages(session, { operation: 'run-list', query }, limit);
-  const sample = (items as readonly ListedRun[]).filter((run) => run.retried_as === undefined && !run.discarded);
+  const sample = items.filter((run) => run.retried_as === undefined && !run.discarded);
   if (next !== null) noteMore(session, 'there may be more: raise --limit, or replace it with --all', flags.limit);
   return printPreview(session, 'retry', { matched: sample.length, sample });
 }
@@ -98,8 +98,7 @@ async function retryNewest(session: Session, flags: RetryFlags, limit: number): 
   const query = selectorQuery(flags);
   const dropped = new DroppedFailures();
   const ask = dropped.watch(session.ask);
-  const { items, next, text } = await fetchPages({ ask }, { operation: 'run-again', query }, limit);
-  const runs = items as unknown as readonly RetriedRun[];
+  const { items: runs, next, text } = await fetchPages({ ask }, { operation: 'run-again', query }, limit);
   if (session.isJson) session.print(`${text}\n`);
   else if (runs.length === 0) session.print('no run fits\n');
   else session.print(runs.map(outcomeText).join(''));
@@ -108,12 +107,4 @@ async function retryNewest(session: Session, flags: RetryFlags, limit: number): 
   if (next !== null)
     noteMore(session, `there may be more: repeat the command with a higher --limit, or use ${all}`, flags.limit);
   return hasDropped || runs.some(({ id }) => id === undefined) ? 1 : 0;
-}
-
-interface RetriedRun {
-  readonly of: string;
-  readonly job: string;
-  readonly id?: string;
-  readonly repeated?: true;
-  readonly problem?: { readonly detail?: string };
 }

@@ -2,12 +2,12 @@ import type { Command } from 'commander';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import type { SearchHit, SearchPage } from '../../../api/search/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
-import { parseReply } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
 import { joinPages, omissionsText, progressText } from '../../../jobs/runs/search-progress.ts';
 import { oneLine, relativeTime } from '../common/output.ts';
 import { addSelectorFlags, type SelectorFlags, stateQuery } from '../common/selector-flags.ts';
-import { definedFields, type Session, sessionAction, wholeNumber } from '../common/session.ts';
+import { answerOf, definedFields, type Session, sessionAction, wholeNumber } from '../common/session.ts';
+import type { Ask } from '../common/typed-calls.ts';
 
 interface SearchFlags extends SelectorFlags {
   readonly limit?: string;
@@ -46,14 +46,14 @@ export function addRunSearch(run: Command): void {
 /** Prints matches and progress as they arrive. */
 async function searchPages(session: Session, flags: SearchFlags, text: string): Promise<SearchPage> {
   const { isJson, print, note } = session;
-  const ask = retrying(session.ask, session.retryPolicy);
+  const ask: Ask = retrying(session.ask, session.retryPolicy);
   const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
   const filter = stateQuery({ ...flags, text });
   let found: SearchPage | undefined;
   for (let notedMs = 0; ; ) {
     const left = Math.min(PAGE_MAX, limit - (found?.items.length ?? 0));
     const query = definedFields({ ...filter, limit: String(left), cursor: found?.next ?? flags.cursor });
-    const page = parseReply(await ask({ operation: 'run-search', query }), parseExactly) as SearchPage;
+    const page = answerOf(await ask({ operation: 'run-search', query }), parseExactly);
     found = joinPages(found, page);
     if (!isJson) print(page.items.map(hitText).join(''));
     if (found.next === null || found.items.length >= limit) return found;

@@ -3,15 +3,14 @@ import type { Command } from 'commander';
 import type { ListedRun } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { type ClientReply, parseReply } from '../../../client/client.ts';
-import { everyItem, fetchPages } from '../../../client/pagination.ts';
-import type { AnswerOf } from '../../../client/typed-call.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { addBulkFlags, type BulkFlags, bulkAction, hasBulkFlags, selectsRuns } from '../common/bulk-action.ts';
 import { readBacklog } from '../common/confirm.ts';
+import { everyItem, fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
 import { hasFilterBeyond, noteNoMatch, type Query, selectorQuery } from '../common/selector-flags.ts';
-import { type ClientFlags, type Document, forEachItem, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, forEachItem, type Session, sessionAction } from '../common/session.ts';
+import type { Reply } from '../common/typed-calls.ts';
 import { awaitPurge, purgeText, startPurge } from '../queues/purge.ts';
 import { STOP_WAIT } from './wait.ts';
 
@@ -50,11 +49,10 @@ async function activeRuns(session: Session, selector: Query, withDelayed: boolea
   const createdMs = new Map<string, number>();
   const collectFrom = (operation: 'run-find' | 'run-list', filter: Query) =>
     withProgress(session, async (ask) => {
-      for await (const item of everyItem(
+      for await (const run of everyItem(
         { ask },
         { operation, query: { ...selector, ...filter, consistent: 'true' } },
       )) {
-        const run = item as ListedRun;
         // A run behind its concurrency key has the phase `waiting`, but counts as delayed here.
         if (withDelayed || run.state !== 'delayed') createdMs.set(run.id, Date.parse(run.created_at));
         if (createdMs.size === STOPPED_MAX) return;
@@ -119,7 +117,7 @@ async function purgeLargeBacklog(session: Session, name: string, withDelayed: bo
   return started !== undefined;
 }
 
-async function delayedRuns(session: Session, job: string): Promise<readonly Document[]> {
+async function delayedRuns(session: Session, job: string): Promise<readonly ListedRun[]> {
   const query = { job, state: 'delayed', consistent: 'true' };
   const { items } = await fetchPages(session, { operation: 'run-list', query }, STOPS_MAX).catch((error: unknown) => {
     // Older servers reject the `delayed` state; they have no delayed runs.
@@ -147,7 +145,7 @@ function stopTogether(session: Session, ids: readonly string[]): Promise<number>
 }
 
 /** Describes the result of a stop request. A run that had already finished keeps its state. */
-function stateText(reply: ClientReply): string {
-  const { run } = parseReply(reply) as AnswerOf<'run-stop'>;
+function stateText(reply: Reply<'run-stop'>): string {
+  const { run } = answerOf(reply);
   return reply.status === 202 ? `run ${run.id} is being cancelled\n` : `run ${run.id}: ${run.state}\n`;
 }

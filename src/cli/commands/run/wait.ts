@@ -3,14 +3,14 @@ import type { Command } from 'commander';
 import type { Batch } from '../../../api/runs/batch-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
-import { isRequestError, LONG_POLL_MS, parseReply, pollUntilFinished, RUN_TIMEOUT } from '../../../client/client.ts';
+import { isRequestError, LONG_POLL_MS, pollUntilFinished, RUN_TIMEOUT } from '../../../client/client.ts';
 import { retrying } from '../../../client/retry.ts';
 import { isFinished } from '../../../jobs/run.ts';
 import type { RunProblem } from '../../../jobs/runs/describe-refusals.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
 import { exitCodeOfRun, INTERRUPTED, TERMINATED } from '../../exit-codes.ts';
 import { requireUnit } from '../common/output.ts';
-import { type ClientFlags, cellText, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, cellText, type Session, sessionAction } from '../common/session.ts';
 import { printFinishedRun, type RunResponse } from './finished-run.ts';
 import { waitText } from './waiting-notes.ts';
 
@@ -43,15 +43,17 @@ export async function waitForBatch(session: Session, id: string, timeout?: strin
   do {
     const waitMs = Math.max(1, Math.min(LONG_POLL_MS, Math.ceil(untilMs - performance.now())));
     const reply = await ask({ operation: 'batch', id, query: { wait: `${waitMs}ms` } });
-    const found = parseReply(reply);
-    const followUp = found['follow_up'] as Batch['follow_up'];
-    if (found['ended_at'] === null || followUp?.state === 'waiting') continue;
+    const found = answerOf(reply);
+    const followUp = found.follow_up;
+    if (found.ended_at === null || followUp?.state === 'waiting') continue;
     if (session.isJson) session.print(`${reply.text}\n`);
-    const counts = ['succeeded', 'failed', 'cancelled', 'missed'].map((field) => `${cellText(found[field])} ${field}`);
-    const ended = found['runs'] === 1 ? 'the run has ended' : `all ${cellText(found['runs'])} runs have ended`;
+    const counts = (['succeeded', 'failed', 'cancelled', 'missed'] as const).map(
+      (field) => `${cellText(found[field])} ${field}`,
+    );
+    const ended = found.runs === 1 ? 'the run has ended' : `all ${cellText(found.runs)} runs have ended`;
     session.note(`${ended}: ${counts.join(', ')}`);
     const isFollowed = followUp === undefined || (await hasSucceeded({ ...session, ask }, followUp, untilMs));
-    return isFollowed && found['succeeded'] === found['runs'] ? 0 : 1;
+    return isFollowed && found.succeeded === found.runs ? 0 : 1;
   } while (performance.now() < untilMs);
   throw new CodedError('deadline', `batch ${id} has not finished within ${timeout}: its runs continue`);
 }
@@ -63,7 +65,7 @@ async function hasSucceeded(
   untilMs: number,
 ): Promise<boolean> {
   if (id === null) {
-    session.warn(`job ${job} did not start: ${(problem as RunProblem).detail}`);
+    session.warn(`job ${job} did not start: ${problemOf(problem).detail}`);
     return false;
   }
   const { run } = await pollUntilFinished(session, id, Math.max(1, Math.ceil(untilMs - performance.now())));
@@ -71,6 +73,15 @@ async function hasSucceeded(
   if (!isFinished(run.state)) throw new CodedError('deadline', `${text} has not finished in time: it continues`);
   session.note(`${text} has ended: ${run.state}`);
   return run.state === 'succeeded';
+}
+
+/** The API's schemas leave the problem of a refused run untyped. */
+export function problemOf(problem: unknown): RunProblem {
+  if (typeof problem !== 'object' || problem === null) return {};
+  return {
+    ...('code' in problem && { code: String(problem.code) }),
+    ...('detail' in problem && { detail: String(problem.detail) }),
+  };
 }
 
 /** Retries requests across restarts of a server that has already responded. `advice` is appended to the final error. */

@@ -1,24 +1,20 @@
 /** Notes on stderr that tell a waiting user why a run has not started or prints nothing. */
-import { parseItems, parseReply } from '../../../client/client.ts';
-import type { OutputHolder } from '../../../executors/executor.ts';
+
+import type { WholeRun } from '../../../api/runs/schemas.ts';
 import type { Blocker } from '../../../jobs/runs/blockers.ts';
 import { describeOutputHolder } from '../../../jobs/runs/describe-outcome.ts';
 import { describeWait, type WaitContext } from '../../../jobs/runs/describe-wait.ts';
 import { duration } from '../common/output.ts';
-import { cellText, type Document, type Session } from '../common/session.ts';
+import { answerOf, cellText, itemsOf, type Session } from '../common/session.ts';
 
 /** Explains why a run is pending, and suggests a command that shows more. */
 export function waitText(
-  {
-    reason,
-    why,
-    blocked_by: blocker,
-  }: { readonly reason?: unknown; readonly why?: unknown; readonly blocked_by?: unknown },
+  { reason, why, blocked_by: blocker }: Partial<Pick<WholeRun, 'reason' | 'why' | 'blocked_by'>>,
   where: string,
 ): string {
   // Older servers send only the reason code.
   const words = typeof why === 'string' ? why : `waits ${describeWait(String(reason), UNKNOWN)}`;
-  const cause = typeof why === 'string' ? (blocker as Blocker | undefined) : (OLD_REASONS[String(reason)] ?? 'slot');
+  const cause = typeof why === 'string' ? blocker : (OLD_REASONS[String(reason)] ?? 'slot');
   const command = cause && COMMANDS[cause];
   return command === undefined ? words : `${words}; see: ${command}${where}`;
 }
@@ -36,7 +32,10 @@ const COMMANDS: Readonly<Partial<Record<Blocker, string>>> = {
 const OLD_REASONS: Readonly<Record<string, Blocker>> = { overlap: 'overlap', limit: 'limit' };
 const UNKNOWN: WaitContext = { lack: undefined, tags: null, nodes: null };
 
-export function nextTryText({ next_try_at: next }: Document, nowMs: number): string | undefined {
+export function nextTryText(
+  { next_try_at: next }: Partial<Pick<WholeRun, 'next_try_at'>>,
+  nowMs: number,
+): string | undefined {
   if (typeof next !== 'string') return undefined;
   const waitMs = Date.parse(next) - nowMs;
   return waitMs > 0 ? `next try in ${duration(waitMs)}` : 'next try is due';
@@ -76,23 +75,19 @@ export function noteWaiting(
 }
 
 async function whyWaiting(session: Pick<Session, 'ask' | 'where'>, name: string): Promise<string | undefined> {
-  const runs = parseItems(await session.ask({ operation: 'runs', name, query: { _end: '100' } }));
+  const runs = itemsOf(await session.ask({ operation: 'runs', name, query: { _end: '100' } }));
   const manual = runs.filter(({ cause }) => cause === 'hand');
   const open = manual.find(({ state }) => state === 'pending') ?? manual.find(({ state }) => state === 'running');
   if (open === undefined) return undefined;
-  const id = cellText(open['id']);
-  const run = parseReply(await session.ask({ operation: 'run-get', id }));
-  const why = run['state'] === 'pending' ? waitText(run, session.where) : holderText(run, id, session.where);
+  const { id } = open;
+  const run = answerOf(await session.ask({ operation: 'run-get', id }));
+  const why = run.state === 'pending' ? waitText(run, session.where) : holderText(run, id, session.where);
   return why && `run ${id} ${why}`;
 }
 
 /** Explains that a leftover process keeps an execution's output open. Returns undefined if none does. */
-function holderText(run: Readonly<Record<string, unknown>>, id: string, where: string): string | undefined {
-  const executions = run['executions'] as readonly {
-    readonly waits_for?: OutputHolder;
-    readonly node_name?: unknown;
-  }[];
-  const blocked = executions.find(({ waits_for: holder }) => holder !== undefined);
+function holderText(run: WholeRun, id: string, where: string): string | undefined {
+  const blocked = run.executions.find(({ waits_for: holder }) => holder !== undefined);
   if (blocked?.waits_for === undefined) return undefined;
   const remedy = `cancel the run with: carillon run cancel ${id}${where}; or let that process write elsewhere`;
   return `is still running on ${cellText(blocked.node_name)}: ${describeOutputHolder(blocked.waits_for)}; ${remedy}`;
@@ -128,16 +123,15 @@ export function noteSilence(
 }
 
 async function whySilent({ ask, where }: Pick<Session, 'ask' | 'where'>, id: string): Promise<string | undefined> {
-  const run = parseReply(await ask({ operation: 'run-get', id }));
-  if (run['state'] === 'pending') return waitText(run, where);
+  const run = answerOf(await ask({ operation: 'run-get', id }));
+  if (run.state === 'pending') return waitText(run, where);
   const blocked = holderText(run, id, where);
   if (blocked !== undefined) return blocked;
-  const executions = run['executions'] as readonly { readonly outcome: unknown; readonly node: unknown }[];
-  const nodes = executions.filter(({ outcome }) => outcome === null).map(({ node }) => node);
+  const nodes = run.executions.filter(({ outcome }) => outcome === null).map(({ node }) => node);
   if (nodes.length === 0) return undefined;
-  const members = parseItems(await ask({ operation: 'members' }));
-  const gone = members.find((member) => nodes.includes(member['node']) && member['is_alive'] === false);
+  const members = itemsOf(await ask({ operation: 'members' }));
+  const gone = members.find((member) => nodes.includes(member.node) && member.is_alive === false);
   return (
-    gone && `was running on ${cellText(gone['Name'])}, which is unreachable: it will be marked lost in about a minute`
+    gone && `was running on ${cellText(gone.Name)}, which is unreachable: it will be marked lost in about a minute`
   );
 }
