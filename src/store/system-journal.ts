@@ -100,6 +100,8 @@ class SystemJournal extends GroupCommit implements Journal {
   readonly #segments: SystemSegment[];
   #sequence: number;
   #headerCrc: number;
+  /** Dropped segments are freed one at a time, and commits do not wait for that. */
+  #freed = Promise.resolve();
 
   constructor(directory: string, segmentBytes: number, replay: SegmentReplay, segments: SystemSegment[]) {
     super(directory);
@@ -161,12 +163,14 @@ class SystemJournal extends GroupCommit implements Journal {
     if (next !== null) this.#segments.push(next);
     if (dropped !== null) {
       this.#segments.shift();
-      await dropped.remove();
+      await dropped.unlink();
+      this.#freed = this.#freed.then(() => dropped.close()).catch((error: unknown) => void this.fail('write', error));
     }
   }
 
   protected override async release(): Promise<void> {
     OPEN.delete(this.label);
+    await this.#freed;
     for (const segment of this.#segments) await segment.close();
   }
 

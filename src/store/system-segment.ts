@@ -81,9 +81,9 @@ export class SystemSegment {
     return this.#verified(location, bytes, readSync(this.#file.fd, bytes, 0, location.length, location.offset));
   }
 
-  async remove(): Promise<void> {
-    await unlink(this.#path);
-    await this.close();
+  /** Quick, because the file is open. `close` then frees its blocks, which takes tens of milliseconds. */
+  unlink(): Promise<void> {
+    return unlink(this.#path);
   }
 
   /** Waits for pending reads. */
