@@ -13,3 +13,8 @@ export function commandsOf(command: Command, events: readonly StateEvent[]): [Co
     remainingEvents.splice(0, remainingEvents.findIndex(({ type }) => type === 'answered') + 1),
   ]);
 }
+
+/** Whether the entry only set timers again, as a backfill does every few seconds while its runs are waiting. */
+export function isTimerPoll(events: readonly StateEvent[]): boolean {
+  return events.length > 0 && events.every(({ type }) => type === 'later' || type === 'delays-ended');
+}

@@ -23,14 +23,14 @@ export async function cancelUnplaceable(world: World, workload: Workload): Promi
   const state = stateOf(world.steadyLeader);
   const runs = [...world.invariants.ledger.uids].flatMap((uid) => openRunsOf(state, uid));
   if (runs.some((run) => isRunning(state, run))) return;
-  const { appliedIndex } = state.meta;
+  const { lastChangeIndex } = world;
   const waits = runs.map((run) => ({ run, waiting: waitsOf(state, run) }));
   const isOld = ({ fromMs }: Wait) => fromMs + PLACEMENT_MS <= world.clock.now();
   const unplaceable = waits.filter(({ waiting }) => waiting.length > 0 && waiting.every(isOld));
   if (unplaceable.length === 0) return;
   // The remaining runs may have been waiting for those that just ended.
   await world.runFor(PLACEMENT_MS);
-  if (stateOf(world.steadyLeader).meta.appliedIndex !== appliedIndex) return;
+  if (world.lastChangeIndex !== lastChangeIndex) return;
   for (const { run } of unplaceable) {
     // Check this run once the run ahead of it has ended or been cancelled.
     if (waitsForOverlap(state, run, runs)) continue;

@@ -22,6 +22,7 @@ import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import { VirtualTurns } from '../../actors/virtual-turns.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { MemoryNetwork } from '../../cluster/memory-transport.ts';
+import { isTimerPoll } from '../checks/entry-commands.ts';
 import { payloadIn } from '../checks/event-checks.ts';
 import { Levels } from '../checks/feature-levels.ts';
 import { Invariants } from '../checks/invariants.ts';
@@ -62,6 +63,8 @@ export class World {
   readonly trace: Trace;
   readonly network: MemoryNetwork;
   readonly linkFaults: LinkFaults;
+  /** The last entry that did more than poll a timer. */
+  lastChangeIndex = 0;
   readonly invariants: Invariants;
   readonly raftChecks: RaftChecks;
   readonly hints: Hints;
@@ -344,6 +347,7 @@ export class World {
               const hash = this.invariants.applied(node, state, entry, events, this.clock.now());
               // Entry 1 is written by each server on its own, at its first start.
               if (isFirst && entry.index > 1) this.#checkDurable(entry);
+              if (isFirst && !isTimerPoll(events)) this.lastChangeIndex = entry.index;
               if (isFirst) this.levels.applied(state.meta.featureLevel);
               if (isFirst) for (const event of events) this.messages.record(state, event);
               if (isFirst)
