@@ -4,6 +4,8 @@ import { splitResult } from './result-parts.ts';
 
 /** Initial and maximum resend delay, with exponential backoff. */
 export const RESEND = { resendMs: 2_000, resendMsMax: 30_000 } as const;
+/** Minimum interval between scans for finishes to resend. */
+const RESEND_SCAN_MS = 100;
 const MESSAGE_FINISHES_MAX = 200;
 const MESSAGE_BYTES_MAX = 256 * 1024;
 /** Messages per burst. The rest follow with the next acknowledgement or tick. */
@@ -26,8 +28,11 @@ interface Entry {
 
 export class FinishSender {
   readonly #options: FinishSenderOptions;
-  /** Least recently resent first. */
   readonly #entries = new Map<string, Entry>();
+  /** The entries to send next. Kept apart, since thousands of others may await their acknowledgement. */
+  readonly #due = new Map<string, Entry>();
+  /** No sent entry is due again before this time. */
+  #resendMs = Number.POSITIVE_INFINITY;
 
   constructor(options: FinishSenderOptions) {
     this.#options = options;
@@ -40,22 +45,27 @@ export class FinishSender {
   /** Makes the finish due, also if it was sent before. */
   add(finish: Finish, assignee = this.#options.node): void {
     const delayMs = this.#entries.get(finish.execution)?.delayMs ?? RESEND.resendMs;
-    this.#entries.set(finish.execution, { finish, assignee, nextMs: 0, delayMs });
+    const entry = { finish, assignee, nextMs: 0, delayMs };
+    this.#entries.set(finish.execution, entry);
+    this.#due.set(finish.execution, entry);
   }
 
   delete(execution: string): void {
     this.#entries.delete(execution);
+    this.#due.delete(execution);
   }
 
   /** Makes all finishes due, for a new leader. */
   restart(): void {
     for (const entry of this.#entries.values()) Object.assign(entry, { nextMs: 0, delayMs: RESEND.resendMs });
+    this.#resendMs = 0;
   }
 
   send(nowMs: number): void {
     const { node, boot, toLeader } = this.#options;
     const leader = this.#options.leader();
     if (leader === null) return;
+    if (nowMs >= this.#resendMs) this.#queueResends(nowMs);
     for (let message = 0; message < BURST_MESSAGES; message += 1) {
       const finishes = this.#takeDue(nowMs).map((entry) => {
         const { finish, parts } = splitResult(entry.finish);
@@ -67,12 +77,20 @@ export class FinishSender {
     }
   }
 
+  #queueResends(nowMs: number): void {
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const entry of this.#entries.values()) {
+      if (entry.nextMs <= nowMs) this.#due.set(entry.finish.execution, entry);
+      else nextMs = Math.min(nextMs, entry.nextMs);
+    }
+    this.#resendMs = Math.max(nextMs, nowMs + RESEND_SCAN_MS);
+  }
+
   /** Returns one message's worth of due finishes (at least one if any is due) and marks them as sent. */
   #takeDue(nowMs: number): readonly Entry[] {
     const due: Entry[] = [];
     let bytes = 0;
-    for (const entry of this.#entries.values()) {
-      if (entry.nextMs > nowMs) continue;
+    for (const entry of this.#due.values()) {
       bytes += approximateBytes(entry.finish);
       if (due.length === MESSAGE_FINISHES_MAX || (due.length > 0 && bytes > MESSAGE_BYTES_MAX)) break;
       due.push(entry);
@@ -80,8 +98,8 @@ export class FinishSender {
     for (const entry of due) {
       entry.nextMs = nowMs + entry.delayMs;
       entry.delayMs = Math.min(2 * entry.delayMs, RESEND.resendMsMax);
-      if (due.length < this.#entries.size && this.#entries.delete(entry.finish.execution))
-        this.#entries.set(entry.finish.execution, entry);
+      this.#resendMs = Math.min(this.#resendMs, entry.nextMs);
+      this.#due.delete(entry.finish.execution);
     }
     return due;
   }
