@@ -7,6 +7,7 @@ import { agents } from './agents/agents.ts';
 import { backlog } from './backlog/backlog.ts';
 import { RECLAIM_TARGETS, reclaim } from './backlog/reclaim.ts';
 import { bulk } from './bulk.ts';
+import { BURST_LOADS, burst } from './burst.ts';
 import { CELERY_TARGETS, celery } from './celery/celery.ts';
 import { startCluster } from './cluster.ts';
 import { cost } from './cost.ts';
@@ -70,6 +71,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['outage', outage],
   ['search', search],
   ['format-switch', formatSwitch],
+  ['burst', burst],
   ['herd', herd],
   ['shell-herd', shellHerd],
   ['steady', steady],
@@ -211,6 +213,7 @@ function readScale(): Scale {
       ...PRODUCTION_LOADS,
       ...DKRON_LOADS,
       ...DISTANCE_LOADS,
+      ...BURST_LOADS,
     ]),
     baselineDirectory: values.baseline === undefined ? null : resolve(values.baseline),
     keptResults: parseInteger('keep', values.keep, FULL_SCALE.keptResults, 10_000_000),

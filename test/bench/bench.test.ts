@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { agents } from '../../bench/agents/agents.ts';
 import { bulk } from '../../bench/bulk.ts';
+import { burst } from '../../bench/burst.ts';
 import { startCluster } from '../../bench/cluster.ts';
 import type { ClusterConfig } from '../../bench/cluster-config.ts';
 import { cost } from '../../bench/cost.ts';
@@ -43,6 +44,7 @@ const BENCHMARKS: readonly (readonly [string, Benchmark])[] = [
   ['jobs', jobs],
   ['format-switch', formatSwitch],
   ['schedules', schedules],
+  ['burst', (context) => burst({ ...context, scale: { ...context.scale, loads: ['16-slots'], loadSeconds: null } })],
   ['herd', herd],
   ['cost', cost],
   ['production', production],
