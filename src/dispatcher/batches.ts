@@ -69,6 +69,8 @@ const COUNTED_JOBS_MAX = 100;
 /** Deduplicates the results of attempts on their way into the log, and remembers which node reported each. */
 export class PendingFinishes {
   readonly #waiting = new Map<string, Finish>();
+  /** Finishes that `drain` omits until they are released. */
+  readonly #held: Finish[] = [];
   /** The node that reported each waiting or proposed finish, or null if the leader created the finish. */
   readonly #reporters = new Map<string, string | null>();
   /** The number of waiting finishes by job uid. */
@@ -78,9 +80,27 @@ export class PendingFinishes {
     return this.#waiting.size;
   }
 
-  take(node: string | null, finish: Finish): void {
-    if (this.#reporters.has(finish.execution) || this.#waiting.size >= WAITING_MAX) return;
+  get held(): number {
+    return this.#held.length;
+  }
+
+  /** Whether the execution's result is on its way into the log. */
+  has(execution: string): boolean {
+    return this.#reporters.has(execution);
+  }
+
+  take(node: string | null, finish: Finish, isHeld = false): void {
+    if (this.has(finish.execution) || this.waiting + this.held >= WAITING_MAX) return;
     this.#reporters.set(finish.execution, node);
+    if (isHeld) this.#held.push(finish);
+    else this.#add(finish);
+  }
+
+  releaseHeld(): void {
+    for (const finish of this.#held.splice(0)) this.#add(finish);
+  }
+
+  #add(finish: Finish): void {
     this.#waiting.set(finish.execution, withReasonCode(finish));
     const uid = uidOfExecution(finish.execution);
     if (uid !== undefined && (this.byJob.size < COUNTED_JOBS_MAX || this.byJob.has(uid)))
@@ -109,6 +129,7 @@ export class PendingFinishes {
   }
 
   clear(): void {
+    this.#held.length = 0;
     this.#waiting.clear();
     this.#reporters.clear();
     this.byJob.clear();

@@ -31,6 +31,7 @@ import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { runLacking } from '../scheduler/state/runs/stored-results.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
 import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts';
+import { BurstResults } from './burst-results.ts';
 import { DiskShortages } from './disk-shortages.ts';
 import { LeaderLease } from './failure-detector.ts';
 import { abandonedFinish, Orders, rowsOf } from './orders.ts';
@@ -67,9 +68,6 @@ const SMALL_CLUSTER_NODES = 300;
 const LARGE_REVIEW_MS = 250;
 /** Base interval of the exponential backoff for resending orders. */
 const REPEAT_MS = 5_000;
-/** How long results may be deferred in favour of a burst of due jobs. */
-const DEFER_RESULTS_MS_MAX = 1_000;
-const DEFER_RECHECK_MS = 10;
 /** The slots of so many results are filled by an entry before theirs, so that nodes work while the results are applied. */
 const MANY_FINISHES = 8;
 
@@ -83,10 +81,7 @@ export class Dispatcher implements Dispatching<FromNode> {
   readonly #outgoing: Outgoing;
   readonly #finishes = new PendingFinishes();
   #isFlushing = false;
-  #hasFreedSlots = false;
-  /** Monotonic time since which results have been deferred, or null if they are not. */
-  #deferredSinceMs: number | null = null;
-  #isRecheckScheduled = false;
+  #results: BurstResults;
   /** False until the leader's cache is loaded, and while a review is scheduled. */
   #mayReview = false;
   #beats = 0;
@@ -96,6 +91,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#options = options;
     this.#leader = options.leader;
     const { clock, log, leaseMs, marginMs } = options;
+    this.#results = this.#newResults();
     this.#lease = new LeaderLease(clock, marginMs);
     this.#outgoing = new Outgoing({ ...options, orders: this.#orders, quarantine: options.leader.quarantine });
     this.#sessions = new Sessions({
@@ -110,6 +106,10 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#shortages = new DiskShortages({ clock, log, voters: options.voters, nameOf });
   }
 
+  #newResults(): BurstResults {
+    return new BurstResults({ ...this.#options, finishes: this.#finishes, flushSoon: () => this.#flushSoon() });
+  }
+
   awake(): void {
     if (this.#sessions.awake()) this.#options.time.onStall();
   }
@@ -122,8 +122,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#shortages.restart();
     this.#options.time.restart();
     this.#isFlushing = false;
-    this.#deferredSinceMs = null;
-    this.#isRecheckScheduled = false;
+    this.#results = this.#newResults();
     this.#mayReview = false;
     if (!isLeading) return;
     this.#lease.begin();
@@ -209,11 +208,7 @@ export class Dispatcher implements Dispatching<FromNode> {
       case 'packed-finish':
       case 'finish':
         this.#sessions.heard(node);
-        for (const finish of message.finishes.map(unpackFinish)) {
-          this.#finishes.take(node, finish);
-          this.#leader.cache.releaseSlot(node, finish.execution);
-        }
-        this.#hasFreedSlots = true;
+        this.#results.take(node, message.finishes.map(unpackFinish));
         return this.#flushSoon();
     }
   }
@@ -259,11 +254,11 @@ export class Dispatcher implements Dispatching<FromNode> {
       this.#leader.bindToActor(() => this.#handleUndelivered(node, executions)),
     );
     // Fill freed slots now, so that the new assignments share a log batch with the finishes that freed them.
-    const hasFreedSlots = this.#hasFreedSlots;
-    const fillsFirst = this.#finishes.waiting >= MANY_FINISHES || this.#leader.cache.due.nextMs <= this.#leader.nowMs;
-    this.#hasFreedSlots = false;
+    const hasFreedSlots = this.#results.takeFreedSlots();
+    const { waiting, held } = this.#finishes;
+    const fillsFirst = waiting + held >= MANY_FINISHES || this.#leader.cache.due.nextMs <= this.#leader.nowMs;
     if (hasFreedSlots && fillsFirst) this.#leader.fillSlots();
-    if (!this.#shouldDeferResults()) this.#finishes.drain((finishes) => this.#proposeFinishes(finishes));
+    this.#results.drain(hasFreedSlots, (finishes) => this.#proposeFinishes(finishes));
     if (hasFreedSlots && !fillsFirst) this.#leader.fillSlots();
   }
 
@@ -278,23 +273,6 @@ export class Dispatcher implements Dispatching<FromNode> {
         this.#leader.cache.releaseOffers(offers);
       },
     );
-  }
-
-  /** Whether to defer results because due jobs with free slots are still unplanned. Starting those takes precedence. */
-  #shouldDeferResults(): boolean {
-    const { cache, nowMs } = this.#leader;
-    const monotonicMs = this.#options.clock.monotonic();
-    const hasDueJobs = cache.due.nextMs <= nowMs && cache.roster.freeSlots > 0;
-    this.#deferredSinceMs = hasDueJobs ? (this.#deferredSinceMs ?? monotonicMs) : null;
-    if (this.#deferredSinceMs === null || monotonicMs - this.#deferredSinceMs >= DEFER_RESULTS_MS_MAX) return false;
-    if (!this.#isRecheckScheduled) {
-      this.#isRecheckScheduled = true;
-      this.#leader.after(DEFER_RECHECK_MS, () => {
-        this.#isRecheckScheduled = false;
-        this.#flushSoon();
-      });
-    }
-    return true;
   }
 
   /** Handles an order that reached no subscriber: executions that certainly did not start can be reassigned. */
@@ -395,6 +373,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     const present = openNames(() => cache.roster.rows);
     const reconcile = new Map<string, { execution: string; session: number }[]>();
     for (const [execution, row] of cache.open) {
+      if (this.#finishes.has(execution)) continue;
       const node = cache.roster.row(row.node);
       const abandoned = abandonedFinish(state, { execution, session: row.session, node, present }, nowMs);
       const rows = rowsOf(state, execution);

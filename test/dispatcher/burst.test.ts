@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { makeFinish, makeJob, SECOND_MS } from '../scheduler/machine.ts';
-import { leadingServer, type Server } from '../scheduler/server.ts';
+import { LeaderCache, type SweepResult } from '../../src/scheduler/leader/cache/leader-cache.ts';
+import { makeFinish, makeJob, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
+import { leadingServer, put, type Server } from '../scheduler/server.ts';
 
 /** Returns the run ID. */
 function startRun(server: Server, name: string): string {
@@ -40,4 +41,111 @@ test('when many jobs are due at once, the leader starts their runs before record
   server.advance(2 * SECOND_MS, ['n1']);
 
   assert.equal(server.machine.run(second)?.state, 'succeeded');
+});
+
+const DUE_MS = NOON_MS + 10 * SECOND_MS;
+
+function serverWithBurst(slots: number, jobs: number, changes: Parameters<typeof makeJob>[0] = {}): Server {
+  const server = leadingServer(slots);
+  for (let number = 0; number < jobs; number += 1)
+    put(server, { name: `job-${number}`, schedule: '10 * * * * *', ...changes });
+  return server;
+}
+
+/** Only the first of three `fire` commands is committed. */
+function serverInMidBurst(changes: Parameters<typeof makeJob>[0] = {}): Server {
+  const server = serverWithBurst(1_000, 600, changes);
+  server.advance(DUE_MS - 1 - server.machine.clock.now(), ['n1']);
+  server.isHolding = true;
+  server.advance(2, ['n1']);
+  server.releaseSome(1);
+  return server;
+}
+
+function ordered(server: Server): readonly string[] {
+  return server.toNodes.flatMap(({ message }) =>
+    message.type === 'execute' ? message.items.map(({ execution }) => execution) : [],
+  );
+}
+
+function report(server: Server, executions: readonly string[], outcome: 'succeeded' | 'failed' = 'succeeded'): void {
+  server.from({ type: 'finish', node: 'n1', boot: 1, finishes: executions.map((one) => makeFinish(one, outcome)) });
+}
+
+function resultsPerEntry(server: Server): readonly number[] {
+  return server.commands('finish').map(({ finishes }) => finishes.length);
+}
+
+test('routine results wait until the last fire of a burst is applied, but a failure does not', () => {
+  const server = serverInMidBurst();
+
+  report(server, ordered(server).slice(0, 150));
+  report(server, ordered(server).slice(150, 151), 'failed');
+  server.advance(2 * SECOND_MS, ['n1']);
+
+  assert.deepEqual(resultsPerEntry(server), [1]);
+
+  server.release();
+
+  assert.deepEqual(resultsPerEntry(server), [1, 100, 50]);
+});
+
+test('the result of a job that forbids overlap does not wait for the last fire', () => {
+  const server = serverInMidBurst({ concurrency: 'forbid' });
+
+  report(server, ordered(server).slice(0, 1));
+
+  assert.deepEqual(resultsPerEntry(server), [1]);
+});
+
+test('routine results wait for at most ten seconds, and their orders are not repeated', () => {
+  const server = serverInMidBurst();
+
+  report(server, ordered(server));
+  server.advance(10 * SECOND_MS + 50, ['n1']);
+
+  assert.deepEqual(resultsPerEntry(server), [100, 100]);
+  assert.equal(ordered(server).length, 200);
+});
+
+test("while many jobs wait for slots, a node's slots are refilled together, and results share an entry", () => {
+  const server = serverWithBurst(4, 400);
+  server.advance(DUE_MS + 1 - server.machine.clock.now(), ['n1']);
+
+  for (const execution of ordered(server).slice(0, 3)) report(server, [execution]);
+
+  assert.equal(ordered(server).length, 4);
+
+  report(server, ordered(server).slice(3));
+
+  assert.equal(ordered(server).length, 8);
+
+  report(server, ordered(server).slice(4, 5));
+  server.advance(10, ['n1']);
+
+  assert.equal(ordered(server).length, 9, 'longer runs delay a free slot only briefly');
+  assert.deepEqual(resultsPerEntry(server), []);
+
+  server.advance(300, ['n1']);
+
+  assert.deepEqual(resultsPerEntry(server), [5]);
+});
+
+test('during a burst, sweeps read the upcoming jobs, and only every sixth reads the overdue ones again', () => {
+  const server = leadingServer();
+  const overdue = put(server, { name: 'overdue', schedule: '10 * * * * *' });
+  const upcoming = put(server, { name: 'upcoming', schedule: '15 * * * * *' });
+  const cache = new LeaderCache(server.machine.state);
+  const read: string[][] = [];
+  const take = (_error: unknown, found: SweepResult): void => {
+    cache.take(found);
+    read.push(found.due.map(([uid]) => uid));
+  };
+
+  for (let sweep = 0; sweep < 7; sweep += 1) {
+    cache.sweep(DUE_MS, take, true);
+    server.advance(50);
+  }
+
+  assert.deepEqual(read, [[overdue, upcoming], ...Array(5).fill([upcoming]), [overdue, upcoming]]);
 });

@@ -36,6 +36,9 @@ export interface Fired {
   readonly items: readonly FireItem[];
 }
 
+/** The phase of a burst of due jobs: they are being fired, or wait for slots. Null if there is no burst. */
+export type Burst = 'firing' | 'backlog' | null;
+
 /** A paused job's first skip is recorded immediately, and further skips at this interval. */
 const PAUSED_EVERY_MS = 60_000;
 /** Recheck delay for a job whose stored next time has come, but is not due by this server's time zone data. */
@@ -52,6 +55,8 @@ interface FirePass {
 export class Firing {
   readonly #options: FiringOptions;
   readonly #backlog = new Backlog();
+  /** The last job of the newest full command, until that command is applied. */
+  #lastOfBurst: string | undefined;
 
   constructor(options: FiringOptions) {
     this.#options = options;
@@ -63,6 +68,11 @@ export class Firing {
 
   forget(uid: string): void {
     this.#backlog.remove(uid);
+  }
+
+  get burst(): Burst {
+    if (this.#lastOfBurst !== undefined && this.#options.cache.reservations.has(this.#lastOfBurst)) return 'firing';
+    return this.#backlog.size >= COMMAND_ITEMS_MAX ? 'backlog' : null;
   }
 
   wantsSlots(nowMs: number): boolean {
@@ -84,6 +94,7 @@ export class Firing {
     const { state, cache, quarantine } = this.#options;
     const { due, paused, roster } = cache;
     const commands = new Commands();
+    if (this.burst !== 'firing') this.#lastOfBurst = undefined;
     const fire = (uid: string, mayBacklog: boolean) => {
       const wasReserved = cache.reservations.has(uid);
       const pass = { nowMs, monotonicMs, mayBacklog };
@@ -111,7 +122,9 @@ export class Firing {
       fire(oldest.uid, false);
       oldest = this.#backlog.oldest;
     }
-    return commands.packed();
+    const packed = commands.packed();
+    for (const { uids } of packed) if (uids.length === COMMAND_ITEMS_MAX) this.#lastOfBurst = uids.at(-1);
+    return packed;
   }
 
   #linksOf(uid: string, pass: FirePass): readonly FireItem[] {

@@ -9,6 +9,7 @@ import type { StateEvent } from '../state/model/event.ts';
 import type { WriteCall } from '../state/model/intent.ts';
 import type { EventsMessage, LeadingMessage } from '../storage/state-actor.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
+import type { Burst } from './firing.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
 
 export interface CompleteMessage {
@@ -32,6 +33,7 @@ export interface Leader {
   readonly term: number;
   /** The timestamp for a command proposed now. */
   readonly nowMs: number;
+  readonly burst: Burst;
   /** `settled` receives Raft's response, unless leadership changes first. */
   propose(command: Command, settled?: (outcome: AskOutcome<RaftAnswer>) => void): void;
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void;

@@ -28,7 +28,7 @@ import type { LeadingMessage } from '../storage/state-actor.ts';
 import { LeaderCache, type SweepResult } from './cache/leader-cache.ts';
 import { ClientRequests, type ClientRequestsOptions } from './client-requests.ts';
 import type { ClusterTime } from './cluster-time.ts';
-import { Firing } from './firing.ts';
+import { type Burst, Firing } from './firing.ts';
 import { type Genesis, proposeGenesis } from './genesis.ts';
 import { afterRead, type Dispatching, type Leader, type SchedulerMessage } from './leader.ts';
 import { LeaderQuarantine } from './leader-quarantine.ts';
@@ -271,6 +271,10 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     );
   }
 
+  get burst(): Burst {
+    return this.#firing.burst;
+  }
+
   pollSoon(): void {
     this.#wake(this.nowMs + PAUSE_MS);
   }
@@ -397,7 +401,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#sweepTimer?.cancel();
     this.#sweepTimer = undefined;
     const onSwept = afterRead(this, (found: SweepResult) => this.#onSwept(isFirst, found));
-    this.cache.sweep(this.nowMs, onSwept);
+    this.cache.sweep(this.nowMs, onSwept, this.burst !== null);
   }
 
   #onSwept(isFirst: boolean, found: SweepResult): void {

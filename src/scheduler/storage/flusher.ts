@@ -31,6 +31,8 @@ const FLUSH_EVERY_MS = 1_000;
 /** This many dirty rows indicate a burst. Its rows will change again soon, so the flush waits longer. */
 const BURST_ROWS = 8_000;
 const BURST_FLUSH_MS = 3_000;
+/** How long repeated calls of `postpone` can delay one flush. */
+const POSTPONED_MS_MAX = 10_000;
 /**
  * This many dirty rows are flushed immediately. Large batches cost hundreds of megabytes in LevelDB and the allocator,
  * and pay off only if many jobs are due together, so the number grows with the jobs.
@@ -57,6 +59,8 @@ export class Flusher {
   #flushedMeta: MetaRow;
   /** Monotonic start time of the last flush. */
   #flushedMs = Number.NEGATIVE_INFINITY;
+  #postponedSinceMs: number | null = null;
+  #postponedUntilMs = Number.NEGATIVE_INFINITY;
   /** Waiting reads, sorted by index. */
   readonly #waiting: { readonly index: number; readonly reply: Reply<StoredAnswer> }[] = [];
 
@@ -99,6 +103,13 @@ export class Flusher {
     this.#isHurried = true;
   }
 
+  /** Delays the next flush, unless it is hurried. For a burst of due jobs, whose results will change the same rows. */
+  postpone(): void {
+    const nowMs = this.#options.clock.monotonic();
+    this.#postponedSinceMs ??= nowMs;
+    this.#postponedUntilMs = Math.min(nowMs + FLUSH_EVERY_MS, this.#postponedSinceMs + POSTPONED_MS_MAX);
+  }
+
   /** Writes the applied changes now, or schedules that. */
   flush(): void {
     const { state, clock, flushAfter, onFlushed } = this.#options;
@@ -106,13 +117,17 @@ export class Flusher {
     if (this.#isFlushing || index === this.#storedIndex) return;
     const nowMs = clock.monotonic();
     const isHurried = this.#isHurried || this.#waiting.length > 0 || state.unflushed >= this.#flushRows;
-    const fromMs = this.#flushedMs + (state.unflushed >= BURST_ROWS ? BURST_FLUSH_MS : FLUSH_EVERY_MS);
+    const fromMs = Math.max(
+      this.#flushedMs + (state.unflushed >= BURST_ROWS ? BURST_FLUSH_MS : FLUSH_EVERY_MS),
+      this.#postponedUntilMs,
+    );
     if (!isHurried && nowMs < fromMs) {
       if (!this.#isFlushAsked) flushAfter(fromMs - nowMs);
       this.#isFlushAsked = true;
       return;
     }
     this.#flushedMs = nowMs;
+    this.#postponedSinceMs = null;
     this.#isFlushing = true;
     this.#isHurried = false;
     const changes = this.isFollowed ? unflushedChanges(state, this.#flushedMeta) : null;

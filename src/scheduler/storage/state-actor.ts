@@ -11,6 +11,7 @@ import type { Entry, RaftAnswer, RaftEvent, RaftRequest, RoleStatus } from '../.
 import { apply } from '../state/apply.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
+import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import { ALL_CHANGED, type Changes } from './changes.ts';
 import { isHashPoint, type StateHash } from './comparison.ts';
@@ -247,6 +248,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
         if (event.type === 'apply-failed') this.#reportFailure(event);
         all.push(event);
       }
+      if (command?.type === 'fire' && command.items.length === COMMAND_ITEMS_MAX) this.#storing.postpone();
       // Workers are idle until these orders have left the thread.
       if (command?.type === 'assign' && command.offers !== undefined && isLeading(this.#role)) break;
       // Check after every entry, since one may hold hundreds of results.

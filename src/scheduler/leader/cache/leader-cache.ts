@@ -26,6 +26,9 @@ import { offerKey, Reservations } from './reservations.ts';
 import { Roster } from './roster.ts';
 import { type Lane, WaitQueue } from './wait-queue.ts';
 
+/** After this many sweeps in a row that read only newly due jobs, the next one reads all due jobs. */
+const PARTIAL_SWEEPS_MAX = 5;
+
 export class LeaderCache {
   /** Jobs by next scheduled time. Holds only the start of the due index, since there may be a million jobs. */
   readonly due = new DeadlineQueue();
@@ -41,6 +44,7 @@ export class LeaderCache {
   /** Keys changed since the current sweep started; null between sweeps. */
   #touched: Set<string> | null = null;
   #isLoaded = false;
+  #partialSweeps = 0;
 
   /** `aheadMs` is how much of the due index is held in memory: two sweep intervals. */
   constructor(state: State, aheadMs = 10_000) {
@@ -134,13 +138,20 @@ export class LeaderCache {
     }
   }
 
-  /** Reads the rows for `take`: everything at first, later only due jobs and purges. Run one sweep at a time. */
-  sweep(nowMs: number, done: (error: Error | null, found: SweepResult) => void): void {
+  /**
+   * Reads the rows for `take`: everything at first, later only due jobs and purges. Run one sweep at a time. During a
+   * burst, it omits the due jobs that earlier sweeps have loaded.
+   */
+  sweep(nowMs: number, done: (error: Error | null, found: SweepResult) => void, isBurst = false): void {
     const horizonMs = nowMs + this.#aheadMs;
+    const isPartial = isBurst && this.#isLoaded && this.#partialSweeps < PARTIAL_SWEEPS_MAX;
+    this.#partialSweeps = isPartial ? this.#partialSweeps + 1 : 0;
+    const [first, end] = keys.until('due', horizonMs);
+    const from = isPartial ? keys.until('due', Math.min(this.due.horizonMs, nowMs))[1] : first;
     // Extend the horizon first, so that a job moved into the new window during the read is not lost.
     this.due.horizonMs = horizonMs;
     this.#touched = new Set();
-    sweepRows(this.#state, { isFirst: !this.#isLoaded, horizonMs }, done);
+    sweepRows(this.#state, { isFirst: !this.#isLoaded, dueRange: [from, end] }, done);
   }
 
   take({ nodes, open, lanes, due }: SweepResult): void {
@@ -232,7 +243,7 @@ const FIRST: readonly Range[] = [
 /** Reads due jobs only up to the horizon, since there may be a million. */
 function sweepRows(
   state: State,
-  { isFirst, horizonMs }: { readonly isFirst: boolean; readonly horizonMs: number },
+  { isFirst, dueRange }: { readonly isFirst: boolean; readonly dueRange: Range },
   done: (error: Error | null, found: SweepResult) => void,
 ): void {
   const nodes: NodeRow[] = [];
@@ -247,7 +258,7 @@ function sweepRows(
   };
   scanAll(
     state,
-    [...(isFirst ? FIRST : []), rangeOf('purge'), keys.until('due', horizonMs)],
+    [...(isFirst ? FIRST : []), rangeOf('purge'), dueRange],
     ({ key, row }) => {
       if (row.type === 'node') nodes.push(row);
       else if (row.type === 'open') open.set(afterPrefix(key), row);
