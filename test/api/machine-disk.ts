@@ -19,6 +19,9 @@ export function storageOf(machine: Machine): Storage {
       const row = byKey.get(key);
       return row && encodeRow(row);
     },
+    snapshot(this: Storage) {
+      return { scan: this.scan, close() {} };
+    },
     scan({ from, to, limit, reverse = false }: ScanRange, done: (error: null, rows: unknown) => void) {
       const found = rows.filter(([key]) => key >= from && key < to);
       const page = (reverse ? found.toReversed() : found).slice(0, limit);

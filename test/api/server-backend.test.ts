@@ -398,6 +398,9 @@ function backendWithRows(
         return encodeRow({ ...EMPTY_META, appliedIndex: appliedIndex(), ...(rows.get(key) as object) });
       return rows.has(key) ? encodeRow(rows.get(key) as StateRow) : undefined;
     },
+    snapshot(this: Storage) {
+      return { scan: this.scan, close() {} };
+    },
     scan: ({ from, to }: ScanRange, done: (error: null, rows: readonly Row[]) => void) => {
       const found = [...rows].filter(([key]) => key >= from && key < to);
       done(

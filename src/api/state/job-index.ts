@@ -7,10 +7,11 @@
 import { CodedError } from '../../base/errors.ts';
 import { pause, pauseFor } from '../../base/system-clock.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
-import { afterPrefix, type KeyRange, keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
+import { afterPrefix, keys, prefixOf, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { Changes } from '../../scheduler/storage/changes.ts';
+import type { Row, StorageSnapshot } from '../../store/storage.ts';
 import type { ChangeFeed } from './change-feed.ts';
 import type { DiskReader } from './disk-reader.ts';
 import { type BacklogScope, JobEntries, type JobEntry } from './job-entry.ts';
@@ -29,7 +30,6 @@ const CACHED_MAX = 2_000_000;
  * threshold would waste CPU on every server during a burst of runs.
  */
 const CHANGED_MAX = 20_000;
-/** The rows of a larger page would outlive the young generation, and pile up until the next full collection. */
 const JOBS_PER_TURN = 200;
 const FEED_WAIT_MS_MAX = 5_000;
 
@@ -159,9 +159,23 @@ export class JobIndex {
     }
   }
 
+  /** A snapshot reuses its iterators. Separate scans would each hold their page until the next full collection. */
   async #readAll(): Promise<void> {
-    const { reader } = this.#options;
     this.#isStale = false;
+    const snapshot = this.#options.reader.snapshot([prefixOf('job'), prefixOf('status')]);
+    try {
+      this.#entries = await this.#scan(snapshot).finally(() => snapshot.close());
+    } catch (error) {
+      this.#assertOpen();
+      if (!this.#isStale) throw error;
+      // The state was replaced during the scan, which closed the old storage.
+      await this.#awaitReader();
+      await this.#readAll();
+    }
+  }
+
+  async #scan(snapshot: StorageSnapshot): Promise<JobEntries> {
+    const { reader } = this.#options;
     const entries = new JobEntries(reader);
     // Few jobs have queue schedules, so one scan replaces a point read per job.
     const withSchedules = new Set<string>();
@@ -169,28 +183,28 @@ export class JobIndex {
     this.#assertOpen();
     for (let from = ''; ; ) {
       // Both ranges are ordered by UID, and paging is several times faster than point reads.
-      const [jobs, statuses] = await Promise.all([
-        reader.page(...rangeFrom('job', from), JOBS_PER_TURN),
-        reader.page(...rangeFrom('status', from), JOBS_PER_TURN),
-      ]);
+      const [jobs, statuses] = await Promise.all([page(snapshot, 'job', from), page(snapshot, 'status', from)]);
       this.#assertOpen();
       const statusOf = new Map(statuses.map(({ key, value }) => [afterPrefix(key), value]));
       for (const { key, value } of jobs) {
         from = afterPrefix(key);
         const status = statusOf.get(from);
         const row = decodeRow<JobRow>(value);
-        // A job created between the two scans shifted the end of the status page.
         if (status === undefined) entries.read(row.uid);
         else entries.take(row, decodeRow<StatusRow>(status), withSchedules.has(from));
       }
-      if (jobs.length < JOBS_PER_TURN) break;
+      if (jobs.length < JOBS_PER_TURN) return entries;
       from += '\0';
     }
-    this.#entries = entries;
   }
 }
 
-function rangeFrom(kind: 'job' | 'status', from: string): KeyRange {
-  const [prefix, end] = rangeOf(kind);
-  return [`${prefix}${from}`, end];
+function page(snapshot: StorageSnapshot, kind: 'job' | 'status', from: string): Promise<readonly Row[]> {
+  const [prefix, to] = rangeOf(kind);
+  return new Promise((resolve, reject) => {
+    snapshot.scan({ from: `${prefix}${from}`, to, limit: JOBS_PER_TURN }, (error, rows) => {
+      if (error === null) resolve(rows);
+      else reject(error);
+    });
+  });
 }

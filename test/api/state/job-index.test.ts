@@ -17,13 +17,13 @@ function setup(names: readonly string[], isFeedDelayed = false) {
   let storage = storageOf(machine);
   let scans = 0;
   const reader = new DiskReader(() => storage);
-  const { page, get } = reader;
+  const { snapshot, get } = reader;
   let readableIndex = Number.POSITIVE_INFINITY;
   reader.get = ((key: string) =>
     key === keys.meta ? { appliedIndex: readableIndex } : get.call(reader, key)) as typeof reader.get;
-  reader.page = (...range) => {
+  reader.snapshot = (starts) => {
     scans += 1;
-    return page.apply(reader, range);
+    return snapshot.call(reader, starts);
   };
   let notifiedIndex = 1;
   const changes: ChangeFeed = new ChangeFeed((isOn) => isOn && !isFeedDelayed && notify(ALL_CHANGED));
@@ -37,6 +37,7 @@ function setup(names: readonly string[], isFeedDelayed = false) {
     index,
     notify,
     changes,
+    reader,
     scans: () => scans,
     /** Sets the log index up to which the state is readable. */
     show: (index: number) => {
@@ -94,6 +95,26 @@ test('a full scan reads every page, and finds the jobs with missed queue schedul
   );
 });
 
+test('a failed scan closes its snapshot, and starts again only if the state was replaced', async () => {
+  const { reader, notify, namesAt } = setup(['a']);
+  const { snapshot } = reader;
+  let closed = 0;
+  const failNextScan = (changed: Changes): void => {
+    reader.snapshot = () => {
+      reader.snapshot = snapshot;
+      notify(changed);
+      return { scan: (_range, done) => done(new Error('closed'), []), close: () => void closed++ };
+    };
+  };
+
+  failNextScan(NOTHING_CHANGED);
+  await assert.rejects(namesAt(1), /closed/);
+  failNextScan(ALL_CHANGED);
+
+  assert.equal(await namesAt(1), 'a');
+  assert.equal(closed, 2);
+});
+
 test('a job index query waits until all changes up to the requested log index have arrived', async () => {
   const { machine, namesAt, notify, flush } = setup(['a']);
   await namesAt(1);
@@ -122,7 +143,7 @@ test('concurrent queries share one full scan, and changes during it appear in th
 
   assert.equal(await namesAt(2), 'a b');
   await first;
-  assert.ok(scans() <= 4, `${scans()} scans`);
+  assert.ok(scans() <= 2, `${scans()} scans`);
 });
 
 test('the job index reads nothing once shutdown has started', async () => {
