@@ -7,6 +7,7 @@ export interface Comparison {
   /** Rounds that would not fit are omitted, except the first of each pass. */
   readonly budgetMs: number;
   readonly elapsedMs: () => number;
+  readonly isSimultaneous: (load: string) => boolean;
   readonly measure: (load: string, build: keyof Round) => Promise<Cost>;
 }
 
@@ -27,22 +28,24 @@ export async function compare(comparison: Comparison): Promise<readonly LoadResu
   return results;
 }
 
-async function addPass(
-  { rounds, elapsedMs, measure }: Comparison,
-  results: readonly LoadResult[],
-  endMs: number,
-): Promise<void> {
+async function addPass(comparison: Comparison, results: readonly LoadResult[], endMs: number): Promise<void> {
+  const { rounds, elapsedMs } = comparison;
   for (const { passes } of results) passes.push([]);
   for (let round = 0; round < rounds; round += 1) {
     const startMs = elapsedMs();
-    for (const { load, passes } of results) {
-      const isReleaseFirst = passes.flat().length % 2 === 0;
-      const costs: Round = isReleaseFirst
-        ? { release: await measure(load, 'release'), current: await measure(load, 'current') }
-        : { current: await measure(load, 'current'), release: await measure(load, 'release') };
-      passes.at(-1)?.push(costs);
-    }
+    for (const { load, passes } of results)
+      passes.at(-1)?.push(await measureRound(comparison, load, passes.flat().length));
     const roundMs = elapsedMs() - startMs;
     if (elapsedMs() + roundMs > endMs) return;
   }
+}
+
+async function measureRound({ measure, isSimultaneous }: Comparison, load: string, round: number): Promise<Round> {
+  if (isSimultaneous(load)) {
+    const [release, current] = await Promise.all([measure(load, 'release'), measure(load, 'current')]);
+    return { release, current };
+  }
+  return round % 2 === 0
+    ? { release: await measure(load, 'release'), current: await measure(load, 'current') }
+    : { current: await measure(load, 'current'), release: await measure(load, 'release') };
 }

@@ -22,6 +22,8 @@ export interface Load {
   readonly count: number;
   readonly unit: string;
   readonly flags?: readonly string[];
+  /** The builds do not compete for the CPU, so they run at once and see the same noise. */
+  readonly isSimultaneous?: true;
   /** Runs once, on the release. Every trial then starts from a copy of that node's data. */
   readonly fill?: (trial: Trial) => Promise<void>;
   /** Returns the CPU time in ms. */
@@ -35,7 +37,7 @@ export const LOADS: Readonly<Record<string, Load>> = {
   'schedule-burst': { count: 4_000, unit: 'schedule', run: scheduleBurst },
   'shell-run': { count: 600, unit: 'run', run: shellRuns },
   'queued-run': { count: 4_000, unit: 'run', run: queuedRuns },
-  idle: { count: 5, unit: 'second', run: idle },
+  idle: { count: 10, unit: 'second', isSimultaneous: true, run: idle },
 };
 
 /** The machine stalled while a burst was being saved, so the trial is void. */
@@ -48,6 +50,8 @@ const WARM_UP_SHARE = 0.25;
 const WAIT_MS_MAX = 60_000;
 const QUIET_WINDOW_MS = 200;
 const QUIET_CPU_MS_MAX = 10;
+/** V8 shrinks its heaps about eight seconds after start-up. */
+const IDLE_SETTLE_MS = 11_000;
 const MARGIN_MS = 200;
 const HALF_DAY_MS = 43_200_000;
 
@@ -124,7 +128,7 @@ async function idle({ node, count }: Trial): Promise<number> {
     const { machine: _machine, ...threads } = readTimes(node.processes, []);
     return Object.values(threads).reduce((sum, time) => sum + time.busyMs, 0);
   };
-  await settledCpuMs(node);
+  await pause(IDLE_SETTLE_MS);
   const beforeMs = busyMs();
   await pause(1_000 * count);
   return busyMs() - beforeMs;

@@ -51,6 +51,7 @@ const results = await compare({
   rounds,
   budgetMs: 60_000 * minutes,
   elapsedMs: () => performance.now(),
+  isSimultaneous: (load) => LOADS[load]?.isSimultaneous === true,
   measure,
 });
 await scratch.close();
@@ -68,7 +69,7 @@ async function prepare(load: string): Promise<void> {
 
 async function measure(load: string, side: keyof Round): Promise<Cost> {
   const { run, count, flags = [] } = LOADS[load] as Load;
-  const [filled, directory] = [join(scratch.directory, load), join(scratch.directory, 'data')];
+  const [filled, directory] = [join(scratch.directory, load), join(scratch.directory, side)];
   for (let tries = 1; ; tries += 1) {
     if (existsSync(filled)) await cp(filled, directory, { recursive: true });
     const node = await startNode({ program: builds[side].program, directory, args: flags });

@@ -15,6 +15,7 @@ async function run(rounds: number, budgetMs: number) {
     rounds,
     budgetMs,
     elapsedMs: () => calls.length,
+    isSimultaneous: () => false,
     async measure(load, build) {
       calls.push(`${load} ${build}`);
       return round(load === 'slow' ? 150 : 100)[build];
