@@ -11,11 +11,11 @@ import { type SystemUnderTest, waitFor } from '../harness.ts';
 const NAMES = ['n1', 'n2', 'n3'];
 const START_MS_MAX = 30_000;
 
-/** Returns undefined for a server older than 2.10, which lacks `sync_interval`. */
-export async function findJetStream(): Promise<string | undefined> {
+/** Returns undefined for a server older than 2.`minorVersion`. */
+export async function findJetStream(minorVersion: number): Promise<string | undefined> {
   const program = await findNatsServer();
   const { stdout } = await promisify(execFile)(program, ['--version']);
-  return /v2\.\d\./.test(stdout) ? undefined : program;
+  return Number(/v2\.(\d+)\./.exec(stdout)?.[1]) < minorVersion ? undefined : program;
 }
 
 export async function startJetStream(program: string): Promise<SystemUnderTest> {

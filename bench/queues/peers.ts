@@ -86,7 +86,10 @@ interface Job {
 }
 
 interface Consumer {
-  consume(options: { callback(message: { json(): Payload; ack(): void }): void }): Promise<unknown>;
+  consume(options: {
+    max_messages?: number;
+    callback(message: { json(): Payload; ack(): void }): void;
+  }): Promise<unknown>;
 }
 
 /** The parts of the libraries that are used here. They are not dependencies of Carillon, so their types are absent. */
@@ -123,7 +126,7 @@ interface Libraries {
     connection: object,
     options: object,
   ): {
-    publish(subject: string, data: string): Promise<unknown>;
+    publish(subject: string, data: string, options?: object): Promise<unknown>;
     readonly consumers: { get(stream: string, name: string): Promise<Consumer> };
   };
   jetstreamManager(

@@ -42,7 +42,7 @@ export async function findSides(
   const sides: Side[] = [];
   const missing: Figure[] = [];
   for (const key of keys.filter((candidate) => isSelected(scale.sides, candidate))) {
-    const [name, found] = [SIDE_NAMES[key], await find(key, scale)];
+    const [name, found] = [SIDE_NAMES[key], await find(benchmark, key, scale)];
     if (typeof found === 'string')
       missing.push({ benchmark, label: `${name}: not compared`, measures: {}, note: found });
     else sides.push({ key, name, ...found });
@@ -53,11 +53,14 @@ export async function findSides(
 /** A string is the reason why the side is unavailable. */
 type SideOrReason = Omit<Side, 'key' | 'name'> | string;
 
-async function find(key: SideKey, scale: Scale): Promise<SideOrReason> {
+async function find(benchmark: string, key: SideKey, scale: Scale): Promise<SideOrReason> {
   if (key === 'bullmq') return thirdPartySide(key, await findRedis(), startRedis, 'Redis');
   if (key === 'pg-boss') return thirdPartySide(key, await findPostgres(), startPostgres, 'PostgreSQL');
-  if (key === 'jetstream')
-    return thirdPartySide(key, await findJetStream(), startJetStream, 'nats-server 2.10 or later');
+  if (key === 'jetstream') {
+    // Cron schedules need 2.14, and `sync_interval` needs 2.10.
+    const minor = benchmark === 'schedules' ? 14 : 10;
+    return thirdPartySide(key, await findJetStream(minor), startJetStream, `nats-server 2.${minor} or later`);
+  }
   const build = key.startsWith('baseline') ? findBaseline(scale) : { program: carillon(), library: undefined };
   if (build === undefined) return 'requires --baseline DIR';
   const { program, library } = build;

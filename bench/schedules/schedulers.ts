@@ -1,4 +1,4 @@
-/** Keyed schedules in Carillon and in BullMQ, through their client libraries. */
+/** Keyed schedules in Carillon, BullMQ and JetStream, through their client libraries. */
 import { connect } from '../../src/client/connect.ts';
 import { importLibraries } from '../queues/peers.ts';
 import { type Payload, payloadOf } from '../queues/queue.ts';
@@ -51,6 +51,48 @@ export async function openBullMq([url = '']: readonly string[]): Promise<Schedul
       await worker?.close();
       await connection.quit();
     },
+  };
+}
+
+export async function openJetStream(urls: readonly string[]): Promise<Scheduler> {
+  const { connect: connectNats, jetstream, jetstreamManager } = await importLibraries();
+  const connection = await connectNats({ servers: [...urls] });
+  const client = jetstream(connection, { timeout: 30_000 });
+  const { streams, consumers } = await jetstreamManager(connection, { checkAPI: false });
+  const [target, name] = ['due', 'workers'];
+  await streams.add({
+    name: QUEUE,
+    subjects: ['schedule.*', target],
+    storage: 'file',
+    num_replicas: urls.length,
+    allow_msg_schedules: true,
+  });
+  await consumers.add(QUEUE, {
+    durable_name: name,
+    filter_subject: target,
+    ack_policy: 'explicit',
+    max_ack_pending: SLOTS,
+  });
+  const consumer = await client.consumers.get(QUEUE, name);
+  return {
+    // A schedule is the last message on its own subject. The publishes are pipelined.
+    save: (schedules) =>
+      Promise.all(
+        schedules.map(({ customer, schedule: cron, timezone }) =>
+          client.publish(`schedule.${keyOf(customer)}`, JSON.stringify(payloadOf(customer)), {
+            schedule: { specification: { cron }, timezone, target },
+          }),
+        ),
+      ),
+    work: (handler) =>
+      void consumer.consume({
+        max_messages: SLOTS,
+        callback(message) {
+          handler(message.json());
+          message.ack();
+        },
+      }),
+    close: () => connection.close(),
   };
 }
 

@@ -6,7 +6,14 @@ import { anonymousBytes, residentBytes } from '../processes.ts';
 import { CRON_LATENESS, CRON_SETTINGS, startCronJob } from '../production/cron-job.ts';
 import { Servers } from '../production/servers.ts';
 import { findSides, SIDE_NAMES, type Side } from '../queues/sides.ts';
-import { type CustomerSchedule, dailyAt, openBullMq, openCarillon, type Scheduler } from './schedulers.ts';
+import {
+  type CustomerSchedule,
+  dailyAt,
+  openBullMq,
+  openCarillon,
+  openJetStream,
+  type Scheduler,
+} from './schedulers.ts';
 
 const ZONES = [
   'Europe/Berlin',
@@ -20,7 +27,7 @@ const ZONES = [
 const DUE_EVERY = 10;
 const SCHEDULES_PER_CALL = 500;
 const CALLERS = 3;
-/** For each of BullMQ's two rounds of saving, unless `--seconds` is given. */
+/** For each of another system's two rounds of saving, unless `--seconds` is given. */
 const PEER_SAVE_SECONDS = 25;
 const BURST_MS_MAX = 180_000;
 /** Before the burst, and after it to catch repeated runs. */
@@ -43,15 +50,17 @@ export const SCHEDULE_TARGETS: readonly Target[] = (
   return { benchmark: 'schedules', label: `${SIDE_NAMES.cluster}: ${label}`, measure, bound: 'at most', value };
 });
 
+const OPENERS = { cluster: openCarillon, bullmq: openBullMq, jetstream: openJetStream } as const;
+
 type Measurement = Omit<Figure, 'benchmark'>;
 
 export async function schedules(context: BenchContext): Promise<Figure[]> {
-  const { sides, missing } = await findSides('schedules', context.scale, ['cluster', 'bullmq']);
+  const { sides, missing } = await findSides('schedules', context.scale, ['cluster', 'bullmq', 'jetstream']);
   const figures = [...missing];
   for (const side of sides) {
     const system = await side.start(CRON_SETTINGS);
     try {
-      const scheduler = await (side.kind === 'carillon' ? openCarillon : openBullMq)(system.urls);
+      const scheduler = await OPENERS[side.key as keyof typeof OPENERS](system.urls);
       for (const measured of await measure(context, side, system, scheduler).finally(() => scheduler.close()))
         figures.push({ ...measured, benchmark: 'schedules', label: `${side.name}: ${measured.label}` });
     } finally {
@@ -126,7 +135,7 @@ async function save(
   return customers.slice(0, sent);
 }
 
-/** In a cluster, a cron job runs meanwhile, and the leader is killed once a tenth of the runs have started. */
+/** In a Carillon cluster, a cron job runs meanwhile, and the leader is killed once a tenth of the runs have started. */
 async function burst(
   scheduler: Scheduler,
   cluster: Servers | null,
