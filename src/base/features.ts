@@ -39,6 +39,7 @@ export const FEATURES = {
   'running-peaks': [13, 'Queue history does not count a run as running once its slot is reused'],
   'run-search': [12, 'Run search'],
   'schedule-backfills': [13, 'Missed times of queue schedules need attention until they are backfilled'],
+  'schedule-bursts': [13, 'Runs of queue schedules start in the entry that enqueues them, and share orders'],
   'schedule-inheritance': [13, '`inherit` in queue schedules'],
   'sequenced-requests': [12, 'One stored response per producer'],
   'slot-offers': [12, 'The entry that enqueues or finishes a run also fills free worker slots'],

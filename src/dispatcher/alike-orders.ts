@@ -1,8 +1,9 @@
-/** Most orders to a worker differ only in their IDs and payloads. One is built in full, and lists the others. */
+/** Most orders to a worker differ only in their IDs, payloads and schedule keys. One is built in full, and lists the others. */
 
 import type { AlikeOrder, ExecuteItem } from '../executors/protocol.ts';
 import { overridesMentionSecrets } from '../jobs/secrets/payload-references.ts';
 import type { State } from '../scheduler/state/core/state.ts';
+import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { type ExecutionRows, rowsOf, startByMsOf } from './orders.ts';
 
 /** Keeps an order with its list far below the size of a message, even if escapes double it. */
@@ -16,14 +17,17 @@ export function alikeOrders(
   build: (execution: string) => ExecuteItem | undefined,
 ): readonly ExecuteItem[] {
   const items: ExecuteItem[] = [];
+  const listsSchedules = hasFeature(state, 'schedule-bursts');
   let model: { readonly rows: ExecutionRows; readonly alike: AlikeOrder[]; characters: number } | undefined;
   for (const execution of executions) {
     const rows = rowsOf(state, execution);
-    const payload = rows && plainPayload(rows);
+    const payload = rows && plainPayload(rows, listsSchedules);
     if (rows && payload !== undefined && model && isAlike(model.rows, rows)) {
-      model.characters += CHARACTERS_PER_ORDER + payload.length;
+      const { schedule } = rows.run;
+      model.characters += CHARACTERS_PER_ORDER + payload.length + (schedule?.length ?? 0);
       if (model.characters <= LIST_CHARACTERS_MAX) {
-        model.alike.push([execution, rows.row.fence, startByMsOf(rows.row), payload]);
+        const order = [execution, rows.row.fence, startByMsOf(rows.row), payload] as const;
+        model.alike.push(schedule === undefined ? order : [...order, schedule]);
         continue;
       }
     }
@@ -34,16 +38,18 @@ export function alikeOrders(
   return items;
 }
 
-/** Returns the payload if it is all that the run adds to the order for its first attempt. */
-function plainPayload({ run, job, attempt }: ExecutionRows): string | undefined {
+/** Returns the payload if it is all that the run adds to the order for its first attempt, apart from its schedule. */
+function plainPayload({ run, job, attempt }: ExecutionRows, listsSchedules: boolean): string | undefined {
   const { change, scheduledAtMs, options, parents, workflow, afterBatch, isStopped } = run;
-  const hasContext = (scheduledAtMs ?? options ?? parents ?? workflow ?? afterBatch ?? isStopped) !== undefined;
+  if (scheduledAtMs !== null && !(listsSchedules && run.schedule !== undefined)) return undefined;
+  const hasContext = (options ?? parents ?? workflow ?? afterBatch ?? isStopped) !== undefined;
   if (hasContext || attempt > 1 || job.readsSecrets === true || job.job.executor !== 'worker') return undefined;
   for (const field in change) if (field !== 'payload' && field !== 'acceptedFor' && field !== 'scope') return undefined;
   return change?.acceptedFor === 'worker' && !overridesMentionSecrets(change) ? change.payload : undefined;
 }
 
-function isAlike({ job, row }: ExecutionRows, other: ExecutionRows): boolean {
+function isAlike({ job, run, row }: ExecutionRows, other: ExecutionRows): boolean {
+  if (run.scheduledAtMs !== other.run.scheduledAtMs) return false;
   const { session, isTriedAgain, leaseMs } = other.row;
   return job === other.job && row.session === session && row.isTriedAgain === isTriedAgain && row.leaseMs === leaseMs;
 }

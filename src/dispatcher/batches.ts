@@ -25,7 +25,7 @@ export function chunks<Item>(items: readonly Item[], size: number): (readonly It
 
 export function executeBatches(items: readonly ExecuteItem[]): readonly (readonly ExecuteItem[])[] {
   const size = ({ config, secrets, parents, workflow, batch, headers, scheduleKey, alike = [] }: ExecuteItem) =>
-    alike.reduce((bytes, [, , , payload]) => bytes + 150 + 3 * payload.length, 600) +
+    alike.reduce((bytes, [, , , payload, key = '']) => bytes + 150 + 3 * (payload.length + key.length), 600) +
     Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch, headers, scheduleKey]));
   return batches(items, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
 }

@@ -34,8 +34,14 @@ export interface ExecuteItem
   readonly alike?: readonly AlikeOrder[];
 }
 
-/** `input` is JSON text. */
-export type AlikeOrder = readonly [execution: string, fence: number, startByMs: number, input: string];
+/** `input` is JSON text. `scheduleKey` is sent from feature level 13. */
+export type AlikeOrder = readonly [
+  execution: string,
+  fence: number,
+  startByMs: number,
+  input: string,
+  scheduleKey?: string,
+];
 
 export type ToNode =
   /** Broadcast every second to announce the leader. Unlike `welcome`, it does not allow a node to start work. */

@@ -1,4 +1,5 @@
 /** A worker's long poll, which reports progress and results and receives new tasks, and its heartbeat. */
+import { cacheLast } from '../../base/cache-last.ts';
 import { CodedError } from '../../base/errors.ts';
 import { INLINE_RESULT_BYTES_MAX, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
 import {
@@ -100,21 +101,22 @@ export function writeWorkerResponse(
   return { place, start: tasks, stop, done, valid_ms: validMs };
 }
 
+const quotedInstant = cacheLast((atMs: number) => `"${writeInstant(atMs)}"`);
+
 function writeTask(task: WorkerTask, resultBytesMax: number): JsonOut {
   const { execution, run, job, attempt, fence, scheduledAtMs, input, parents, timeoutMs, isTriedAgain } = task;
   const { workflow, batch, event, headers, leaseMs } = task;
-  const { traceparent, retries, isLastAttempt } = task;
+  const { traceparent, retries, isLastAttempt, scheduleKey } = task;
   // Most tasks have no context, and are written several times faster as text.
-  if (
-    (scheduledAtMs ?? parents[0] ?? workflow ?? batch ?? event ?? task.graceMs ?? headers) === undefined &&
-    leaseMs !== undefined
-  )
+  if ((parents[0] ?? workflow ?? batch ?? event ?? task.graceMs ?? headers) === undefined && leaseMs !== undefined)
     return new RawJson(
       `{"execution":"${execution}","run":"${run}","job":${JSON.stringify(job)},"attempt":${attempt},"fence":${fence},` +
-        `"scheduled_at":null,"input":${input || null},"parents":[],"timeout_ms":${timeoutMs},` +
+        `"scheduled_at":${scheduledAtMs === null ? null : quotedInstant(scheduledAtMs)},` +
+        `"input":${input || null},"parents":[],"timeout_ms":${timeoutMs},` +
         (retries === undefined ? '' : `"retries":${retries},"last_attempt":${isLastAttempt},`) +
         (traceparent === undefined ? '' : `"traceparent":"${traceparent}",`) +
-        `"max_result_bytes":${resultBytesMax},"again":${isTriedAgain},"lease_ms":${leaseMs}}`,
+        `"max_result_bytes":${resultBytesMax},"again":${isTriedAgain},"lease_ms":${leaseMs}` +
+        (scheduleKey === undefined ? '}' : `,"schedule_key":${JSON.stringify(scheduleKey)}}`),
     );
   return {
     execution,

@@ -56,6 +56,7 @@ type Terms = Omit<Resuming, 'execution' | 'startedAtMs'>;
 /** The per-attempt fields of a shared task. Without `input`, the task's own applies. */
 export interface TaskVariant extends Pick<Task, 'execution' | 'run' | 'fence'> {
   readonly input?: string | undefined;
+  readonly scheduleKey?: string | undefined;
 }
 
 export type StartAttempt = (variant: TaskVariant, ended: (ending: Ending) => void) => void;
@@ -170,7 +171,7 @@ export class RemoteRuns {
     });
     const terms = { ...task, timeoutMs };
     if (this.#kills) Object.assign(context, { graceMs: task.graceMs });
-    return ({ execution, run, fence, input = read.options.input }, ended) => {
+    return ({ execution, run, fence, input = read.options.input, scheduleKey: ownKey }, ended) => {
       const work = {
         execution,
         run,
@@ -187,7 +188,8 @@ export class RemoteRuns {
       // The attempts that are like the task have no headers, so each has a trace of its own.
       const trace =
         traceparent === undefined || execution === task.execution ? null : { traceparent: traceparentOf(execution) };
-      this.#add(execution, terms, Object.assign(work, context, trace), ended);
+      const schedule = ownKey === undefined ? null : { scheduleKey: ownKey };
+      this.#add(execution, terms, Object.assign(work, context, trace, schedule), ended);
     };
   }
 

@@ -125,11 +125,11 @@ export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] 
   return past === -1 ? tasks : tasks.slice(0, past);
 }
 
-/** Saves serializing a task that has nothing but an input. */
+/** Saves serializing a task that has nothing but an input and a schedule key. */
 function bytesAtMost(task: WorkerTask): number {
-  const { input, parents, workflow, batch, headers, event } = task;
-  const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event ?? task.scheduleKey) === undefined;
-  return isPlain ? 1_000 + 3 * input.length : Number.POSITIVE_INFINITY;
+  const { input, parents, workflow, batch, headers, event, scheduleKey = '' } = task;
+  const isPlain = (parents[0] ?? workflow ?? batch ?? headers ?? event) === undefined;
+  return isPlain ? 1_000 + 3 * input.length + 6 * scheduleKey.length : Number.POSITIVE_INFINITY;
 }
 
 /** Whether the task has a stored payload that may not fit in one NATS message. Such a task is alone in its response. */

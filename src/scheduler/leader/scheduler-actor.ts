@@ -291,6 +291,16 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     return this.#placing.offers.refill(finishes, nowMs, this.#context.clock.monotonic());
   }
 
+  offerSlots(runs: ReadonlyMap<string, number>): readonly SlotOffer[] {
+    const { nowMs } = this;
+    if (this.#firing.wantsSlots(nowMs)) return [];
+    return this.#placing.offers.forSchedules(runs, nowMs, this.#context.clock.monotonic());
+  }
+
+  pollNow(): void {
+    this.#poll();
+  }
+
   #poll(): void {
     this.#proposeGenesis();
     if (isRestoring(this.#options.state)) return;

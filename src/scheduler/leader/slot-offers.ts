@@ -53,12 +53,25 @@ export class SlotOffers {
     return round.offers;
   }
 
-  /** Reserves the slots that a job can use once `ends` of its attempts have ended. Returns false if it needs placement. */
-  offer(round: OfferRound, uid: string, ends = 0): boolean {
+  /** Returns the offers for a command that enqueues these numbers of scheduled runs, by job uid. */
+  forSchedules(runs: ReadonlyMap<string, number>, nowMs: number, monotonicMs: number): readonly SlotOffer[] {
+    if (!hasFeature(this.#options.state, 'schedule-bursts')) return [];
+    const round: OfferRound = { nowMs, monotonicMs, offers: [], slots: 0 };
+    for (const [uid, added] of runs) this.offer(round, uid, 0, added);
+    return round.offers;
+  }
+
+  /**
+   * Reserves the slots that a job can use once `ends` of its attempts have ended and `added` runs are enqueued. Returns
+   * false if it needs placement.
+   */
+  offer(round: OfferRound, uid: string, ends = 0, added = 0): boolean {
     const { state, cache, quarantine } = this.#options;
     const row = jobRow(state, uid);
     if (row?.job.executor !== 'worker' || !hasFeature(state, 'slot-offers') || isDiskScarce(state)) return false;
-    const wanted = quarantine.containUnlessSuspended(uid, 'place', () => this.#wantedSlots(row, ends, round.nowMs));
+    const wanted = quarantine.containUnlessSuspended(uid, 'place', () =>
+      this.#wantedSlots(row, ends, added, round.nowMs),
+    );
     if (wanted === undefined) return false;
     const targets = cache.roster.freeWorkerSlots(row.job, Math.min(wanted, COMMAND_ITEMS_MAX - round.slots));
     if (targets === null || targets.length === 0) return targets !== null;
@@ -70,15 +83,17 @@ export class SlotOffers {
   }
 
   /** Returns undefined if the job's runs need placement. */
-  #wantedSlots(row: JobRow, ends: number, nowMs: number): number | undefined {
+  #wantedSlots(row: JobRow, ends: number, added: number, nowMs: number): number | undefined {
     const { state, schedules, cache } = this.#options;
     const { uid, job } = row;
     const isPlain =
       job.limits === null && job.concurrency === 'allow' && hasOneTarget(job, state.meta.settings.defaultTargets);
     if (!isPlain || schedules.isBlackout(row, nowMs)) return undefined;
     const { waitingRuns, behindRuns } = statusRow(state, uid);
-    const isReady = waitingRuns > 0 ? fillableLane(state, row, nowMs) !== undefined : ends > 0;
-    return isReady ? Math.max(0, waitingRuns - cache.roster.offeredTo(uid)) + Math.min(ends, behindRuns) : undefined;
+    const isReady = waitingRuns > 0 ? fillableLane(state, row, nowMs) !== undefined : ends + added > 0;
+    return isReady
+      ? Math.max(0, waitingRuns - cache.roster.offeredTo(uid)) + Math.min(ends, behindRuns) + added
+      : undefined;
   }
 }
 

@@ -13,12 +13,15 @@ import { isFollowUpDue } from '../state/queue/batches.ts';
 import { backfillSteps } from './backfill-steps.ts';
 import { DeadlineQueue } from './cache/deadline-queue.ts';
 import { TimeIndex } from './cache/time-index.ts';
-import { dueSchedules } from './due-schedules.ts';
+import { dueSchedules, type OfferSlots } from './due-schedules.ts';
 import { afterRead, type Leader } from './leader.ts';
 import type { Schedules } from './planning/schedules.ts';
 import { isAppended } from './proposals.ts';
 
-type Proposer = Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon' | 'quarantine'>;
+type Proposer = Pick<Leader, 'propose' | 'bindToActor' | 'pollSoon' | 'quarantine' | 'cache' | 'after'> & {
+  readonly offerSlots: OfferSlots;
+  pollNow(): void;
+};
 
 /** Timers that add work wait under backpressure. Those that remove rows must not, or a full disk would stay full. */
 const ADDS_WORK: Readonly<Record<TimerKind, boolean>> = {
@@ -55,6 +58,7 @@ export class TimerPoller {
   /** Owners with due timers that were skipped because of backpressure. */
   readonly #skipped = new Set<string>();
   #isEnding = false;
+  #hasOffered = false;
 
   constructor(state: State, schedules: Schedules, leader: Proposer, aheadMs: number) {
     this.#state = state;
@@ -73,7 +77,17 @@ export class TimerPoller {
     if (event.type === 'later')
       this.#rewind(ownerOfTimer(event.id), event.atMs === null ? LAST : timerEntry(event.id, event.atMs));
     else if (event.type === 'quarantine-ended') this.#rewind(event.uid, '');
-    else if (event.type === 'delays-ended') this.#isEnding = false;
+    else if (event.type === 'delays-ended') this.#onEnded();
+  }
+
+  /** After an entry that started runs, their orders leave and new results free slots before the next entry is planned. */
+  #onEnded(): void {
+    this.#isEnding &&= this.#hasOffered;
+    if (!this.#isEnding) return;
+    this.#leader.after(0, () => {
+      this.#isEnding = false;
+      this.#leader.pollNow();
+    });
   }
 
   /** When to poll next; infinite if only an event can create work. */
@@ -104,10 +118,17 @@ export class TimerPoller {
     if (ids.length === 0) return;
     this.#isEnding = true;
     const steps = backfillSteps(this.#schedules, this.#state, leader.quarantine, ids);
-    const due = dueSchedules({ schedules: this.#schedules, state: this.#state, nowMs }, leader.quarantine, ids);
+    const due = dueSchedules(
+      { schedules: this.#schedules, state: this.#state, nowMs },
+      leader.quarantine,
+      ids,
+      (runs) => leader.offerSlots(runs),
+    );
+    this.#hasOffered = due.offers !== undefined;
     leader.propose({ type: 'end-delays', nowMs, ids, ...steps, ...due }, (outcome) => {
       if (isAppended(outcome)) return;
       this.#isEnding = false;
+      leader.cache.releaseOffers(due.offers ?? []);
       for (const owner of owners) this.#rewind(owner, '');
       leader.pollSoon();
     });

@@ -39,7 +39,7 @@ const HANDLERS: Readonly<Record<TimerKind, (applying: ApplyContext, id: string, 
   'key-turn': onTurnTimer,
   'key-sweep': onSweepTimer,
   retention: onRetentionTimer,
-  schedules: (applying, id, { schedules }) => onSchedulesTimer(applying, id, schedules?.[id]),
+  schedules: onSchedulesTimer,
   backfill: (applying, id, { backfills }) => onBackfillTimer(applying, id, backfills?.[id]),
   workflow: onWorkflowTimer,
   'workflow-retention': onWorkflowRetentionTimer,
@@ -58,6 +58,7 @@ export function endDelays(applying: ApplyContext, command: EndDelays): void {
     if (SHARED_KINDS.has(kind)) contain(applying, undefined, fire);
     else containUnlessSuspended(applying, partsOfRun(id)[0], fire);
   }
+  for (const { id } of command.offers ?? []) applying.events.push({ type: 'offer-ended', offer: id });
   applying.events.push({ type: 'delays-ended' });
 }
 

@@ -22,6 +22,25 @@ test('runs that arrive after an idle worker was killed are not assigned to it', 
   assert.deepEqual(await fixture.summaries(ids), expectedRuns(10, 'pending'));
 });
 
+test('each run of a burst of schedules arrives with its own key, payload and scheduled time', async () => {
+  const fixture = await WorkerCluster.start({ targets: 1 });
+  const seen: unknown[] = [];
+  fixture.work((_process, input, context) =>
+    seen.push([context.schedule_key, input, new Date(context.scheduled_at ?? 0).getUTCSeconds()]),
+  );
+  const keys = ['a', 'b"\\', 'c東京'];
+
+  await fixture.call('PUT', '/v1/queues/mail/schedules', {
+    schedules: keys.map((key, payload) => ({ key, payload, schedule: '20 * * * * *' })),
+  });
+  await fixture.until(() => seen.length === keys.length);
+
+  assert.deepEqual(
+    seen,
+    keys.map((key, payload) => [key, payload, 20]),
+  );
+});
+
 test('undelivered runs become pending again, and still execute under at-most-once', async () => {
   const fixture = await WorkerCluster.start({ executor_config: { timeout: '2s' } });
   await stalledWorker(fixture);

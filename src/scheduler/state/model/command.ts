@@ -125,6 +125,8 @@ export interface BackfillSteps {
 export interface ScheduleSteps {
   /** By the ID of a queue's timer. */
   readonly schedules?: Readonly<Record<string, readonly KeyedStep[]>>;
+  /** For the runs that the steps enqueue; at most one per queue. From feature level 13. */
+  readonly offers?: readonly SlotOffer[];
 }
 
 export interface AssignItem {

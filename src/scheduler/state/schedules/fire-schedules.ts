@@ -11,7 +11,7 @@ import { withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
 import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
-import type { Command } from '../model/command.ts';
+import type { Command, ScheduleSteps, Target } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -30,6 +30,7 @@ import type { MissView } from '../model/views.ts';
 import { notifyMiss } from '../notifications/run-notifications.ts';
 import { MISSED_BY_RESTORE, policyOf } from '../runs/admission.ts';
 import { submitRun } from '../runs/apply-enqueue.ts';
+import { fillOffer, takeSlot } from '../runs/fill-slots.ts';
 import { isPlanOutdated } from '../stores/queue-edits.ts';
 import { compactHistory } from '../stores/schedule-history.ts';
 import { armSchedules, dueTimeOf, storeSchedule } from '../stores/schedule-store.ts';
@@ -39,14 +40,16 @@ export const BACKOFF_MS_MIN = 25;
 const BACKOFF_MS_MAX = 5_000;
 const REFUSED = { outcome: 'missed', reason: 'no-target' } as const;
 
-/** `steps` is undefined if other queues have used up the entry. */
-export function onSchedulesTimer(applying: ApplyContext, id: string, steps: readonly KeyedStep[] | undefined): void {
+/** The timer has no steps if other queues have used up the entry. */
+export function onSchedulesTimer(applying: ApplyContext, id: string, { schedules, offers }: ScheduleSteps): void {
   const { state, loggedMs, events } = applying;
   const [uid] = partsOfRun(id);
   const summary = scheduleSummary(state, uid);
   if (summary === undefined) return;
+  const steps = schedules?.[id];
   if (steps === undefined) return void events.push({ type: 'later', id, atMs: summary.timerMs });
-  const { applied, isFull } = applySteps(applying, uid, steps);
+  const offer = hasFeature(state, 'schedule-bursts') ? offers?.find((one) => one.uid === uid) : undefined;
+  const { applied, isFull } = applySteps(applying, uid, steps, offer && fillOffer(applying, offer));
   const doubledMs = Math.min(BACKOFF_MS_MAX, 2 * (summary.backoffMs ?? BACKOFF_MS_MIN));
   armSchedules(applying, uid, {
     fullSinceMs: summary.fullSinceMs ?? (isFull ? loggedMs : undefined),
@@ -74,6 +77,7 @@ function applySteps(
   applying: ApplyContext,
   uid: string,
   steps: readonly KeyedStep[],
+  freeSlots: Target[] = [],
 ): { readonly applied: number; readonly isFull: boolean } {
   const { state } = applying;
   const queue = jobRow(state, uid) as JobRow;
@@ -84,7 +88,7 @@ function applySteps(
     if (row === undefined || !isCurrent(applying, queue, row, step, row.timing)) continue;
     const fires: ScheduleFire[] = [];
     for (const link of step.links) {
-      const fire = fireLink(applying, queue, row, link, fires);
+      const fire = fireLink(applying, queue, row, link, fires, freeSlots);
       if (fire === undefined) break;
       fires.push(fire);
     }
@@ -119,10 +123,12 @@ export function fireLink(
   applying: ApplyContext,
   queue: JobRow,
   row: ScheduleRow,
-  { firstMs, lastMs, count, plan, reason, beginsMs, offsetMs }: ScheduleLink,
+  link: ScheduleLink,
   earlierInStep: readonly ScheduleFire[],
+  freeSlots: Target[] = [],
 ): ScheduleFire | undefined {
   const { generation } = row;
+  const { firstMs, lastMs, count, plan, reason } = link;
   const fire = (end: Pick<ScheduleFire, 'outcome' | 'reason' | 'run'>): ScheduleFire => {
     return { generation, firstMs, lastMs, count, ...end };
   };
@@ -136,7 +142,7 @@ export function fireLink(
   const previousId = queue.job.concurrency === 'forbid' ? lastRunOf(row, earlierInStep) : undefined;
   const previous = previousId === undefined ? undefined : findRun(applying.state, previousId);
   if (previous !== undefined && !hasEnded(previous)) return fire({ outcome: 'skipped', reason: 'overlap' });
-  const outcome = enqueueTime(applying, queue, row, { firstMs, ...definedFields({ beginsMs, offsetMs }) });
+  const outcome = enqueueTime(applying, queue, row, link, takeSlot(applying.state, queue, row.change, freeSlots));
   if (outcome.type === 'run') return fire({ outcome: 'ran', reason: '', run: outcome.run.id });
   return outcome.code === 'overloaded' ? undefined : fire(REFUSED);
 }
@@ -164,7 +170,8 @@ export function advance(
     droppedUntilMs,
   });
   const moved = Object.assign({}, row, history, { nextMs, delayMs, cursorMs: added.at(-1)?.lastMs ?? row.cursorMs });
-  Object.assign(moved, definedFields({ lastRun: lastRunOf(row, added) }));
+  const lastRun = lastRunOf(row, added);
+  if (lastRun !== undefined) Object.assign(moved, { lastRun });
   if (opening === undefined) return moved;
   const { exceptions: _exceptions, inherited: _inherited, ...kept } = moved;
   const { fromMs, ...settings } = opening;
@@ -176,11 +183,12 @@ export function enqueueTime(
   queue: JobRow,
   { key, change, terms }: ScheduleRow,
   { firstMs, beginsMs, offsetMs }: Pick<ScheduleLink, 'firstMs' | 'beginsMs' | 'offsetMs'>,
+  targets: readonly Target[] = [],
 ): ReturnType<typeof submitRun> {
   // The queue's default key would merge the runs of different schedules.
   const defaults = { priority: queue.job.priority, key: '', delayMs: null };
   return submitRun(applying, queue, {
-    targets: [],
+    targets,
     schedule: key,
     scheduledAtMs: firstMs,
     terms: withEnqueueDefaults(defaults, beginsMs === undefined ? terms : { atMs: beginsMs, ...terms }),

@@ -26,11 +26,11 @@ export function compactHistory({ state, loggedMs }: ApplyContext, history: Histo
   const fires: ScheduleFire[] = [];
   let isSettled = true;
   for (const [place, whole] of history.fires.entries()) {
-    const { run, ...bare } = whole;
+    const { run } = whole;
     // Stop at the first run that may yet be missed, so that a backlog costs one read.
     if (run !== undefined)
       isSettled &&= place < history.fires.length - RECENT_RANGES && !isUnstarted(findRun(state, run));
-    append(fires, isSettled && !awaitsRetry(state, whole) ? bare : whole);
+    append(fires, isSettled && !awaitsRetry(state, whole) ? withoutRun(whole) : whole);
   }
   const keptSinceMs = loggedMs - state.meta.settings.keepFiresMs;
   let { droppedUntilMs, droppedMisses } = history;
@@ -47,6 +47,10 @@ export function compactHistory({ state, loggedMs }: ApplyContext, history: Histo
     droppedUntilMs,
     ...(droppedMisses && { droppedMisses }),
   };
+}
+
+function withoutRun({ run: _run, ...bare }: ScheduleFire): ScheduleFire {
+  return bare;
 }
 
 /** The link to a kept failure stays, so that a retry and a backfill do not both run the time. */
