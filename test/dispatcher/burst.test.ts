@@ -43,12 +43,13 @@ test('when many jobs are due at once, the leader starts their runs before record
   assert.equal(server.machine.run(second)?.state, 'succeeded');
 });
 
-const DUE_MS = NOON_MS + 10 * SECOND_MS;
+/** Between two sweeps, so that every `fire` command is full. */
+const DUE_MS = NOON_MS + 12 * SECOND_MS;
 
 function serverWithBurst(slots: number, jobs: number, changes: Parameters<typeof makeJob>[0] = {}): Server {
   const server = leadingServer(slots);
   for (let number = 0; number < jobs; number += 1)
-    put(server, { name: `job-${number}`, schedule: '10 * * * * *', ...changes });
+    put(server, { name: `job-${number}`, schedule: '12 * * * * *', ...changes });
   return server;
 }
 
@@ -106,6 +107,23 @@ test('routine results wait for at most ten seconds, and their orders are not rep
 
   assert.deepEqual(resultsPerEntry(server), [100, 100]);
   assert.equal(ordered(server).length, 200);
+});
+
+test('the state is not flushed while full fire commands keep arriving', () => {
+  const server = serverInMidBurst();
+  server.advance(800, ['n1']);
+  const { storedIndex } = server;
+
+  for (let entry = 0; entry < 2; entry += 1) {
+    server.releaseSome(1);
+    server.advance(800, ['n1']);
+  }
+
+  assert.equal(server.storedIndex, storedIndex);
+
+  server.advance(SECOND_MS, ['n1']);
+
+  assert.equal(server.storedIndex, server.machine.state.meta.appliedIndex);
 });
 
 test("while many jobs wait for slots, a node's slots are refilled together, and results share an entry", () => {
