@@ -29,7 +29,7 @@ export interface BurstResultsOptions {
 /** How long due jobs with free slots take precedence over any result. */
 const DEFER_MS_MAX = 1_000;
 /** The same for routine results. */
-const DEFER_ROUTINE_MS_MAX = 10_000;
+const DEFER_ROUTINE_MS_MAX = 5_000;
 /** How long routine results wait for a full entry. */
 const BATCH_MS_MAX = 250;
 /** At this many held results, all are recorded. */

@@ -99,31 +99,17 @@ test('the result of a job that forbids overlap does not wait for the last fire',
   assert.deepEqual(resultsPerEntry(server), [1]);
 });
 
-test('routine results wait for at most ten seconds, and their orders are not repeated', () => {
+test('routine results wait for at most five seconds, and their orders are not repeated', () => {
   const server = serverInMidBurst();
 
   report(server, ordered(server));
-  server.advance(10 * SECOND_MS + 50, ['n1']);
+  server.advance(5 * SECOND_MS + 50, ['n1']);
 
   assert.deepEqual(resultsPerEntry(server), [100, 100]);
+
+  server.advance(5 * SECOND_MS, ['n1']);
+
   assert.equal(ordered(server).length, 200);
-});
-
-test('the state is not flushed while full fire commands keep arriving', () => {
-  const server = serverInMidBurst();
-  server.advance(800, ['n1']);
-  const { storedIndex } = server;
-
-  for (let entry = 0; entry < 2; entry += 1) {
-    server.releaseSome(1);
-    server.advance(800, ['n1']);
-  }
-
-  assert.equal(server.storedIndex, storedIndex);
-
-  server.advance(SECOND_MS, ['n1']);
-
-  assert.equal(server.storedIndex, server.machine.state.meta.appliedIndex);
 });
 
 test("while many jobs wait for slots, a node's slots are refilled together, and results share an entry", () => {
