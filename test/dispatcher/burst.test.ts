@@ -112,6 +112,23 @@ test('routine results wait for at most five seconds, and their orders are not re
   assert.equal(ordered(server).length, 200);
 });
 
+test('the state is not flushed while full fire commands keep arriving', () => {
+  const server = serverInMidBurst();
+  server.advance(800, ['n1']);
+  const { storedIndex } = server;
+
+  for (let entry = 0; entry < 2; entry += 1) {
+    server.releaseSome(1);
+    server.advance(800, ['n1']);
+  }
+
+  assert.equal(server.storedIndex, storedIndex);
+
+  server.advance(SECOND_MS, ['n1']);
+
+  assert.equal(server.storedIndex, server.machine.state.meta.appliedIndex);
+});
+
 test("while many jobs wait for slots, a node's slots are refilled together, and results share an entry", () => {
   const server = serverWithBurst(4, 400);
   server.advance(DUE_MS + 1 - server.machine.clock.now(), ['n1']);
