@@ -69,8 +69,9 @@ const COUNTED_JOBS_MAX = 100;
 /** Deduplicates the results of attempts on their way into the log, and remembers which node reported each. */
 export class PendingFinishes {
   readonly #waiting = new Map<string, Finish>();
-  /** Finishes that `drain` omits until they are released. */
-  readonly #held: Finish[] = [];
+  /** By job uid: finishes that `drain` omits until they are released. */
+  readonly #held = new Map<string, Finish[]>();
+  #heldCount = 0;
   /** The node that reported each waiting or proposed finish, or null if the leader created the finish. */
   readonly #reporters = new Map<string, string | null>();
   /** The number of waiting finishes by job uid. */
@@ -81,7 +82,7 @@ export class PendingFinishes {
   }
 
   get held(): number {
-    return this.#held.length;
+    return this.#heldCount;
   }
 
   /** Whether the execution's result is on its way into the log. */
@@ -92,17 +93,30 @@ export class PendingFinishes {
   take(node: string | null, finish: Finish, isHeld = false): void {
     if (this.has(finish.execution) || this.waiting + this.held >= WAITING_MAX) return;
     this.#reporters.set(finish.execution, node);
-    if (isHeld) this.#held.push(finish);
-    else this.#add(finish);
+    const uid = uidOfExecution(finish.execution);
+    if (uid !== undefined && isHeld) {
+      this.#heldCount += 1;
+      return add(this.#held, uid, finish);
+    }
+    // A job's status follows the result recorded last, so a failure must not overtake an earlier success.
+    if (uid !== undefined) this.#release(uid);
+    this.#add(uid, finish);
   }
 
   releaseHeld(): void {
-    for (const finish of this.#held.splice(0)) this.#add(finish);
+    for (const uid of this.#held.keys()) this.#release(uid);
   }
 
-  #add(finish: Finish): void {
+  #release(uid: string): void {
+    const held = this.#held.get(uid);
+    if (held === undefined) return;
+    this.#held.delete(uid);
+    this.#heldCount -= held.length;
+    for (const finish of held) this.#add(uid, finish);
+  }
+
+  #add(uid: string | undefined, finish: Finish): void {
     this.#waiting.set(finish.execution, withReasonCode(finish));
-    const uid = uidOfExecution(finish.execution);
     if (uid !== undefined && (this.byJob.size < COUNTED_JOBS_MAX || this.byJob.has(uid)))
       this.byJob.set(uid, (this.byJob.get(uid) ?? 0) + 1);
   }
@@ -129,7 +143,8 @@ export class PendingFinishes {
   }
 
   clear(): void {
-    this.#held.length = 0;
+    this.#held.clear();
+    this.#heldCount = 0;
     this.#waiting.clear();
     this.#reporters.clear();
     this.byJob.clear();

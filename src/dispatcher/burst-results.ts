@@ -56,7 +56,7 @@ export class BurstResults {
 
   take(node: string, reported: readonly Finish[]): void {
     const { state, leader, finishes } = this.#options;
-    const { burst } = leader;
+    const burst = leader.cache.roster.node(node)?.isLive === true ? leader.burst : null;
     const isGathering = this.#ended.has(node);
     for (const finish of reported) {
       const isHeld = burst !== null && !finishes.has(finish.execution) && isRoutine(state, finish);
@@ -133,9 +133,10 @@ function isRoutine(state: State, { execution, outcome }: Finish): boolean {
   const run = outcome === 'succeeded' ? parseExecutionId(execution)?.run : undefined;
   const row = run !== undefined && causeOfRun(run) === CAUSE.schedule ? jobRow(state, partsOfRun(run)[0]) : undefined;
   if (row === undefined) return false;
-  const { concurrency, limits, notify, mustStartWithinMs, mustSucceedBy } = row.job;
+  const { concurrency, ephemeral, limits, notify, mustStartWithinMs, mustSucceedBy } = row.job;
   return (
     (concurrency === 'allow' || concurrency === '') &&
+    !ephemeral &&
     !recordsActivity(row.job) &&
     (limits ?? notify ?? mustStartWithinMs ?? mustSucceedBy) === null &&
     statusRow(state, row.uid).children.length === 0

@@ -239,7 +239,11 @@ export class Dispatcher implements Dispatching<FromNode> {
   /** Returns true if the node's liveness in the leader's cache changed. */
   #updateLiveness(row: NodeRow): boolean {
     const more = { isAwaited: this.#sessions.isAwaited(row), isFull: this.#sessions.isFull(row) };
-    return this.#leader.cache.roster.setLive(row.node, this.#sessions.isLive(row), more);
+    const isLive = this.#sessions.isLive(row);
+    const hasChanged = this.#leader.cache.roster.setLive(row.node, isLive, more);
+    // A stopping node waits only seconds for acknowledgements, and a dead one cannot resend to the next leader.
+    if (hasChanged && !isLive && row.via === undefined) this.#finishes.releaseHeld();
+    return hasChanged;
   }
 
   #flushSoon(): void {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaderCache, type SweepResult } from '../../src/scheduler/leader/cache/leader-cache.ts';
+import { statusRow } from '../../src/scheduler/state/core/apply-context.ts';
 import { makeFinish, makeJob, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { leadingServer, put, type Server } from '../scheduler/server.ts';
 
@@ -169,4 +170,47 @@ test('during a burst, sweeps read the upcoming jobs, and only every sixth reads 
   }
 
   assert.deepEqual(read, [[overdue, upcoming], ...Array(5).fill([upcoming]), [overdue, upcoming]]);
+});
+
+test('a failure does not overtake an earlier success of its job', () => {
+  const server = serverWithBurst(4, 400);
+  const manual = startRun(server, 'report');
+  const uid = put(server, { name: 'report', schedule: '9 * * * * *' });
+  server.advance(DUE_MS + 1 - server.machine.clock.now(), ['n1']);
+  const scheduled = ordered(server).filter((execution) => !execution.startsWith(manual));
+
+  report(server, scheduled);
+  report(server, [`${manual}-0-1`], 'failed');
+  server.advance(SECOND_MS, ['n1']);
+
+  assert.equal(statusRow(server.machine.state, uid).status, 'failed');
+  assert.deepEqual(resultsPerEntry(server), [2, 2]);
+});
+
+test('the success of an ephemeral job does not wait, since it must prevent the next run', () => {
+  const server = serverInMidBurst({ ephemeral: true });
+
+  report(server, ordered(server).slice(0, 1));
+
+  assert.deepEqual(resultsPerEntry(server), [1]);
+});
+
+test('the results of a stopping node do not wait for the last fire', () => {
+  const server = serverInMidBurst();
+  report(server, ordered(server).slice(0, 2));
+
+  server.heartbeat('n1', { isDraining: true });
+  server.advance(50);
+  report(server, ordered(server).slice(2, 3));
+
+  assert.deepEqual(resultsPerEntry(server), [2, 1]);
+});
+
+test('the results of a node that falls silent do not wait for the last fire', () => {
+  const server = serverInMidBurst();
+  report(server, ordered(server).slice(0, 2));
+
+  server.advance(4 * SECOND_MS);
+
+  assert.deepEqual(resultsPerEntry(server), [2]);
 });
