@@ -5,6 +5,12 @@ export interface Check {
   readonly detail: string;
 }
 
+export const LAGGING: Check = {
+  name: 'log',
+  isOk: false,
+  detail: 'this server is catching up with the leader: use another server',
+};
+
 /** For these checks, a detail is a warning even when the check passes. */
 const WARNING = new Set(['servers', 'links', 'state', 'disk', 'backlog', 'jobs', 'calendars']);
 

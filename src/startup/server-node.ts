@@ -310,7 +310,7 @@ function watchHealth(parts: {
     timer = schedulePoll();
     const health = await backend.health();
     isReady = group.belongs(health.checks, clock.monotonic());
-    service.setReady(isReady);
+    service.setReady(isReady, group.takesMessages(health.checks, clock.monotonic()));
     leadership.observe(health, clock.monotonic());
     onLeader(health.leader !== null);
   };

@@ -10,7 +10,7 @@ import { RESTORING_MESSAGE } from '../../scheduler/state/cluster/restore.ts';
 import { shortageText } from '../../scheduler/state/model/meta-fields.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { formatFreeSpace, type Shortage } from '../../store/disk-space.ts';
-import type { Check } from '../health-checks.ts';
+import { type Check, LAGGING } from '../health-checks.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
 /** Node IDs of the voters, and of the reachable nodes (`heard`). If NATS is down, `heard` is the NATS address. */
@@ -64,8 +64,7 @@ export function logCheck({ isDiskHanging, isLagging }: Pick<RoleStatus, 'isDiskH
   const name = 'log';
   if (isDiskHanging)
     return { name, isOk: false, detail: 'log writes to the disk have been stalled for several seconds' };
-  if (isLagging) return { name, isOk: false, detail: 'this server is catching up with the leader: use another server' };
-  return { name, isOk: true, detail: '' };
+  return isLagging ? LAGGING : { name, isOk: true, detail: '' };
 }
 
 function namesOf(reader: DiskReader, nodes: readonly string[]): string {

@@ -6,6 +6,7 @@
  * writes, which is rare.
  */
 import type { HealthView } from '../backend.ts';
+import { LAGGING } from '../health-checks.ts';
 
 /** A server that starts without quorum never becomes ready, so it joins this long after start-up regardless. */
 export const JOIN_ANYWAY_MS = 5_000;
@@ -33,5 +34,11 @@ export class QueueGroupMembership {
     const failed = checks.filter(({ name, isOk }) => !isOk && name !== NOT_SUBSCRIBED.name);
     if (failed.length === 0 || nowMs - this.#startedMs >= JOIN_ANYWAY_MS) this.#mayJoin = true;
     return this.#mayJoin && failed.every(({ name }) => TOLERATED_CHECKS.has(name));
+  }
+
+  /** A lagging server stays subscribed to the jobs' subjects: it can buffer a message, which is lost without a subscriber. */
+  takesMessages(checks: HealthView['checks'], nowMs: number): boolean {
+    const others = checks.filter((check) => check !== LAGGING);
+    return this.belongs(others, nowMs);
   }
 }

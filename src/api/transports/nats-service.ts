@@ -56,7 +56,7 @@ export interface NatsService {
   /** Undefined until the first connection. */
   readonly connection: NatsConnection | undefined;
   /** A server that is not ready leaves the queue group; see `nats-queue-group.ts`. Initially true. */
-  setReady(isReady: boolean): void;
+  setReady(isReady: boolean, takesMessages?: boolean): void;
   /** Leaves the group, submits buffered messages, waits up to `graceMs` for in-flight requests, then disconnects. */
   stop(graceMs: number): Promise<void>;
 }
@@ -101,6 +101,7 @@ class NatsApiService implements NatsService {
   /** The service stopped unexpectedly and has not been restarted successfully. */
   #hasEnded = false;
   #isReady = true;
+  #takesMessages = true;
   readonly #stopping = new AbortController();
   readonly #busy = new BusyServers();
   #retry: Timer | undefined;
@@ -142,8 +143,9 @@ class NatsApiService implements NatsService {
     return this.#stopping.signal.aborted;
   }
 
-  setReady(isReady: boolean): void {
-    if (this.#isReady === isReady) return;
+  setReady(isReady: boolean, takesMessages = isReady): void {
+    if (this.#isReady === isReady && this.#takesMessages === takesMessages) return;
+    this.#takesMessages = takesMessages;
     this.#isReady = isReady;
     this.#change();
   }
@@ -246,7 +248,9 @@ class NatsApiService implements NatsService {
   async #applyChange(): Promise<void> {
     const connection = this.#connection;
     const isWanted = this.#isReady && !this.#isStopped;
-    this.#subjects?.use(isWanted && connection?.isClosed() === false ? connection : null);
+    this.#subjects?.use(
+      this.#takesMessages && !this.#isStopped && connection?.isClosed() === false ? connection : null,
+    );
     if (!isWanted && this.#service !== undefined) {
       const service = this.#service;
       this.#service = undefined;

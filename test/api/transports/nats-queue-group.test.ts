@@ -30,6 +30,8 @@ test('a restarted server stays out of the queue group for as long as it catches 
   const group = new QueueGroupMembership(0);
 
   assert.equal(group.belongs([...healthChecks('session'), logCheck({ isLagging: true })], JOIN_ANYWAY_MS), false);
+  assert.equal(group.takesMessages([logCheck({ isLagging: true })], JOIN_ANYWAY_MS), true);
+  assert.equal(group.takesMessages([logCheck({ isDiskHanging: true })], JOIN_ANYWAY_MS), false);
   assert.equal(group.belongs([...healthChecks('session'), logCheck({})], 60_000), true);
 });
 

@@ -124,6 +124,18 @@ test('a server unsubscribes when it leaves the queue group, or when a job drops 
   await untilSubscribed('b.x', false);
 });
 
+test("a lagging server stops taking requests, but stays subscribed to the jobs' subjects", async () => {
+  const { backend, service } = await setup();
+  put(backend, 'late', ['late']);
+  await until('the server subscribes', async () => (await hasSubscriber(nats.client, 'late')) || undefined);
+  const { id } = (await nats.client.request('$SRV.PING.carillon')).json<{ id: string }>();
+
+  service.setReady(false, true);
+  await until('it has left', async () => !(await hasSubscriber(nats.client, `$SRV.PING.carillon.${id}`)) || undefined);
+
+  assert.ok(await hasSubscriber(nats.client, 'late'));
+});
+
 test('a burst of 3,000 messages starts one run per message', async () => {
   const { backend, request } = await setup();
   put(backend, 'burst', ['burst']);
