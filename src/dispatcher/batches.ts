@@ -69,8 +69,8 @@ const COUNTED_JOBS_MAX = 100;
 /** Deduplicates the results of attempts on their way into the log, and remembers which node reported each. */
 export class PendingFinishes {
   readonly #waiting = new Map<string, Finish>();
-  /** By job uid: finishes that `drain` omits until they are released. */
-  readonly #held = new Map<string, Finish[]>();
+  /** By job uid, oldest first: finishes that `drain` omits until they are released. */
+  readonly #held = new Map<string, { readonly sinceMs: number; readonly finishes: Finish[] }>();
   #heldCount = 0;
   /** The node that reported each waiting or proposed finish, or null if the leader created the finish. */
   readonly #reporters = new Map<string, string | null>();
@@ -85,30 +85,41 @@ export class PendingFinishes {
     return this.#heldCount;
   }
 
+  get heldSinceMs(): number | undefined {
+    return this.#held.values().next().value?.sinceMs;
+  }
+
   /** Whether the execution's result is on its way into the log. */
   has(execution: string): boolean {
     return this.#reporters.has(execution);
   }
 
-  take(node: string | null, finish: Finish, isHeld = false): void {
+  take(node: string | null, finish: Finish, heldSinceMs?: number): void {
     if (this.has(finish.execution) || this.waiting + this.held >= WAITING_MAX) return;
     this.#reporters.set(finish.execution, node);
     const uid = uidOfExecution(finish.execution);
-    if (uid !== undefined && isHeld) {
+    if (uid !== undefined && heldSinceMs !== undefined) {
+      const held = this.#held.get(uid) ?? { sinceMs: heldSinceMs, finishes: [] };
+      held.finishes.push(finish);
+      this.#held.set(uid, held);
       this.#heldCount += 1;
-      return add(this.#held, uid, finish);
+      return;
     }
     // A job's status follows the result recorded last, so a failure must not overtake an earlier success.
     if (uid !== undefined) this.#release(uid);
     this.#add(uid, finish);
   }
 
-  releaseHeld(): void {
-    for (const uid of this.#held.keys()) this.#release(uid);
+  /** Releases the jobs whose finishes have been held since `latestMs` or longer. */
+  releaseHeld(latestMs = Number.POSITIVE_INFINITY): void {
+    for (const [uid, { sinceMs }] of this.#held) {
+      if (sinceMs > latestMs) return;
+      this.#release(uid);
+    }
   }
 
   #release(uid: string): void {
-    const held = this.#held.get(uid);
+    const held = this.#held.get(uid)?.finishes;
     if (held === undefined) return;
     this.#held.delete(uid);
     this.#heldCount -= held.length;

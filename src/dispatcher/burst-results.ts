@@ -28,7 +28,7 @@ export interface BurstResultsOptions {
 
 /** How long due jobs with free slots take precedence over any result. */
 const DEFER_MS_MAX = 1_000;
-/** The same for routine results. */
+/** The same for each routine result. They expire one by one, since all at once would delay the remaining fires. */
 const DEFER_ROUTINE_MS_MAX = 5_000;
 /** How long routine results wait for a full entry. */
 const BATCH_MS_MAX = 250;
@@ -45,22 +45,20 @@ export class BurstResults {
   readonly #ended = new Map<string, string[]>();
   #hasFreedSlots = false;
   #isRecheckScheduled = false;
-  /** The monotonic times since which jobs have been due, a burst has been firing, and results have been held. */
+  /** The monotonic time since which jobs have been due. */
   #dueSinceMs: number | null = null;
-  #firingSinceMs: number | null = null;
-  #heldSinceMs: number | null = null;
 
   constructor(options: BurstResultsOptions) {
     this.#options = options;
   }
 
   take(node: string, reported: readonly Finish[]): void {
-    const { state, leader, finishes } = this.#options;
+    const { state, leader, clock, finishes } = this.#options;
     const burst = leader.cache.roster.node(node)?.isLive === true ? leader.burst : null;
     const isGathering = this.#ended.has(node);
     for (const finish of reported) {
       const isHeld = burst !== null && !finishes.has(finish.execution) && isRoutine(state, finish);
-      finishes.take(node, finish, isHeld);
+      finishes.take(node, finish, isHeld ? clock.monotonic() : undefined);
       if (isHeld && burst === 'backlog') add(this.#ended, node, finish.execution);
       else this.#releaseSlot(node, finish.execution);
     }
@@ -91,17 +89,15 @@ export class BurstResults {
     const nowMs = clock.monotonic();
     const hasDueJobs = cache.due.nextMs <= leader.nowMs && cache.roster.freeSlots > 0;
     this.#dueSinceMs = hasDueJobs ? (this.#dueSinceMs ?? nowMs) : null;
-    this.#firingSinceMs = burst === 'firing' ? (this.#firingSinceMs ?? nowMs) : null;
     const isWithin = (sinceMs: number | null, limitMs: number): boolean =>
       sinceMs !== null && nowMs - sinceMs < limitMs;
 
     const isBatching =
       burst !== null &&
       (finishes.held < FINISHES_MAX || !isRefilling) &&
-      isWithin(this.#heldSinceMs ?? nowMs, BATCH_MS_MAX);
-    const mayHold = isBatching || isWithin(this.#firingSinceMs, DEFER_ROUTINE_MS_MAX);
-    if (!mayHold || finishes.held >= HELD_MAX) finishes.releaseHeld();
-    this.#heldSinceMs = finishes.held > 0 ? (this.#heldSinceMs ?? nowMs) : null;
+      isWithin(finishes.heldSinceMs ?? nowMs, BATCH_MS_MAX);
+    const mayHold = isBatching || burst === 'firing';
+    finishes.releaseHeld(mayHold && finishes.held < HELD_MAX ? nowMs - DEFER_ROUTINE_MS_MAX : nowMs);
 
     const isDeferring = isWithin(this.#dueSinceMs, DEFER_MS_MAX);
     if (!isDeferring) finishes.drain(propose);

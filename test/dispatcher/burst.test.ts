@@ -113,6 +113,17 @@ test('routine results wait for at most five seconds, and their orders are not re
   assert.equal(ordered(server).length, 200);
 });
 
+test('in a long burst, only the results that have waited for five seconds are recorded', () => {
+  const server = serverInMidBurst();
+
+  report(server, ordered(server).slice(0, 10));
+  server.advance(3 * SECOND_MS, ['n1']);
+  report(server, ordered(server).slice(10));
+  server.advance(2 * SECOND_MS + 50, ['n1']);
+
+  assert.deepEqual(resultsPerEntry(server), [10]);
+});
+
 test('the state is not flushed while full fire commands keep arriving', () => {
   const server = serverInMidBurst();
   server.advance(800, ['n1']);
