@@ -121,6 +121,29 @@ describe('stream ranges', { concurrency: true }, () => {
     await eventually(0, async () => (await manager.streams.info('widen')).state.messages);
   });
 
+  for (const retention of ['limits', 'workqueue'] as const)
+    test(`a filter change that stopped before its record loses no message (${retention})`, async () => {
+      const name = `interrupted-${retention}`;
+      const job = await setUp(name, { retention });
+      await job.filter('typo');
+      await job.publish('typo', '1');
+      await job.acknowledged(1);
+      await job.put({ nats_subjects: [`${name}.typo`], disabled: true });
+      await eventually(0, async () => (await job.consumer())?.num_waiting);
+      const consumer = (await job.consumer())?.name ?? '';
+      await job.publish('eu', '2');
+      // A pull passes that message. Then a reader changes the filter, and is stopped.
+      await (await manager.jetstream().consumers.get(name, consumer)).next({ expires: 1_000 });
+      await manager.consumers.update(name, consumer, { filter_subject: `${name}.eu` });
+      await job.publish('eu', '3');
+
+      await job.filter('eu');
+      await eventually(/3/, job.lines);
+      await job.post('ranges/run?range=all');
+
+      await eventually(numbers(1, 3), async () => (await job.lines()).sort());
+    });
+
   test('a range runs each message once, across a crash, a repeated command and a further filter', async (t) => {
     const own = [...args, '--cluster', 'crash'];
     const job = await setUp('once', {}, await startDevNode({ args: own }));

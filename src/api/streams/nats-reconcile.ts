@@ -182,6 +182,24 @@ interface ConsumerChange {
   readonly before: StreamInfo;
 }
 
+/**
+ * Under an earlier filter, the consumer may have passed everything before that filter's next message. Not every version
+ * of NATS reports that, and an interrupted reader may have set a filter without recording it.
+ */
+async function lastPassed(
+  stream: NatsStream,
+  recorded: readonly string[],
+  { known, consumer, before }: ConsumerChange,
+): Promise<number> {
+  let last = consumer.delivered.stream_seq;
+  for (const subjects of known === undefined ? [] : [recorded, filterOf(known)]) {
+    if (isSameFilter(subjects, filterOf(consumer))) continue;
+    const { seq = Number.POSITIVE_INFINITY } = (await stream.next(last + 1, subjects)) ?? {};
+    last = Math.max(last, Math.min(seq - 1, before.state.last_seq));
+  }
+  return last;
+}
+
 /** Brings the cursor to the consumer's position under the recorded filter, and then records the consumer's filter. */
 async function catchUp(
   reader: StreamReader,
@@ -208,8 +226,7 @@ async function catchUp(
       progress = pass(progress, positionAt(info, floor.stream_seq, nowMs), outcome);
   }
   const isChanged = !isSameFilter(source.subjects, filterOf(consumer));
-  // An idle consumer has passed all other subjects, although not every version of NATS reports it.
-  const last = Math.max(delivered.stream_seq, isChanged && known?.num_pending === 0 ? before.state.last_seq : 0);
+  const last = await lastPassed(stream, source.subjects, { known, consumer, before });
   const wasMissing = known === undefined && source.unprotected !== undefined;
   const wasReverted = known !== undefined && !isChanged && !isSameFilter(filterOf(known), source.subjects);
   await feed.write(withUnprotected(progress, info, { isRestored, isExposed: wasMissing || wasReverted }));
