@@ -68,13 +68,15 @@ export class TeamLoad {
   uncoveredSteps(): string[] {
     const { coverage, ledger } = this.#world;
     const accepted = new Set(ledger.items.filter(({ outcome }) => outcome === 'accepted').map(({ route }) => route));
+    // Resuming needs the same feature level as the backfills of schedules.
+    const isAvailable = (operation: string) => operation !== 'backfill-resume' || hasScheduleBackfills(this.#world);
     return Object.entries(STEPS).flatMap(([name, { operations = [], routes = [], commands = [] }]) => {
       if (operations.some((operation) => operation.startsWith('ranges-')) && !recordsRanges(this.#world)) return [];
       if (name.endsWith('-by-selector') && !hasBulkActions(this.#world)) return [];
       if (name === 'schedule-backfill' && !hasScheduleBackfills(this.#world)) return [];
       const missing = [
         ...coverage.missing('steps', [name]),
-        ...coverage.missing('operations', operations),
+        ...coverage.missing('operations', operations.filter(isAvailable)),
         ...coverage.missing('commands', commands),
       ];
       return missing.length > 0 || routes.some((route) => !accepted.has(route)) ? [name] : [];
