@@ -364,6 +364,11 @@ export async function whileWaiting<Value>(context: ApiContext, wait: () => Promi
   return unlessRevoked?.(waited) ?? waited;
 }
 
+/** Never earlier than the log's time, by which pauses end. This server's clock may be behind the leader's. */
+export function clusterNow({ clock, backend }: ApiContext): number {
+  return Math.max(clock.now(), backend.cluster.loggedMs());
+}
+
 export function indexHeader(index: number): Record<string, string> {
   return { 'X-Carillon-Index': String(index) };
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NOW_MS } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
+import { jobView } from './views.ts';
 
 function setupApi() {
   const { call, backend } = setup();
@@ -50,4 +51,15 @@ test('a pause request returns only the active pauses', async () => {
   const { json } = await call('POST', '/v1/pause?all=true');
 
   assert.deepEqual([at(json, 'length'), at(json, '0.until')], [1, null]);
+});
+
+test('a server whose clock is behind does not show a resumed job as paused', async () => {
+  const { call, backend } = setupApi();
+  const resumedMs = NOW_MS + 60_000;
+  backend.stored.set('report', { ...jobView('report'), paused: { sinceMs: NOW_MS, untilMs: resumedMs, reason: '' } });
+  Object.assign(backend.cluster, { loggedMs: () => resumedMs });
+
+  const [job, list] = [await call('GET', '/v1/jobs/report'), await call('GET', '/v1/jobs')];
+
+  assert.deepEqual([at(job.json, 'paused'), at(list.json, '0.paused')], [null, null]);
 });

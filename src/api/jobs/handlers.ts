@@ -26,6 +26,7 @@ import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readFiresQuery, readFutureTime, readJobsQuery, readMetadata } from '../query.ts';
 import {
+  clusterNow,
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
@@ -116,7 +117,7 @@ async function setDisabled(context: ApiContext, request: ApiRequest, disabled: b
 
 function changed(context: ApiContext, request: ApiRequest, job: JobView): ApiResponse {
   const headers = { Location: jobPath(request.name), ...zoneWarning(context, [job]) };
-  return jobResponse(job, writeJob(job, context.clock.now()), headers);
+  return jobResponse(job, writeJob(job, clusterNow(context)), headers);
 }
 
 async function pauseJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -186,7 +187,7 @@ async function setPause(context: ApiContext, request: ApiRequest, change: PauseC
   );
   if (result.type === 'job') return changed(context, request, result.job);
   const { pauses } = expectResult(result, 'pauses');
-  const nowMs = context.clock.now();
+  const nowMs = clusterNow(context);
   return { status: 200, headers: {}, body: pauses.filter((pause) => !hasPauseEnded(pause, nowMs)).map(writePause) };
 }
 
@@ -242,14 +243,14 @@ async function getJob(context: ApiContext, request: ApiRequest): Promise<ApiResp
   if (found === undefined) throw unknownJob(request.name);
   const headers = { ...indexHeader(found.index), ...zoneWarning(context, [found.job]) };
   const write = writerFor(request);
-  return jobResponse(found.job, write(found.job, context.clock.now()), headers);
+  return jobResponse(found.job, write(found.job, clusterNow(context)), headers);
 }
 
 async function listJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { filter, warnings } = readJobsQuery(request.query, context.clock.now());
+  const { filter, warnings } = readJobsQuery(request.query, clusterNow(context));
   const page = await context.backend.jobs.list(filter);
   const headers = { ...pageHeaders(page), ...zoneWarning(context, page.items) };
-  const nowMs = context.clock.now();
+  const nowMs = clusterNow(context);
   const write = writerFor(request);
   const body = page.items.map((view) => write(view, nowMs));
   return withWarnings({ status: 200, headers, body, isPlain: page.items.every(isPlainJob) }, warnings);

@@ -9,7 +9,14 @@ import { writePause } from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields, readMetadata } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, pageHeaders } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  clusterNow,
+  indexHeader,
+  pageHeaders,
+} from '../request.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { QUEUE_OPERATIONS, QUEUES_MAX } from './definitions.ts';
@@ -34,7 +41,7 @@ async function listQueues(context: ApiContext, { query }: ApiRequest): Promise<A
   const jobs = page.items.map(({ job }) => job);
   const explainer = new RunExplainer(context, jobs);
   const items: JsonOut[] = [];
-  for (const queue of page.items) items.push(await writeQueue(queue, explainer, context.clock.now()));
+  for (const queue of page.items) items.push(await writeQueue(queue, explainer, clusterNow(context)));
   return { status: 200, headers: pageHeaders(page), body: { items, total: page.total } };
 }
 
@@ -42,7 +49,7 @@ async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiR
   const queue = await context.backend.queues.get(name);
   if (queue === undefined) throw unknownJob(name);
   const body = {
-    ...(await writeQueue(queue, new RunExplainer(context, [queue.job]), context.clock.now())),
+    ...(await writeQueue(queue, new RunExplainer(context, [queue.job]), clusterNow(context))),
     schedules: context.backend.cluster.facts().level >= levelOf('queue-schedules') ? queue.schedules : undefined,
     worker_list: queue.workers.map(({ node, name, slots, slotsUsed, isStalled }) => ({
       id: node,
