@@ -364,8 +364,16 @@ export async function whileWaiting<Value>(context: ApiContext, wait: () => Promi
   return unlessRevoked?.(waited) ?? waited;
 }
 
-/** Never earlier than the log's time, by which pauses end. This server's clock may be behind the leader's. */
-export function clusterNow({ clock, backend }: ApiContext): number {
+interface TimeSources {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly backend: Pick<Backend, 'cluster'>;
+}
+
+/**
+ * Never earlier than the log's time as of the last flush. Pauses end by the log's time, and this server's clock may be
+ * behind the leader's.
+ */
+export function clusterNow({ clock, backend }: TimeSources): number {
   return Math.max(clock.now(), backend.cluster.loggedMs());
 }
 

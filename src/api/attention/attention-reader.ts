@@ -15,6 +15,7 @@ import {
 } from '../../scheduler/state/core/acknowledgements.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
 import type { Check } from '../health-checks.ts';
+import { clusterNow } from '../request.ts';
 import { type ExplainerContext, RunExplainer } from '../runs/run-explainer.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -114,7 +115,7 @@ export class AttentionReader implements AttentionReads {
 
   async #problems(jobs: readonly JobEntry[]): Promise<readonly JobProblem[]> {
     const { reader, backend, clock, growth } = this.#options;
-    const [nowMs, { pauses }] = [clock.now(), reader];
+    const [nowMs, clusterMs, { pauses }] = [clock.now(), clusterNow(this.#options), reader];
     const problems: JobProblem[] = [];
     for (const [at, job] of jobs.entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
@@ -122,7 +123,7 @@ export class AttentionReader implements AttentionReads {
       const found = problemsOf(examined, {
         nowMs,
         isDisabled: job.disabled,
-        isPaused: pausesOf(job, job.paused, pauses).some((one) => !hasPauseEnded(one, nowMs)),
+        isPaused: pausesOf(job, job.paused, pauses).some((one) => !hasPauseEnded(one, clusterMs)),
         blocker: (run) => backend.runs.blocker(run),
         growth: (spanMs) => growth(job.uid, spanMs),
       });

@@ -15,7 +15,7 @@ import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite } from '../partial-write.ts';
 import { invalid, problem, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import { readFields } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 
 export const DKRON_HANDLERS = {
@@ -81,7 +81,7 @@ function readDocuments(value: Json): readonly Document[] {
 async function importResults(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const documents = readDocuments(parseBody(request.body));
   const jobs = await submitResults(context, request, documents.map(readImportedResults));
-  const nowMs = context.clock.now();
+  const nowMs = clusterNow(context);
   const body = jobs.map((result, index) => {
     const name = String(documents[index]?.['name']);
     if (result.type === 'job') return { name, outcome: result.change, job: writeJob(result.job, nowMs) };
@@ -125,7 +125,7 @@ function hasRun({ successCount, errorCount, status }: ImportedResults): boolean 
 
 async function deleteExecutions(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { job } = expectResult(await submit(context, request, { type: 'forget-runs', name: request.name }), 'job');
-  return { status: 200, headers: {}, body: writeJob(job, context.clock.now()), isPlain: isPlainJob(job) };
+  return { status: 200, headers: {}, body: writeJob(job, clusterNow(context)), isPlain: isPlainJob(job) };
 }
 
 async function readStats({ backend, clock }: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {

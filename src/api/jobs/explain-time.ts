@@ -30,7 +30,14 @@ import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  clusterNow,
+  indexHeader,
+  wallClockIn,
+} from '../request.ts';
 import { fetchLiveStatus } from '../runs/read-output.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { inParentheses, stepsOf } from '../runs/run-steps.ts';
@@ -45,10 +52,10 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
   if (view === undefined) throw unknownJob(request.name);
   const clock = wallClockIn(context, view.zone);
   const recent = triggersOf(view.job).isScheduled ? [] : await backend.workflows.recentSteps(request.name);
-  const subject = { view, clock, recent };
   const askedMs = readAskedTime(request, clock);
   const time = await backend.fires.at(request.name, askedMs);
   if (time === undefined) throw unknownJob(request.name);
+  const subject = { view, clock, clusterMs: clusterNow(context), recent };
   const run = time.run ?? (hasTimes(view.job) || askedMs !== null ? null : await newestRun(context, request.name));
   const explainer = new RunExplainer(context, [view]);
   const why = await writeWhy(context, subject, { ...time, run, askedMs }, explainer);
@@ -191,6 +198,8 @@ interface ExplainContext {
   readonly view: JobView;
   /** In the job's time zone. */
   readonly clock: WallClock;
+  /** Decides whether a pause has ended. */
+  readonly clusterMs: number;
   readonly recent: readonly RecentStep[];
 }
 
@@ -342,12 +351,12 @@ function blockedText(subject: ExplainContext): string {
 
 function pausedNow(subject: ExplainContext): string {
   const { paused } = subject.view;
-  return !paused || hasPauseEnded(paused, subject.clock.nowMs) ? '' : `; ${pauseText(subject, paused)}`;
+  return !paused || hasPauseEnded(paused, subject.clusterMs) ? '' : `; ${pauseText(subject, paused)}`;
 }
 
 function pauseText(subject: ExplainContext, pause: Pause): string {
   const end = pause.untilMs === null ? 'it is resumed' : formatInJobZone(subject, pause.untilMs);
-  const is = hasPauseEnded(pause, subject.clock.nowMs) ? 'was' : 'is';
+  const is = hasPauseEnded(pause, subject.clusterMs) ? 'was' : 'is';
   return `the job ${is} paused${byCallerSuffix(pause.by)} until ${end}${inParentheses(pause.reason)}`;
 }
 

@@ -18,6 +18,7 @@ import {
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
+  clusterNow,
   indexHeader,
   type Query,
   wallClockIn,
@@ -44,7 +45,7 @@ export async function readFailures(context: ApiContext, request: ApiRequest): Pr
   const body = {
     since: writeInstant(filter.sinceMs),
     items: items.map((item, position) =>
-      writeFailures(withAcknowledgement(item, problems), reasons[position] ?? '', filter.nowMs),
+      writeFailures(withAcknowledgement(item, problems), reasons[position] ?? '', clusterNow(context)),
     ),
     is_cut: isCut,
   };
@@ -136,7 +137,7 @@ export async function readMissedTimes(context: ApiContext, request: ApiRequest):
       body: await missedTimesByJob(context, request, [found.job], found.job.zone),
     };
   }
-  const { filter, warnings } = readJobsQuery(request.query, context.clock.now());
+  const { filter, warnings } = readJobsQuery(request.query, clusterNow(context));
   const end = Math.min(filter.end ?? Number.POSITIVE_INFINITY, filter.start + JOBS_MAX);
   const { items, total, index } = await context.backend.jobs.list({ ...filter, end });
   const headers = { 'X-Total-Count': String(total), ...indexHeader(index) };
@@ -182,7 +183,7 @@ async function missedTimesByJob(
         parent_job: job.parentJob,
         parents: [...triggersOf(job).parents],
         lacking_parents: [...lackingParents],
-        paused: paused && !hasPauseEnded(paused, clock.nowMs) ? writePause(paused) : null,
+        paused: paused && !hasPauseEnded(paused, clusterNow(context)) ? writePause(paused) : null,
         count,
         first: writeInstantOrNull(oldest?.firstMs ?? null),
         last: writeInstantOrNull(newest?.lastMs ?? null),

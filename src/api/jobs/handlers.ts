@@ -26,10 +26,10 @@ import { COMMON_QUERY, OPERATIONS } from '../operation-table.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields, readFiresQuery, readFutureTime, readJobsQuery, readMetadata } from '../query.ts';
 import {
-  clusterNow,
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
+  clusterNow,
   hasFeatureLevel,
   indexHeader,
   jobWallClock,
@@ -66,7 +66,7 @@ function deleteJob(context: ApiContext, request: ApiRequest): Promise<ApiRespons
     const { job } = expectResult(await submit(context, request, intent, { body: bodyOf(expected) }), 'job');
     const { cancelledRuns: runs, deletedFailures: failures, contents } = job;
     const body = {
-      ...writeJob(job, context.clock.now()),
+      ...writeJob(job, clusterNow(context)),
       ...(runs === undefined ? {} : { cancelled_runs: runs }),
       ...(failures === undefined ? {} : { deleted_failures: failures }),
     };

@@ -4,7 +4,7 @@ import { CodedError, noSuch } from '../../base/errors.ts';
 import type { VersionCondition } from '../../scheduler/state/model/intent.ts';
 import { writeJob } from '../job-json.ts';
 import { invalid, problem } from '../problem.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow } from '../request.ts';
 
 /** Compressing proxies mark the ETag as weak or append the encoding. */
 const TAG = /^(?:W\/)?"?([0-9]{1,15})(?:-[a-z]+)?"?$/;
@@ -54,7 +54,7 @@ export async function withStoredJob(
   } catch (error) {
     if (!(error instanceof CodedError && error.code === 'changed')) throw error;
     const found = await context.backend.jobs.get(name).catch(() => undefined);
-    const job = found === undefined ? null : writeJob(found.job, context.clock.now());
+    const job = found === undefined ? null : writeJob(found.job, clusterNow(context));
     return problem(error.code, error.message, { job });
   }
 }

@@ -4,7 +4,7 @@ import { sha256Hex } from '../../base/hash.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { jobPath, jobResponse, writeJob } from '../job-json.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
 import { jobError, type PreparedJob, putError, readPreparedJob, warningsOf } from './prepare-job.ts';
@@ -34,7 +34,7 @@ async function putPrepared(context: ApiContext, request: ApiRequest, read: Prepa
     ...warningHeader(warnings),
   };
   // Repeat the warnings in the body, for clients that do not show headers.
-  const stored = { ...writeJob(job, context.clock.now()), ...(warnings.length === 0 ? {} : { warnings }) };
+  const stored = { ...writeJob(job, clusterNow(context)), ...(warnings.length === 0 ? {} : { warnings }) };
   return { ...jobResponse(job, stored, headers), status: 201 };
 }
 

@@ -14,7 +14,7 @@ import { checkJson, JOBS_PER_ENTRY_MAX, type JsonOut, LIST_JOBS_MAX, parseBody, 
 import { afterWrite, isItemRefusal, isRefusal } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { withRawTexts } from '../raw-options.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { jobError, type PreparedJob, prepareJob, putError, warningsOf } from './prepare-job.ts';
@@ -185,12 +185,12 @@ function hasCode(error: unknown, codes: readonly ErrorCode[]): boolean {
 }
 
 function writePut(
-  { clock }: ApiContext,
+  context: ApiContext,
   prepared: PreparedJob,
   { job, change }: { readonly job: JobView; readonly change: JobChange },
 ): JsonOut {
   const warnings = warningsOf(prepared, job);
-  const stored = writeJob(job, clock.now());
+  const stored = writeJob(job, clusterNow(context));
   return { name: job.job.name, outcome: change, ...(warnings.length === 0 ? {} : { warnings }), job: stored };
 }
 

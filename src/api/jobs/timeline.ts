@@ -17,6 +17,7 @@ import {
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
+  clusterNow,
   jobWallClock,
   type Query,
   wallClockIn,
@@ -38,7 +39,7 @@ export async function readTimeline(context: ApiContext, request: ApiRequest): Pr
     const headers = { 'X-Carillon-Index': String(found.index) };
     return { status: 200, headers, body: await timelineOf(context, found.job, range, nowMs) };
   }
-  const { filter, warnings } = readJobsQuery(request.query, context.clock.now());
+  const { filter, warnings } = readJobsQuery(request.query, clusterNow(context));
   const end = Math.min(filter.end ?? Number.POSITIVE_INFINITY, filter.start + TIMELINE_JOBS_MAX);
   const page =
     range.names === null

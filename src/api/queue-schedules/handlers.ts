@@ -11,6 +11,7 @@ import {
   type ApiContext,
   type ApiRequest,
   type ApiResponse,
+  clusterNow,
   indexHeader,
   pageHeaders,
   wallClockIn,
@@ -85,7 +86,8 @@ async function explainTime(context: ApiContext, request: ApiRequest): Promise<Ap
     throw new CodedError('not-found', message, { reason: 'expired' });
   }
   const time = await reads.time(row, askedMs);
-  const subject = { view: asJob(reads.queue, row), clock, recent: [], scheduleKey: row.key };
+  const view = asJob(reads.queue, row);
+  const subject = { view, clock, clusterMs: clusterNow(context), recent: [], scheduleKey: row.key };
   const why = await writeWhy(context, subject, { ...time, askedMs }, new RunExplainer(context, [reads.queue]));
   const isHeldBack = reads.isBacklogFull && row.nextMs !== null && row.nextMs <= clock.nowMs;
   const outcome = time.outcome === 'ran' && time.run === null ? RUN_UNKNOWN : why.answer;

@@ -75,7 +75,7 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
     blocker(run: string) {
       const meta = state.meta() ?? EMPTY_META;
       const source: StateSource = { get: (key) => reader.get(key), pauses: meta.pauses ?? [], meta };
-      return readBlocker(source, run, { schedules, nodes: liveNodes(), nowMs: clock.now() });
+      return readBlocker(source, run, { schedules, nodes: liveNodes(), nowMs: Math.max(clock.now(), meta.loggedMs) });
     },
     /** For a run that was not found: the name of its job, if retention has probably removed the run. */
     jobOfExpired: async (run: string) => jobOfExpiredRun(reader, run),

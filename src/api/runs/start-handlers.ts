@@ -12,7 +12,14 @@ import { jobPath, writeJob } from '../job-json.ts';
 import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { invalidField, readRunQuery } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn, whileWaiting } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  clusterNow,
+  wallClockIn,
+  whileWaiting,
+} from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
 import { fullJobOf, withJobToRun } from './job-to-run.ts';
@@ -180,7 +187,7 @@ async function runResponse(
   const { id, state, phase, job: name, beginsMs, workflow } = accepted.run;
   // `run` must come last in the body, where our client looks for it.
   const job = {
-    ...writeJob(finished?.job ?? accepted.job, context.clock.now()),
+    ...writeJob(finished?.job ?? accepted.job, clusterNow(context)),
     ...(isRepeated === true ? { repeated: true } : {}),
   };
   if (finished === null) return problem('not-found', `run ${id} is no longer retained: its job was deleted`);

@@ -84,14 +84,15 @@ export async function oldestWaitingRun(reader: DiskReader, uid: string): Promise
 
 /** The longest current wait, excluding backfills and runs held back by a pause. */
 export async function oldestWaitMs(reader: DiskReader, nowMs: number): Promise<number> {
-  if ((reader.get(keys.meta)?.waits ?? 0) === 0) return 0;
+  const { waits = 0, loggedMs = 0 } = reader.get(keys.meta) ?? {};
+  if (waits === 0) return 0;
   const source = reader.asSource();
   const pauses = new Map<string, ReturnType<typeof activePauses>>();
   let oldestMs = nowMs;
   await eachHead(reader, ({ run, fromMs }) => {
     if (fromMs === 0 || fromMs >= oldestMs || causeOfRun(run) === CAUSE.backfill) return;
     const [uid] = partsOfRun(run);
-    const known = pauses.get(uid) ?? activePauses(source, uid, nowMs);
+    const known = pauses.get(uid) ?? activePauses(source, uid, Math.max(nowMs, loggedMs));
     pauses.set(uid, known);
     if (deferringPause(source, run, known) === null) oldestMs = fromMs;
   });

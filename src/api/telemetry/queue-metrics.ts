@@ -5,9 +5,10 @@ import type { Sample, SeriesSets } from '../../base/telemetry.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
 import type { Backend } from '../backend.ts';
 import type { QueueView } from '../queues/list-queues.ts';
+import { clusterNow } from '../request.ts';
 
 interface QueueMetricsOptions {
-  readonly backend: Pick<Backend, 'queues'>;
+  readonly backend: Pick<Backend, 'queues' | 'cluster'>;
   readonly clock: Pick<Clock, 'now'>;
   readonly metrics: SeriesSets;
   readonly isLeader: () => boolean;
@@ -19,7 +20,7 @@ interface QueueMetricsOptions {
 
 const STATES = ['waiting', 'delayed', 'retrying', 'running', 'failed'] as const;
 
-const SERIES: Readonly<Record<string, (queue: QueueView, nowMs: number) => readonly Sample[]>> = {
+const SERIES: Readonly<Record<string, (queue: QueueView, nowMs: number, clusterMs: number) => readonly Sample[]>> = {
   carillon_queue_runs: ({ figures }) => STATES.map((state) => ({ labels: { state }, value: figures[state] })),
   carillon_queue_oldest_waiting_seconds: ({ oldest }, nowMs) =>
     only((nowMs - (oldest?.waitingSinceMs ?? nowMs)) / 1_000),
@@ -31,8 +32,8 @@ const SERIES: Readonly<Record<string, (queue: QueueView, nowMs: number) => reado
   carillon_queue_finished_total: ({ figures }) => only(figures.finished),
   carillon_queue_failed_attempts_total: ({ figures }) => only(figures.errors),
   carillon_queue_workers: ({ job, workers }) => (job.job.executor === 'worker' ? only(workers.length) : []),
-  carillon_queue_paused: ({ job: { job, paused } }, nowMs) =>
-    only(Number(job.disabled || (paused != null && !hasPauseEnded(paused, nowMs)))),
+  carillon_queue_paused: ({ job: { job, paused } }, _nowMs, clusterMs) =>
+    only(Number(job.disabled || (paused != null && !hasPauseEnded(paused, clusterMs)))),
   carillon_queue_max_backlog: ({ job: { job } }) => (job.maxBacklog == null ? [] : only(job.maxBacklog)),
   carillon_queue_dropped_failures_total: ({ status }) => [
     { labels: { reason: 'limit' }, value: status.droppedFailures },
@@ -56,10 +57,10 @@ export async function refreshQueueMetrics(options: QueueMetricsOptions): Promise
   const others =
     total > queuesMax && uids.size > 0 ? await backend.queues.list({ ...filter, uids, end: uids.size }) : undefined;
   const items = [...busiest, ...(others?.items ?? [])];
-  const nowMs = clock.now();
+  const [nowMs, clusterMs] = [clock.now(), clusterNow(options)];
   for (const [name, samplesOf] of Object.entries(SERIES)) {
     const samples = items.flatMap((queue) =>
-      samplesOf(queue, nowMs).map(({ labels, value }) => ({
+      samplesOf(queue, nowMs, clusterMs).map(({ labels, value }) => ({
         labels: { job_name: queue.job.job.name, ...labels },
         value,
       })),

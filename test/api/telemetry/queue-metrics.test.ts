@@ -32,6 +32,7 @@ function setup() {
   };
   const backend = {
     queues: { list: (filter: Parameters<Backend['queues']['list']>[0]) => queues.list(jobs(), filter) },
+    cluster: { loggedMs: () => machine.state.meta.loggedMs },
   } as unknown as Backend;
   const metrics = createPromMetrics();
   return {
