@@ -67,6 +67,8 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
     throw new CodedError('invalid', 'cannot write a backup to a terminal: specify a file or redirect the output');
   if (isS3(target))
     throw new CodedError('invalid', `${target}: this command writes files; servers write to S3 with --backup-dir`);
+  if (target === 'verify')
+    session.warn("'verify' is the destination of a new backup; to verify one, use carillon backup show FILE --verify");
   // Fail before the servers do any work.
   checkTarget(target, flags);
   const fields = { jobs_only: flags.jobsOnly?.toString(), outputs: flags.outputs?.toString() };

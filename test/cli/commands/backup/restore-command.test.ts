@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import type { BackupHead } from '../../../../src/backup/backup-file.ts';
 import type { BackupItem, BackupRow } from '../../../../src/backup/backup-format.ts';
@@ -179,4 +179,20 @@ test('a run that exceeds a log entry is sent in parts, and the restore does not 
     backend.submissions.map(({ intent }) => intent.type === 'restore' && intent.step),
     ['begin', 'part', 'part', 'part', 'part', 'end'],
   );
+});
+
+test('"backup verify" writes a file of that name, and points to the command that verifies', async (context) => {
+  const { backend, cli } = await serve();
+  backend.backupItems = [{ type: 'head', head: HEAD }];
+  const original = process.cwd();
+  process.chdir(dirname(await backupFile()));
+  context.after(() => process.chdir(original));
+
+  const mistaken = await cli(['backup', 'verify']);
+  const isWritten = existsSync('verify');
+  const explicit = await cli(['backup', './verify', '--force']);
+
+  assert.deepEqual([mistaken.code, isWritten, explicit.code], [0, true, 0]);
+  assert.match(mistaken.error, /carillon backup show FILE --verify/);
+  assert.doesNotMatch(explicit.error, /--verify/);
 });
