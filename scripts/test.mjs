@@ -30,6 +30,20 @@ const ALONE = [
 ];
 /** These tests mostly wait for real nodes, so an extra one may run while the CPUs are idle. */
 const WAITING = ['integration/', 'released/'];
+/** These tests never read the real clock, so they may run at the lowest priority, on CPU time that the others leave idle. */
+const COMPUTING = [
+  'sim/',
+  'scheduler/',
+  'raft/',
+  'jobs/',
+  'linearizability/',
+  'api/backlog-reads',
+  'api/jobs/field-sources',
+  'api/webhooks/webhook-payloads',
+  'cluster/formation/formation-faults',
+  'format-1/conversion-properties',
+  'released/log',
+];
 /** The unit tests of a top-level folder share a process, because most take less time than loading and compiling their code. */
 const FILES_PER_PROCESS = 40;
 /** Two processes run this many unit tests within a minute. */
@@ -57,11 +71,12 @@ if (!names.every(isUnit)) process.env.CARILLON_TEST_MAIN = await buildTestBundle
 process.env.NODE_COMPILE_CACHE ??= resolve('.build/compile-cache');
 const groups = groupsOf(names);
 const report = new Report({ groupCount: groups.length, isStrict: Boolean(process.env.CI) });
-const run = async (group) => report.add(await runGroup(group));
+const run = async (group, options) => report.add(await runGroup(group, options));
 const width = Math.min(2, availableParallelism());
 const mostlyWaits = ([name]) => width > 1 && isListed(name, WAITING);
+const onlyComputes = (group) => size !== 'long' && group.every((name) => isListed(name, COMPUTING));
 const parallel = groups.filter((group) => !isAlone(group));
-await runInLanes(parallel, { width, run, mostlyWaits });
+await runInLanes(parallel, { width, run, mostlyWaits, onlyComputes });
 await runInLanes(groups.filter(isAlone), { width: 1, run });
 console.log(`\n${names.length} files in ${((performance.now() - startedMs) / 1000).toFixed(1)} s`);
 process.exitCode = report.finish() ? 0 : 1;
@@ -111,14 +126,15 @@ function isAlone([name]) {
 }
 
 /** Does not use `node --test`, so that the output is complete even if the process dies. */
-function runGroup(group) {
+function runGroup(group, { isBackground = false } = {}) {
   const startedMs = performance.now();
-  const minutesMax = size === 'long' || !SELECTIONS.all(group[0]) ? LONG_MINUTES_MAX : MINUTES_MAX;
+  const minutesMax = isBackground || size === 'long' || !SELECTIONS.all(group[0]) ? LONG_MINUTES_MAX : MINUTES_MAX;
   const files = group.map((name) => resolve(`dist/test/${name}.test.js`));
   const program = files.length === 1 ? files : ['scripts/testing/test-files.mjs', ...files];
   // The offset makes it unlikely that two test runs on one machine use the same ports.
   const portBlock = process.pid + groups.indexOf(group);
-  const child = spawn(process.execPath, ['--test-reporter=tap', ...program], {
+  const [command, ...words] = [...(isBackground ? ['nice', '-n', '19'] : []), process.execPath];
+  const child = spawn(command, [...words, '--test-reporter=tap', ...program], {
     env: { ...process.env, CARILLON_TEST_SIZE: size, CARILLON_TEST_GROUP: String(portBlock) },
     stdio: ['ignore', 'pipe', 'pipe'],
     timeout: minutesMax * 60_000,

@@ -29,3 +29,16 @@ for (const [title, kind, isQuiet, width] of [
     assert.deepEqual([started, maxRunning, running], [tasks, width, 0]);
   });
 }
+
+test('one compute-only test file at a time runs in the background, and the other lanes finish the rest', async () => {
+  const started: string[] = [];
+  const run = async (task: string, { isBackground = false } = {}): Promise<void> => {
+    started.push(isBackground ? `${task} in the background` : task);
+    for (let turn = 0; turn < (isBackground ? 10 : 1); turn += 1) await settle();
+  };
+
+  const onlyComputes = (task: string): boolean => task.startsWith('computes');
+  await runInLanes(['computes 1', 'computes 2', 'waits 1', 'waits 2', 'waits 3'], { width: 2, run, onlyComputes });
+
+  assert.deepEqual(started, ['waits 1', 'waits 2', 'computes 1 in the background', 'waits 3', 'computes 2']);
+});
