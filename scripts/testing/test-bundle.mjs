@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 
 const FOLDER = '.build/bundle';
 const STAMP = `${FOLDER}/built`;
+const SCHEMAS = 'dist/test/helpers/response-schema.js';
 const STARTER = `starter-${process.platform}-${process.arch}`;
 
 /** Returns the path of the bundle's `main.js`. */
@@ -18,6 +19,8 @@ export async function buildTestBundle() {
     cpSync(levelAddon(), `${FOLDER}/${LEVEL_FILE}`);
     const starter = `dist/src/executors/shell/${STARTER}`;
     if (existsSync(starter)) cpSync(starter, `${FOLDER}/${STARTER}`);
+    const { RESPONSE_SCHEMAS } = await import(`../../${SCHEMAS}`);
+    writeFileSync(`${FOLDER}/response-schemas.json`, JSON.stringify(RESPONSE_SCHEMAS));
     writeFileSync(STAMP, digest);
   }
   return resolve(FOLDER, 'main.js');
@@ -34,7 +37,7 @@ function digestInputs() {
     .filter((file) => file.endsWith('.js') || file.endsWith(STARTER))
     .map((file) => join('dist/src', file));
   const hash = createHash('sha256');
-  for (const file of [...built.sort(), 'package-lock.json', 'scripts/bundle.mjs'])
+  for (const file of [...built.sort(), SCHEMAS, 'package-lock.json', 'scripts/bundle.mjs'])
     hash.update(`${file}\n`).update(readFileSync(file));
   return hash.digest('hex');
 }

@@ -19,7 +19,7 @@ import { freePort } from '../helpers/free-port.ts';
 import { startLossyProxy } from '../helpers/lossy-proxy.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
-import { schemaMismatches } from '../helpers/response-schema.ts';
+import { schemaMismatches } from '../helpers/schema-mismatches.ts';
 import { WorkerServers } from '../node/workers/worker-servers.ts';
 
 const API_TOKEN = 'a-token-that-nobody-guesses';

@@ -2,6 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { COMPILE_CACHE } from '../helpers/compile-cache.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { releasedBuild } from '../helpers/released-build.ts';
@@ -26,7 +27,7 @@ export const IS_RELEASE = LIBRARIES_FROM !== undefined;
 export const DRIVERS: Readonly<Record<string, () => Promise<DriverProgram>>> = {
   typescript: async () => ({
     command: [process.execPath, await typescriptDriver()],
-    environment: {},
+    environment: COMPILE_CACHE,
   }),
   python: () => python('python_sync.py'),
   asyncio: () => python('python_asyncio.py'),

@@ -9,11 +9,13 @@ import { runProgram } from './programs.ts';
 test('the unit tests of the Python library pass, with Pydantic from PyPI and without skips', async () => {
   const [cwd, venv] = [join(projectRoot(), 'clients/python'), await temporaryDirectory()];
   const python = join(venv, 'bin/python');
+  // The tests start many interpreters, which share compiled modules through a folder outside the checkout.
+  const environment = { PYTHONPATH: 'src', PYTHONDONTWRITEBYTECODE: '', PYTHONPYCACHEPREFIX: join(venv, 'bytecode') };
   await runProgram(['python3', '-m', 'venv', venv]);
   const flags = ['--disable-pip-version-check', '--no-compile', '--requirement', 'requirements-test.txt'];
   await runProgram([python, '-m', 'pip', 'install', ...flags], { cwd });
 
-  const { errors } = await runProgram([python, '-B', '-m', 'unittest'], { cwd, environment: { PYTHONPATH: 'src' } });
+  const { errors } = await runProgram([python, '-m', 'unittest'], { cwd, environment });
 
   assert.match(errors, /^Ran [1-9]\d* tests.*\n\nOK$/m);
 });

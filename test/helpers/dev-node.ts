@@ -5,17 +5,18 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { mkdtemp, readFile } from 'node:fs/promises';
 import { Agent, request } from 'node:http';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
-import { responseMismatches } from './response-schema.ts';
+import { COMPILE_CACHE } from './compile-cache.ts';
+import { type ResponseSchema, routeMismatches } from './schema-mismatches.ts';
 
 export interface DevNodeOptions {
   /** Default: a new one, removed after the tests of the file. */
@@ -106,10 +107,12 @@ export async function spawnNode(
 }> {
   const { args = [], workingDirectory } = options;
   const directory = options.directory ?? (await temporaryDirectory());
+  responseSchemas ??= loadResponseSchemas();
+  const schemas = await responseSchemas;
   const [program, ...commandArgs] = options.command ?? MAIN_COMMAND;
   const argv = [...commandArgs, command, '--data-dir', directory, ...args];
   const running = run(program, argv, options.environment, workingDirectory);
-  const up = waitUntilUp(running, directory);
+  const up = waitUntilUp(running, directory, schemas);
   // Avoid an unhandled rejection if the caller only waits for `ended`.
   up.catch(() => {});
   return {
@@ -122,7 +125,20 @@ export async function spawnNode(
   };
 }
 
-async function waitUntilUp(running: RunningProcess, directory: string): Promise<DevNode> {
+let responseSchemas: Promise<readonly ResponseSchema[]> | undefined;
+
+/** Prefers the copy in the test bundle, because the operation table takes hundreds of modules to load. */
+async function loadResponseSchemas(): Promise<readonly ResponseSchema[]> {
+  const file = join(dirname(MAIN), 'response-schemas.json');
+  if (existsSync(file)) return JSON.parse(await readFile(file, 'utf8')) as readonly ResponseSchema[];
+  return (await import('./response-schema.ts')).RESPONSE_SCHEMAS;
+}
+
+async function waitUntilUp(
+  running: RunningProcess,
+  directory: string,
+  schemas: readonly ResponseSchema[],
+): Promise<DevNode> {
   const startedMs = performance.now();
   const url = await waitForUrl(running);
   setKeepAlive(running.child, false);
@@ -133,7 +149,7 @@ async function waitUntilUp(running: RunningProcess, directory: string): Promise<
     directory,
     pid: running.child.pid ?? 0,
     startMs,
-    call: (method, path, callOptions = {}) => call(agent, url, method, path, callOptions),
+    call: (method, path, callOptions = {}) => call({ agent, base: url, schemas }, method, path, callOptions),
     cli: (...args) => carillon(args, { CARILLON_URL: url }),
     log: () => running.texts.error,
     stop(signal = 'SIGTERM') {
@@ -225,6 +241,7 @@ function run(
       PATH: '/usr/bin:/bin',
       HOME: process.env['HOME'] ?? '',
       DOCKER_HOST: INVALID_DOCKER_HOST,
+      ...COMPILE_CACHE,
       ...FORMAT,
       ...environment,
     },
@@ -291,7 +308,13 @@ function waitForUrl({ child, texts, ended }: RunningProcess): Promise<string> {
   });
 }
 
-function call(agent: Agent, base: string, method: string, path: string, options: CallOptions): Promise<Reply> {
+interface Endpoint {
+  readonly agent: Agent;
+  readonly base: string;
+  readonly schemas: readonly ResponseSchema[];
+}
+
+function call({ agent, base, schemas }: Endpoint, method: string, path: string, options: CallOptions): Promise<Reply> {
   const { body, headers = {}, timeoutMs = 30_000 } = options;
   const text = typeof body === 'string' || body === undefined ? body : JSON.stringify(body);
   return new Promise((resolve, reject) => {
@@ -314,7 +337,9 @@ function call(agent: Agent, base: string, method: string, path: string, options:
         response.on('end', () => {
           const reply = replyOf(response.statusCode ?? 0, response.headers, Buffer.concat(chunks));
           const mismatches =
-            reply.status < 300 && method !== 'HEAD' ? responseMismatches(method, path, reply.text, reply.status) : [];
+            reply.status < 300 && method !== 'HEAD'
+              ? routeMismatches(schemas, method, path, reply.text, reply.status)
+              : [];
           if (mismatches.length === 0) resolve(reply);
           else reject(new Error(`the response to ${method} ${path} violates its schema: ${mismatches.join('; ')}`));
         });

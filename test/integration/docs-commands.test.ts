@@ -8,6 +8,7 @@ import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { COMPILE_CACHE } from '../helpers/compile-cache.ts';
 import { MAIN, temporaryDirectory } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { type ShellBlock, shellBlocksOf } from '../helpers/markdown.ts';
@@ -220,6 +221,7 @@ async function runPage(page: string, script: string, folder: string): Promise<vo
     MAIN,
     NATS_TOOL: compiledPath('../helpers/nats-tool.js'),
     JOB: job,
+    ...COMPILE_CACHE,
   };
   const { code, output } = await new Promise<{ code: unknown; output: string }>((resolve) => {
     const options = { cwd: folder, env: environment, timeout: PAGE_MS_MAX, maxBuffer: 64 * 1_024 * 1_024 };

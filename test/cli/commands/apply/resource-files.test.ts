@@ -8,7 +8,7 @@ import { QUEUE_DEFAULTS } from '../../../../src/api/queues/queue-document.ts';
 import { loadJobs } from '../../../../src/cli/commands/apply/job-directory.ts';
 import { JOB_FILE_SCHEMA } from '../../../../src/cli/formats/job-file-schema.ts';
 import { projectRoot } from '../../../helpers/project-root.ts';
-import { schemaMismatches } from '../../../helpers/response-schema.ts';
+import { schemaMismatches } from '../../../helpers/schema-mismatches.ts';
 
 async function load(text: string) {
   const folder = await mkdtemp(join(tmpdir(), 'carillon-resources-'));
