@@ -41,7 +41,6 @@ const COMPUTING = [
   'api/jobs/field-sources',
   'api/webhooks/webhook-payloads',
   'cluster/formation/formation-faults',
-  'format-1/conversion-properties',
   'released/log',
 ];
 /** The unit tests of a top-level folder share a process, because most take less time than loading and compiling their code. */

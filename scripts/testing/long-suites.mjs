@@ -19,7 +19,7 @@ export const SUITES = {
   },
   cluster: { about: 'the slowest cluster tests', command: filesOf('cluster'), debian: SYSTEM_TOOLS },
   system: {
-    about: 'the npm package, examples, benchmarks, planted differences',
+    about: 'the npm package, examples, operator scenarios, benchmarks, planted differences',
     command: filesOf('system'),
     debian: SYSTEM_TOOLS,
   },

@@ -51,14 +51,11 @@ const SMOKE = ['integration/first-run', 'integration/kill-nine', 'integration/cl
 const REPEATED = [
   'actors/',
   'store/level-storage',
-  'api/fuzz',
-  'api/random-requests',
   'api/transports/socket-routes',
   'api/workers/worker-stream',
   'startup/memory-settings',
   'startup/pid-one',
   'cluster/formation/formation-faults',
-  'format-1/conversion-properties',
   'jobs/schedule/next',
   'scheduler/state/queue/delayed-runs',
   'scheduler/state/state-properties',
@@ -66,7 +63,7 @@ const REPEATED = [
   'scheduler/state/workflows/workflow-properties',
 ];
 
-/** Files that only the long suites run, by suite (`long-suites.mjs`). */
+/** Files that only the long suites run, by suite (`long-suites.mjs`). Those in `SMOKE` also run in `npm test`, at the size `quick`. */
 const LONG = {
   cluster: [
     'integration/clock-was-ahead',
@@ -98,6 +95,18 @@ const LONG = {
     'integration/repeated-recovery',
     'integration/threats/leaked-key',
     'integration/disaster-recovery',
+    'integration/cluster-agents',
+    'integration/cluster-backup',
+    'integration/cluster-cancellation',
+    'integration/cluster-failover',
+    'integration/cluster-lost-log',
+    'integration/cluster-publishers',
+    'integration/cluster-run-over-nats',
+    'integration/cluster-runs',
+    'integration/cluster-streams',
+    'integration/cluster-waiting',
+    'integration/cluster-webhooks',
+    'integration/fleet-replacements',
   ],
   system: [
     'bench/bench',
@@ -110,6 +119,18 @@ const LONG = {
     'integration/proxy-node',
     'integration/stream-ranges',
     'integration/study-job',
+    'integration/first-run',
+    'integration/import',
+    'integration/kill-nine',
+    'integration/kubernetes-restart',
+    'integration/maintenance',
+    'integration/notifications',
+    'integration/on-call/attention',
+    'integration/on-call/backfill',
+    'integration/on-call/run-history',
+    'integration/rehearse',
+    'integration/resources-in-git',
+    'integration/restore-jobs',
   ],
   upgrade: [
     'integration/format-conversion',
@@ -146,7 +167,7 @@ export const SELECTIONS = {
   quick: (name) => isUnit(name) || isListed(name, SMOKE),
   unit: isUnit,
   ci: (name) => !isLong(name) && (!isUnit(name) || isListed(name, REPEATED)),
-  all: (name) => !isLong(name),
+  all: (name) => !isLong(name) || isListed(name, SMOKE),
 };
 
 export const LISTED = [...SYSTEM, ...SMOKE, ...REPEATED, ...Object.values(LONG).flat(), ...NOT_LONG];

@@ -11,7 +11,7 @@ export function bySize<Amount>(amounts: Readonly<Record<Size, Amount>>): Amount 
   throw new Error(`CARILLON_TEST_SIZE is '${size}'; allowed: quick, all, long`);
 }
 
-/** The number of cases of a slow property test: `count` in CI, a quarter in `npm test`, and four times as many at full length. */
+/** The number of cases of a slow property test: `count` by default, a quarter in `npm test`, and four times as many at full length. */
 export function casesBySize(count: number): number {
   return bySize({ quick: Math.ceil(count / 4), all: count, long: 4 * count });
 }
