@@ -46,6 +46,8 @@ export class Roster {
   readonly #pools = new Map<string, NodePool>();
   /** The number of nodes that match a selector, until a node's row changes. */
   readonly #matching = new Map<string, number>();
+  /** The nodes that may have orphans, so that a duplicate result does not search thousands of workers. */
+  readonly #withOrphans = new Set<string>();
   #workers = 0;
   #freeSlots = 0;
   /** By job uid: the slots in offers that are not yet applied. */
@@ -84,6 +86,7 @@ export class Roster {
     const entry = this.#nodes.get(node);
     if (entry !== undefined) this.#unlist(entry);
     this.#nodes.delete(node);
+    this.#withOrphans.delete(node);
   }
 
   /**
@@ -121,6 +124,7 @@ export class Roster {
         if (!execution.startsWith(`${uid}-`)) continue;
         entry.open.delete(execution);
         entry.orphans.add(execution);
+        this.#withOrphans.add(entry.nodeId);
         entry.orphansMax = Number.POSITIVE_INFINITY;
         this.#recount(entry);
       }
@@ -128,8 +132,11 @@ export class Roster {
   }
 
   orphanEnded(execution: string): void {
-    for (const entry of this.#nodes.values())
-      if (entry.orphans.size > 0 && entry.orphans.delete(execution)) this.#recount(entry);
+    for (const node of this.#withOrphans) {
+      const entry = this.#nodes.get(node) as NodeSlots;
+      if (entry.orphans.delete(execution)) this.#recount(entry);
+      if (entry.orphans.size === 0) this.#withOrphans.delete(node);
+    }
   }
 
   /** Caps the orphans by the execution count that the node reports (`held`), since some may never have reached it. */
@@ -313,6 +320,7 @@ export class Roster {
   /** Forgets all nodes until a new leader has loaded the registry. */
   clear(): void {
     this.#nodes.clear();
+    this.#withOrphans.clear();
     this.#pools.clear();
     this.#matching.clear();
     this.#offered.clear();
