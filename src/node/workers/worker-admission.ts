@@ -17,8 +17,13 @@ export interface AdmissionOptions {
 const PERMITS = 100;
 const BUSY_PERIOD_MS = 50;
 const IDLE_PERIOD_MS = 200;
-/** An idle worker's permit rests at least as long as the cluster took to answer, up to this, so a slow one admits fewer. */
-const REST_MS_MAX = 1_000;
+/**
+ * If the cluster takes longer to answer, an idle worker's permit rests for a multiple of the excess. Otherwise busy
+ * workers would time out and try the next server, which adds to the load.
+ */
+const PROMPT_MS = 100;
+const REST_FACTOR = 20;
+const REST_MS_MAX = 5_000;
 const LOOKUP_PAUSE_MS = 2_000;
 
 export class WorkerAdmission {
@@ -47,7 +52,8 @@ export class WorkerAdmission {
       await openLease();
     } finally {
       const tookMs = clock.monotonic() - startedMs;
-      clock.after(Math.max(IDLE_PERIOD_MS - tookMs, Math.min(tookMs, REST_MS_MAX)), () => permits.release());
+      const restMs = Math.min(REST_FACTOR * (tookMs - PROMPT_MS), REST_MS_MAX);
+      clock.after(Math.max(IDLE_PERIOD_MS - tookMs, restMs), () => permits.release());
     }
   }
 

@@ -33,8 +33,8 @@ test('10,000 idle workers return within 20 s, also if the cluster takes 100 ms t
   assert.equal((await admitted({ answerMs: 100, forMs: 20_000 })).length, WORKERS);
 });
 
-test('a cluster that takes 500 ms to answer admits only 100 idle workers per second', async () => {
-  assert.equal((await admitted({ answerMs: 500, forMs: 5_000 })).length, 500);
+test('a cluster that takes 500 ms to answer admits fewer than 20 idle workers per second', async () => {
+  assert.equal((await admitted({ answerMs: 500, forMs: 11_000 })).length, 200);
 });
 
 test('a failed lookup of undelivered attempts is repeated, until no worker is waiting', async () => {
