@@ -20,6 +20,8 @@ export interface StreamEnd extends HandshakeResponse {
   /** `renew`: nothing has failed, and the next stream should follow. */
   readonly how: 'left' | 'renew' | 'refused' | 'unavailable';
   readonly isAnswered: boolean;
+  /** A task arrived too late to start, and stays assigned to the worker. */
+  readonly hasExpiredTask?: true;
   /** The detail of the server's `problem` line. */
   readonly problem?: string;
 }
@@ -214,7 +216,8 @@ export class Stream {
     this.#awaitsAnswer = false;
     this.#tasksInTick += line.start.length;
     // A task is sent once per stream, so one that has expired comes again only on the next.
-    if (!this.#attempts.apply(line, applied.sentMs, true)) return this.#abort({ how: 'renew' });
+    if (!this.#attempts.apply(line, applied.sentMs, true))
+      return this.#abort({ how: 'renew', hasExpiredTask: true });
     if (!this.#isIdle) this.#wake();
     else if (wasAwaited) this.#sleep();
     // The lease of an idle worker's first task counts from its last heartbeat.

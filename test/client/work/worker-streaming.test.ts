@@ -301,6 +301,16 @@ test('at most two idle workers of a client reconnect at a time, while busy and c
   assert.deepEqual(counts(), [2, 2, 1, 2, 2, 2]);
 });
 
+test('a worker whose task has expired reconnects without waiting for idle workers', async () => {
+  const reconnections = new ConnectLimit(1);
+  reconnections.enter(() => {});
+  const { first, streams } = await startWorker(neverFinish, undefined, { reconnections });
+
+  await first.answer({ start: [task('a')], valid_ms: 0 });
+
+  assert.equal(streams.length, 2);
+});
+
 test('a worker reconnects to the preferred server address only under load, and first closes its old stream cleanly', async () => {
   const { first, streams, advance } = await startWorker(neverFinish);
   first.isOutdated = true;
