@@ -37,8 +37,8 @@ type link struct {
 	// Ends when the worker starts to leave.
 	leaving context.Context
 
-	// The next stream is not the worker's first.
-	reconnecting bool
+	// False for the first stream, and for one that fetches expired tasks again.
+	takesTurns bool
 	// Why the last stream proved unusable, and when to try again.
 	refusal   error
 	pollUntil time.Time
@@ -142,8 +142,9 @@ func (l *link) stream(ctx context.Context) error {
 	// Some proxies and transports drop an upgrade. That differs from an outage only in that plain requests work.
 	isReachable := l.fellBack || (l.silentStreams >= 2 && l.client.responds(l.leaving, server))
 	l.silentStreams++
-	opened := &stream{client: l.client, session: l.session, server: server, onAnswer: func(answer workerAnswer) {
+	opened := &stream{client: l.client, session: l.session, server: server, onAnswer: func(answer workerAnswer, inTime bool) {
 		endTurn()
+		l.takesTurns = inTime
 		l.silentStreams, l.fellBack = 0, false
 		l.succeeded(ctx, answer)
 	}}
@@ -162,14 +163,14 @@ func (l *link) stream(ctx context.Context) error {
 
 // awaitTurn holds an idle worker back while too many others are reconnecting.
 func (l *link) awaitTurn() (endTurn func()) {
-	if l.reconnecting && l.session.isIdle() {
+	if l.takesTurns && l.session.isIdle() {
 		select {
 		case l.client.reconnections <- struct{}{}:
 			return sync.OnceFunc(func() { <-l.client.reconnections })
 		case <-l.leaving.Done():
 		}
 	}
-	l.reconnecting = true
+	l.takesTurns = true
 	return func() {}
 }
 

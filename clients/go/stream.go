@@ -34,7 +34,7 @@ type stream struct {
 	session *session
 	server  string
 	// Called after each answer.
-	onAnswer func(workerAnswer)
+	onAnswer func(answer workerAnswer, inTime bool)
 
 	socket *socket
 	// Tells the writer that an answer has arrived, which may change when the next line is due.
@@ -92,7 +92,7 @@ func (s *stream) readAnswers(place string) error {
 			s.watchdog.clear()
 		}
 		inTime := s.session.apply(answer)
-		s.onAnswer(answer)
+		s.onAnswer(answer, inTime)
 		// The next stream gets the tasks that came too late again.
 		if !inTime || s.session.hasLeft() {
 			return nil

@@ -79,6 +79,23 @@ func TestIdleWorkersReconnectTwoAtATime(t *testing.T) {
 	})
 }
 
+func TestAWorkerWithAnExpiredTaskDoesNotWaitForIdleWorkers(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		p := streamingWorker(n, echo, nil)
+		for _, idle := range []*peer{streamingWorker(n, echo, nil), streamingWorker(n, echo, nil)} {
+			idle.stream.Close()
+		}
+		time.Sleep(time.Second)
+		late := tasks(1)
+		late["seq"], late["valid_ms"] = p.call.Seq, 0
+
+		p.send(late)
+
+		synctest.Wait()
+		equal(t, len(n.requests), 3)
+	})
+}
+
 func TestAnIdleWorkerHonoursRetryAfterAndDoesNotPoll(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		p, started := startWorker(n, echo, nil), time.Now()

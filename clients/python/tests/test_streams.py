@@ -77,6 +77,16 @@ class WorkerStreamTest(ServerTest):
         first.write_line()
         self.server.take_stream()
 
+    def test_a_worker_with_an_expired_task_does_not_wait_for_idle_workers(self):
+        late, *idle = [self.admitted_stream() for _ in range(3)]
+        for stream in idle:
+            stream.drop()
+            self.server.take_stream()
+
+        late.write_line(place="s.2", start=[task("a")], valid_ms=0)
+
+        self.assertEqual(self.server.take_stream().line["place"], "s.2")
+
     def test_an_idle_worker_honours_retry_after_and_does_not_poll(self):
         with mock.patch("asyncio.sleep") as sleep:
             self.addCleanup(self.mail.work(print).stop, 0)

@@ -69,7 +69,8 @@ class Session:
         self._hand_back_at = math.inf
         self._polling_until = -math.inf
         self._silent_streams = 0
-        self._is_reconnecting = False
+        # False for the first stream, and for one that fetches expired tasks again.
+        self._takes_turns = False
         self._refusal = ""
         # Polling has worked where a stream did not, and no stream has worked since.
         self._has_polled = False
@@ -251,13 +252,14 @@ class Session:
         def apply(answer: Mapping[str, Any]) -> bool:
             turn.close()
             self._silent_streams, self._has_polled = 0, False
-            return self._apply(answer)
+            self._takes_turns = is_in_time = self._apply(answer)
+            return is_in_time
 
         with contextlib.ExitStack() as turn:
-            needs_turn = self._is_reconnecting and state.is_idle and not state.is_leaving
+            needs_turn = self._takes_turns and state.is_idle and not state.is_leaving
             if needs_turn and await self._unless_leaving(asyncio.ensure_future(cluster.reconnections.acquire())):
                 turn.callback(cluster.reconnections.release)
-            self._is_reconnecting = True
+            self._takes_turns = True
             address = await cluster.pick()
             # Some proxies drop an upgrade. That differs from an outage only in that plain requests work.
             is_reachable = self._has_polled or (self._silent_streams >= 2 and await cluster.responds(address))
