@@ -1,20 +1,24 @@
 /**
  * Saves screenshots of each page in `screenshots/`: light and dark, wide and narrow, for a busy cluster, an empty one,
  * and one without quorum. `npm run screenshots -- 2` gives the busy one two minutes of history instead of six.
+ * With `--docs`, it only replaces the manual's images in `docs/images/`.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import type { Cluster } from '../helpers/cluster.ts';
 import { temporaryDirectory } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { type Browser, startBrowser } from './browser.ts';
 import { startDemo } from './demo.ts';
 import { startQueues } from './demo-queues.ts';
+import { send } from './demo-requests.ts';
 import { fillWorkflows } from './demo-workflows.ts';
 
-const MINUTES = Number(process.argv[2] ?? 6);
-const FOLDER = join(projectRoot(), 'screenshots');
+const { values: flags, positionals } = parseArgs({ options: { docs: { type: 'boolean' } }, allowPositionals: true });
+const MINUTES = Number(positionals[0] ?? 6);
+const FOLDER = join(projectRoot(), flags.docs ? 'docs/images' : 'screenshots');
 const SIZES = [
   { width: 1_440, height: 900 },
   { width: 390, height: 844 },
@@ -40,18 +44,23 @@ const PAGES: Readonly<Record<string, string>> = {
 };
 
 const browser = await startBrowser();
-const emptyCluster = await startDemo({ isEmpty: true });
-await takeScreenshots(browser, emptyCluster, 'empty', PAGES);
-await emptyCluster.close();
+if (!flags.docs) {
+  const emptyCluster = await startDemo({ isEmpty: true });
+  await takeScreenshots(browser, emptyCluster, 'empty', PAGES);
+  await emptyCluster.close();
+}
 const busyCluster = await startDemo();
 await fillWorkflows(busyCluster.anyServer.url, await temporaryDirectory());
 const stopQueues = await startQueues(busyCluster.anyServer.url);
 await pause(MINUTES * 60_000);
-await takeScreenshots(browser, busyCluster, 'busy', { ...PAGES, run: await failedRun(busyCluster) });
+if (flags.docs) await takeManualImages(browser, busyCluster.anyServer.url);
+else await takeScreenshots(browser, busyCluster, 'busy', { ...PAGES, run: await failedRun(busyCluster) });
 await stopQueues();
-const [first = '', second = ''] = busyCluster.servers.keys();
-await Promise.all([busyCluster.stop(first, 'SIGKILL'), busyCluster.stop(second, 'SIGKILL')]);
-await takeScreenshots(browser, busyCluster, 'failing', PAGES);
+if (!flags.docs) {
+  const [first = '', second = ''] = busyCluster.servers.keys();
+  await Promise.all([busyCluster.stop(first, 'SIGKILL'), busyCluster.stop(second, 'SIGKILL')]);
+  await takeScreenshots(browser, busyCluster, 'failing', PAGES);
+}
 await busyCluster.close();
 await browser.close();
 console.log(`screenshots saved in ${FOLDER}`);
@@ -86,6 +95,30 @@ async function takeScreenshots(
       await context.close();
     }
   }
+}
+
+async function takeManualImages(chromium: Browser, url: string): Promise<void> {
+  const take = async (name: string, path: string, height: number): Promise<void> => {
+    const context = await chromium.newContext({ viewport: { width: 1_360, height }, timezoneId: 'Europe/Berlin' });
+    const tab = await context.newPage();
+    await tab.goto(`${url}/ui/${path}`);
+    await tab.waitForTimeout(3 * LOAD_MS);
+    await tab.screenshot({ path: join(FOLDER, `${name}.png`) });
+    await context.close();
+  };
+  await take('overview', '?span=5m', 1_430);
+  await take('workflow-grid', 'workflows/grid/nightly-etl?row=etl-load', 600);
+  await take('queue', 'queues/charge-card?span=5m', 1_300);
+  await take('run', await tutorialRun(url), 600);
+}
+
+/** As in `docs/first-job.md`, the file arrives after the first attempt. */
+async function tutorialRun(url: string): Promise<string> {
+  const command = `cd '${await temporaryDirectory()}'; wc -l orders.csv || { echo 'first order' > orders.csv; exit 1; }`;
+  const job = { name: 'orders', schedule: '0 3 * * *', command, targets: 1, retries: 5, retry: { delay: '2s' } };
+  await send(url, 'PUT', 'jobs', [job]);
+  const { run } = await send<{ readonly run: { readonly id: string } }>(url, 'POST', 'jobs/orders/run', {});
+  return `jobs/orders/runs/${run.id}`;
 }
 
 async function failedRun(cluster: Cluster): Promise<string> {
