@@ -55,8 +55,11 @@ export function hasOwnInput(change: RunOverrides | undefined): boolean {
   return hasPayload(change) || (change?.inputValues ?? change?.executorConfig) !== undefined;
 }
 
+/** The overrides that restrict a run's nodes and are not job fields. */
+export const PLACEMENT_OVERRIDES = ['node', 'storedPayload'] as const;
+
 /** A job with one run's overrides applied. */
-export type JobOfRun = Job & Pick<RunOverrides, 'node'>;
+export type JobOfRun = Job & Pick<RunOverrides, (typeof PLACEMENT_OVERRIDES)[number]>;
 
 /** What triggered a run; `hand` is a manual or enqueued run. The letter is part of the run id. */
 export const CAUSE = { schedule: 's', hand: 'h', parent: 'p', backfill: 'b', event: 'e' } as const;

@@ -1,7 +1,7 @@
 import type { Attributed } from '../../../jobs/caller.ts';
 import { causeOfRun, partsOfRun, type RunOrder, uidKey } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
-import { isRequestedCause, type JobOfRun, type RunOverrides } from '../../../jobs/run.ts';
+import { isRequestedCause, type JobOfRun, PLACEMENT_OVERRIDES, type RunOverrides } from '../../../jobs/run.ts';
 import { executorOfRun } from '../../../jobs/runs/run-executor.ts';
 import { mentionsSecrets } from '../../../jobs/secrets/references.ts';
 import { consumedSubjects } from '../../../jobs/triggers.ts';
@@ -149,7 +149,10 @@ export function withPlacement(job: Job, change: RunOverrides | undefined): JobOf
   if (change === undefined) return job;
   const executor = executorOfRun(job, change);
   // Most runs only add a payload. V8 builds a new hidden class, of several kilobytes, for each extended copy of a job.
-  const isSame = executor === job.executor && !Object.keys(change).some((field) => field === 'node' || field in job);
+  const isSame =
+    executor === job.executor &&
+    !PLACEMENT_OVERRIDES.some((field) => field in change) &&
+    !Object.keys(change).some((field) => field in job);
   return isSame ? job : { ...job, ...change, executor };
 }
 

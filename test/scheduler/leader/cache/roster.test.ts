@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { RUN_TARGETS_MAX } from '../../../../src/jobs/placement/placement.ts';
 import { DEFAULT_LIMITS } from '../../../../src/raft/core/state.ts';
 import { Roster } from '../../../../src/scheduler/leader/cache/roster.ts';
+import { withPlacement } from '../../../../src/scheduler/state/core/apply-context.ts';
 import { encodeCommand } from '../../../../src/scheduler/state/model/command.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../../../../src/scheduler/state/model/rows.ts';
@@ -45,7 +46,7 @@ test('a run with a stored payload skips a node on an older build, even if it has
     roster.register({ ...row, isOpen: true });
     roster.setLive(row.node, true);
   }
-  const job = { ...makeJob({}), storedPayload: { id: 'p', bytes: 70_000 } };
+  const job = withPlacement(makeJob({}), { storedPayload: { id: 'p', bytes: 70_000 } });
 
   const placed = roster.placeOne(job, null, () => 0);
 
