@@ -7,6 +7,8 @@ import { check } from './violation.ts';
 
 /** Each event has a unique payload that starts with this. */
 export const EVENT_PREFIX = 'event-';
+/** The same with `nats_encoding: base64`. */
+export const BASE64_EVENT_PREFIX = btoa(EVENT_PREFIX);
 /** After this much logged time, a repeated delivery is a new event. */
 const DEDUPLICATED_MS = 600_000;
 
@@ -24,8 +26,7 @@ export class EventChecks {
     // A list of gathered payloads is stored apart from its run, so read the request.
     const part = overrides?.storedPayload?.upload?.last;
     const text = part === undefined ? payloadOf(run.change) : String(JSON.parse(unpackPayload([part], false)));
-    // With `nats_encoding: base64`.
-    const payload = text.startsWith(btoa(EVENT_PREFIX)) ? atob(text) : text;
+    const payload = text.startsWith(BASE64_EVENT_PREFIX) ? atob(text) : text;
     if (!payload.startsWith(EVENT_PREFIX) || this.runsOf(run.job, payload).includes(run.id)) return;
     const key = `${run.job} ${payload}`;
     const earlier = this.#runs.get(key) ?? [];

@@ -8,7 +8,7 @@ import type { Job } from '../../../src/jobs/job.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
 import type { ClientResult, Intent, ManyRuns, RunOutcome } from '../../../src/scheduler/state/model/intent.ts';
-import { EVENT_PREFIX, payloadOf } from './event-checks.ts';
+import { BASE64_EVENT_PREFIX, EVENT_PREFIX, payloadOf } from './event-checks.ts';
 import { check } from './violation.ts';
 
 type RequestedRun = ManyRuns['runs'][number];
@@ -37,7 +37,7 @@ export class PayloadChecks {
   /** Called with each run in the response of a committed entry. */
   accepted({ change, terms }: RequestedRun, { run, isRepeated }: Extract<RunOutcome, { readonly type: 'run' }>): void {
     const payload = payloadOf(change);
-    const isUnique = payload.startsWith(PREFIX) || payload.startsWith(EVENT_PREFIX);
+    const isUnique = [PREFIX, EVENT_PREFIX, BASE64_EVENT_PREFIX].some((prefix) => payload.startsWith(prefix));
     if (!isUnique || this.#accepted.has(`${payload} ${run.id}`)) return;
     this.#accepted.add(`${payload} ${run.id}`);
     if (isRepeated === true && terms?.onSameKey !== 'update' && terms?.onSameKey !== 'postpone') return;
