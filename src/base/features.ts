@@ -32,6 +32,7 @@ export const FEATURES = {
   'omitted-results': [12, 'A step records that its result was too large for its children'],
   'overlapping-subjects': [12, "A job's NATS subjects may overlap"],
   'packed-runs': [12, 'Short rows and log entries for runs that succeed'],
+  'payload-lanes': [13, 'A run whose stored payload no agent can receive does not hold up other runs'],
   'problem-acknowledgements': [13, 'An acknowledgement covers particular problems of a job'],
   'queue-history': [12, 'The history of queue activity'],
   'queue-schedules': [12, 'Queue schedules'],

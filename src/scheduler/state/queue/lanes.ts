@@ -2,21 +2,30 @@
  * A job's queue consists of FIFO lanes. Runs share a lane only if whatever blocks one of them blocks all, so the leader
  * needs to look only at each lane's first run, and a run that cannot start never holds up one that can.
  *
- *   lane id:  <cause><priority>[-<hash of everything else that can block a run>]
+ *   lane id:  <cause><priority>[-<hash of everything else that can block a run>][-stored]
  */
 import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey } from '../../../jobs/ids.ts';
 import { forbidsOverlap } from '../../../jobs/job.ts';
 import type { Job } from '../../../jobs/job-fields.ts';
-import { executorTraits } from '../../../jobs/runs/run-executor.ts';
+import { executorOfRun, executorTraits } from '../../../jobs/runs/run-executor.ts';
 import { statusRow } from '../core/apply-context.ts';
 import { purgeTrait } from '../core/purged-runs.ts';
 import type { State } from '../core/state.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { Run, Wait } from '../model/run-row.ts';
 import { mayPassPause, pausesOfJob } from './pauses.ts';
 
+/** Old agents cannot receive a stored payload. All workers can, and slot offers need their runs in one lane. */
 export function laneOf(state: State, row: JobRow, run: Run, wait: Wait): string {
+  const lane = baseLaneOf(state, row, run, wait);
+  const needsNewAgent = run.change?.storedPayload !== undefined && executorOfRun(row.job, run.change) !== 'worker';
+  return needsNewAgent && hasFeature(state, 'payload-lanes') ? `${lane}-stored` : lane;
+}
+
+/** Ignores how the payload is stored, which must not cost an updated run its position. */
+export function baseLaneOf(state: State, row: JobRow, run: Run, wait: Wait): string {
   const { node, tags, targets } = run.change ?? {};
   const executor = executorTraits(run.change);
   const own = wait.ordinal === null ? run.leftOut && 'free nodes' : retryTraits(row.job, run, wait);

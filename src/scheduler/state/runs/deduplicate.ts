@@ -12,7 +12,7 @@ import { type RunRow, stateOf, type Wait } from '../model/run-row.ts';
 import type { RunView } from '../model/views.ts';
 import { setWait } from '../queue/job-queue.ts';
 import { leaveKey, reviewKey } from '../queue/key-turns.ts';
-import { laneOf } from '../queue/lanes.ts';
+import { baseLaneOf } from '../queue/lanes.ts';
 import { updateWorkflowInputs } from '../workflows/membership.ts';
 import { overtakeLongWaits } from './apply-ends.ts';
 
@@ -68,7 +68,8 @@ export function updateRun(applying: ApplyContext, job: JobRow, run: RunRow, requ
   };
   // Its lane depends on its priority and its nodes, and it joins another lane at the back.
   const { wait } = updated;
-  const changesLane = wait?.lane !== undefined && laneOf(state, job, run, wait) !== laneOf(state, job, updated, wait);
+  const changesLane =
+    wait?.lane !== undefined && baseLaneOf(state, job, run, wait) !== baseLaneOf(state, job, updated, wait);
   if (wait === undefined) keepPhase(applying, updated);
   else setWait(applying, job, updated, changesLane ? atBackOfLane(applying, job, wait) : wait);
   if (updated.phase !== 'delayed') reviewKey(applying, job, updated);

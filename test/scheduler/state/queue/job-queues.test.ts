@@ -49,16 +49,16 @@ function startedRuns(server: Server): string[] {
   return assignedAttempts(server).map((execution) => execution.replace(/-\d+-\d+$/, ''));
 }
 
-/** Ends the newest attempt on n1, `times` times. */
-function finish(server: Server, times = 1, outcome: ExecutionOutcome = 'succeeded'): void {
+/** Ends the newest attempt on the node, `times` times. */
+function finish(server: Server, times = 1, outcome: ExecutionOutcome = 'succeeded', node = 'n1'): void {
   for (let done = 0; done < times; done += 1) {
     server.from({
       type: 'finish',
-      node: 'n1',
+      node,
       boot: 1,
       finishes: [makeFinish(assignedAttempts(server).at(-1) ?? '', outcome)],
     });
-    server.advance(100, ['n1']);
+    server.advance(100, [node]);
   }
 }
 
@@ -398,4 +398,44 @@ test('a due retry without a free slot does not make the scheduler spin', () => {
 
   assert.ok(clock.monotonic() >= untilMs, '200 timers fired within two seconds');
   assert.equal(blocker(server, retried), 'slot');
+});
+
+const SMALL: RunOverrides = { acceptedFor: 'shell', payload: '1' };
+const STORED: RunOverrides = {
+  acceptedFor: 'shell',
+  storedPayload: { id: 'p', bytes: 3, upload: { staged: 0, last: 'AAAA' } },
+};
+
+for (const featureLevel of [12, 13]) {
+  const isPassed = featureLevel === 13;
+  test(`at level ${featureLevel}, a run ${isPassed ? 'passes' : 'waits behind'} a stored payload that no agent can receive`, () => {
+    const server = setup();
+    server.machine.state.meta = { ...server.machine.state.meta, featureLevel };
+    put(server, { name: 'mixed' });
+    const [first, large, small] = enqueue(server, 'mixed', [{}, { change: STORED }, { change: SMALL }]);
+
+    finish(server);
+
+    assert.deepEqual(startedRuns(server), isPassed ? [first, small] : [first]);
+    assert.equal(blocker(server, large), 'executor');
+    checkState(server.machine);
+  });
+}
+
+test('a waiting run keeps its position when an update gives it a stored payload', () => {
+  const server = setup();
+  server.hello('n2', { slots: 1, knownLevel: 10, tags: { build: 'new' } });
+  put(server, { name: 'mixed', tags: { build: 'new' } });
+  const runs = enqueue(
+    server,
+    'mixed',
+    ['a', 'b', 'c', 'd'].map((key) => ({ change: SMALL, terms: { key } })),
+  );
+  server.advance(100, ['n2']);
+
+  assert.deepEqual(enqueue(server, 'mixed', [{ change: STORED, terms: { key: 'c', onSameKey: 'update' } }]), [runs[2]]);
+  finish(server, 3, 'succeeded', 'n2');
+
+  assert.deepEqual(startedRuns(server), runs);
+  checkState(server.machine);
 });
