@@ -44,6 +44,8 @@ export class ClusterTime {
   readonly #options: ClusterTimeOptions;
   #others: ReadonlySet<string>;
   readonly #log: Pick<Log, 'warn'>;
+  /** Has its own rate limit, because correcting the clocks first causes warnings about skew. */
+  readonly #aheadLog: Pick<Log, 'warn'>;
   readonly #samples = new Map<string, ClockSample>();
   readonly #guard: JumpGuard;
   #loggedMs = 0;
@@ -55,6 +57,7 @@ export class ClusterTime {
     this.#options = options;
     this.#others = new Set(options.voters.filter((voter) => voter !== options.node));
     this.#log = rateLimited(options.log, options.clock, LINES_PER_MINUTE);
+    this.#aheadLog = rateLimited(options.log, options.clock, LINES_PER_MINUTE);
     this.#guard = new JumpGuard(options.clock, this.#log);
   }
 
@@ -138,7 +141,7 @@ export class ClusterTime {
     const problem = describeTimeAhead(aheadMs);
     this.#options.metrics.gauge('carillon_logged_time_ahead_seconds', problem === undefined ? 0 : aheadMs / 1_000);
     if (problem !== undefined)
-      this.#log.warn(`${TIME_AHEAD}. ${TIME_AHEAD_REMEDY}`, { seconds: Math.round(aheadMs / 1_000) });
+      this.#aheadLog.warn(`${TIME_AHEAD}. ${TIME_AHEAD_REMEDY}`, { seconds: Math.round(aheadMs / 1_000) });
   }
 
   #reportUnknown(): void {

@@ -199,3 +199,14 @@ test('the clock skew metric is reset when leadership changes', async () => {
   assert.match(whileLeader, /^carillon_clock_ahead_seconds 86400$/m);
   assert.match(await metrics.text(), /^carillon_clock_ahead_seconds 0$/m);
 });
+
+test('warnings about skew do not suppress the warning that cluster time is ahead', () => {
+  const { clock, time, receive, warnings } = setup();
+  clock.skewMs = DAY_MS;
+  receive({ s2: 0, s3: 0 });
+  for (let beat = 0; beat < 3; beat += 1) time.report();
+
+  time.report(clock.now());
+
+  assert.match(warnings.at(-1) ?? '', /--reset-clock/);
+});
