@@ -20,6 +20,8 @@ test('API tokens work as NATS logins on every server of an encrypted cluster', a
   const connections = await logInOnEachServer(login);
 
   await t.test('no message is lost or duplicated while other tokens are created', async () => {
+    // At start-up, a reload can interrupt a server's own login, which NATS logs as an account error. The server retries.
+    const logs = [...cluster.nodes.values()].map((node) => ({ node, from: node.log().length }));
     let [sent, isCreating] = [0, true];
     const sending = connections.map(async (connection) => {
       while (isCreating) {
@@ -40,7 +42,7 @@ test('API tokens work as NATS logins on every server of an encrypted cluster', a
     await Promise.all(sending);
 
     assert.equal((await cluster.call('GET', '/v1/queues/order?consistent=true')).body['waiting'], sent);
-    for (const node of cluster.nodes.values()) assert.doesNotMatch(node.log(), /nats-server: .*account/i);
+    for (const { node, from } of logs) assert.doesNotMatch(node.log().slice(from), /nats-server: .*account/i);
   });
 
   await t.test('job events and a token revocation reach every server', async () => {
