@@ -4,6 +4,8 @@
  */
 import { parseExecutionId, parseRunId } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
+import { activeBackfills } from '../../../src/scheduler/state/model/backfill-lookup.ts';
+import { type BackfillRow, mayStartNext } from '../../../src/scheduler/state/model/backfill-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { scheduleSummary } from '../../../src/scheduler/state/model/schedule-lookup.ts';
 import { checkAllRows, checkStoredRows } from '../checks/row-checks.ts';
@@ -173,7 +175,7 @@ async function readOnEveryServer(world: World, reads: Reads): Promise<void> {
  * Stops all schedules and waits for active runs to end, cancelling those that no node can take. It repeats, because a
  * delayed request with an unknown outcome may restore a schedule.
  */
-async function untilIdle(world: World, workload: Workload): Promise<void> {
+export async function untilIdle(world: World, workload: Workload): Promise<void> {
   const untilMs = world.clock.monotonic() + SETTLE_MS;
   for (;;) {
     for (const name of jobsToUnschedule(world)) await pause(world, workload, name);
@@ -209,12 +211,20 @@ function describePendingWork(world: World): string {
     const pending = openRuns + delayedRuns;
     if (pending > 0) return `${state.get(keys.job(uid))?.job.name} has ${pending} open runs`;
     if ((scheduleSummary(state, uid)?.timerMs ?? null) !== null) return `a schedule of ${uid} has not expired`;
+    if (activeBackfills(state, uid).some(willContinue)) return `a backfill of ${uid} has times left`;
     const fires = world.invariants.ledger.openCount(uid);
     if (fires > 0) return `${state.get(keys.job(uid))?.job.name} has ${fires} open fires`;
   }
   const { waits, messages } = state.meta;
   if (waits > 0) return `${waits} runs are waiting`;
   return (messages?.due ?? 0) > 0 ? `${messages?.due} notifications are due` : '';
+}
+
+/** `untilIdle` lifts pauses, enables jobs (`not-found`) and drains backlogs. Other refusals may be permanent. */
+function willContinue(backfill: BackfillRow): boolean {
+  const { blocker } = backfill;
+  if (!mayStartNext(backfill)) return false;
+  return blocker === null || blocker === 'paused' || ['not-found', 'overloaded'].includes(blocker.code);
 }
 
 async function untilConverged(world: World): Promise<void> {
