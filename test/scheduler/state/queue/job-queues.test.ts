@@ -439,3 +439,19 @@ test('a waiting run keeps its position when an update gives it a stored payload'
   assert.deepEqual(startedRuns(server), runs);
   checkState(server.machine);
 });
+
+test('the runs of one list start in order, however their payloads are stored', () => {
+  const server = setup();
+  server.hello('n2', { slots: 1, knownLevel: 10, tags: { build: 'new' } });
+  put(server, { name: 'mixed', tags: { build: 'new' } });
+  const runs = enqueue(
+    server,
+    'mixed',
+    [SMALL, SMALL, STORED, SMALL, SMALL].map((change) => ({ change })),
+  );
+  server.advance(100, ['n2']);
+
+  finish(server, 4, 'succeeded', 'n2');
+
+  assert.deepEqual(startedRuns(server), runs);
+});
