@@ -6,9 +6,16 @@ export interface IntendedDifference {
   readonly reason: string;
 }
 
+const WORKERS_COUNTED_AS_TARGETS: IntendedDifference = {
+  line: /^[A-Z]+ \/v1\/jobs\S* \.body\.warnings: released \["no tags: runs on all \d+ nodes, 1 of them servers; set targets to 1 for one of them"\], current absent$/,
+  reason: 'The release counted connected workers among the nodes of a shell job, although they cannot run it.',
+};
+
 /** By release. */
 export const INTENDED_DIFFERENCES: Readonly<Record<string, readonly IntendedDifference[]>> = {
+  b9ba543a: [WORKERS_COUNTED_AS_TARGETS],
   '5c8facfa': [
+    WORKERS_COUNTED_AS_TARGETS,
     {
       line: /^GET \/v1\/queues\/seed\d+_(?:left|right|join|alarm|child)(?:\/failures \.body\.(?:count|groups\.length|items\.length)| \.body\.failed): released 0, current \d+$/,
       reason: 'Failed runs that a parent job triggered are now kept for retry. The release dropped them.',

@@ -18,6 +18,7 @@ export const NATS_SCENARIO: Scenario = {
   steps: 20,
   async setUp(sequence) {
     await saveJob(sequence, 'orders', { nats_subjects: [sequence.name('orders.*')] });
+    await saveJob(sequence, 'reports', { schedule: '@manually' });
     await repeatEvent(sequence, 'Nats-Msg-Id');
     // 5c8facfa ignores this header, and b9ba543a wrongly drops different events that share it.
     if (sequence.release !== '5c8facfa') await repeatEvent(sequence, 'Idempotency-Key');
@@ -64,7 +65,7 @@ function reuseMessageId(sequence: Sequence): Promise<void> {
 }
 
 async function callApi(sequence: Sequence): Promise<void> {
-  const name = sequence.name('orders');
+  const name = sequence.name('reports');
   const headers = { 'Nats-Msg-Id': `request-${sequence.nextNumber()}` };
   const run = { name, wait: false, payload: randomPayload(sequence) };
   for (const body of [run, run, { ...run, payload: 'other' }, { name: `${name}_typo` }]) {

@@ -116,10 +116,13 @@ export class Sequence {
   /** Lets each build choose the job's next attempt, and compares what the handlers receive. */
   async start(job: string, workers = this.workersFor(job)): Promise<void> {
     this.trace.push(`a worker takes an attempt of ${job}`);
+    const waiting = this.runs.filter((run) => run.job === job && isWaitingForWorker(run));
+    const causes = [...new Set(waiting.map(({ cause }) => cause))];
+    assert.ok(causes.length <= 1, `the order of ${causes.join(' and ')} runs depends on other sequences; use two jobs`);
     const [work, current] = await both(workers, (worker) => worker.take());
     assertNoDifferences(this.#comparer.compare(work, current, 'work'));
     this.attempts = [...this.attempts, { work, workers }];
-    const [oldest, ...others] = this.runs.filter((run) => run.job === job && isWaitingForWorker(run));
+    const [oldest, ...others] = waiting;
     if (others.some(({ id, priority = 0 }) => id === work.run && priority > (oldest?.priority ?? 0)))
       this.reached.add('overtaking by priority');
     if (work.attempt > 1) this.reached.add('second attempt');
