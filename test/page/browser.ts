@@ -83,6 +83,7 @@ export interface Browser {
     readonly hasTouch?: boolean;
     readonly timezoneId?: string;
   }): Promise<Context>;
+  contexts(): readonly Context[];
   close(): Promise<void>;
 }
 
@@ -101,4 +102,9 @@ export async function startBrowser(): Promise<Browser> {
   const { chromium } = createRequire(import.meta.url)('playwright-core') as Playwright;
   // As root, such as in a container, Chromium starts only without its sandbox. It opens only our own pages.
   return chromium.launch({ executablePath, args: process.getuid?.() === 0 ? ['--no-sandbox'] : [] });
+}
+
+/** Open tabs keep polling, which slows down the tests that follow. */
+export async function closeTabs(browser: Browser): Promise<void> {
+  await Promise.all(browser.contexts().map((context) => context.close()));
 }

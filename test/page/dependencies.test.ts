@@ -1,8 +1,8 @@
 /** Job dependencies in the web UI: the graph, the form, and links between runs. */
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, afterEach, before, test } from 'node:test';
 import { type DevNode, startDevNode, until } from '../helpers/dev-node.ts';
-import { type Browser, startBrowser, type Tab } from './browser.ts';
+import { type Browser, closeTabs, startBrowser, type Tab } from './browser.ts';
 
 let browser: Browser;
 let node: DevNode;
@@ -21,6 +21,8 @@ before(async () => {
     return body['success_count'] === 1 || undefined;
   });
 });
+
+afterEach(() => closeTabs(browser));
 
 after(async () => {
   await browser?.close();

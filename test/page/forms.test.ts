@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { createServer, request, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { after, before, test } from 'node:test';
+import { after, afterEach, before, test } from 'node:test';
 import { type DevNode, startDevNode } from '../helpers/dev-node.ts';
-import { type Browser, startBrowser, type Tab } from './browser.ts';
+import { type Browser, closeTabs, startBrowser, type Tab } from './browser.ts';
 import { FULL_JOB } from './full-job.ts';
 
 let browser: Browser;
@@ -13,6 +13,8 @@ let node: DevNode;
 before(async () => {
   [browser, node] = await Promise.all([startBrowser(), startDevNode()]);
 });
+
+afterEach(() => closeTabs(browser));
 
 after(async () => {
   await browser?.close();

@@ -1,8 +1,8 @@
 /** The sections of the job form, in a real browser. */
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, afterEach, before, test } from 'node:test';
 import { type DevNode, startDevNode } from '../helpers/dev-node.ts';
-import { type Browser, startBrowser, type Tab } from './browser.ts';
+import { type Browser, closeTabs, startBrowser, type Tab } from './browser.ts';
 
 let browser: Browser;
 let node: DevNode;
@@ -10,6 +10,8 @@ let node: DevNode;
 before(async () => {
   [browser, node] = await Promise.all([startBrowser(), startDevNode()]);
 });
+
+afterEach(() => closeTabs(browser));
 
 after(async () => {
   await browser?.close();

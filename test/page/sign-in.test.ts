@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, afterEach, before, test } from 'node:test';
 import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
-import { type Browser, type Context, startBrowser, type Tab } from './browser.ts';
+import { type Browser, type Context, closeTabs, startBrowser, type Tab } from './browser.ts';
 
 const ADMIN_TOKEN = 'a-token-that-nobody-guesses';
 let browser: Browser;
@@ -16,6 +16,8 @@ before(async () => {
   [browser, node] = await Promise.all([startBrowser(), startDevNode({ args: ['--api-token-file', file] })]);
   await call('POST', '/v1/jobs', { name: 'report', schedule: '@manually', command: 'true', targets: 1 });
 });
+
+afterEach(() => closeTabs(browser));
 
 after(async () => {
   await browser?.close();
