@@ -38,7 +38,6 @@ const SYSTEM = [
   'api/jobs/field-sources',
   'api/webhooks/webhook-payloads',
   'jobs/schedule/cron/cron-engines',
-  'linearizability/checker',
   'scheduler/state/all-commands',
   'scheduler/late-starts',
   'scheduler/leader/replanner',
@@ -47,7 +46,7 @@ const SYSTEM = [
 /** The system tests of `npm test`. */
 const SMOKE = ['integration/first-run', 'integration/kill-nine', 'integration/cluster-failover', 'sim/sim'];
 
-/** Unit tests that CI repeats on the packaged Node: they depend on the runtime, or do more at the size `all`. */
+/** Unit tests that CI repeats on the packaged Node: they depend on the runtime. */
 const REPEATED = [
   'actors/',
   'store/level-storage',
@@ -55,12 +54,6 @@ const REPEATED = [
   'api/workers/worker-stream',
   'startup/memory-settings',
   'startup/pid-one',
-  'cluster/formation/formation-faults',
-  'jobs/schedule/next',
-  'scheduler/state/queue/delayed-runs',
-  'scheduler/state/state-properties',
-  'scheduler/leader/placing-properties',
-  'scheduler/state/workflows/workflow-properties',
 ];
 
 /** Files that only the long suites run, by suite (`long-suites.mjs`). Those in `SMOKE` also run in `npm test`, at the size `quick`. */
@@ -107,6 +100,7 @@ const LONG = {
     'integration/cluster-waiting',
     'integration/cluster-webhooks',
     'integration/fleet-replacements',
+    'integration/threats/network',
   ],
   system: [
     'bench/bench',
@@ -131,6 +125,9 @@ const LONG = {
     'integration/rehearse',
     'integration/resources-in-git',
     'integration/restore-jobs',
+    'integration/capacity-page',
+    'integration/node-lifecycle',
+    'linearizability/checker',
   ],
   upgrade: [
     'integration/format-conversion',

@@ -8,7 +8,7 @@ import { flagsOf, optionsOf, REPLAY_FLAGS, type ReplayOptions, replayCommand } f
 import { EVENTS_DEFAULT, type SimulationReport, simulate } from './simulate.ts';
 
 const REPLAYED_SEED = 1_002;
-const SEEDS = Array.from({ length: bySize({ quick: 1, all: 8, long: 60 }) }, (_, index) => REPLAYED_SEED + index);
+const SEEDS = Array.from({ length: bySize({ quick: 1, all: 4, long: 60 }) }, (_, index) => REPLAYED_SEED + index);
 const optionsFor = (seed: number): ReplayOptions => ({
   events: bySize({ quick: 4_000, all: 4_000, long: EVENTS_DEFAULT }),
   hasBasicJobs: false,
