@@ -5,6 +5,8 @@
  * disk may hang.
  */
 
+import { CodedError, stackOf } from '../errors.ts';
+
 const inFlight = new Set<Promise<unknown>>();
 let isExiting = false;
 
@@ -36,8 +38,16 @@ export async function untilNoNativeWork(): Promise<void> {
 }
 
 export function exitWithCode(code: number): void {
+  if (!isExiting) process.on('uncaughtException', onErrorWhileExiting);
   isExiting = true;
   void untilNoNativeWork().then(() => process.exit(code));
+}
+
+/** Timers keep running during the wait, and the storage refuses their reads. A crash would end the wait early. */
+function onErrorWhileExiting(error: unknown): void {
+  if (error instanceof CodedError && error.code === 'stopped') return;
+  // Unlike a plain write, the console ignores a broken stream, which would raise another exception.
+  console.error(stackOf(error));
 }
 
 const NATIVE_WORK_MS = 1_000;
