@@ -126,3 +126,10 @@ export function atAddress<Thrown>(address: string, error: Thrown): Thrown {
     error.message = `${address}: ${messageOf(error)}`;
   return error;
 }
+
+/** Wraps an error handler of background work, which a closed store refuses while the node stops. */
+export function ignoringStopped(handle: (error: unknown) => void): (error: unknown) => void {
+  return (error) => {
+    if (!(error instanceof CodedError && error.code === 'stopped')) handle(error);
+  };
+}

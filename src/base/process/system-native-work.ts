@@ -5,7 +5,7 @@
  * disk may hang.
  */
 
-import { CodedError, stackOf } from '../errors.ts';
+import { ignoringStopped, stackOf } from '../errors.ts';
 
 const inFlight = new Set<Promise<unknown>>();
 let isExiting = false;
@@ -38,15 +38,14 @@ export async function untilNoNativeWork(): Promise<void> {
 }
 
 export function exitWithCode(code: number): void {
-  if (!isExiting) process.on('uncaughtException', onErrorWhileExiting);
+  // Timers keep running during the wait, and the storage refuses their reads. A crash would end the wait early.
+  if (!isExiting) process.on('uncaughtException', ignoringStopped(printError));
   isExiting = true;
   void untilNoNativeWork().then(() => process.exit(code));
 }
 
-/** Timers keep running during the wait, and the storage refuses their reads. A crash would end the wait early. */
-function onErrorWhileExiting(error: unknown): void {
-  if (error instanceof CodedError && error.code === 'stopped') return;
-  // Unlike a plain write, the console ignores a broken stream, which would raise another exception.
+/** Unlike a plain write, the console ignores a broken stream, which would raise another exception. */
+function printError(error: unknown): void {
   console.error(stackOf(error));
 }
 

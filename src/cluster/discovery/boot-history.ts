@@ -4,7 +4,7 @@
  * acknowledged.
  */
 
-import { CodedError } from '../../base/errors.ts';
+import { ignoringStopped } from '../../base/errors.ts';
 import type { IdentityFiles } from '../identity.ts';
 import { isId } from '../transport/envelope.ts';
 
@@ -36,11 +36,8 @@ export class BootHistory {
     this.#boots.set(nodeId, boot);
     for (const oldest of this.#boots.keys()) if (this.#boots.size > SERVERS_MAX) this.#boots.delete(oldest);
     this.#isDirty = true;
-    if (this.#isWriting) return;
-    this.#write().catch((error: unknown) => {
-      // A stopping server closes its directory shortly before it stops listening to its peers.
-      if (!(error instanceof CodedError && error.code === 'stopped')) this.#onFailed(error);
-    });
+    // A stopping server closes its directory shortly before it stops listening to its peers.
+    if (!this.#isWriting) this.#write().catch(ignoringStopped(this.#onFailed));
   }
 
   async #write(): Promise<void> {

@@ -9,7 +9,7 @@
  */
 
 import { type Clock, pauseOn } from '../../base/clock.ts';
-import { CodedError, unreachable } from '../../base/errors.ts';
+import { CodedError, ignoringStopped, unreachable } from '../../base/errors.ts';
 import { offeredLevel, type SupportedLevels } from '../../base/offered-level.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { isSuccessor } from '../discovery/announcement.ts';
@@ -345,7 +345,7 @@ function watchVoters({ files, onMustStop }: FormationOptions, presence: Presence
     if (isChecking) return;
     isChecking = true;
     saveVoters()
-      .catch(onMustStop)
+      .catch(ignoringStopped(onMustStop))
       .finally(() => {
         isChecking = false;
       });
