@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { type Random, seededRandom } from '../../src/base/random.ts';
+import { CAUSE } from '../../src/jobs/run.ts';
+import { priorityOfCause } from '../../src/scheduler/leader/cache/priorities.ts';
 import { until } from '../helpers/dev-node.ts';
 import { Comparer } from './compare.ts';
 import { INTENDED_DIFFERENCES } from './intended.ts';
@@ -117,8 +119,8 @@ export class Sequence {
   async start(job: string, workers = this.workersFor(job)): Promise<void> {
     this.trace.push(`a worker takes an attempt of ${job}`);
     const waiting = this.runs.filter((run) => run.job === job && isWaitingForWorker(run));
-    const causes = [...new Set(waiting.map(({ cause }) => cause))];
-    assert.ok(causes.length <= 1, `the order of ${causes.join(' and ')} runs depends on other sequences; use two jobs`);
+    const priorities = new Set(waiting.map(({ cause }) => priorityOfCause(CAUSE[cause as keyof typeof CAUSE])));
+    assert.ok(priorities.size <= 1, 'the order of runs with these causes depends on other sequences; use two jobs');
     const [work, current] = await both(workers, (worker) => worker.take());
     assertNoDifferences(this.#comparer.compare(work, current, 'work'));
     this.attempts = [...this.attempts, { work, workers }];
