@@ -104,6 +104,8 @@ test('the form adds parents with required outcomes to a scheduled job', async ()
   await tab.getByLabel('Name', { exact: true }).fill('invoices');
   await tab.getByLabel('Schedule', { exact: true }).fill('30 8 * * *');
   await tab.getByLabel('Command', { exact: true }).fill('true');
+  // The schedule preview moves the sections down when it arrives.
+  await tab.getByText(/Next: .*08:30/).waitFor();
   await tab.locator('summary').filter({ hasText: 'Triggers' }).click();
   const addParentField = tab.getByLabel('Add a parent job');
   await addParentField.fill('rat');
