@@ -3,9 +3,12 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
 import { connect, nanos } from 'nats';
 import type { StreamRanges } from '../../src/api/streams/schemas.ts';
+import { openBackup } from '../../src/backup/backup-file.ts';
+import { restoreSteps } from '../../src/backup/restorable.ts';
 import { startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
@@ -101,6 +104,39 @@ describe('stream ranges', { concurrency: true }, () => {
     await kept.deleteConsumer();
     await kept.ran('new', ...numbers(1, 25));
     await kept.hasRanges();
+  });
+
+  test('a stream is not read until a restore has ended, so the messages since the backup are recorded', async (t) => {
+    const [own, file] = [[...args, '--cluster', 'slow'], join(directory, 'slow.gz')];
+    const old = await startDevNode({ args: own });
+    t.after(() => old.stop());
+    const job = await setUp('resumed', { retention: 'workqueue' }, old);
+    await job.filter('eu');
+    await job.isPulling();
+    assert.equal((await old.cli('backup', file)).code, 0);
+    await job.publish('eu', '1', '2', '3');
+    await job.acknowledged(3);
+    await old.stop();
+    job.server = await startDevNode({ args: own });
+    t.after(() => job.server.stop());
+    const requests = client.subscribe('$JS.API.STREAM.INFO.resumed');
+    const { head, end, rows } = await openBackup(file);
+    const send = async (step: object) => {
+      const body = { backup: end.sha256, ...step };
+      const { status, text } = await job.server.call('POST', '/v1/cluster/restore', { body });
+      assert.equal(status, 200, text);
+    };
+
+    await send({ step: 'begin', level: head.featureLevel });
+    for await (const step of restoreSteps(rows())) await send(step);
+    // Reading the job flushes it to disk, where the leader looks for streams every second.
+    await job.hasRanges();
+    await pause(3_000);
+    assert.equal(requests.getReceived(), 0);
+    assert.equal((await job.server.cli('restore', file)).code, 0);
+
+    await job.hasRanges('1-3 unknown gone');
+    assert.ok(requests.getReceived() > 0);
   });
 
   test("widening a work queue's filter replays nothing, and deleting the consumer then runs the older messages", async () => {

@@ -61,6 +61,7 @@ export function jobReads(
     subjectsIndex: () => meta()?.subjectsIndex ?? 0,
     /** When the cluster was restored or recovered; 0 if it never was. */
     restoredMs: () => meta()?.restored?.untilMs ?? 0,
+    isRestoring: () => meta()?.restoring !== undefined,
     /** Maps each NATS subject to the jobs that it triggers. */
     async subjects(fits?: (job: JobEntry) => boolean): Promise<ReadonlyMap<string, readonly string[]>> {
       const found = new Map<string, readonly string[]>();

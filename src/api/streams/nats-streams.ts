@@ -96,6 +96,8 @@ export class JobStreams {
   async #review(): Promise<void> {
     const { backend } = this.#options.context;
     const [index, isLeading] = [backend.jobs.subjectsIndex(), backend.isLeading()];
+    // A reader that started now would not know of the restore, and would pass the old cluster's messages without a record.
+    if (backend.jobs.isRestoring()) return;
     const { level } = backend.cluster.facts();
     if (index !== this.#index || isLeading !== this.#wasLeading || level !== this.#level) {
       this.#update(index === 0 ? [] : await backend.jobs.natsJobs(), isLeading && level === this.#level);
