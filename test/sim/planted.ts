@@ -47,8 +47,7 @@ export async function plantAndRun(bug: PlantedBug, search: Search): Promise<Verd
         onProgress(seed - from + 1),
       );
       if (result.seed === null) return { bug, ...result };
-      const baseline = await run(built, { from: result.seed, seeds: 1, events, flags });
-      if (baseline.seed === null) return { bug, ...result };
+      if (await passesWithoutBug(built, { from: result.seed, seeds: 1, events, flags })) return { bug, ...result };
       next = result.seed + 1;
     }
     return { bug, seed: null, text: 'the last seed also fails without the bug' };
@@ -59,13 +58,27 @@ export async function plantAndRun(bug: PlantedBug, search: Search): Promise<Verd
 
 const BUILD_DIRECTORY = fileURLToPath(new URL('../..', import.meta.url));
 const PROGRESS_SEEDS = 50;
+const baselines = new Map<string, Promise<SearchResult>>();
 let folders = 0;
+
+/** Cached, because the same few seeds catch most bugs. */
+async function passesWithoutBug(built: string, seeds: Seeds): Promise<boolean> {
+  const key = JSON.stringify([built, seeds]);
+  const baseline = baselines.get(key) ?? run(built, seeds);
+  baselines.set(key, baseline);
+  return (await baseline).seed === null;
+}
 
 function plant(file: string, name: string, { find, replace }: Patch): void {
   const text = readFileSync(file, 'utf8');
   const parts = text.split(find);
   if (parts.length !== 2) throw new Error(`'${name}': the patch matches ${parts.length - 1} times in ${file}`);
   writeFileSync(file, parts.join(replace));
+}
+
+interface Seeds extends Pick<Search, 'from' | 'events'> {
+  readonly seeds: number;
+  readonly flags: readonly string[];
 }
 
 interface SearchResult {
@@ -76,7 +89,7 @@ interface SearchResult {
 /** Runs seeds in order until one fails. */
 function run(
   built: string,
-  { flags, ...seeds }: Pick<Search, 'from' | 'events'> & { readonly seeds: number; readonly flags: readonly string[] },
+  { flags, ...seeds }: Seeds,
   onSeed: (seed: number) => void = () => {},
 ): Promise<SearchResult> {
   const options = Object.entries(seeds).flatMap(([name, value]) => [`--${name}`, String(value)]);
