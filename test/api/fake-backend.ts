@@ -247,7 +247,6 @@ export class FakeBackend implements Backend {
     },
     subjectsIndex: () => this.index,
     restoredMs: () => 0,
-    isRestoring: () => false,
     natsJobs: async () => [],
     subjects: async () =>
       new Map([...this.stored.values()].flatMap(({ job }) => (job.natsSubjects ?? []).map((one) => [one, [job.name]]))),

@@ -85,7 +85,6 @@ export function scopedBackend(
       failures: (filter) => unscoped.jobs.failures({ ...filter, ...own }),
       subjectsIndex: () => 0,
       restoredMs: () => 0,
-      isRestoring: () => false,
       natsJobs: async () => [],
       subjects: async () => new Map(),
     },

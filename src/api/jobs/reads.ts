@@ -57,11 +57,17 @@ export function jobReads(
       }),
     failures: (filter: FailureFilter) =>
       indexed(async (index) => listFailures(reader, await jobIndex.entries(index), filter)),
-    /** Increases once a change to a job with `nats_subjects` or `nats_stream` is on disk; 0 if there never was one. */
-    subjectsIndex: () => meta()?.subjectsIndex ?? 0,
+    /**
+     * Increases once a change to a job with `nats_subjects` or `nats_stream` is on disk; 0 if there never was one.
+     * Negative during a restore or recovery, because the old cluster's index could recur in this log.
+     */
+    subjectsIndex(): number {
+      const { subjectsIndex, restoring } = meta() ?? {};
+      if (subjectsIndex === undefined) return 0;
+      return restoring === undefined ? subjectsIndex : -1;
+    },
     /** When the cluster was restored or recovered; 0 if it never was. */
     restoredMs: () => meta()?.restored?.untilMs ?? 0,
-    isRestoring: () => meta()?.restoring !== undefined,
     /** Maps each NATS subject to the jobs that it triggers. */
     async subjects(fits?: (job: JobEntry) => boolean): Promise<ReadonlyMap<string, readonly string[]>> {
       const found = new Map<string, readonly string[]>();

@@ -96,8 +96,6 @@ export class JobStreams {
   async #review(): Promise<void> {
     const { backend } = this.#options.context;
     const [index, isLeading] = [backend.jobs.subjectsIndex(), backend.isLeading()];
-    // A reader that started now would not know of the restore, and would pass the old cluster's messages without a record.
-    if (backend.jobs.isRestoring()) return;
     const { level } = backend.cluster.facts();
     if (index !== this.#index || isLeading !== this.#wasLeading || level !== this.#level) {
       this.#update(index === 0 ? [] : await backend.jobs.natsJobs(), isLeading && level === this.#level);
@@ -106,7 +104,9 @@ export class JobStreams {
       this.#wasLeading = isLeading;
     }
     this.#watchConsumers(isLeading && !this.#stopping.signal.aborted);
-    if (!isLeading || this.#stopping.signal.aborted) return;
+    // A reader that started during a restore would not know of it, and pass the old cluster's messages without a record.
+    const isRestoring = index < 0;
+    if (!isLeading || isRestoring || this.#stopping.signal.aborted) return;
     for (const job of this.#jobs.values())
       if (job.stream !== '' && !job.disabled && !this.#readers.has(job.uid)) void this.#read(job);
     if (!this.#isMaintaining) void this.#maintain();
