@@ -96,7 +96,9 @@ export class OldWorkload extends FrozenMachine {
   }
 
   #saveJob(name: string, changes: Partial<Job> = {}): void {
-    this.put({ name, targets: 1, ...JOBS[name], ...changes });
+    // Below level 10, the leader removes key limits from a job before it proposes it.
+    const unsupported = this.state.meta.featureLevel < 10 && { keyConcurrency: 1, keyRate: null };
+    this.put({ name, targets: 1, ...JOBS[name], ...changes, ...unsupported });
   }
 
   #pick<const Value>(values: readonly Value[]): Value {
