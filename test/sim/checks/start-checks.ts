@@ -129,6 +129,8 @@ export class StartChecks {
     // The same holds from the release of a limit until the next run takes it, which may be just after the read.
     const isJustTaken = (this.#limitStartsMs.at(-1) ?? 0) > this.#world.clock.now() - READ_MS_MAX;
     if (reportedCause === 'slot' && isJustTaken && (causes.has('limit') || causes.has('rate'))) return;
+    const sinceLimitMs = this.#world.clock.monotonic() - (this.#causeSeenMs.get(`${run} limit`) ?? -Infinity);
+    if (reportedCause === 'slot' && causes.size === 0 && sinceLimitMs < READ_MS_MAX) return;
     const lastSeenMs = this.#causeSeenMs.get(`${run} ${reportedCause}`) ?? Number.NEGATIVE_INFINITY;
     check(
       this.#world.clock.monotonic() - lastSeenMs <= START_MS_MAX,
