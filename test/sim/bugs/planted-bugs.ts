@@ -9,6 +9,8 @@ const IDS_BY_TIME: Patch = {
   find: 'Math.max(indexOffset, nowMs * IDS_PER_MS - appliedIndex)',
   replace: 'indexOffset',
 };
+/** The same for the IDs that a new leader skips. */
+const IDS_BY_DOWNTIME: Patch = { file: IDS_BY_TIME.file, find: ' + downtimeMs', replace: '' };
 
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
@@ -421,7 +423,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     file: 'scheduler/state/cluster/restore.js',
     find: '(meta.indexOffset ?? 0) + INDEX_GAP',
     replace: '(meta.indexOffset ?? 0)',
-    also: [IDS_BY_TIME],
+    also: [IDS_BY_TIME, IDS_BY_DOWNTIME],
     // Only a server that lacks the newest entries would use an index again.
     seedsMax: 160,
   },

@@ -14,7 +14,8 @@ import { PLAIN_JOB } from '../workload/job-draws.ts';
 import { unblockAll } from '../workload/pause.ts';
 import type { Workload } from '../workload/workload.ts';
 
-const CHILDREN = 300;
+/** Starting them all in one entry would exceed the row limit in `costs.ts`. */
+const CHILDREN = 360;
 const CHILDREN_PER_CALL = 30;
 const SUCCESSES = 10;
 const RETRIES = 250;
