@@ -31,10 +31,9 @@ async function serveHandshakeFirst(port: number, directory: string): Promise<num
   const [key, cert] = await Promise.all(['server.key', 'server.crt'].map((name) => readFile(join(directory, name))));
   const proxy = createTlsServer({ key, cert }, (socket) => {
     const server = createConnection(port, '127.0.0.1');
-    // Such a server announces that TLS is required, even after the handshake.
-    server.once('data', (infoLine) => {
-      socket.write(infoLine.toString('latin1').replace('INFO {', 'INFO {"tls_required":true,'), 'latin1');
-      server.pipe(socket);
+    // Such a server announces in every INFO that TLS is required, even after the handshake.
+    server.on('data', (data) => {
+      socket.write(data.toString('latin1').replaceAll('INFO {', 'INFO {"tls_required":true,'), 'latin1');
     });
     socket.pipe(server);
     for (const side of [socket, server])
@@ -312,9 +311,9 @@ test('a node connects to a server that expects the TLS handshake before INFO', a
     token: server.token,
     tls: { caFile: join(directory, 'ca.crt') },
   });
+  await client.flush();
 
   assert.equal(client.info?.tls_required, true);
-  await client.flush();
 });
 
 test('a TLS server that is slow to send INFO is not mistaken for a handshake-first server', async () => {
