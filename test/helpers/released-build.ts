@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { projectRoot } from './project-root.ts';
 
-export const LATEST_RELEASE = 'b9ba543a';
+export const LATEST_RELEASE = '887c6b13';
 
 const STARTER = 'src/executors/shell/starter';
 const run = promisify(execFile);
