@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
+import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import { type ClockWorld, playFalseFuture } from '../helpers/false-future.ts';
@@ -13,8 +14,10 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 3_600_000;
 const DAY_MS = 86_400_000;
 
-async function setup() {
+async function setup(level = KNOWN_LEVEL) {
   const cluster = new VirtualCluster(1);
+  cluster.server.knownLevel = level;
+  cluster.replica.startAtLevel(level);
   const started: string[] = [];
   cluster.fateOf = ({ run }) => {
     started.push(run);
@@ -217,3 +220,111 @@ test('a reset moves only the delays and backoffs of the false future, once, even
   assert.ok(failures >= 3);
   await world.verify();
 });
+
+/** The server's clock has just jumped eight hours ahead. The run `earlier` was delayed by an hour before that. */
+async function afterJump(level?: number) {
+  const { cluster, started, put } = await setup(level);
+  const world = worldOf(cluster);
+  const enqueue = async (body: object, job = 'plain'): Promise<string> =>
+    JSON.parse((await world.call('POST', `/v1/jobs/${job}/run?wait=false`, body)).text).run.id;
+  const runOf = (id: string) => cluster.state.get(keys.runById(id));
+  const minutesUntil = (atMs: number | undefined) => Math.round((Number(atMs) - cluster.nowMs) / MINUTE_MS);
+  await put('plain', '@manually');
+  const earlier = await enqueue({ delay: '1h' });
+  cluster.server.skewMs = 8 * HOUR_MS;
+  return { cluster, world, started, enqueue, runOf, minutesUntil, earlier };
+}
+
+for (const end of ['accepted', 'corrected', 'followed by a restart'] as const)
+  test(`a delay that is requested after a jump keeps its length if the jump is ${end}`, async () => {
+    const { cluster, world, started, enqueue, runOf, minutesUntil, earlier } = await afterJump();
+    const ids: string[] = [];
+    for (const delay of ['3m', '1h', '24h', '2h']) ids.push(await enqueue({ delay, key: delay }));
+    await enqueue({ delay: '3h', key: '2h', on_same_key: 'postpone' });
+    await world.verify();
+
+    if (end === 'corrected') cluster.server.skewMs = 0;
+    if (end === 'followed by a restart') await world.reboot(8 * HOUR_MS);
+    await cluster.runFor(MINUTE_MS + 10_000);
+    assert.deepEqual(started, end === 'corrected' ? [] : [earlier]);
+    assert.deepEqual(
+      ids.map((id) => minutesUntil(runOf(id)?.beginsMs)),
+      [2, 59, 1_439, 179],
+    );
+    for (const minutes of [5, 55]) {
+      cluster.jump(minutes * MINUTE_MS);
+      await cluster.runFor(6_000);
+    }
+
+    assert.deepEqual(
+      started.filter((id) => id !== earlier),
+      ids.slice(0, 2),
+    );
+    await world.verify();
+  });
+
+test('a backoff that starts after a jump keeps its length', async () => {
+  const { cluster, world, enqueue, runOf, minutesUntil } = await afterJump();
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'failed', outputBytes: 0 });
+  const flaky = { schedule: '@manually', command: 'false', retries: 1 };
+  await world.call('POST', '/v1/jobs', { ...flaky, name: 'one', targets: 1, retry: { delay: '3m' } });
+  await world.call('POST', '/v1/jobs', { ...flaky, name: 'two', targets: 2, retry: { delay: '1h' } });
+  const [one, two] = [await enqueue({}, 'one'), await enqueue({}, 'two')];
+
+  await cluster.runFor(MINUTE_MS + 10_000);
+
+  const waits = [runOf(one)?.wait, ...[0, 1].map((ordinal) => cluster.state.get(keys.wait(two, ordinal)))];
+  assert.deepEqual(
+    waits.map((wait) => minutesUntil(wait?.fromMs)),
+    [2, 59, 59],
+  );
+  await world.verify();
+});
+
+test('a pending jump moves no date, and holds up no short delay, promotion, cancellation or deletion', async () => {
+  const { cluster, world, started, enqueue, runOf } = await afterJump();
+  const atMs = cluster.nowMs + HOUR_MS;
+  const dated = await enqueue({ delay: '1h', key: 'a' });
+  await enqueue({ at: new Date(atMs).toISOString(), key: 'a', on_same_key: 'postpone' });
+  const [short, promoted] = [await enqueue({ delay: '5s' }), await enqueue({ delay: '1h' })];
+  await world.call('POST', `/v1/runs/${promoted}/now`);
+  await world.call('POST', `/v1/runs/${await enqueue({ delay: '1h' })}/stop`);
+  await world.call('PUT', '/v1/queues/gone', {});
+  await enqueue({ delay: '1h' }, 'gone');
+  await world.call('DELETE', '/v1/jobs/gone');
+
+  await cluster.runFor(6_000);
+  assert.deepEqual(started, [promoted, short]);
+  await world.verify();
+  await cluster.runFor(MINUTE_MS + 4_000);
+
+  assert.equal(runOf(dated)?.beginsMs, Math.floor(atMs));
+});
+
+test('at level 13 a pending jump is not stored, and the caller is warned', async () => {
+  const { cluster, runOf } = await afterJump(13);
+
+  const [reply] = await cluster.send([{ method: 'POST', url: '/v1/jobs/plain/run', body: { delay: '1h' } }]);
+
+  const run = runOf(JSON.parse(reply?.text ?? '').run.id);
+  assert.match(String(reply?.headers['carillon-warning']), /can shorten .* level 14/);
+  assert.deepEqual([run?.phase, run?.pendingJump], ['delayed', undefined]);
+});
+
+for (const end of ['accepted', 'corrected'] as const)
+  test(`a key that is reserved after a jump stays reserved for \`key_for\` if the jump is ${end}`, async () => {
+    const { cluster, world, enqueue } = await afterJump();
+    const request = { key: 'invoice', key_for: '1h' };
+    const first = await enqueue(request);
+
+    if (end === 'corrected') cluster.server.skewMs = 0;
+    const isReserved: boolean[] = [];
+    for (const minutes of [2, 4, 52, 3]) {
+      cluster.jump(minutes * MINUTE_MS);
+      isReserved.push((await enqueue(request)) === first);
+      await cluster.runFor(6_000);
+    }
+
+    assert.deepEqual(isReserved, [true, true, true, false]);
+    await world.verify();
+  });

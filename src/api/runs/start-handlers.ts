@@ -1,5 +1,7 @@
 /** Handlers that start a run, cancel a run, and run an ad hoc command (`exec`). */
+
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { compactJson } from '../../base/json/json-parts.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
@@ -7,6 +9,7 @@ import { parseTags } from '../../jobs/placement/placement.ts';
 import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.ts';
+import { LARGE_JUMP_MS } from '../../scheduler/state/model/pending-jump.ts';
 import type { Submitted } from '../backend.ts';
 import { jobPath, writeJob } from '../job-json.ts';
 import { afterWrite, readAfterWrite } from '../partial-write.ts';
@@ -17,8 +20,10 @@ import {
   type ApiRequest,
   type ApiResponse,
   clusterNow,
+  untilLevel,
   wallClockIn,
   whileWaiting,
+  withWarnings,
 } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
@@ -156,7 +161,10 @@ async function awaitRun(
       return expectResult(result, 'run');
     return expectResult(await submit(context, request, intent, { body: released(), again, waitMs, callerKey }), 'run');
   };
-  if (!isWaiting) return runResponse(context, await send());
+  if (!isWaiting) {
+    const accepted = await send();
+    return withWarnings(await runResponse(context, accepted), jumpWarnings(context, accepted));
+  }
   return whileWaiting(context, async () => {
     const startedMs = clock.monotonic();
     const result = await send(timeoutMs);
@@ -170,6 +178,17 @@ async function awaitRun(
       ? afterWrite(error, 'the request was submitted while the token was valid, and is not undone')
       : error;
   });
+}
+
+/** A new run that already looks old was created before cluster time followed a clock jump. */
+function jumpWarnings(
+  context: ApiContext,
+  { run, isRepeated }: Extract<Submitted, { readonly type: 'run' }>,
+): readonly string[] {
+  if (run.phase !== 'delayed' || isRepeated || context.clock.now() - run.createdMs <= LARGE_JUMP_MS) return [];
+  const level = levelOf('pending-jumps');
+  if (context.backend.cluster.facts(level).level >= level) return [];
+  return [`the server's clock has jumped ahead, which can shorten a delay ${untilLevel(context, level)}`];
 }
 
 async function isDelayed({ backend }: ApiContext, intent: Intent): Promise<boolean> {

@@ -12,7 +12,8 @@ import type { Clock } from '../../base/clock.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
 import type { ClockJump } from '../state/model/meta-fields.ts';
-import { JumpGuard, LARGE_JUMP_MS } from './jump-guard.ts';
+import { LARGE_JUMP_MS } from '../state/model/pending-jump.ts';
+import { JumpGuard } from './jump-guard.ts';
 import { describeTimeAhead, TIME_AHEAD, TIME_AHEAD_REMEDY } from './time-ahead.ts';
 
 export interface ClusterTimeOptions {
@@ -111,6 +112,10 @@ export class ClusterTime {
 
   jumpedMs(loggedMs: number, nowMs: number): number {
     return this.jumpsBetween(loggedMs, nowMs).reduce((ms, [fromMs, toMs]) => ms + toMs - Math.max(fromMs, loggedMs), 0);
+  }
+
+  pendingJumpMs(nowMs: number): number | undefined {
+    return this.#guard.pendingMs(nowMs);
   }
 
   /** Returns a command's timestamp: never before `loggedMs`, the timestamp of the last applied entry. */

@@ -5,11 +5,12 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import { type ClockJump, JUMPS_MAX } from '../state/model/meta-fields.ts';
+import { LARGE_JUMP_MS } from '../state/model/pending-jump.ts';
 
-export const LARGE_JUMP_MS = 600_000;
 export const JUMP_HOLD_MS = 60_000;
 /** Smaller steps are routine corrections, and are not recorded. */
 const JUMP_MS_MIN = 60_000;
+const JITTER_MS = 1_000;
 
 export class JumpGuard {
   readonly #clock: Clock;
@@ -17,6 +18,8 @@ export class JumpGuard {
   /** The believed time minus `#elapsedMs`. */
   #offsetMs: number;
   #held: { readonly offsetMs: number; readonly sinceMs: number } | null = null;
+  #readingMs = 0;
+  #pendingMs = 0;
   /** The latest accepted jumps, oldest first. */
   jumps: readonly ClockJump[] = [];
 
@@ -28,6 +31,7 @@ export class JumpGuard {
 
   /** Returns the time to use for a clock reading. */
   read(wallMs: number, isConfirmed: boolean): number {
+    this.#readingMs = wallMs;
     const elapsedMs = this.#elapsedMs;
     const expectedMs = Math.round(elapsedMs + this.#offsetMs);
     const stepMs = wallMs - expectedMs;
@@ -39,6 +43,15 @@ export class JumpGuard {
     this.#held = null;
     this.#offsetMs = wallMs - elapsedMs;
     return wallMs;
+  }
+
+  /** Returns the length of a large jump that `nowMs` has not followed: of the latest reading, or of this server's clock. */
+  pendingMs(nowMs: number): number | undefined {
+    const aheadMs = Math.round(Math.max(this.#readingMs, this.#clock.now()) - nowMs);
+    if (aheadMs <= LARGE_JUMP_MS) return undefined;
+    // Delays keep their order only if they all move by the same length.
+    if (Math.abs(aheadMs - this.#pendingMs) > JITTER_MS) this.#pendingMs = aheadMs;
+    return this.#pendingMs;
   }
 
   /** A further large jump starts its own minute. */

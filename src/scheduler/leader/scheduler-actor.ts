@@ -379,7 +379,9 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     const jumps = time.jumpsBetween(state.meta.loggedMs, command.nowMs);
     const unlogged = command.type === 'finish' ? undefined : this.#dispatcher.unlogged?.();
     const counted = unlogged === undefined ? command : { ...command, unlogged };
-    return jumps.length > 0 && hasFeature(state, 'clock-jumps') ? { ...counted, jumps } : counted;
+    const pendingJumpMs = hasFeature(state, 'pending-jumps') ? time.pendingJumpMs(command.nowMs) : undefined;
+    const timed = pendingJumpMs === undefined ? counted : { ...counted, pendingJumpMs };
+    return jumps.length > 0 && hasFeature(state, 'clock-jumps') ? { ...timed, jumps } : timed;
   }
 
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void {

@@ -39,6 +39,7 @@ const ADDS_WORK: Readonly<Record<TimerKind, boolean>> = {
   triggers: false,
   // Unless it starts a follow-up.
   batch: false,
+  jump: false,
   'key-release': false,
   retention: false,
   'workflow-retention': false,

@@ -5,15 +5,17 @@ import { onBackfillTimer } from './backfills/apply-backfills.ts';
 import { type ApplyContext, jobRow } from './core/apply-context.ts';
 import { contain, containUnlessSuspended } from './core/quarantine.ts';
 import type { State } from './core/state.ts';
+import { markDelayed } from './core/transitions.ts';
 import { onTriggerTimer } from './dependencies/trigger-lists.ts';
 import { COMMAND_ITEMS_MAX, type Command } from './model/command.ts';
 import { RESTORED } from './model/meta-fields.ts';
+import { shiftOf } from './model/pending-jump.ts';
 import { keys } from './model/row-keys.ts';
 import { parseWaitId, partsOfTimer, timerEntry } from './model/run-index.ts';
 import { findRun } from './model/run-lookup.ts';
-import { isBackoff } from './model/run-row.ts';
+import { isBackoff, type RunRow } from './model/run-row.ts';
 import { entriesOf } from './model/sorted-index.ts';
-import { kindOfTimer, type TimerKind } from './model/timer-kinds.ts';
+import { kindOfTimer, partsOfTimerId, type TimerKind } from './model/timer-kinds.ts';
 import { onBatchTimer } from './queue/batches.ts';
 import { findWait, setWait } from './queue/job-queue.ts';
 import { onSweepTimer, onTurnTimer } from './queue/key-turns.ts';
@@ -45,6 +47,7 @@ const HANDLERS: Readonly<Record<TimerKind, (applying: ApplyContext, id: string, 
   'workflow-retention': onWorkflowRetentionTimer,
   triggers: onTriggerTimer,
   join: onJoinTimer,
+  jump: onJumpTimer,
 };
 
 /** These concern several jobs, so they fire during a quarantine too. */
@@ -70,7 +73,7 @@ function endBackoff(applying: ApplyContext, id: string): void {
 
 function endDelay(applying: ApplyContext, id: string): void {
   const { state, loggedMs } = applying;
-  const [row, run] = [jobRow(state, partsOfRun(id)[0]), findRun(state, id)];
+  const [row, run] = [jobRow(state, partsOfRun(id)[0]), settleDelay(applying, id)];
   const beginsMs = run?.beginsMs ?? 0;
   if (row === undefined || run?.phase !== 'delayed' || beginsMs > loggedMs || cancelIfPurged(applying, run)) return;
   // The leader chose these timers before an earlier delay was applied, and will propose both in order.
@@ -80,6 +83,27 @@ function endDelay(applying: ApplyContext, id: string): void {
   if (beginsMs <= (state.meta.restored?.untilMs ?? 0)) return endRun(applying, run, 'missed', RESTORED);
   const due = run.line === undefined ? run : { ...run, linedUpMs: beginsMs };
   followAdmission(applying, row, due, admit(applying, row, due, { isAccepted: true }));
+}
+
+function onJumpTimer(applying: ApplyContext, timer: string): void {
+  const id = partsOfTimerId(timer).join('-');
+  if (kindOfTimer(id) === 'delay') return void settleDelay(applying, id);
+  const found = findWait(applying, parseWaitId(id));
+  if (found?.wait.pendingJump !== undefined && !cancelIfPurged(applying, found.run))
+    setWait(applying, found.row, found.run, found.wait);
+}
+
+/** Returns the run, after settling its pending clock jump if that is due. */
+function settleDelay(applying: ApplyContext, id: string): RunRow | undefined {
+  const { state, loggedMs } = applying;
+  const run = findRun(state, id);
+  // A deleted job's runs are removed in the order of their timers, which must not move.
+  if (run?.pendingJump === undefined || jobRow(state, partsOfRun(id)[0]) === undefined) return run;
+  const { pendingJump, beginsMs = 0, ...settled } = run;
+  const shiftMs = shiftOf(pendingJump, beginsMs, loggedMs);
+  if (shiftMs === undefined) return run;
+  if (cancelIfPurged(applying, run)) return undefined;
+  return markDelayed(applying, { ...settled, delayFromMs: pendingJump.sinceMs + shiftMs }, beginsMs + shiftMs);
 }
 
 /** Earlier timers have normally fired, so there are none to examine. */

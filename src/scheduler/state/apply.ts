@@ -76,11 +76,13 @@ export function apply(
   state.meta = { ...state.meta, ...led, appliedIndex, appliedTerm, loggedMs };
   if (command === null) return [];
 
+  const aheadMs = hasFeature(state, 'pending-jumps') ? command.pendingJumpMs : undefined;
   const applying: ApplyContext = {
     state,
     command: command.type,
     index: idIndex(state.meta),
     loggedMs,
+    pendingJump: aheadMs === undefined ? undefined : { sinceMs: loggedMs, aheadMs },
     events: [],
     signature: {},
     cap: undefined,

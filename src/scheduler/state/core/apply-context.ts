@@ -14,7 +14,7 @@ import { jobView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
-import type { RunRow } from '../model/run-row.ts';
+import type { PendingJump, RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import type { Mutable, State } from './state.ts';
 
@@ -25,6 +25,8 @@ export interface ApplyContext {
   readonly index: number;
   /** Cluster time in ms: the leader's timestamp on this entry, but never before an earlier entry's. */
   readonly loggedMs: number;
+  /** To be stored with each delay, backoff and key reservation that this entry starts. */
+  readonly pendingJump?: PendingJump | undefined;
   readonly events: StateEvent[];
   /** The caller to record in changed rows; empty for the cluster's own commands. */
   readonly signature: Attributed;

@@ -93,7 +93,7 @@ function move(applying: ApplyContext, before: Run & Partial<Phase>, next: Phase)
 
 function copyForNextPhase(run: Run & Partial<Record<'on' | 'wait' | 'tally', unknown>>, next: Phase): Run {
   if (run.delayFromMs !== undefined && next.phase !== 'delayed') {
-    const { delayFromMs: _delayFromMs, ...released } = run;
+    const { delayFromMs: _delayFromMs, pendingJump: _pendingJump, ...released } = run;
     return released;
   }
   // A plain copy is many times faster than one that omits fields.

@@ -142,6 +142,8 @@ interface Stamp {
   readonly nowMs: number;
   /** The clock jumps up to `nowMs` that the leader has not yet seen applied. From feature level 13. */
   readonly jumps?: readonly ClockJump[];
+  /** The length of a large clock jump that `nowMs` has not followed. From feature level 14. */
+  readonly pendingJumpMs?: number;
   /** By queue uid: the results that have freed their slots, but follow this entry in the log. From feature level 13. */
   readonly unlogged?: Readonly<Record<string, number>>;
 }

@@ -4,6 +4,7 @@ import type { ErrorCode } from '../../../base/errors.ts';
 import type { Attributed } from '../../../jobs/caller.ts';
 import type { StartCounts } from '../../../jobs/placement/rate-limit.ts';
 import type { RunOverrides, RunState } from '../../../jobs/run.ts';
+import type { PendingJump } from './run-row.ts';
 import type { RunView } from './views.ts';
 
 /** `batch/<id>`: the progress of the runs that one request enqueued. */
@@ -95,6 +96,8 @@ export interface RunKeyRow {
   readonly run: string;
   /** The key is reserved at least until this time, which has a timer. Absent: until the run ends. */
   readonly untilMs?: number;
+  /** `untilMs` is then only the time at which to settle the jump. */
+  readonly pendingJump?: PendingJump & { readonly keyForMs: number };
   /** The run's final view, since retention may drop its row. */
   readonly ended?: RunView;
 }

@@ -7,11 +7,13 @@ import { cacheLast } from '../../../base/cache-last.ts';
 import { hashKey, partsOfRun } from '../../../jobs/ids.ts';
 import { isRequestedCause, type RunEnd } from '../../../jobs/run.ts';
 import { padded } from './key-parts.ts';
+import { settleTimeOf } from './pending-jump.ts';
 import { keys } from './row-keys.ts';
 import {
   deadlineOf,
   hasEnded,
   isBackoff,
+  type PendingJump,
   type Run,
   type RunRow,
   stateOf,
@@ -20,7 +22,7 @@ import {
   waitsOn,
 } from './run-row.ts';
 import { entriesOf, type IndexRange, type IndexSource, LAST, readIndex } from './sorted-index.ts';
-import { kindOfTimer } from './timer-kinds.ts';
+import { kindOfTimer, timerId } from './timer-kinds.ts';
 
 export const SECTION = {
   /** Behind a concurrency key: `k/<hash of the key>/`, in the order of their turns. */
@@ -48,7 +50,7 @@ export type Listing =
 export function listingsOfRun(run: RunRow): readonly Listing[] {
   const { id, phase, wait, group } = run;
   if (hasEnded(run)) return [{ index: 'ended', entry: endedEntry(run.finishedMs, id, run.phase) }];
-  if (phase === 'delayed') return [{ index: 'timers', entry: timerEntry(id, run.beginsMs as number) }];
+  if (phase === 'delayed') return timersOf(id, run.beginsMs as number, run.pendingJump);
   const listings = wait === undefined ? [] : listingsOfWait(run, wait);
   const list = (section: string): number =>
     listings.push({ index: 'runs', entry: `${section}${group}/${partsOfRun(id)[1]}` });
@@ -65,7 +67,7 @@ export function listingsOfRun(run: RunRow): readonly Listing[] {
 export function listingsOfWait(run: Run, wait: Wait): Listing[] {
   const { id, group, createdMs, beginsMs = createdMs } = run;
   const { ordinal, lane, fromMs, position } = wait;
-  if (isBackoff(wait)) return [{ index: 'timers', entry: timerEntry(`${id}.${ordinal ?? ''}`, fromMs) }];
+  if (isBackoff(wait)) return timersOf(`${id}.${ordinal ?? ''}`, fromMs, wait.pendingJump);
   const atMs = deadlineOf(wait);
   const listings: Listing[] = atMs === null ? [] : [{ index: 'deadline', entry: keys.deadline(atMs, id, ordinal) }];
   if (lane === undefined) return listings;
@@ -75,6 +77,12 @@ export function listingsOfWait(run: Run, wait: Wait): Listing[] {
   const entry = `${lanePrefix(lane)}${order}/${partsOfRun(id)[1]}${ordinal === null ? '' : `.${ordinal}`}`;
   listings.push({ index: 'lane', entry, lane });
   return listings;
+}
+
+function timersOf(id: string, atMs: number, jump: PendingJump | undefined): Listing[] {
+  const end: Listing = { index: 'timers', entry: timerEntry(id, atMs) };
+  if (jump === undefined) return [end];
+  return [end, { index: 'timers', entry: timerEntry(timerId('jump', ...partsOfRun(id)), settleTimeOf(jump)) }];
 }
 
 export const lanePrefix = cacheLast((lane) => `${SECTION.lanes}${lane}/`);

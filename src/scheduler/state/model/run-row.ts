@@ -25,6 +25,8 @@ export interface RunRequest extends Attributed {
   readonly beginsMs?: number;
   /** While it is delayed by a duration, not until a date: when that duration began. From feature level 13. */
   readonly delayFromMs?: number;
+  /** Only while it is delayed by a duration. */
+  readonly pendingJump?: PendingJump;
   /** The payload, and overrides of the job's fields. */
   readonly change?: RunOverrides;
   readonly options?: RunOptions;
@@ -49,6 +51,12 @@ export interface RunRequest extends Attributed {
   readonly isFilling?: true;
   /** Nodes skipped because an earlier run was still using them (`busy-nodes.ts`). */
   readonly leftOut?: SkippedNodes;
+}
+
+/** At cluster time `sinceMs`, the clock was ahead by `aheadMs` (`pending-jump.ts`). From feature level 14. */
+export interface PendingJump {
+  readonly sinceMs: number;
+  readonly aheadMs: number;
 }
 
 /** The fields that neither an index nor a counter depends on, so that any module may change them with `patchRun`. */
@@ -152,6 +160,8 @@ export interface Wait {
   readonly untilMs: number;
   /** The deadline, if `untilMs` is only the time of a recheck (`start-deadlines.ts`). */
   readonly endMs?: number;
+  /** Only during a backoff. */
+  readonly pendingJump?: PendingJump;
   /** A pause outlasted the deadline, so the run gets a new one after the pause. */
   readonly wasHeld?: true;
   /** The run has lost the turn of its concurrency key. */

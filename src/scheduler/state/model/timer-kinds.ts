@@ -20,6 +20,8 @@ const LETTERS = {
   triggers: 't',
   /** Expires parent runs that wait for a match. The subject is their slot. */
   join: 'd',
+  /** Settles a pending clock jump. The subject is the rest of the ID of the delay or backoff. */
+  jump: 'j',
 } as const;
 
 export type TimerKind = keyof typeof LETTERS | 'delay' | 'backoff' | 'batch';

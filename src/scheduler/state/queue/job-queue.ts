@@ -7,6 +7,7 @@ import { storeTargetWait } from '../core/run-store.ts';
 import { markWaiting } from '../core/transitions.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import { releaseUnits } from '../limits/shared-limits.ts';
+import { settledWait } from '../model/pending-jump.ts';
 import { type JobRow, NEVER_MS } from '../model/rows.ts';
 import { findRun, waitOf } from '../model/run-lookup.ts';
 import { isFannedOut, type Run, type RunRow, type Wait, type WaitId } from '../model/run-row.ts';
@@ -16,7 +17,7 @@ import { withRecheck, withStartDeadline } from './start-deadlines.ts';
 
 /** Stores the run with a new or changed wait, which joins a lane unless it is in a backoff or behind its key. */
 export function setWait(applying: ApplyContext, row: JobRow, run: Run, given: Wait): RunRow {
-  const wait = { ...given };
+  const wait = { ...settledWait(given, applying.loggedMs) };
   if (wait.isBehind === undefined && wait.fromMs <= applying.loggedMs)
     wait.lane = laneOf(applying.state, row, run, wait);
   else if (wait.lane !== undefined) delete wait.lane;

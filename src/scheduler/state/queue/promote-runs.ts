@@ -124,7 +124,7 @@ function earliestMs({ state, loggedMs }: ApplyContext): number {
 }
 
 /** Like the next one, returns false if there is nothing to change. */
-function shortenDelay(applying: ApplyContext, run: RunRow, dueMs: number): boolean {
+function shortenDelay(applying: ApplyContext, { pendingJump: _pendingJump, ...run }: RunRow, dueMs: number): boolean {
   if ((run.beginsMs ?? 0) <= dueMs) return false;
   markDelayed(applying, run, dueMs);
   return true;
@@ -132,7 +132,8 @@ function shortenDelay(applying: ApplyContext, run: RunRow, dueMs: number): boole
 
 function endBackoff(applying: ApplyContext, row: JobRow, run: RunRow, wait: Wait | undefined): boolean {
   if (wait === undefined || !isBackoff(wait) || wait.fromMs <= applying.loggedMs) return false;
-  setWait(applying, row, run, { ...wait, fromMs: applying.loggedMs });
+  const { pendingJump: _pendingJump, ...ended } = wait;
+  setWait(applying, row, run, { ...ended, fromMs: applying.loggedMs });
   return true;
 }
 

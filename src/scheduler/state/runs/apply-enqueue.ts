@@ -273,8 +273,12 @@ function startTimeOf({ loggedMs }: ApplyContext, { atMs, delayMs = 0 }: EnqueueO
   return atMs ?? loggedMs + delayMs;
 }
 
-function delayStartOf({ state, loggedMs }: ApplyContext, { atMs }: EnqueueOptions): Pick<RunRequest, 'delayFromMs'> {
-  return atMs === undefined && hasFeature(state, 'clock-jumps') ? { delayFromMs: loggedMs } : {};
+function delayStartOf(
+  { state, loggedMs, pendingJump }: ApplyContext,
+  { atMs }: EnqueueOptions,
+): Pick<RunRequest, 'delayFromMs' | 'pendingJump'> {
+  if (atMs !== undefined || !hasFeature(state, 'clock-jumps')) return {};
+  return pendingJump === undefined ? { delayFromMs: loggedMs } : { delayFromMs: loggedMs, pendingJump };
 }
 
 function requestedRun(applying: ApplyContext, row: JobRow, requested: Enqueued, terms: EnqueueOptions): RunRequest {

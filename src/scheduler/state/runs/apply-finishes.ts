@@ -96,6 +96,7 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
     attempt: parts.attempt + 1,
     tries,
     ...(releasesUnits ? { needsUnits: true } : {}),
+    ...(isRetry && applying.pendingJump && { pendingJump: applying.pendingJump }),
   };
   setWait(applying, job, releasesUnits ? withoutUnits : run, withRecheck(applying, job, run, wait));
   if (isRetry) watchWait(applying, job, fromMs, untilMs);

@@ -16,10 +16,9 @@ import { baseLaneOf } from '../queue/lanes.ts';
 import { updateWorkflowInputs } from '../workflows/membership.ts';
 import { overtakeLongWaits } from './apply-ends.ts';
 
-export interface Duplicate {
+export interface Duplicate extends Pick<RunRow, 'delayFromMs' | 'pendingJump'> {
   readonly onSameKey: EnqueueOptions['onSameKey'];
   readonly beginsMs: number;
-  readonly delayFromMs?: number;
   readonly change?: RunOverrides;
   /** As requested, without the job's defaults. */
   readonly terms?: EnqueueOptions;
@@ -94,12 +93,12 @@ function postpone(
   applying: ApplyContext,
   job: JobRow,
   run: RunRow,
-  { beginsMs: untilMs, delayFromMs }: Duplicate,
+  { beginsMs: untilMs, delayFromMs, pendingJump }: Duplicate,
 ): boolean {
   const isDelayed = run.phase === 'delayed';
   if (!isDelayed && (untilMs <= applying.loggedMs || run.attempts > 0 || run.wait === undefined)) return false;
-  const { lack: _lack, delayFromMs: _delayFromMs, ...rest } = run;
-  const delayed = delayFromMs === undefined ? rest : { ...rest, delayFromMs };
+  const { lack: _lack, delayFromMs: _delayFromMs, pendingJump: _pendingJump, ...rest } = run;
+  const delayed = delayFromMs === undefined ? rest : { ...rest, delayFromMs, ...(pendingJump && { pendingJump }) };
   markDelayed(applying, delayed, Math.max(untilMs, applying.loggedMs));
   if (isDelayed) return true;
   leaveKey(applying, job, run);

@@ -17,6 +17,7 @@ import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { type Ending, hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
+import { reservedUntilMs } from '../queue/run-keys.ts';
 import { linkRetry } from '../stores/schedule-history.ts';
 import { type Lineage, updateWorkflowInputs } from '../workflows/membership.ts';
 import { retryStepRun } from '../workflows/retry-step.ts';
@@ -188,7 +189,7 @@ function retryOptions(state: State, nowMs: number, run: RunRow): EnqueueOptions 
   const [uid, runKey] = partsOfRun(run.id);
   const holder = own.key === undefined ? undefined : state.get(keys.key(uid, hashKey(own.key)));
   // A reservation by the failed run itself (`key_for`) passes to its retry.
-  const keyForMs = holder?.run === runKey ? (holder.untilMs ?? 0) - nowMs : 0;
+  const keyForMs = holder?.run === runKey ? reservedUntilMs(holder, nowMs) - nowMs : 0;
   return {
     delayMs: 0,
     ...run.options,
