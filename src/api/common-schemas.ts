@@ -57,6 +57,7 @@ export const PAUSE = object(
     label: optional(
       orNull(text('the `name=value` label of the paused jobs; null for all jobs; absent for a single job')),
     ),
+    hold: optional(bool('the pause holds manual and enqueued runs, whatever `on_pause` says')),
     by: optional(text('who paused, if known')),
   },
   'Pause',
@@ -68,6 +69,7 @@ export const TAKEN = object(
     since: time('when the problem was acknowledged'),
     until: time('when the acknowledgement expires, at the latest'),
     is_indefinite: optional(bool('it lasts as long as its problem; `until` is then in the year 9999')),
+    is_maintenance: optional(bool('it is a maintenance period, which covers every problem until `until`')),
     by: optional(text('who acknowledged it, if known')),
   },
   'Taken',

@@ -131,11 +131,12 @@ export function writeJobWithSchedules(view: JobView, nowMs: number): JobJson {
   return { ...writeJob(view, nowMs), queue_schedules: { count, next: writeInstantOrNull(nextMs) } };
 }
 
-export function writeAcknowledgement({ sinceMs, untilMs, by }: Acknowledgement): JobJson {
+export function writeAcknowledgement({ sinceMs, untilMs, isMaintenance, by }: Acknowledgement): JobJson {
   return {
     since: writeInstant(sinceMs),
     until: writeInstant(untilMs),
     ...(untilMs === NEVER_MS && { is_indefinite: true }),
+    ...(isMaintenance && { is_maintenance: true }),
     ...(by === undefined ? {} : { by: formatCaller(by) }),
   };
 }
@@ -164,11 +165,12 @@ export function writeBriefJob(view: JobView, nowMs: number): JobJson {
 }
 
 /** `label` is null for a pause of all jobs, and absent for a pause of one job. */
-export function writePause({ reason, sinceMs, untilMs, label, by }: PauseView): JobJson {
+export function writePause({ reason, sinceMs, untilMs, label, isHolding, by }: PauseView): JobJson {
   return {
     reason,
     since: writeInstant(sinceMs),
     until: writeInstantOrNull(untilMs),
+    ...(isHolding && { hold: true }),
     ...(label === undefined ? {} : { label: label?.join('=') ?? null }),
     ...(by === undefined ? {} : { by: formatCaller(by) }),
   };

@@ -41,6 +41,11 @@ export function isQueue({ executor, onPause }: Job): boolean {
   return executor === 'worker' || onPause === 'hold';
 }
 
+/** Whether people know it as a scheduled job, even if `on_pause: hold` makes it a queue too. */
+export function isScheduledJob({ executor, schedule }: Readonly<Record<'executor' | 'schedule', string>>): boolean {
+  return executor !== 'worker' && schedule !== '@manually';
+}
+
 /** The compact form in which a job is sent and stored: fields with default values may be omitted. */
 export type ShortJob = Partial<Job> & Pick<Job, 'name'>;
 

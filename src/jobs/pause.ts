@@ -1,4 +1,4 @@
-/** Job pauses. Scheduled times during a pause are skipped, but manual runs still start. */
+/** Job pauses. Scheduled times during a pause are skipped, but manual runs start unless they are held. */
 
 import type { Attributed } from './caller.ts';
 import type { Job } from './job.ts';
@@ -13,6 +13,8 @@ export interface Pause extends Attributed {
   /** Scheduled times at or after this instant run again. Null if the pause is indefinite. */
   readonly untilMs: number | null;
   readonly reason: string;
+  /** It holds manual and enqueued runs, whatever the job's `on_pause`. From feature level 14. */
+  readonly isHolding?: boolean;
 }
 
 export type Label = readonly [name: string, value: string];
@@ -34,6 +36,22 @@ export function pausesOf(
 
 export function hasPauseEnded({ untilMs }: Pause, nowMs: number): boolean {
   return untilMs !== null && untilMs <= nowMs;
+}
+
+/** Whether the pause holds new runs at that time, whatever the job's `on_pause`. */
+export function isHoldingAt(pause: Pause | null | undefined, atMs: number): boolean {
+  return pause?.isHolding === true && !hasPauseEnded(pause, atMs);
+}
+
+/** Whether an edit lets the manual and enqueued runs of a paused job start. */
+export function releasesHeldRuns(
+  before: Partial<Pick<Job, 'onPause'>>,
+  after: Pick<Job, 'onPause'>,
+  { paused, hold }: { readonly paused?: Pause | null; readonly hold?: Pause },
+  nowMs: number,
+): boolean {
+  if (before.onPause !== 'hold' || after.onPause === 'hold' || !paused) return false;
+  return !hasPauseEnded(paused, nowMs) && !isHoldingAt(hold, nowMs);
 }
 
 /**

@@ -135,7 +135,7 @@ export class RequestDraws {
         2,
         () =>
           post(
-            `${scope().replace('%', 'pause')}${this.#one('', `until=${this.#duration()}`, `until=${this.#time(MINUTE_MS)}`)}`,
+            `${scope().replace('%', 'pause')}${this.#one('', `until=${this.#duration()}`, `until=${this.#time(MINUTE_MS)}`, 'hold=true', 'hold=false')}`,
           ),
       ],
       [3, () => post(scope().replace('%', 'resume'))],
@@ -159,7 +159,7 @@ export class RequestDraws {
             ...runOptions(this.#pools()),
           }),
       ],
-      [1, () => post(`${this.#jobUrl()}/take?release=${this.#one(true, false)}`)],
+      [1, () => post(`${this.#jobUrl()}/take?${this.#one('release', 'maintenance')}=${this.#one(true, false)}`)],
       [1, () => post(`${this.#jobUrl()}/versions/${this.#index(-20)}/restore`)],
       [6, () => post(`/v1/runs/${this.#runId()}/stop?${this.#waitParameter()}`)],
       [3, () => post(`/v1/runs/again?state=${this.#one('failed,missed', 'succeeded,cancelled')}&limit=5`)],

@@ -14,8 +14,12 @@ export function documentsOf(jobs: Record<string, object>) {
   }));
 }
 
-export async function workflowFixture(jobs: Record<string, object>) {
+export async function workflowFixture(jobs: Record<string, object>, level?: number) {
   const cluster = new VirtualCluster(1);
+  if (level !== undefined) {
+    cluster.server.knownLevel = level;
+    cluster.replica.startAtLevel(level);
+  }
   const [failing, slow] = [new Set<string>(), new Set<string>()];
   cluster.fateOf = ({ job }) => ({
     runMs: slow.has(job) ? 20_000 : 10,

@@ -79,17 +79,34 @@ export interface Pause {
 }
 
 /** `shouldHold` also sets `on_pause: hold`. */
-export function pauseJob({ reason, until }: Pause, shouldHold: boolean): JobAction {
+export function pauseJob(pause: Pause, shouldHold: boolean): JobAction {
   return async (job) => {
-    const { body } = await post(job, `pause${query({ reason, until })}`);
+    const { body } = await (shouldHold ? pauseWithHold(job, pause) : post(job, `pause${query({ ...pause })}`));
     if (!shouldHold || body.on_pause === 'hold') return 'is paused';
     const path = `/v1/queues/${encodeSegment(job)}`;
     // The pause has taken effect, so a failure here must not be reported as "not changed".
     await fetchJson(path, { method: 'PUT', body: { on_pause: 'hold' } }).catch((error: unknown) =>
-      recordWarning(path, `it is paused, but new runs may still start: ${textOf(error)}`),
+      recordWarning(
+        path,
+        `it is paused, but ${body.paused?.hold ? 'on_pause was not saved' : 'new runs may still start'}: ${textOf(error)}`,
+      ),
     );
     return 'is paused';
   };
+}
+
+/** If the cluster cannot store the hold yet, pauses without it, and warns. */
+async function pauseWithHold(job: string, pause: Pause): Promise<Reply<Job>> {
+  try {
+    return await post(job, `pause${query({ ...pause, hold: 'true' })}`);
+  } catch (error) {
+    if (!(error instanceof ApiError && (error.reason === 'upgrade-pending' || error.faults[0]?.field === 'hold')))
+      throw error;
+    const reply = await post(job, `pause${query({ ...pause })}`);
+    const risk = 'only on_pause: hold holds its new runs, so saving the job without it starts them';
+    recordWarning(`/v1/jobs/${encodeSegment(job)}/pause`, `${risk}; ${error.message}`);
+    return reply;
+  }
 }
 
 export function suspensionOf(job: Job): string | undefined {

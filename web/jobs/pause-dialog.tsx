@@ -29,7 +29,8 @@ const ENDS = [
 
 export function PauseDialog(props: PauseDialogProps) {
   const { what, zone: ofJob, policy, isQueue = false, onPause, onNo, children } = props;
-  const [shouldHold, setShouldHold] = useState(isQueue);
+  // A scheduled job may have `on_pause: hold` only from an earlier pause, and its job file would reset that.
+  const [shouldHold, setShouldHold] = useState(policy === 'hold' ? !isQueue : isQueue);
   const [reason, setReason] = useState('');
   const [until, setUntil] = useState('1h');
   const settings = useApi<{ readonly default_zone: string }>('/v1/settings').data?.body;

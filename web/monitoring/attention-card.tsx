@@ -103,11 +103,12 @@ function JobRow({ problems, paused, isPerProblem }: JobRowProps): ReactNode {
   const [first] = problems;
   const { job, taken } = first;
   const zone = useZone(first.zone);
-  const [noun, path] = first.is_queue
-    ? ['Queue', queuePath]
-    : first.is_workflow
-      ? ['Workflow', gridPath]
-      : ['Job', jobPath];
+  const [noun, path] =
+    first.is_queue && !first.is_scheduled
+      ? ['Queue', queuePath]
+      : first.is_workflow
+        ? ['Workflow', gridPath]
+        : ['Job', jobPath];
   const sinceMs = Math.min(...problems.map(({ since }) => Date.parse(since)));
   return (
     <div className={taken === undefined ? 'need' : 'need taken'}>
@@ -149,7 +150,7 @@ function JobRow({ problems, paused, isPerProblem }: JobRowProps): ReactNode {
 
 function acknowledgementText(taken: NonNullable<AttentionItem['taken']>, zone: string): string {
   const end = taken.is_indefinite ? 'the problem ends' : formatTimeWithZone(taken.until, zone);
-  return `Acknowledged${taken.by ? ` by ${taken.by}` : ''} until ${end}.`;
+  return `${taken.is_maintenance ? 'Silenced for maintenance' : 'Acknowledged'}${taken.by ? ` by ${taken.by}` : ''} until ${end}.`;
 }
 
 interface AcknowledgeProps extends Pick<JobRowProps, 'isPerProblem'> {
@@ -164,7 +165,9 @@ function AcknowledgeButton({ problem: { job, kind, taken }, subject, isPerProble
   const [text, fields, message] =
     taken === undefined
       ? (['Acknowledge', {}, `You acknowledged the problem of ${job}.`] as const)
-      : (['Unacknowledge', { release: 'true' }, `The problem of ${job} is no longer acknowledged.`] as const);
+      : taken.is_maintenance
+        ? (['End maintenance', { release: 'true' }, `The maintenance period of ${job} has ended.`] as const)
+        : (['Unacknowledge', { release: 'true' }, `The problem of ${job} is no longer acknowledged.`] as const);
   const path = `/v1/jobs/${encodeSegment(job)}/take${query({ ...fields, ...(isPerProblem && { kind }) })}`;
   // A promise, because the row may move out of view, and `mutate` would then drop its callbacks.
   const toggle = (): Promise<void> =>

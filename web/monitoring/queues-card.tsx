@@ -23,7 +23,10 @@ const COLUMNS = [
 ] as const;
 
 export function QueuesCard({ problems }: { readonly problems: readonly AttentionItem[] }): ReactNode {
-  const { data, error } = useApi<Queues>(`/v1/queues?_sort=backlog&_end=${LOADED_MAX}`, QUEUE_POLL_MS);
+  const { data, error } = useApi<Queues>(
+    `/v1/queues?_sort=backlog&idle_scheduled=false&_end=${LOADED_MAX}`,
+    QUEUE_POLL_MS,
+  );
   const { items = [], total } = data?.body ?? {};
   // A failed step is listed as a queue while its failure is kept, but belongs to its workflow.
   const queues = items.filter(

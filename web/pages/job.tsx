@@ -86,6 +86,12 @@ export function JobPage({ name }: { readonly name: string }) {
             Also started by <b>{pluralize(job.queue_schedules.count, 'queue schedule')}</b>.
           </p>
         )}
+        {job.paused?.hold && isPaused(job) && <p>Manual and enqueued runs are held until the pause ends.</p>}
+        {job.taken?.is_maintenance && (
+          <p>
+            Maintenance period until <b>{formatTime(job.taken.until, zone)}</b>: its problems are silenced.
+          </p>
+        )}
         <Backlog job={job} />
         <Labels job={job} />
       </PageHeader>

@@ -45,7 +45,7 @@ export function OverviewPage(): ReactNode {
   const members = useApi<readonly Member[]>('/v1/members').data?.body;
   const soon = useJobs({ _sort: 'next', _end: LINES_MAX }, RESELECT_MS);
   const troubled = problems
-    .filter((problem) => !problem.is_queue && problem.workflow === undefined)
+    .filter((problem) => (!problem.is_queue || problem.is_scheduled) && problem.workflow === undefined)
     .map(({ job }) => job);
   const scheduled = soon.jobs.filter(({ next }) => isTime(next)).map(({ name }) => name);
   const names = [...new Set([...troubled.slice(0, LINES_MAX / 2), ...scheduled])].slice(0, LINES_MAX).sort();

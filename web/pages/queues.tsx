@@ -54,7 +54,10 @@ export function QueuesPage(): ReactNode {
   const q = useDebounced(read('q'));
   const page = Math.max(1, Math.floor(Number(read('page'))) || 1);
   const range = { _start: (page - 1) * PER_PAGE, _end: page * PER_PAGE };
-  const found = useApi<Queues>(`/v1/queues${query({ q, _sort: read('sort'), ...range })}`, QUEUE_POLL_MS);
+  const found = useApi<Queues>(
+    `/v1/queues${query({ q, _sort: read('sort'), idle_scheduled: 'false', ...range })}`,
+    QUEUE_POLL_MS,
+  );
   const { items = [], total } = found.data?.body ?? {};
   const isFiltered = read('q') !== '' || found.data?.path?.includes('?q=') === true;
   if (total === 0 && !isFiltered) return <NoQueues />;

@@ -24,6 +24,7 @@ function writeProblem(problem: DescribedProblem): JsonOut {
   return {
     ...{ kind, job: job.name, displayname: job.displayName, zone: job.timing.zone },
     is_queue: job.queue?.isLasting === true,
+    is_scheduled: (job.queue?.isLasting && job.queue.isScheduled) || undefined,
     is_workflow: job.workflowRuns !== undefined,
     ...{ count, since: writeInstant(sinceMs), summary, cause, run, group, step },
     workflow: kind === 'failed-workflow' || kind === 'pending-approval' ? workflow : undefined,

@@ -21,6 +21,7 @@ export const ATTENTION_ITEM = object(
     displayname: text('its display name'),
     zone: text('its time zone'),
     is_queue: bool('whether the job is a queue'),
+    is_scheduled: optional(bool('it is a scheduled job, and a queue only because of its `on_pause: hold`')),
     is_workflow: bool('whether the job is the root of a workflow'),
     count: integer(
       'by kind: failed attempts, waiting runs, failed steps, missed times in a row, stream messages, backfilled times, pending approvals, or kept failures; otherwise 1',

@@ -167,6 +167,10 @@ export const JOB_OPERATIONS = {
       until: param(plain, '`2h`, `06:00`, `Monday 06:00`, or a time; default: until resumed'),
       metadata: LABELS,
       all: param(yesOrNo, '`true`: pause all jobs'),
+      hold: param(
+        yesOrNo,
+        '`true`: for one job, also hold manual and enqueued runs until this pause ends; default: as in the current pause',
+      ),
     },
     answer: PAUSE_RESULT,
     changes: 'jobs',
@@ -188,6 +192,10 @@ export const JOB_OPERATIONS = {
     query: {
       until: param(plain, '`2h`, `18:00`, or a time, at most a week ahead; default: `8h`, or no limit with `kind`'),
       kind: param(oneWordOf(...ATTENTION_KINDS), 'only this problem, for as long as it lasts, even if runs succeed'),
+      maintenance: param(
+        yesOrNo,
+        '`true`: cover every problem until `until`, including later ones, even if runs succeed',
+      ),
       release: param(yesOrNo, '`true`: clear the acknowledgement of `kind`, or all of them'),
     },
     answer: JOB,

@@ -8,7 +8,7 @@ import { describeBacklog } from '../../jobs/runs/queue-purge.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { PauseChange, VersionCondition } from '../../scheduler/state/model/intent.ts';
 import { NEVER_MS } from '../../scheduler/state/model/rows.ts';
-import type { Occurrence } from '../../scheduler/state/model/status-row.ts';
+import type { Acknowledgement, Occurrence } from '../../scheduler/state/model/status-row.ts';
 import type { JobContents, JobView } from '../../scheduler/state/model/views.ts';
 import { jsonOf } from '../ignored-input.ts';
 import {
@@ -35,6 +35,7 @@ import {
   jobWallClock,
   pageHeaders,
   requireFeatureLevel,
+  untilLevel,
   wallClockIn,
   withWarnings,
 } from '../request.ts';
@@ -123,8 +124,13 @@ function changed(context: ApiContext, request: ApiRequest, job: JobView): ApiRes
 async function pauseJobs(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   rejectMisplacedUntil(request);
   const { of, reason, until } = readPauseQuery(request);
+  const { hold } = readFields({ hold: OPERATIONS.pause.query.hold }, request.query);
+  if (hold === 'true' && of.type !== 'job') throw invalidField('hold', hold, 'false', 'requires the name of a job');
   const untilMs = until === '' ? null : readFutureTime('until', until, await jobWallClock(context, request.name));
-  const answer = await setPause(context, request, { of, pause: { untilMs, reason } });
+  const level = levelOf('pause-holds');
+  if (hold === 'true') await requireFeatureLevel(context, 'hold', level);
+  const holding = hold !== undefined && (await hasFeatureLevel(context, level)) && { isHolding: hold === 'true' };
+  const answer = await setPause(context, request, { of, pause: { untilMs, reason, ...holding } });
   const isShared = of.type !== 'job' && untilMs !== null;
   return withWarnings(answer, isShared ? await otherZones(context, request.query, until) : []);
 }
@@ -148,8 +154,16 @@ async function otherZones(context: ApiContext, query: ApiRequest['query'], until
 const ACKNOWLEDGEMENT_MS_MAX = 7 * 86_400_000;
 
 async function acknowledgeJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const { until, release, kind } = readFields(OPERATIONS.take.query, request.query);
+  const { until, release, kind, maintenance } = readFields(OPERATIONS.take.query, request.query);
   if (request.query['kind'] === '') throw invalidField('kind', '', 'a kind of problem', 'is empty');
+  const isMaintenance = maintenance === 'true' && release !== 'true';
+  if (isMaintenance && kind !== undefined)
+    throw invalidField(
+      'kind',
+      kind,
+      'kind or maintenance',
+      'cannot be used with maintenance, which covers every problem',
+    );
   const { name } = request;
   const level = levelOf('problem-acknowledgements');
   if (kind !== undefined) await requireFeatureLevel(context, 'acknowledging one problem', level);
@@ -158,12 +172,27 @@ async function acknowledgeJob(context: ApiContext, request: ApiRequest): Promise
   if ((endMs ?? 0) > clock.nowMs + ACKNOWLEDGEMENT_MS_MAX)
     throw invalidField('until', until, `${UNTIL_SYNTAX}, at most a week ahead`, 'is not allowed');
   const untilMs = endMs !== null && kind !== undefined && until === undefined ? NEVER_MS : endMs;
-  const isPerProblem = untilMs !== null && (await hasFeatureLevel(context, level));
-  const covered = isPerProblem && { problems: await currentProblems(context, name) };
+  const { warning, ...covered } = untilMs === null ? {} : await coverageOf(context, name, isMaintenance);
   const intent = { type: 'take-job', name, untilMs, ...covered, ...(kind && { kind }) } as const;
   // Hash the query, since a relative `until` resolves differently on a retry.
   const { job } = expectResult(await submit(context, request, intent, { body: JSON.stringify(request.query) }), 'job');
-  return changed(context, request, job);
+  return withWarnings(changed(context, request, job), warning === undefined ? [] : [warning]);
+}
+
+type Coverage = Pick<Acknowledgement, 'problems' | 'isMaintenance'> & { readonly warning?: string };
+
+/** An acknowledgement without `problems` covers every problem, at any feature level. */
+async function coverageOf(context: ApiContext, name: string, isMaintenance: boolean): Promise<Coverage> {
+  if (isMaintenance) {
+    const level = levelOf('maintenance-periods');
+    if (await hasFeatureLevel(context, level)) return { isMaintenance };
+    return { warning: `a maintenance period also ends at the job's next success, ${untilLevel(context, level)}` };
+  }
+  if (!(await hasFeatureLevel(context, levelOf('problem-acknowledgements')))) return {};
+  const problems = await currentProblems(context, name);
+  if (problems.length > 0) return { problems };
+  const advice = 'to silence later problems too, add maintenance=true';
+  return { problems, warning: `job ${name} has no problem now, so this acknowledgement covers nothing: ${advice}` };
 }
 
 async function currentProblems({ backend }: ApiContext, name: string): Promise<readonly Occurrence[]> {
@@ -193,7 +222,9 @@ async function setPause(context: ApiContext, request: ApiRequest, change: PauseC
 
 /** Requires exactly one of a job name, a label and `all=true`. */
 function readPauseQuery({ name, query }: Pick<ApiRequest, 'name' | 'query'>) {
-  const { reason = '', until = '', all } = readFields(OPERATIONS.pause.query, query);
+  // A resume ignores `hold`.
+  const { hold: _hold, ...params } = OPERATIONS.pause.query;
+  const { reason = '', until = '', all } = readFields(params, query);
   const labels = Object.entries(readMetadata(query));
   const [label] = labels;
   if (Number(name !== '') + labels.length + Number(all === 'true') !== 1)

@@ -17,7 +17,7 @@ import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
 import { plannedChanges } from './job-diff.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { type PlanRequest, readPlanRequest } from './plan-request.ts';
-import { jobError, prepareJob } from './prepare-job.ts';
+import { jobError, plannedWarnings, prepareJob } from './prepare-job.ts';
 import { writeRejectedJob } from './put-list.ts';
 import { unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
 
@@ -53,7 +53,8 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
     staysDisabled ? { ...fields, disabled: true } : document,
     planning,
   );
-  const { full: job, warnings } = await planning.joins.withWarnings(prepared);
+  const job = prepared.full;
+  const warnings = plannedWarnings(await planning.joins.withWarnings(prepared), stored, context.clock.now());
   await context.mayPut?.(prepared);
   const missingLimit = job.limits && unknownLimit(limits, job.limits);
   if (missingLimit) throw jobError(prepared, { code: 'invalid', message: missingLimit, field: 'limits' });

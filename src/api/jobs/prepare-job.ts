@@ -9,6 +9,7 @@ import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
+import { releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
@@ -149,13 +150,13 @@ async function storedTimes(
 }
 
 /** Adds a warning for each submitted field that was not stored because an older server does not know it. */
-export function warningsOf({ full, warnings }: PreparedJob, { job }: JobView): readonly string[] {
+export function warningsOf({ full, warnings }: PreparedJob, { job, hasReleasedRuns }: JobView): readonly string[] {
   const stored = fullJob(job);
   const notKept = LATER_FIELDS.filter(([key]) => JSON.stringify(full[key]) !== JSON.stringify(stored[key])).map(
     ([, { json }]) =>
       `${json} was not stored: a server runs a version that does not support it; save the job again after the upgrade`,
   );
-  return [...warnings, ...notKept];
+  return [...warnings, ...notKept, ...(hasReleasedRuns ? [RELEASES_HELD_RUNS] : [])];
 }
 
 /** Fields that older servers drop. */
@@ -191,4 +192,16 @@ export function jobError(
           allowed: 'the name of another job that is stored and does not descend from this one',
         };
   return invalid(`job ${shorten(full.name, 60)}`, [{ ...fault, message }]);
+}
+
+const RELEASES_HELD_RUNS =
+  'the job is paused, but without on_pause: hold its held runs start if they were enqueued during the pause: keep that field until the pause ends';
+
+/** The warnings of a dry run. `warningsOf` returns those of a saved job. */
+export function plannedWarnings(
+  { full, warnings }: PreparedJob,
+  stored: JobView | undefined,
+  nowMs: number,
+): readonly string[] {
+  return stored && releasesHeldRuns(stored.job, full, stored, nowMs) ? [...warnings, RELEASES_HELD_RUNS] : warnings;
 }

@@ -7,7 +7,7 @@ import { jobPath, jobResponse, writeJob } from '../job-json.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
-import { jobError, type PreparedJob, putError, readPreparedJob, warningsOf } from './prepare-job.ts';
+import { jobError, type PreparedJob, plannedWarnings, putError, readPreparedJob, warningsOf } from './prepare-job.ts';
 import { writePreview } from './preview-schedule.ts';
 
 export async function putJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -57,7 +57,7 @@ const CHECKED_TIMES = 5;
 export async function checkDocument(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend, clock } = context;
   const prepared = await readPreparedJob(context, request);
-  const { full: job, warnings } = prepared;
+  const job = prepared.full;
   await context.mayPut?.(prepared);
   const stored = await backend.jobs.get(job.name);
   for (const parent of triggersOf(job).parents)
@@ -75,6 +75,7 @@ export async function checkDocument(context: ApiContext, request: ApiRequest): P
     anchorMs: stored?.job.anchorMs,
     before: stored?.job,
   });
+  const warnings = plannedWarnings(prepared, stored?.job, nowMs);
   const preview = writePreview(job, source, defaultZone, CHECKED_TIMES);
   return { status: 200, headers: {}, body: { name: job.name, exists: stored !== undefined, warnings, ...preview } };
 }

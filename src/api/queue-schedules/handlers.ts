@@ -99,5 +99,11 @@ async function explainTime(context: ApiContext, request: ApiRequest): Promise<Ap
 function asJob({ paused, ...queue }: JobView, row: ScheduleRow): JobView {
   const { name, disabled, retries, retry, onLost, onPause } = queue.job;
   const job = { ...jobOfSchedule(name, row), name, disabled, retries, retry, onLost };
-  return { ...queue, job, zone: row.zone, createdMs: row.createdMs, ...(paused && onPause !== 'hold' && { paused }) };
+  return {
+    ...queue,
+    job,
+    zone: row.zone,
+    createdMs: row.createdMs,
+    ...(paused && onPause !== 'hold' && !paused.isHolding && { paused }),
+  };
 }

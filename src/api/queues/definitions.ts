@@ -3,7 +3,7 @@
 import { levelOf } from '../../base/features.ts';
 import { anything, mapOf } from '../../base/json/shape.ts';
 import { LABELS, type OperationDefinition, PAGE, param } from '../operation-definition.ts';
-import { numberUpTo, oneOf, past, plain } from '../query-parsers.ts';
+import { numberUpTo, oneOf, past, plain, yesOrNo } from '../query-parsers.ts';
 import { QUEUE_PERIOD, QUEUES, SAVED_QUEUE, WHOLE_QUEUE } from './schemas.ts';
 
 export const QUEUES_MAX = 1_000;
@@ -17,6 +17,7 @@ export const QUEUE_OPERATIONS = {
     query: {
       metadata: LABELS,
       q: param(plain, 'a case-insensitive substring of the name or display name'),
+      idle_scheduled: param(yesOrNo, '`false`: omit scheduled jobs that are listed only for their `on_pause: hold`'),
       _sort: param(
         oneOf('name', 'backlog', 'oldest'),
         '`backlog`: the most unfinished runs first; `oldest`: the longest wait first; default: `name`',

@@ -1,7 +1,7 @@
 /** Handlers that create queues and report their depth, throughput and workers. */
 
 import { levelOf } from '../../base/features.ts';
-import { hasPauseEnded } from '../../jobs/pause.ts';
+import { hasPauseEnded, isHoldingAt } from '../../jobs/pause.ts';
 import { isHeldBy } from '../../jobs/runs/blockers.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
@@ -37,7 +37,10 @@ async function listQueues(context: ApiContext, { query }: ApiRequest): Promise<A
   const fields = readFields(QUEUE_OPERATIONS.queues.query, query);
   const { q: text = '', _sort: sort = 'name', _start: start = 0, _end: wantedEnd } = fields;
   const end = Math.min(wantedEnd || Number.POSITIVE_INFINITY, start + QUEUES_MAX);
-  const page = await context.backend.queues.list({ metadata: readMetadata(query), text, sort, start, end });
+  const filter = { metadata: readMetadata(query), text, sort, start, end };
+  const page = await context.backend.queues.list(
+    fields.idle_scheduled === 'false' ? { ...filter, omitsIdleScheduled: true } : filter,
+  );
   const jobs = page.items.map(({ job }) => job);
   const explainer = new RunExplainer(context, jobs);
   const items: JsonOut[] = [];
@@ -64,15 +67,18 @@ async function getQueue(context: ApiContext, { name }: ApiRequest): Promise<ApiR
 }
 
 async function writeQueue(
-  { job: { job, paused }, figures, oldest, flow, workers }: QueueView,
+  { job: { job, paused, hold }, figures, oldest, flow, workers }: QueueView,
   explainer: RunExplainer,
   nowMs: number,
 ): Promise<Readonly<Record<string, JsonOut>>> {
   const { waiting, delayed, retrying, running, failed } = figures;
   const blocker = oldest === null ? {} : await explainer.fields({ run: asWaiting(oldest) });
   const pause = paused && !hasPauseEnded(paused, nowMs) ? writePause(paused) : null;
-  // Without `on_pause: hold`, manual runs pass a pause and need workers.
-  const isHeld = isHeldBy(blocker.blocked_by) || (job.onPause === 'hold' && (pause !== null || job.disabled));
+  // Without a hold, manual runs pass a pause and need workers.
+  const isHeld =
+    isHeldBy(blocker.blocked_by) ||
+    isHoldingAt(hold, nowMs) ||
+    (job.onPause === 'hold' && (pause !== null || job.disabled));
   return {
     ...{ name: job.name, displayname: job.displayName, executor: job.executor },
     ...{ waiting, delayed, retrying, running, failed },

@@ -34,6 +34,7 @@ export interface QueueFilter extends JobScope, Pick<JobFilter, 'metadata' | 'tex
   readonly end: number;
   /** Omits scheduled jobs that are listed only for as long as they have waiting runs or failures. */
   readonly isLasting?: boolean;
+  readonly omitsIdleScheduled?: boolean;
   readonly uids?: ReadonlySet<string>;
 }
 
@@ -150,6 +151,7 @@ export class QueueReader {
     const isWanted = (job: JobEntry): boolean =>
       job.queue !== undefined &&
       (job.queue.isLasting || !isLasting) &&
+      !(filter.omitsIdleScheduled && job.queue.isScheduled && job.queue.isIdle) &&
       filter.uids?.has(job.uid) !== false &&
       hasText(job, text) &&
       hasMetadata(job, metadata) &&

@@ -2,7 +2,7 @@
 
 import { lruSet } from '../../base/lru-map.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
-import { isQueue, type Job } from '../../jobs/job.ts';
+import { isQueue, isScheduledJob, type Job } from '../../jobs/job.ts';
 import type { Pause } from '../../jobs/pause.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { dependsOnName } from '../../jobs/schedule/schedule.ts';
@@ -73,6 +73,10 @@ interface QueueEntry {
   readonly isLasting: boolean;
   /** See `isQueue`. */
   readonly isDefined: boolean;
+  /** See `isScheduledJob`. */
+  readonly isScheduled: boolean;
+  /** It has neither a backlog nor kept failures. */
+  readonly isIdle: boolean;
 }
 
 interface NewestFire {
@@ -198,7 +202,8 @@ function queueOf(job: Job, status: StatusRow): Pick<JobEntry, 'queue'> {
   const { openRuns, delayedRuns, failedRuns } = status;
   const unfinished = openRuns + delayedRuns;
   const { delayed, running } = runCounts(status);
-  if (!isQueue(job) && failedRuns === 0 && unfinished === running) return {};
+  const isIdle = failedRuns === 0 && unfinished === running;
+  if (!isQueue(job) && isIdle) return {};
   const hasRunsOutsideLanes = status.behindRuns > 0 || status.queued !== null;
   const isLasting = isQueue(job) || job.schedule === '@manually';
   return {
@@ -209,6 +214,8 @@ function queueOf(job: Job, status: StatusRow): Pick<JobEntry, 'queue'> {
       delayed,
       isLasting,
       isDefined: isQueue(job),
+      isScheduled: isScheduledJob(job),
+      isIdle,
     },
   };
 }

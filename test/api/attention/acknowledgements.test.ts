@@ -7,8 +7,8 @@ import { workflowFixture } from '../workflow-fixture.ts';
 const TAKE_KEPT = '/v1/jobs/mail/take?kind=unretried-failures';
 
 /** The queue `mail` starts with one kept failure. */
-async function setup(jobs: Record<string, object> = { backup: {} }) {
-  const fixture = await workflowFixture(jobs);
+async function setup(jobs: Record<string, object> = { backup: {} }, level?: number) {
+  const fixture = await workflowFixture(jobs, level);
   const { ok, cluster, failing } = fixture;
   const finish = async (job: string, outcome: 'failed' | 'succeeded') => {
     failing[outcome === 'failed' ? 'add' : 'delete'](job);
@@ -116,4 +116,40 @@ test('a failure of another error group needs another acknowledgement, which an e
     [before, status, await states()],
     [['unretried-failures'], 400, ['acknowledged unretried-failures']],
   );
+});
+
+const MAINTENANCE = '/v1/jobs/backup/take?maintenance=true&until=2h';
+
+test('an acknowledgement that covers nothing warns, and suggests a maintenance period', async () => {
+  const { call } = await setup();
+  const warning = async (url: string) => (await call('POST', url)).headers['carillon-warning'];
+
+  assert.match(String(await warning('/v1/jobs/backup/take?until=2h')), /covers nothing.*maintenance=true/);
+  for (const url of ['/v1/jobs/mail/take', '/v1/jobs/backup/take?release=true', MAINTENANCE])
+    assert.equal(await warning(url), undefined, url);
+});
+
+test('a maintenance period covers later problems until its end, despite successes and acknowledgements', async () => {
+  const { ok, call, cluster, finish, states } = await setup();
+  assert.equal(at(await ok('POST', MAINTENANCE), 'taken.is_maintenance'), true);
+
+  assert.equal((await call('POST', `${MAINTENANCE}&kind=failed-run`)).status, 400);
+  assert.match((await call('POST', '/v1/jobs/backup/take')).text, /is in a maintenance period/);
+  for (const outcome of ['failed', 'succeeded', 'failed'] as const) await finish('backup', outcome);
+  const during = await states('job=backup');
+  cluster.jump(7_200_000);
+
+  assert.deepEqual([during, await states('job=backup')], [['acknowledged failed-run'], ['failed-run']]);
+});
+
+test('at level 13 a maintenance period ends at a success, and warns of that', async () => {
+  const { call, finish, states } = await setup(undefined, 13);
+
+  const { headers } = await call('POST', MAINTENANCE);
+  await finish('backup', 'failed');
+  const during = await states('job=backup');
+  for (const outcome of ['succeeded', 'failed'] as const) await finish('backup', outcome);
+
+  assert.match(String(headers['carillon-warning']), /next success.* level 14/);
+  assert.deepEqual([during, await states('job=backup')], [['acknowledged failed-run'], ['failed-run']]);
 });

@@ -167,3 +167,45 @@ test("the history's peak of running runs is the number of slots, although they a
   const { summary } = (await node.call('GET', '/v1/queues/busy/history?consistent=true')).body as QueuePeriod;
   assert.deepEqual([summary?.finished, summary?.running], [200, 20]);
 });
+
+test('applying a job file keeps the hold of a pause, and queue delete warns about a scheduled job', async () => {
+  const file = join(await temporaryDirectory(), 'dump.json');
+  await writeFile(file, JSON.stringify({ name: 'dump', schedule: '@yearly', command: 'true', targets: 1 }));
+  await cli('apply', '-f', file, '--yes');
+  await cli('job', 'pause', 'dump', '--hold');
+
+  await cli('apply', '-f', file, '--yes');
+  await node.call('POST', '/v1/jobs/dump/run?wait=false');
+  assert.equal((await node.call('GET', '/v1/queues/dump?consistent=true')).body['blocked_by'], 'paused');
+  assert.doesNotMatch(await cli('queue', 'pause', 'dump'), /still start/);
+  await cli('job', 'pause', 'dump', '--hold');
+  assert.match(await cli('queue', 'delete', 'dump', '--dry-run'), /warning: dump is a scheduled job/);
+  const deleted = await cli('queue', 'delete', 'dump');
+
+  const version = /warning: dump is a scheduled job.*carillon job restore-version dump (\d+)/.exec(deleted)?.[1];
+  assert.match(await cli('job', 'restore-version', 'dump', version ?? assert.fail(deleted)), /is restored/);
+});
+
+test('while level 13 is held, --hold sets on_pause, and warns that the pause cannot keep the hold', async (context) => {
+  const held = await startDevNode({ args: ['--hold-feature-level', '13'] });
+  context.after(() => held.stop());
+  await held.call('POST', '/v1/jobs', { body: { name: 'dump', schedule: '@yearly', command: 'true' } });
+
+  const { code, error } = await carillon(['job', 'pause', 'dump', '--hold', '--url', held.url]);
+
+  assert.equal(code, 0, error);
+  assert.match(error, /warning: only on_pause: hold holds .*hold-feature-level.*\n.*now has on_pause: hold/);
+});
+
+test('acknowledge --maintenance silences a job that has no problem yet, until --undo', async () => {
+  await node.call('POST', '/v1/jobs', { body: { name: 'mirror', schedule: '@yearly', command: 'false' } });
+
+  const plain = await carillon(['job', 'acknowledge', 'mirror', '--until', '2h', '--url', node.url]);
+  assert.match(plain.error, /has no problem to acknowledge.*--maintenance/);
+  const period = await cli('job', 'acknowledge', 'mirror', '--maintenance', '--until', '2h');
+  await node.call('POST', '/v1/jobs/mirror/run');
+
+  assert.match(period, /^job mirror is in a maintenance period until /);
+  assert.equal((await node.call('GET', '/v1/attention?job=mirror&consistent=true')).body['acknowledged'], 1);
+  assert.match(await cli('job', 'acknowledge', 'mirror', '--undo'), /failed-run .* is not acknowledged/);
+});

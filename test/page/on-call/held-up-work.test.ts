@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { missScheduledTime, startStuckWorker, throttleQueue } from '../../helpers/blocked-runs.ts';
 import { type DevNode, startDevNode } from '../../helpers/dev-node.ts';
@@ -58,4 +59,29 @@ test('the web UI explains why a job did not run at a given time', async () => {
   await tab.locator('.score').getByRole('link', { name: 'backup' }).click();
 
   await tab.getByRole('row', { name: new RegExp(`${time}.*missed.*no node matched the tag role=db`) }).waitFor();
+});
+
+test('a scheduled job in maintenance shows its hold and its silence, and is not listed as a queue', async () => {
+  await node.call('PUT', '/v1/queues/dump-requests', { body: {} });
+  await node.call('POST', '/v1/jobs', { body: { name: 'dump', schedule: '@yearly', command: 'false' } });
+  await node.call('POST', '/v1/jobs/dump/take?maintenance=true&until=2h');
+  await node.call('POST', '/v1/jobs/dump/run');
+  const tab = await openOverview();
+  await tab.goto(`${node.url}/ui/jobs/dump`);
+  await tab.getByText(/^Maintenance period until/).waitFor();
+
+  await tab.getByRole('button', { name: 'More' }).click();
+  await tab.getByRole('button', { name: 'Pause …' }).click();
+  await tab.getByLabel(/^Hold manual and enqueued runs/).check();
+  await tab.locator('dialog').getByRole('button', { name: 'Pause' }).click();
+  await tab.getByText('dump is paused.').waitFor();
+  await tab.getByText(/Manual and enqueued runs are held/).waitFor();
+
+  await tab.goto(`${node.url}/ui/queues?q=dump`);
+  await tab.getByRole('link', { name: 'dump-requests' }).waitFor();
+  assert.equal(await tab.getByRole('link', { name: 'dump', exact: true }).count(), 0);
+  await tab.goto(`${node.url}/ui/`);
+  await tab.locator('.need a[href$="/jobs/dump"]').first().waitFor();
+  await tab.getByRole('button', { name: /^End maintenance/ }).click();
+  await tab.getByRole('button', { name: /^Acknowledge: .*dump/ }).waitFor();
 });

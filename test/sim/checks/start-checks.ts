@@ -150,7 +150,8 @@ export class StartChecks {
     const { paused } = statusRow(state, uid);
     const isBlockedSince = (sinceMs: number): boolean =>
       job.onPause === 'hold' || run.createdMs < sinceMs || run.afterBatch !== undefined;
-    if (paused !== null && (paused.untilMs ?? NEVER_MS) > nowMs && isBlockedSince(paused.sinceMs)) yield 'paused';
+    if (paused !== null && (paused.untilMs ?? NEVER_MS) > nowMs && (paused.isHolding || isBlockedSince(paused.sinceMs)))
+      yield 'paused';
     if (job.disabled && isBlockedSince(openedMs)) yield 'disabled';
     if (job.blackout !== null && nowMs < this.blackoutUntilMs) yield 'blackout';
     // There is one limit, and each run takes one unit.

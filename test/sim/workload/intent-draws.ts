@@ -209,10 +209,12 @@ const INTENTS: IntentDraws = {
   'undrain-node': { weight: 4, draw: ({ random, nodes }) => ({ type: 'undrain-node', name: pick(random, nodes) }) },
   'set-pause': {
     weight: 7,
-    draw: ({ random, nowMs }) => {
+    draw: ({ random, nowMs, state }) => {
       const untilMs = chance(random, 0.5) ? nowMs + randomInteger(random, 1_000, 20_000) : null;
       const pause = chance(random, 0.5) ? null : { untilMs, reason: 'to see' };
-      return { type: 'set-pause', of: drawAnyOf(random, PAUSE_TARGETS), pause };
+      const of: PauseChange['of'] = drawAnyOf(random, PAUSE_TARGETS);
+      const setsHold = pause && of.type === 'job' && state && hasFeature(state, 'pause-holds') && chance(random, 0.5);
+      return { type: 'set-pause', of, pause: setsHold ? { ...pause, isHolding: chance(random, 0.8) } : pause };
     },
   },
   /** An operator acknowledges a job's problem. */
@@ -222,6 +224,7 @@ const INTENTS: IntentDraws = {
       const untilMs = chance(random, 0.3) ? null : nowMs + randomInteger(random, 1_000, 60_000);
       const plain = { type: 'take-job', name: drawName(random), untilMs } as const;
       if (!state || !hasFeature(state, 'problem-acknowledgements')) return plain;
+      if (hasFeature(state, 'maintenance-periods') && chance(random, 0.2)) return { ...plain, isMaintenance: true };
       const problems = ATTENTION_KINDS.filter(() => chance(random, 0.8)).map((kind) => ({ kind, sinceMs: nowMs }));
       return { ...plain, problems, ...(chance(random, 0.7) && { kind: pick(random, ATTENTION_KINDS) }) };
     },

@@ -9,6 +9,7 @@ import { answerOf, type ClientFlags, definedFields, type Session, sessionAction 
 interface AcknowledgeFlags extends ClientFlags {
   readonly kind?: string;
   readonly until?: string;
+  readonly maintenance?: boolean;
   readonly undo?: boolean;
 }
 
@@ -21,14 +22,25 @@ export function addAcknowledge(group: Command): void {
     .argument('<name>', `${noun} name`)
     .addOption(new Option('--kind <kind>', 'only this problem').choices(ATTENTION_KINDS))
     .option('--until <time>', 'end at this time at the latest: 2h or 18:00, at most a week ahead')
+    .addOption(
+      new Option('--maintenance', 'silence every problem, including new ones, until --until (default: 8h)').conflicts([
+        'kind',
+        'undo',
+      ]),
+    )
     .addOption(new Option('--undo', 'clear the acknowledgement').conflicts('until'))
     .addHelpText(
       'after',
-      `\nExamples:\n${example}\n${example} --kind unretried-failures --until 2h\n${example} --undo`,
+      `\nExamples:\n${example}\n${example} --kind unretried-failures --until 2h\n${example} --maintenance --until 06:00\n${example} --undo`,
     );
-  sessionAction<AcknowledgeFlags>(command, async (session, { kind, until, undo = false }, name) => {
+  sessionAction<AcknowledgeFlags>(command, async (session, { kind, until, maintenance, undo = false }, name) => {
+    if (maintenance) return startMaintenance(session, noun, name, until);
     const kinds = undo || kind !== undefined ? [kind] : await kindsToAcknowledge(session, name);
-    if (kinds.length === 0) throw new CodedError('conflict', `${noun} ${name} has no problem to acknowledge`);
+    if (kinds.length === 0)
+      throw new CodedError(
+        'conflict',
+        `${noun} ${name} has no problem to acknowledge; to silence later ones, add --maintenance`,
+      );
     for (const one of kinds) {
       const query = definedFields({ kind: one, until, release: undo ? 'true' : undefined });
       await session.ask({ operation: 'take', name, query });
@@ -37,6 +49,21 @@ export function addAcknowledge(group: Command): void {
     session.print(session.isJson ? `${JSON.stringify(attention)}\n` : problemsText(`${noun} ${name}`, attention));
     return 0;
   });
+}
+
+async function startMaintenance(
+  session: Session,
+  noun: string,
+  name: string,
+  until: string | undefined,
+): Promise<number> {
+  const query = definedFields({ maintenance: 'true', until });
+  const { taken, zone } = answerOf(await session.ask({ operation: 'take', name, query }));
+  // The server has warned if it could not store a maintenance period.
+  const state = taken?.is_maintenance ? 'in a maintenance period' : 'acknowledged';
+  const text = `${noun} ${name} is ${state}${taken ? ` until ${formatTime(Date.parse(taken.until), zone)}` : ''}`;
+  session.print(`${session.isJson ? JSON.stringify(await attentionOf(session, name)) : text}\n`);
+  return 0;
 }
 
 /** Skips acknowledged problems, which may be somebody else's, unless there is nothing else: then they are renewed. */

@@ -2,11 +2,13 @@
  * Carries over the pauses of jobs exported from another cluster. Saving a job does not store its pause, so a new job
  * would otherwise fire. An existing job keeps its current pause state, so a file can be applied repeatedly.
  */
+
 import { CodedError } from '../../../base/errors.ts';
 import { isRequestError } from '../../../client/client.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { isPaused, pauseText } from '../common/pause-text.ts';
 import { cellText, type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
+import { pauseWithHold } from './pause-with-hold.ts';
 
 /** Returns the document's `paused` field, unless the pause has expired. */
 export function pauseOf({ paused }: Document): Document | undefined {
@@ -39,7 +41,7 @@ export async function withSharedPauses(
 
 /** Creates a paused job: saves it disabled, pauses it, then saves it as given. */
 export async function putPaused<Outcome extends { readonly isReplaced: boolean; readonly text: string }>(
-  { ask }: Session,
+  session: Session,
   document: Document,
   put: (document: Document) => Promise<Outcome | CodedError>,
 ): Promise<Outcome | CodedError> {
@@ -50,7 +52,8 @@ export async function putPaused<Outcome extends { readonly isReplaced: boolean; 
   // A shared pause in this cluster may already cover the job.
   const isCovered = pause?.['label'] !== undefined && pauseOf(JSON.parse(first.text) as Document) !== undefined;
   try {
-    if (!isCovered) await ask({ operation: 'pause', name, query: pauseQuery(pause) });
+    const call = { operation: 'pause', name, query: pauseQuery(pause) } as const;
+    if (!isCovered) await (pause?.['hold'] === true ? pauseWithHold(session, call) : session.ask(call));
   } catch (error) {
     if (!(error instanceof CodedError && isRequestError(error))) throw error;
     return new CodedError(error.code, `job ${name} is stored, but disabled: it could not be paused: ${error.message}`);

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { Execution } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { isScheduledJob } from '../../../jobs/job.ts';
 import { confirm, describeContents, isInteractive, readContents } from '../common/confirm.ts';
 import { answerOf, type ClientFlags, forEachItem, itemsOf, type Session, sessionAction } from '../common/session.ts';
 import { storedJob } from './stored-jobs.ts';
@@ -22,7 +23,7 @@ export function addDelete(group: Command): void {
     (session, { yes = false, dryRun }, ...names) =>
       forEachItem(session, names, async (name) => {
         const { ask, isJson, print, warn } = session;
-        if (noun === 'queue') await refuseOtherJob(session, name);
+        if (noun === 'queue') await checkIsQueue(session, name);
         if (dryRun) return previewDeletion(session, noun, name);
         const mayAsk = !yes && isInteractive();
         const before = mayAsk || !isJson ? await readContents(session, name) : undefined;
@@ -47,11 +48,16 @@ async function previewDeletion({ ask, isJson, print }: Session, noun: string, na
 }
 
 /** Jobs and queues share their names, so a mistyped queue name could delete a scheduled job with its history. */
-async function refuseOtherJob(session: Session, name: string): Promise<void> {
+async function checkIsQueue(session: Session, name: string): Promise<void> {
   const job = await storedJob(session, { name });
-  if (job === undefined || job.executor === 'worker' || job.on_pause === 'hold') return;
+  if (job === undefined || job.executor === 'worker') return;
   const advice = `to delete it: carillon job delete ${name}${session.where}`;
-  throw new CodedError('conflict', `job ${name} was not created as a queue; ${advice}`);
+  if (job.on_pause !== 'hold') throw new CodedError('conflict', `job ${name} was not created as a queue; ${advice}`);
+  if (!isScheduledJob(job)) return;
+  const restore = `carillon job restore-version ${name} ${job.modified_index}${session.where}`;
+  session.warn(
+    `${name} is a scheduled job with on_pause: hold, and deleting the queue deletes the job; to restore its definition afterwards: ${restore}`,
+  );
 }
 
 function busyNodes(executions: readonly Execution[], job: string): readonly string[] {

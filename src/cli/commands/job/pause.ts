@@ -1,4 +1,5 @@
 /** `carillon job pause`, `resume`, `enable`, `disable`, `toggle` and `unquarantine`. */
+
 import type { Command } from 'commander';
 import type { Pause } from '../../../api/common-schemas.ts';
 import type { Job } from '../../../api/job-schemas.ts';
@@ -20,6 +21,7 @@ import {
   sessionAction,
 } from '../common/session.ts';
 import type { Ask, Reply } from '../common/typed-calls.ts';
+import { pauseWithHold } from './pause-with-hold.ts';
 
 interface PauseFlags extends ClientFlags {
   readonly label?: string;
@@ -56,7 +58,10 @@ export function addPauseCommands(group: Command): void {
     .description(help.pause)
     .option('--reason <text>', `reason to show with each paused ${noun}`)
     .option('--until <time>', `when to resume: 2h, 2026-12-24T18:00:00Z, 06:00 or "Monday 06:00" (${help.zone})`)
-    .option('--hold', 'also hold new manual and enqueued runs, by setting on_pause: hold (the default of queues)')
+    .option(
+      '--hold',
+      'also hold new manual and enqueued runs until the pause ends, and set on_pause: hold (the default of queues)',
+    )
     .addHelpText(
       'after',
       `\nExamples:\n  carillon ${noun} pause ${help.name}\n  carillon ${noun} pause ${help.example}`,
@@ -85,7 +90,7 @@ export function addPauseCommands(group: Command): void {
       return forEachItem(session, isShared ? [undefined] : names, async (name) => {
         const call = { operation, query, ...(name !== undefined && { name }) } as const;
         // The pause comes first, so that a mistyped name or time changes no job.
-        const paused = await session.ask(call);
+        const paused = await (hold ? pauseWithHold(session, { ...call, operation: 'pause' }) : session.ask(call));
         const reply = hold && name !== undefined ? await holdRuns(session, name, paused) : paused;
         if (session.isJson) session.print(`${reply.text}\n`);
         else if (name === undefined) session.print(await sharedOutcome(session, operation, itemsOf(reply), label));
@@ -121,7 +126,7 @@ async function jobOutcome(
   const text = jobText(`${noun} ${name}`, job);
   if (operation === 'resume') return `${text}${resumeAdvice(job.paused, session.where)}\n`;
   const isOnDemand = job.executor === 'worker' || (job.schedule === '@manually' && parentsIn(job).length === 0);
-  if ((noun === 'queue' || isOnDemand) && job.on_pause !== 'hold') {
+  if ((noun === 'queue' || isOnDemand) && job.on_pause !== 'hold' && job.paused?.hold !== true) {
     session.warn(`newly enqueued runs still start, because job ${name} does not have on_pause: hold`);
     session.note('to hold them, repeat the command with --hold');
   }

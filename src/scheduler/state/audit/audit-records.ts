@@ -185,7 +185,11 @@ function auditedFieldsOf(state: State, command: ClientCommand): AuditedFields | 
       const row = jobNamed(state, command.name);
       const status = row && statusRow(state, row.uid);
       const problems = status && acknowledgedKinds({ ...status, taken: null }).join(', ');
-      return { untilMs: status?.taken?.untilMs ?? null, ...(problems && { problems }) };
+      return {
+        untilMs: status?.taken?.untilMs ?? null,
+        ...(problems && { problems }),
+        ...(status?.taken?.isMaintenance && { maintenance: true }),
+      };
     }
     case 'unquarantine-job': {
       const row = jobNamed(state, command.name);
@@ -210,7 +214,7 @@ function pauseOf(state: State, of: PauseChange['of']): AuditedFields | undefined
   const pause = of.type === 'job' ? ownPause(state, of.name) : sharedPause(state, of);
   // A pause ended by this entry counts as over.
   if (pause === undefined || hasPauseEnded(pause, state.meta.loggedMs)) return undefined;
-  return { reason: pause.reason, untilMs: pause.untilMs };
+  return { reason: pause.reason, untilMs: pause.untilMs, ...(pause.isHolding && { hold: true }) };
 }
 
 function ownPause(state: State, name: string): Pause | undefined {

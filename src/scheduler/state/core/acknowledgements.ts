@@ -5,6 +5,8 @@
  * - A backlog or a list of failures dates from its oldest run, which changes. The entry that empties it ends it.
  * - A kept failure of another error group is a new problem, as is a queue schedule's miss on another day.
  * - The leader reports problems that have ended without a change to any row (`attention-notes.ts`).
+ *
+ * A maintenance period is the exception: it covers every problem until its end.
  */
 
 import { noSuch } from '../../../base/errors.ts';
@@ -53,6 +55,10 @@ export function acknowledgeJob(
     patchStatus(state, row.uid, released(status, kind));
     return appliedToJob(state, row);
   }
+  const isMaintenance = command.isMaintenance === true && hasFeature(state, 'maintenance-periods');
+  // It would replace the period, and end the silence early.
+  if (kind === undefined && !isMaintenance && isInMaintenance(status, loggedMs))
+    return refused('conflict', `job '${name}' is in a maintenance period, which already covers every problem`);
   const problems = seen?.map((one) => withErrorGroups(state, row.uid, one));
   const problem = problems?.find((one) => one.kind === kind);
   if (kind !== undefined && problem === undefined) {
@@ -66,11 +72,15 @@ export function acknowledgeJob(
   const taken = { sinceMs: own?.sinceMs ?? loggedMs, untilMs, ...signature };
   const change =
     problem === undefined
-      ? { taken: { ...taken, ...(problems && { problems }) } }
+      ? { taken: { ...taken, ...(isMaintenance ? { isMaintenance } : problems && { problems }) } }
       : { takenProblems: [...(without(status, problem.kind).takenProblems ?? []), { ...taken, problems: [problem] }] };
   // A problem may have ended since the caller saw it.
   endEmptiedProblems(state, [[row.uid, patchStatus(state, row.uid, change)]]);
   return appliedToJob(state, row);
+}
+
+export function isInMaintenance({ taken }: Acknowledgements, nowMs: number): boolean {
+  return taken?.isMaintenance === true && taken.untilMs > nowMs;
 }
 
 export function withErrorGroups(source: RowLookup, uid: string, problem: Occurrence): Occurrence {

@@ -3,6 +3,7 @@
 import type { JobStatus } from '../../../jobs/job.ts';
 import { hasPauseEnded } from '../../../jobs/pause.ts';
 import { CAUSE, hasFailed, type RunEnd, type RunOverrides, type RunState } from '../../../jobs/run.ts';
+import { isInMaintenance } from '../core/acknowledgements.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { hasFeature } from '../model/feature-level.ts';
@@ -42,7 +43,10 @@ export function statusAfterRun(
       ...(hasFeature(state, 'failure-trends') && { lastFailure: failureAfter(state, status, run) }),
     };
   if (isBefore(state, run, status.lastFailure?.logicalMs)) return { status: next, ...counted };
-  const taken = status.taken !== null && isOutdated(state, uid, status, run) ? status.taken : null;
+  const taken =
+    status.taken !== null && (isInMaintenance(status, loggedMs) || isOutdated(state, uid, status, run))
+      ? status.taken
+      : null;
   return { status: next, lastFailure: null, taken, ...counted };
 }
 

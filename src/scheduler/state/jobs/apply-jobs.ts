@@ -7,6 +7,7 @@ import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { uidOf } from '../../../jobs/ids.ts';
 import { fullJob, type Job, jobOfAllLevels, shortJob } from '../../../jobs/job.ts';
+import { releasesHeldRuns } from '../../../jobs/pause.ts';
 import { unknownLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
 import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
@@ -154,7 +155,9 @@ function putOne(
   const row = jobRow(state, uid) as JobRow;
   if (firstRun !== null) runOnCreate(applying, row, firstRun);
   const change = known === undefined ? 'created' : isNoOp ? 'unchanged' : 'changed';
-  return { type: 'job', job: jobView(state, row), change };
+  const view = jobView(state, row);
+  const hasReleasedRuns = before !== undefined && releasesHeldRuns(before.job, job, view, applying.loggedMs);
+  return { type: 'job', job: hasReleasedRuns ? { ...view, hasReleasedRuns } : view, change };
 }
 
 /** Optimistic concurrency check; skipped if `expectedIndex` is undefined. */
@@ -232,6 +235,7 @@ function deletedView({
   parentStatus: _status,
   anchorMs: _anchor,
   paused: _paused,
+  hold: _hold,
   quarantine: _quarantine,
   purge: _purge,
   streamLedger: _ledger,

@@ -91,6 +91,8 @@ export type DirectIntent =
       /** From feature level 13: the job's current problems, and the only one that is meant. */
       readonly problems?: readonly Occurrence[];
       readonly kind?: Occurrence['kind'];
+      /** From feature level 14. */
+      readonly isMaintenance?: true;
     }
   | { readonly type: 'unquarantine-job'; readonly name: string }
   /** Null units delete the limit. */

@@ -44,6 +44,7 @@ export function jobView(
     modifiedIndex: row.modifiedIndex,
     missed: newestMiss(source, row.uid, status.fireHead),
     paused: longestPause(pausesOf(row.job, status.paused, source.pauses)),
+    ...(status.paused?.isHolding === true && { hold: status.paused }),
     ...(status.startedRuns > 0 ? { startedRuns: status.startedRuns } : {}),
     ...(row.by === undefined ? {} : { by: row.by }),
     ...(status.taken === null ? {} : { taken: status.taken }),

@@ -164,7 +164,9 @@ export interface Acknowledgement extends Attributed {
   readonly sinceMs: number;
   /** `NEVER_MS` if only the end of its problem ends it. */
   readonly untilMs: number;
-  /** Absent if made below feature level 13: it then covers every problem. */
+  /** A maintenance period, which no success ends. From feature level 14. */
+  readonly isMaintenance?: true;
+  /** Absent for a maintenance period, and below feature level 13: it then covers every problem. */
   readonly problems?: readonly Occurrence[];
 }
 

@@ -41,6 +41,10 @@ export interface JobView extends Attributed, ResultSummary {
   readonly arrived?: readonly ParentRunEnd[];
   /** The acknowledgement, if any. It has expired if its `untilMs` is in the past. */
   readonly taken?: Acknowledgement;
+  /** The job's own pause, if it has `hold`. `paused` may be a longer, shared pause. */
+  readonly hold?: Pause;
+  /** Only in the result of an edit, and never stored: see `releasesHeldRuns`. */
+  readonly hasReleasedRuns?: true;
   readonly quarantine?: Quarantine;
   readonly refusedDeliveries?: readonly RefusedDelivery[];
   readonly streamCursor?: StreamCursor;

@@ -1,7 +1,7 @@
 /**
  * Decides which waiting runs a pause defers: all runs older than the pause, including their retries. A manual run
- * started during the pause proceeds, unless the job has `on_pause: hold` or the run is the follow-up of a batch. Disabling
- * a job defers its runs in the same way.
+ * started during the pause proceeds, unless the pause has `hold`, the job has `on_pause: hold`, or the run is the
+ * follow-up of a batch. Disabling a job defers its runs in the same way.
  */
 
 import { noSuch } from '../../../base/errors.ts';
@@ -21,6 +21,7 @@ import {
   statusRow,
 } from '../core/apply-context.ts';
 import type { Command } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { PauseChange } from '../model/intent.ts';
 import { longestPause, type RowSource } from '../model/reader.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -45,7 +46,9 @@ export function pausesOfJob(source: RowSource, row: JobRow, status: StatusRow, n
 /** Returns the pause that defers the run longest, out of those from `activePauses`. */
 export function pauseOfRun({ onPause }: Job, run: RunRequest, pauses: readonly ActivePause[]): ActivePause | null {
   const mayPass = onPause !== 'hold' && mayPassPause(run);
-  return longestPause(mayPass ? pauses.filter(({ sinceMs }) => run.createdMs < sinceMs) : pauses);
+  return longestPause(
+    mayPass ? pauses.filter(({ sinceMs, isHolding }) => isHolding || run.createdMs < sinceMs) : pauses,
+  );
 }
 
 export function mayPassPause({ cause, afterBatch }: RunRequest): boolean {
@@ -91,13 +94,16 @@ function pauseJob(applying: ApplyContext, name: string, pause: PauseChange['paus
 
 /** Returns the updated pause. An ended pause is kept, because scheduled times within it may not have an outcome yet. */
 function updatedPause(
-  { loggedMs, signature }: ApplyContext,
+  { state, loggedMs, signature }: ApplyContext,
   before: Pause | null,
   wanted: PauseChange['pause'],
 ): Pause | null {
   const isOn = before !== null && !hasPauseEnded(before, loggedMs);
-  if (wanted !== null) return { ...wanted, sinceMs: isOn ? before.sinceMs : loggedMs, ...signature };
-  return isOn ? { ...before, untilMs: loggedMs } : before;
+  if (wanted === null) return isOn ? { ...before, untilMs: loggedMs } : before;
+  // A new end or reason keeps the hold.
+  const { isHolding = isOn && before.isHolding, ...terms } = wanted;
+  const hold = isHolding === true && hasFeature(state, 'pause-holds') && { isHolding };
+  return { ...terms, ...hold, sinceMs: isOn ? before.sinceMs : loggedMs, ...signature };
 }
 
 function isSameLabel(left: Label | null, right: Label | null): boolean {

@@ -6,11 +6,12 @@
 import { definedFields } from '../../../base/defined-fields.ts';
 import { MISS_REASONS } from '../../../jobs/fire.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
+import { isHoldingAt } from '../../../jobs/pause.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { withEnqueueDefaults } from '../../../jobs/runs/enqueue-options.ts';
 import { scheduleSettingsOf } from '../../../jobs/schedule/schedule-settings.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
-import { type ApplyContext, jobRow } from '../core/apply-context.ts';
+import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
 import type { Command, ScheduleSteps, Target } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { keys } from '../model/row-keys.ts';
@@ -118,6 +119,10 @@ export function isCurrent(
   return dueTimeOf(step) <= loggedMs || !isPlanOutdated(state, queue, timing, step.opening ?? row);
 }
 
+function holdsRuns({ state }: ApplyContext, { uid, job }: JobRow, atMs: number): boolean {
+  return job.onPause === 'hold' || isHoldingAt(statusRow(state, uid).paused, atMs);
+}
+
 /** Returns the link's outcome, after enqueueing its run if it has one; undefined if the backlog is full. */
 export function fireLink(
   applying: ApplyContext,
@@ -136,7 +141,8 @@ export function fireLink(
   if (firstMs <= (applying.state.meta.restored?.untilMs ?? 0)) return fire(MISSED_BY_RESTORE.decision);
   // As with a parent's trigger, the leader's plan has not covered the job's own policy.
   const excluded = policyOf(applying, queue, { cause: CAUSE.parent, scheduledAtMs: firstMs });
-  if (excluded !== undefined && !(excluded.reason === 'paused' && queue.job.onPause === 'hold')) return fire(excluded);
+  if (excluded !== undefined && !(excluded.reason === 'paused' && holdsRuns(applying, queue, firstMs)))
+    return fire(excluded);
   // An edit has made the job require what a schedule cannot supply.
   if (queue.job.approveWithinMs !== null || requiredInputs(queue.job.inputs).length > 0) return fire(REFUSED);
   const previousId = queue.job.concurrency === 'forbid' ? lastRunOf(row, earlierInStep) : undefined;

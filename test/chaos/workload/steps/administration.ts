@@ -62,7 +62,7 @@ export const ADMINISTRATION_STEPS: Steps = {
       const version = body.modified_index ?? 0;
       await team.write('POST /v1/apply', targets, [{ ...job, displayname: 'applied', modified_index: version }]);
       await team.write('PUT /v1/jobs', targets, [{ ...job, displayname: 'listed' }]);
-      for (const action of ['take', 'toggle', `versions/${version}/restore`])
+      for (const action of ['take', 'take?maintenance=true', 'toggle', `versions/${version}/restore`])
         await team.write(`POST ${path}/${action}`, targets);
       await team.write(`DELETE ${path}/executions`, targets);
       await team.write(`DELETE ${path}`, targets);
@@ -123,6 +123,8 @@ async function interrupt(team: Team, begin: string, end: string): Promise<void> 
   const orders = times(4, () => ({ options: { concurrency_key: 'account-2' } }));
   await submit(team, role, 'enqueue', orders);
   await team.require(`POST /v1/jobs/${job}/${begin}`, edit(job));
+  // Refused during an upgrade.
+  if (begin === 'pause') await team.write(`POST /v1/jobs/${job}/pause?hold=true`, edit(job));
   await submit(team, role, 'enqueue', orders);
   await team.require(`POST /v1/jobs/${job}/${end}`, edit(job));
 }

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { at } from '../http-transport.ts';
+import { workflowFixture } from '../workflow-fixture.ts';
+
+async function setup(level?: number) {
+  const fixture = await workflowFixture({ sync: { on_pause: 'hold' } }, level);
+  const { ok, cluster } = fixture;
+  const enqueue = () => ok('POST', '/v1/jobs/sync/run?wait=false');
+  const successes = async () => {
+    await cluster.runFor(6_000);
+    return at(await ok('GET', '/v1/jobs/sync'), 'success_count');
+  };
+  return { ...fixture, enqueue, successes };
+}
+
+test('a hold outlasts an edit, an extension and a restart, and ends with its pause', async () => {
+  const { ok, put, cluster, enqueue, successes } = await setup();
+  await ok('POST', '/v1/jobs/sync/pause?hold=true&until=1h');
+  await enqueue();
+
+  assert.deepEqual(await put({ sync: {} }), {});
+  assert.equal(at(await ok('POST', '/v1/jobs/sync/pause?until=2h'), 'paused.hold'), true);
+  cluster.crash(cluster.server);
+  await cluster.start();
+  await enqueue();
+  assert.equal(await successes(), 0);
+  cluster.jump(7_200_000);
+  assert.equal(await successes(), 2);
+  await ok('POST', '/v1/jobs/sync/pause');
+  await enqueue();
+
+  assert.equal(await successes(), 3);
+});
+
+test('a hold applies under a longer shared pause, until `hold=false` lifts it', async () => {
+  const { ok, call, put, enqueue, successes } = await setup();
+  assert.equal((await call('POST', '/v1/pause?all=true&hold=true')).status, 400);
+  await ok('POST', '/v1/pause?all=true');
+  await ok('POST', '/v1/jobs/sync/pause?hold=true&until=1h');
+  await enqueue();
+  assert.deepEqual([await put({ sync: {} }), await successes()], [{}, 0]);
+
+  await ok('POST', '/v1/jobs/sync/pause?hold=false');
+
+  assert.equal(await successes(), 1);
+});
+
+test('queue schedules enqueue their runs during a hold', async () => {
+  const { ok, put, successes } = await setup();
+  await ok('POST', '/v1/jobs/sync/pause?hold=true');
+  await put({ sync: {} });
+  await ok('PUT', '/v1/queues/sync/schedules', { schedules: [{ key: 'ada', schedule: '@every 5s' }] });
+
+  assert.equal(await successes(), 0);
+  const queue = await ok('GET', '/v1/queues/sync');
+  assert.deepEqual([at(queue, 'waiting'), at(queue, 'demand')], [1, 0]);
+});
+
+test('at level 13 `hold` is refused, and a plan or edit that releases held runs warns', async () => {
+  const { ok, call, put } = await setup(13);
+  assert.match((await call('POST', '/v1/jobs/sync/pause?hold=true')).text, /cannot use hold until .* level 14/);
+  assert.deepEqual(await put({ sync: {} }, 'POST /v1/plan'), {});
+  await ok('POST', '/v1/jobs/sync/pause');
+
+  assert.deepEqual(await put({ sync: { on_pause: 'hold', retries: 1 } }), {});
+  for (const route of ['POST /v1/plan', 'PUT /v1/jobs'])
+    assert.match((await put({ sync: {} }, route))['sync'] ?? '', /is paused, .* held runs start/, route);
+});
+
+test('`idle_scheduled=false` lists a scheduled job with `on_pause: hold` only while it has a backlog', async () => {
+  const { ok, put } = await setup();
+  await put({ dump: { schedule: '@yearly', on_pause: 'hold' } });
+  const total = async (query: string) => at(await ok('GET', `/v1/queues?${query}`), 'total');
+  assert.deepEqual([await total(''), await total('idle_scheduled=false')], [2, 1]);
+
+  await ok('POST', '/v1/jobs/dump/run?wait=false', { delay: '1h' });
+
+  assert.equal(await total('idle_scheduled=false'), 2);
+});
