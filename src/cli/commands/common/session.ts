@@ -17,6 +17,7 @@ import {
   redactUrl,
   throwIfError,
 } from '../../../client/client.ts';
+import { transportOf } from '../../../client/client-options.ts';
 import { openClient } from '../../../client/open-client.ts';
 import { RetryPolicy } from '../../../client/retry.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
@@ -139,6 +140,21 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
   } finally {
     end.abort();
     await client?.close();
+  }
+}
+
+/** Checks, without sending the token, whether the address belongs to an HTTP server other than Carillon. */
+export async function isOtherSite(flags: ClientFlags): Promise<boolean> {
+  const { token: _token, ...options } = readOptions(
+    flags,
+    createReporter(false, () => {}),
+  );
+  if (transportOf(options.url) !== 'http') return false;
+  const client = await openClient(options);
+  try {
+    return (await client.call({ operation: 'ready' })).header('X-Whom') === undefined;
+  } finally {
+    await client.close();
   }
 }
 

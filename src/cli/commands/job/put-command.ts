@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { type ClientFlags, type Document, fail, withClientFlags, withSession } from '../common/session.ts';
+import { lacksUrl, misplacedUrlError } from './misplaced-url.ts';
 import { jobDocuments, QUOTE_SCHEDULE } from './put-documents.ts';
 import { addJobOptions, type JobFlags } from './put-options.ts';
 
@@ -32,6 +33,7 @@ Examples:
         if (args.length > 1)
           throw new CodedError('invalid', `one file at a time, not ${args.length}; ${QUOTE_SCHEDULE}`);
         documents = await jobDocuments(file, flags);
+        if (flags.url !== undefined && documents.length > 0 && documents.every(lacksUrl)) throw misplacedUrlError();
       } catch (error) {
         return fail(error, flags);
       }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { SavedQueue } from '../../../api/queues/schemas.ts';
-import { answerOf, type ClientFlags, requestAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, isOtherSite, sessionAction } from '../common/session.ts';
+import { lacksUrl, misplacedUrlError } from '../job/misplaced-url.ts';
 import { addJobOptions, fieldsOf, type JobFlags, REMOVED } from '../job/put-options.ts';
 
 /** The flags that the help lists. All other job fields are accepted too. */
@@ -27,15 +28,14 @@ Examples:
   carillon queue create mail
   carillon queue create resize --command ./resize.sh --retries 3`,
   );
-  requestAction(
-    create,
-    (flags: ClientFlags & JobFlags, name) => ({
-      operation: 'queue-put',
-      name,
-      body: JSON.stringify({ name, ...fieldsOf(flags) }, removedAsNull),
-    }),
-    (reply) => savedText(answerOf(reply)),
-  );
+  sessionAction<ClientFlags & JobFlags>(create, async ({ ask, isJson, print }, flags, name) => {
+    const fields = fieldsOf(flags);
+    // An existing queue keeps its URL, so the missing option alone is no mistake.
+    if (flags.url !== undefined && lacksUrl(fields) && (await isOtherSite(flags))) throw misplacedUrlError();
+    const reply = await ask({ operation: 'queue-put', name, body: JSON.stringify({ name, ...fields }, removedAsNull) });
+    print(isJson ? `${reply.text}\n` : savedText(answerOf(reply)));
+    return 0;
+  });
 }
 
 function removedAsNull(_key: string, value: unknown): unknown {
