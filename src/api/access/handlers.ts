@@ -20,6 +20,7 @@ import {
   type ApiResponse,
   hasFeatureLevel,
   requireFeatureLevel,
+  untilLevel,
   wallClockIn,
   warningHeader,
 } from '../request.ts';
@@ -70,7 +71,8 @@ async function createToken(context: ApiContext, request: ApiRequest): Promise<Ap
   if (requested.role === 'metrics') await requireFeatureLevel(context, 'the role metrics', levelOf('metrics-role'));
   const text = makeToken();
   const hash = sha256Hex(text);
-  const hasLogin = isAtLeast(requested.role, 'viewer') && (await hasFeatureLevel(context, levelOf('nats-logins')));
+  const needsLogin = isAtLeast(requested.role, 'viewer');
+  const hasLogin = needsLogin && (await hasFeatureLevel(context, levelOf('nats-logins')));
   const login = hasLogin ? { natsHash: (await import('bcryptjs')).hashSync(text, BCRYPT_COST) } : {};
   await setToken(context, request, { name, value: { hash, ...login, ...requested }, isNew: true }, hash).catch(
     (error: unknown) => {
@@ -91,6 +93,9 @@ async function createToken(context: ApiContext, request: ApiRequest): Promise<Ap
     ...unprotectedTransportWarnings(context.access),
     ...sharedNodeWarnings(made.value),
     ...sharedLimitWarnings(context, made.value),
+    ...(needsLogin && !hasLogin
+      ? [`new tokens get no login for the built-in NATS ${untilLevel(context, levelOf('nats-logins'))}`]
+      : []),
   ];
   return { status: 201, headers: warningHeader(warnings), body };
 }

@@ -47,10 +47,10 @@ async function listTokens(context: ApiContext): Promise<ApiResponse> {
 
 async function createToken(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const grant = readGrant(request.body, wallClockIn(context));
-  const terms = context.joinTerms?.() ?? { refusal: NO_CLUSTER };
-  if ('refusal' in terms) throw new CodedError('conflict', terms.refusal);
   if (grant.maxOfflineMs !== undefined)
     await requireFeatureLevel(context, 'ephemeral identities', levelOf('agent-fleets'));
+  const terms = context.joinTerms?.() ?? { refusal: NO_CLUSTER };
+  if ('refusal' in terms) throw new CodedError('conflict', terms.refusal);
   const { pin } = terms;
   const { featureLevel } = (await context.backend.cluster.servers()).level;
   const hasLevel = Math.max(featureLevel, context.backend.cluster.facts().level) >= levelOf('agent-fleets');

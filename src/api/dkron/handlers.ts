@@ -8,6 +8,7 @@ import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { choice, count, time } from '../../jobs/values/field-types.ts';
 import type { ImportedResults } from '../../scheduler/state/model/intent.ts';
 import { isPlainJob, writeJob } from '../job-json.ts';
+import { isDroppedFieldWarning } from '../jobs/dropped-fields.ts';
 import { putList } from '../jobs/put-list.ts';
 import { unknownFieldWarnings, withFieldNames } from '../jobs/unknown-fields.ts';
 import { checkJson, parseBody, shorten } from '../json.ts';
@@ -40,13 +41,19 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
   }));
   const requestId = shorten(requestIdOf(context, request), 200);
   const results: string[] = [];
+  const dropped = new Set<string>();
   let saved = 0;
   try {
     for (let start = 0; start < jobs.length; start += IMPORT_BATCH_SIZE) {
       const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
       const body = Buffer.from(JSON.stringify(some.map(({ document }) => document)));
       const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });
-      const outcomes = list.body as readonly { readonly problem?: { readonly detail: string } }[];
+      const outcomes = list.body as readonly {
+        readonly problem?: { readonly detail: string };
+        readonly warnings?: string[];
+      }[];
+      for (const warning of outcomes.flatMap(({ warnings = [] }) => warnings))
+        if (isDroppedFieldWarning(warning)) dropped.add(warning);
       const reasons = outcomes.map(({ problem }) => problem?.detail);
       saved += reasons.filter((reason) => reason === undefined).length;
       const earlier = some.flatMap((job, index) =>
@@ -58,7 +65,8 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
   } catch (error) {
     throw saved === 0 ? error : afterWrite(error, `${saved} of ${jobs.length} jobs were saved`);
   }
-  const headers = warningHeader(unknownFieldWarnings(Object.assign({}, ...jobs.map(({ document }) => document))));
+  const unknown = unknownFieldWarnings(Object.assign({}, ...jobs.map(({ document }) => document)));
+  const headers = warningHeader([...unknown, ...dropped]);
   // Dkron also returns the list encoded as a string.
   return { status: 200, headers, body: JSON.stringify(results) };
 }

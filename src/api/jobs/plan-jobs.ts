@@ -14,6 +14,7 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { checkJson, type JsonOut } from '../json.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { gatedFieldWarnings } from './dropped-fields.ts';
 import { plannedChanges } from './job-diff.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { type PlanRequest, readPlanRequest } from './plan-request.ts';
@@ -53,7 +54,8 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
     staysDisabled ? { ...fields, disabled: true } : document,
     planning,
   );
-  const { full: job, warnings } = await planning.joins.withWarnings(prepared);
+  const { full: job, warnings: own } = await planning.joins.withWarnings(prepared);
+  const warnings = [...own, ...(await gatedFieldWarnings(context, prepared.job))];
   await context.mayPut?.(prepared);
   const missingLimit = job.limits && unknownLimit(limits, job.limits);
   if (missingLimit) throw jobError(prepared, { code: 'invalid', message: missingLimit, field: 'limits' });

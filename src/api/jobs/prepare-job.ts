@@ -6,9 +6,7 @@ import { decodeText } from '../../base/text/decode.ts';
 import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
-import type { Field } from '../../jobs/fields/field.ts';
-import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
-import { JOB_FIELDS } from '../../jobs/job-fields.ts';
+import { type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
@@ -26,6 +24,7 @@ import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
 import { hasLocalTimes } from './document-times.ts';
+import { droppedFieldWarnings } from './dropped-fields.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { unknownFields, withFieldNames } from './unknown-fields.ts';
@@ -148,20 +147,9 @@ async function storedTimes(
   return view === undefined ? {} : { stored: { ...view.job, zone: view.zone } };
 }
 
-/** Adds a warning for each submitted field that was not stored because an older server does not know it. */
-export function warningsOf({ full, warnings }: PreparedJob, { job }: JobView): readonly string[] {
-  const stored = fullJob(job);
-  const notKept = LATER_FIELDS.filter(([key]) => JSON.stringify(full[key]) !== JSON.stringify(stored[key])).map(
-    ([, { json }]) =>
-      `${json} was not stored: a server runs a version that does not support it; save the job again after the upgrade`,
-  );
-  return [...warnings, ...notKept];
+export function warningsOf(context: ApiContext, { full, warnings }: PreparedJob, { job }: JobView): readonly string[] {
+  return [...warnings, ...droppedFieldWarnings(context, full, job)];
 }
-
-/** Fields that older servers drop. */
-const LATER_FIELDS = (Object.entries(JOB_FIELDS) as [keyof Job, Field<unknown>][]).filter(
-  ([, { level }]) => level !== undefined,
-);
 
 /** The state machine does not say which parent is missing, so look it up. */
 export async function putError({ backend }: ApiContext, prepared: PreparedJob, refusal: Omit<Refusal, 'type'>) {

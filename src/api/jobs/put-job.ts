@@ -6,6 +6,7 @@ import { triggersOf } from '../../jobs/triggers.ts';
 import { jobPath, jobResponse, writeJob } from '../job-json.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
+import { gatedFieldWarnings, isDroppedFieldWarning } from './dropped-fields.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
 import { jobError, type PreparedJob, putError, readPreparedJob, warningsOf } from './prepare-job.ts';
 import { writePreview } from './preview-schedule.ts';
@@ -25,12 +26,13 @@ async function putPrepared(context: ApiContext, request: ApiRequest, read: Prepa
   ];
   const body = asked.length === 0 ? request.body : `${asked.join(' ')} ${sha256Hex(request.body)}`;
   const { job, isNew } = await putSingle(context, request, prepared, body);
-  const warnings = warningsOf(prepared, job);
+  const warnings = warningsOf(context, prepared, job);
+  const ignoredCount = prepared.unknownFieldCount + warnings.filter(isDroppedFieldWarning).length;
   const headers = {
     Location: jobPath(job.job.name),
     // The status is 201 either way, as in Dkron.
     ...(isNew ? {} : { 'Carillon-Replaced': 'true' }),
-    ...(prepared.unknownFieldCount === 0 ? {} : { 'Carillon-Unknown-Fields': String(prepared.unknownFieldCount) }),
+    ...(ignoredCount === 0 ? {} : { 'Carillon-Unknown-Fields': String(ignoredCount) }),
     ...warningHeader(warnings),
   };
   // Repeat the warnings in the body, for clients that do not show headers.
@@ -57,7 +59,8 @@ const CHECKED_TIMES = 5;
 export async function checkDocument(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend, clock } = context;
   const prepared = await readPreparedJob(context, request);
-  const { full: job, warnings } = prepared;
+  const { full: job } = prepared;
+  const warnings = [...prepared.warnings, ...(await gatedFieldWarnings(context, prepared.job))];
   await context.mayPut?.(prepared);
   const stored = await backend.jobs.get(job.name);
   for (const parent of triggersOf(job).parents)

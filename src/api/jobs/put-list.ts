@@ -189,7 +189,7 @@ function writePut(
   prepared: PreparedJob,
   { job, change }: { readonly job: JobView; readonly change: JobChange },
 ): JsonOut {
-  const warnings = warningsOf(prepared, job);
+  const warnings = warningsOf(context, prepared, job);
   const stored = writeJob(job, clusterNow(context));
   return { name: job.job.name, outcome: change, ...(warnings.length === 0 ? {} : { warnings }), job: stored };
 }

@@ -86,7 +86,7 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   const own = { ...request, requestId: undefined };
   const { job } = await putSingle(context, own, { ...prepared, expectedIndex: stored?.modifiedIndex ?? null }, body);
   // Workers connect only after this request.
-  const warnings = warningsOf(prepared, job).filter((warning) => !warning.startsWith(NO_WORKER_WARNING));
+  const warnings = warningsOf(context, prepared, job).filter((warning) => !warning.startsWith(NO_WORKER_WARNING));
   return saved({ name, outcome: before === undefined ? 'created' : 'updated', changed }, warnings);
 }
 

@@ -1,6 +1,7 @@
 /** A worker's long poll, which reports progress and results and receives new tasks, and its heartbeat. */
 import { cacheLast } from '../../base/cache-last.ts';
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { INLINE_RESULT_BYTES_MAX, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
 import {
   isLargeTask,
@@ -11,7 +12,14 @@ import {
 } from '../../executors/workers/worker-call.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { type JsonOut, RawJson, writeJson } from '../json.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, type WorkerPort, withWarnings } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  untilLevel,
+  type WorkerPort,
+  withWarnings,
+} from '../request.ts';
 import { readResult } from '../view-json.ts';
 import { readHeartbeat, readWorkerCall } from './read-call.ts';
 import { ServedJobs } from './served-jobs.ts';
@@ -29,12 +37,22 @@ export async function handleWorkerPoll(context: ApiContext, request: ApiRequest)
       responseBytesMax === undefined ? answer : await withoutOversized(send, call, answer, responseBytesMax);
     const unserved = jobs.unservedIn(fitting);
     const written = { ...writeWorkerResponse(fitting, responseBytesMax), stream: true, ...(unserved && { unserved }) };
-    return withWarnings({ status: 200, headers: {}, body: written }, jobs.warnings);
+    return withWarnings({ status: 200, headers: {}, body: written }, [
+      ...jobs.warnings,
+      ...sharingWarnings(context, call),
+    ]);
   } catch (error) {
     workers.abandon(call);
     await deregisterIfRejected(workers, { ...call, jobs: jobs.names }, error);
     throw error;
   }
+}
+
+/** Only the response to a worker's first poll has this warning. */
+function sharingWarnings(context: ApiContext, { sharing, place }: WorkerCall): string[] {
+  const level = levelOf('slot-sharing');
+  if (sharing === undefined || place !== null || context.backend.cluster.facts(level).level >= level) return [];
+  return [`weights and ordered have no effect ${untilLevel(context, level)}`];
 }
 
 /** Fails a task that no NATS response can carry, which would otherwise block all of the worker's other tasks. */

@@ -44,8 +44,8 @@ test('a bulk save returns warnings separately for each job', async () => {
 test('a field that an older server does not support is reported as not stored', async () => {
   const { call, backend } = setup();
   const document = job('a', { nats_subjects: ['orders.new'], nats_stream: 'ORDERS', nats_encoding: 'base64' });
-  const notStored =
-    'was not stored: a server runs a version that does not support it; save the job again after the upgrade';
+  const notStored = (level: number) =>
+    `is not stored until the cluster reaches feature level ${level}: try again in a few seconds; save the job again after the upgrade`;
 
   const warnings: (string | undefined)[] = [];
   for (backend.level of [11, 12, 13]) {
@@ -53,7 +53,7 @@ test('a field that an older server does not support is reported as not stored', 
     warnings.push(headers['carillon-warning'] as string | undefined);
   }
 
-  const [stream, encoding] = [`nats_stream ${notStored}`, `nats_encoding ${notStored}`];
+  const [stream, encoding] = [`nats_stream ${notStored(12)}`, `nats_encoding ${notStored(13)}`];
   assert.deepEqual(warnings, [`${stream}; ${encoding}`, encoding, undefined]);
 });
 

@@ -9,6 +9,7 @@ import { pauseOf, putPaused } from '../job/carry-over-pauses.ts';
 import { batchesOf } from '../job/put.ts';
 import { storedJob } from '../job/stored-jobs.ts';
 import { applyResources } from './apply-resources.ts';
+import { type WarnedJob, warnAboutJobs } from './job-warnings.ts';
 import type { JobPlan, PlannedPut, RemovedJob } from './plan.ts';
 import { resourceCounts } from './plan-text.ts';
 import type { ResourceChange } from './resource-plan.ts';
@@ -21,11 +22,14 @@ export interface Applied {
   readonly resources: readonly ResourceChange[];
 }
 
-export async function applyPlan(session: Session, plan: JobPlan): Promise<Applied> {
+/** `printed` has the warnings that the user has just seen with the plan. */
+export async function applyPlan(session: Session, plan: JobPlan, printed: readonly WarnedJob[]): Promise<Applied> {
   const { removals, resources: { changes = [] } = {} } = plan;
   const applied = { stored: 0, removed: 0, failed: 0, resources: [] as ResourceChange[] };
   /** Why a job must not be saved, by its name. */
   const blocked = new Map<unknown, string>();
+  const warned = new Map<string | null, WarnedJob>();
+  const save: Save = (documents) => applyBatch(session, documents, warned);
   const changeResources = async (wanted: readonly ResourceChange[]): Promise<void> => {
     for await (const [change, failure] of applyResources(session, wanted)) {
       if (failure === undefined) applied.resources.push(change);
@@ -51,7 +55,7 @@ export async function applyPlan(session: Session, plan: JobPlan): Promise<Applie
     );
     for (const part of batchesOf(documents, paused)) {
       const [first = {}] = part;
-      const outcomes = paused.has(first) ? [await applyPaused(session, first)] : await applyBatch(session, part);
+      const outcomes = paused.has(first) ? [await applyPaused(session, first, save)] : await save(part);
       for (const [place, outcome] of outcomes.entries()) {
         if (outcome === undefined) applied.stored += 1;
         else {
@@ -75,6 +79,8 @@ export async function applyPlan(session: Session, plan: JobPlan): Promise<Applie
     if (!(error instanceof CodedError)) throw error;
     const done = `${summaryText(applied)}; plan and apply again to continue`;
     throw new CodedError(error.code, `${error.message}\n${done}`, { cause: error });
+  } finally {
+    warnAboutJobs(session, [...warned.values()], printed);
   }
   return applied;
 }
@@ -97,20 +103,27 @@ function versionedDocument({ found: { document }, planned }: PlannedPut): Docume
 }
 
 /** Returns one entry per job: its error, or undefined if it was stored. */
-async function applyBatch(session: Session, part: readonly Document[]): Promise<readonly (CodedError | undefined)[]> {
+type Save = (documents: readonly Document[]) => Promise<readonly (CodedError | undefined)[]>;
+
+async function applyBatch(
+  session: Session,
+  part: readonly Document[],
+  warned: Map<string | null, WarnedJob>,
+): ReturnType<Save> {
   const reply = await session.ask({ operation: 'apply', body: JSON.stringify(part) });
   const outcomes = itemsOf(reply);
+  for (const { name, warnings } of outcomes) warned.set(name, { name, warnings });
   return outcomes.map(({ outcome, problem }) =>
     outcome === 'refused' ? failureOf((problem ?? {}) as Problem, session.where) : undefined,
   );
 }
 
 /** Creates a job that its file marks as paused, without letting it fire before the pause is set. */
-async function applyPaused(session: Session, document: Document): Promise<CodedError | undefined> {
+async function applyPaused(session: Session, document: Document, save: Save): Promise<CodedError | undefined> {
   let isStored = false;
   const outcome = await putPaused(session, document, async (wanted) => {
     const version = isStored ? (await storedJob(session, document))?.modified_index : null;
-    const [failure] = await applyBatch(session, [{ ...wanted, modified_index: version ?? null }]);
+    const [failure] = await save([{ ...wanted, modified_index: version ?? null }]);
     isStored = true;
     return failure ?? { isReplaced: false, text: JSON.stringify((await storedJob(session, document)) ?? {}) };
   });

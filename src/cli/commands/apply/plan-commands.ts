@@ -11,6 +11,7 @@ import { namesText } from '../common/output.ts';
 import { type ClientFlags, collect, readText, type Session, sessionAction } from '../common/session.ts';
 import { applyPlan, summaryText } from './apply-plan.ts';
 import { type LoadedJobs, loadJobs } from './job-directory.ts';
+import { warnAboutJobs } from './job-warnings.ts';
 import { buildPlan, type JobPlan, type PlannedPut } from './plan.ts';
 import { isEmpty, planJson, planText, resourceCounts } from './plan-text.ts';
 
@@ -70,7 +71,8 @@ export function applyCommand(): Command {
     }
     await warnOfLosses(session, jobPlan);
     if (flags.yes !== true) await confirmRemoval(jobPlan);
-    const applied = await applyPlan(session, jobPlan);
+    const printed = flags.plan === undefined ? jobPlan.puts.map(({ planned }) => planned) : [];
+    const applied = await applyPlan(session, jobPlan, printed);
     if (isJson) print(planJson(jobPlan));
     else print(`${summaryText(applied)}\n`);
     return applied.failed > 0 ? CLIENT_FAILED : 0;
@@ -156,16 +158,12 @@ function noteIgnored({ note }: Session, { ignored }: LoadedJobs): void {
   note(`ignored, since job files end in .yaml, .yml or .json: ${namesText(ignored)}`);
 }
 
-function reportWarnings({ warn, note, where }: Session, { puts, kept }: JobPlan, labels: readonly string[] = []): void {
-  const warned = new Map<string, string[]>();
-  for (const { planned } of puts)
-    for (const warning of planned.warnings ?? []) {
-      const names = warned.get(warning) ?? [];
-      names.push(`${planned.name}`);
-      warned.set(warning, names);
-    }
-  for (const [warning, names] of warned)
-    warn(`${names.length === 1 ? `job ${names[0]}` : `${names.length} jobs (${namesText(names)})`}: ${warning}`);
+function reportWarnings(session: Session, { puts, kept }: JobPlan, labels: readonly string[] = []): void {
+  const { warn, note, where } = session;
+  warnAboutJobs(
+    session,
+    puts.map(({ planned }) => planned),
+  );
   if (kept.length > 0)
     note(`disabled by an operator and left disabled: ${namesText(kept)}; to enable: carillon job enable NAME${where}`);
   const unlabelled = puts.filter(({ found: { document } }) => {

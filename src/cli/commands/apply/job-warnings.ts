@@ -1,0 +1,22 @@
+/** Prints the server's warnings about the jobs of a plan. */
+import { namesText } from '../common/output.ts';
+import type { Session } from '../common/session.ts';
+
+export interface WarnedJob {
+  readonly name: string | null;
+  readonly warnings?: readonly string[] | undefined;
+}
+
+/** Prints one line for each warning, with the jobs that have it. Omits the warnings that a job has in `printed`. */
+export function warnAboutJobs({ warn }: Session, jobs: readonly WarnedJob[], printed: readonly WarnedJob[] = []): void {
+  const printedByJob = new Map(printed.map(({ name, warnings }) => [name, warnings]));
+  const namesByWarning = new Map<string, string[]>();
+  for (const { name, warnings = [] } of jobs)
+    for (const warning of warnings.filter((text) => !printedByJob.get(name)?.includes(text))) {
+      const names = namesByWarning.get(warning) ?? [];
+      names.push(`${name}`);
+      namesByWarning.set(warning, names);
+    }
+  for (const [warning, names] of namesByWarning)
+    warn(`${names.length === 1 ? `job ${names[0]}` : `${names.length} jobs (${namesText(names)})`}: ${warning}`);
+}

@@ -1,0 +1,82 @@
+/** How a caller asks for each gated feature, on a node from `held-node.ts`. A new feature needs an entry in one of the lists. */
+import type { Feature } from '../../src/base/features.ts';
+import type { ClientCall } from '../../src/client/client.ts';
+
+const ANCHORED = '@every 1h from 2079-01-04T09:00:00+00:00';
+
+export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
+  ['always-steps', { schedule: '', after: ['nightly always'] }],
+  ['anchored-intervals', { schedule: ANCHORED }],
+  ['approvals', { schedule: '', parent_job: 'nightly', approve_within: '1h0m0s' }],
+  ['attention-notifications', { notify: { on: ['attention'] } }],
+  ['nats-streams', { nats_stream: 'ORDERS' }],
+  ['overlapping-subjects', { nats_subjects: ['orders.*', 'orders.new'] }],
+  ['stream-ranges', { nats_subjects: ['files.new'], nats_encoding: 'base64' }],
+];
+
+/** `output` shows that the command has passed the gate. */
+export const GATED_COMMANDS: readonly (readonly [Feature, line: string, output: RegExp])[] = [
+  ['approvals', 'workflow approve 0-1-s1 nightly', /there is no run/],
+  ['backfill-repairs', 'job backfill nightly --from 48h --detach --input city=Rome', /to watch it/],
+  ['backfill-repairs', 'backfill resume none', /there is no backfill/],
+  ['backfills', 'job backfill nightly --from 96h --to 72h --detach', /to watch it/],
+  ['bulk-actions', 'run cancel --job mail --all', /0 runs cancelled/],
+  ['bulk-actions', 'run retry --job mail --all', /0 runs retried/],
+  ['bulk-actions', 'run now --job mail --all', /0 runs made due/],
+  ['bulk-actions', 'run discard --job mail --all', /0 runs discarded/],
+  ['bulk-actions', 'queue purge mail --dry-run', /0 runs would be cancelled/],
+  ['freeing-space', 'queue purge mail --delete-payloads --yes', /cancelled 0 runs/],
+  ['metrics-role', 'token create scraper --role metrics', /^carillon_/],
+  ['nats-logins', 'token create publisher --role runner', /^carillon_/],
+  ['problem-acknowledgements', 'job acknowledge mail --kind unretried-failures', /no problem of the kind/],
+  ['queue-history', 'queue history mail', /mail from/],
+  ['queue-schedules', 'queue schedule mail plain --schedule @yearly', /is created/],
+  ['run-repairs', 'run now --job mail --delayed', /no matching delayed/],
+  ['run-search', 'run count --job mail', /^0\n/],
+  ['schedule-inheritance', 'queue schedule mail heir --schedule @yearly --inherit', /is created/],
+  ['step-repairs', 'workflow retry 0-1-s1 --only nightly', /there is no run/],
+  ['step-repairs', 'workflow mark 0-1-s1 nightly --reason done', /there is no run/],
+  ['stream-ranges', 'job ranges mail --run all', /nothing was started/],
+];
+
+const call = (operation: ClientCall['operation'], body: object, name?: string): ClientCall => ({
+  operation,
+  body: JSON.stringify({ ...body, name }),
+  ...(name && { name }),
+});
+
+export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
+  ['agent-fleets', call('join-token-create', { ephemeral: true })],
+  ['anchored-intervals', call('queue-schedule', { schedules: [{ key: 'anchored', schedule: ANCHORED }] }, 'mail')],
+  ['row-parts', call('restore', { backup: 'a', step: 'part', key: 'a', index: 0, count: 1, data: '' })],
+  ['schedule-backfills', { operation: 'queue-schedule-backfill', name: 'mail', query: { from: '1h' } }],
+  ['slot-sharing', call('work', { worker: 'a'.repeat(32), jobs: ['mail'], ordered: true, slots: 1, wait: '0s' })],
+];
+
+/** Fixes and formats, which no field or command selects. */
+export const AUTOMATIC_FEATURES: readonly Feature[] = [
+  'blocking-children',
+  'clock-jumps',
+  'event-headers',
+  'exception-groups',
+  'failure-trends',
+  'forwarded-event-keys',
+  'held-responses',
+  'interrupted-runs',
+  'job-contents',
+  'kept-decisions',
+  'late-eviction',
+  'list-order',
+  'logical-recovery',
+  'omitted-inputs',
+  'omitted-results',
+  'packed-runs',
+  'payload-lanes',
+  'running-peaks',
+  'schedule-bursts',
+  'sequenced-requests',
+  'slot-offers',
+  'worker-stalls',
+  'worker-streams',
+  'workflow-statistics',
+];

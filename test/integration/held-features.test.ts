@@ -1,0 +1,106 @@
+/** Whatever a feature level gates either takes effect, or the caller is told that the hold prevents it. */
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
+import { FEATURES, type Feature, levelOf } from '../../src/base/features.ts';
+import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
+import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { AUTOMATIC_FEATURES, GATED_COMMANDS, GATED_FIELDS, GATED_REQUESTS } from '../helpers/gated-features.ts';
+import { type HeldNode, JOB_WRITE_PATHS, startHeldNode } from '../helpers/held-node.ts';
+
+const HOLD = /feature level \d+: hold-feature-level is set on dev/;
+
+test('every feature and every gated job field has a case, unless no caller can ask for it', () => {
+  const tried = [...GATED_FIELDS, ...GATED_COMMANDS, ...GATED_REQUESTS].map(([feature]) => feature);
+  const triedFields = GATED_FIELDS.flatMap(([, fields]) => Object.keys(fields));
+
+  assert.deepEqual([...new Set(tried), ...AUTOMATIC_FEATURES].sort(), Object.keys(FEATURES).sort());
+  for (const { json, level } of DOCUMENT_FIELDS) assert.ok(level === undefined || triedFields.includes(json), json);
+});
+
+for (let level = FORMAT_2_LEVEL; level <= KNOWN_LEVEL; level += 1) {
+  /** A feature is tried just below its level, and at it. */
+  const nearLevel = <Case extends readonly [Feature, ...unknown[]]>(cases: readonly Case[]) =>
+    cases.filter(([feature]) => [level, level + 1].includes(levelOf(feature)));
+
+  test(`with feature level ${level} held`, async (t) => {
+    const node = await startHeldNode(t, level);
+
+    for (const [path, write] of Object.entries(JOB_WRITE_PATHS))
+      await t.test(`a gated job field is stored through ${path}, or the hold is named`, async () => {
+        for (const [feature, fields] of nearLevel(GATED_FIELDS)) {
+          const name = `${path}-${feature}`.toLowerCase().replace(/\W+/g, '-');
+          const told = await write(node, { name, schedule: '@manually', command: 'true', targets: 1, ...fields });
+
+          assert.equal(HOLD.test(told), level < levelOf(feature), `${feature}: ${told}`);
+          if (level < levelOf(feature)) continue;
+          const { body } = await node.call('GET', `/v1/jobs/${name}?consistent=true`);
+          for (const [field, value] of Object.entries(fields)) assert.deepEqual(body[field], value, `${name}: ${told}`);
+        }
+      });
+
+    for (const [feature, line, effect] of nearLevel(GATED_COMMANDS))
+      await t.test(`carillon ${line}`, async () => {
+        const { out, error } = await node.cli(...line.split(' '));
+
+        assert.equal(HOLD.test(error), level < levelOf(feature), out + error);
+        if (level >= levelOf(feature)) assert.match(out + error, effect);
+      });
+
+    for (const [feature, call] of nearLevel(GATED_REQUESTS))
+      await t.test(`a request that needs ${feature}`, async () => {
+        for (const told of [await node.overHttp(call), await node.overNats(call)])
+          assert.equal(HOLD.test(told), level < levelOf(feature), told);
+      });
+
+    await t.test('every gated operation names the hold over HTTP and NATS', async () => {
+      for (const [operation, { level: needed }] of OPERATION_ENTRIES) {
+        if (needed === undefined) continue;
+        const call = { operation, name: 'mail', id: 'none' };
+        for (const told of [await node.overHttp(call), await node.overNats(call)])
+          assert.equal(HOLD.test(told), level < needed, `${operation}: ${told}`);
+      }
+    });
+
+    if (level === levelOf('schedule-backfills') - 1)
+      await t.test('a backfill runs the times of jobs, and warns about those of queue schedules', () => backfill(node));
+    if (level === levelOf('stream-ranges') - 1)
+      await t.test('previews name the hold, and apply names it once', () => preview(node));
+  });
+}
+
+async function backfill(node: HeldNode): Promise<void> {
+  await node.call('PUT', '/v1/queues/mail', { body: { on_pause: null } });
+  await node.cli('job', 'pause', '--all');
+  await node.cli('job', 'put', '--name', 'tick', '--schedule', '* * * * * *', '--command', 'true');
+  await node.cli('queue', 'schedule', 'mail', 'tick', '--schedule', '* * * * * *');
+  const command = ['job', 'backfill', '--missing', '--paused', '--json'];
+  await until('both have skipped a time', async () => {
+    const { out } = await node.cli(...command, '--all', '--dry-run');
+    return (out.includes('"job":"mail"') && out.includes('"job":"tick"')) || undefined;
+  });
+  await node.cli('job', 'resume', '--all');
+
+  const [all, named] = [await node.cli(...command, '--all'), await node.cli(...command, 'mail')];
+  const keyed = await node.cli(...command, 'mail', '--key', 'tick');
+
+  assert.deepEqual([all.code, named.code, keyed.code], [0, 0, 125]);
+  for (const { error } of [all, named, keyed]) assert.match(error, HOLD);
+  assert.match(all.out, /^\{"job":"tick","succeeded":[1-9]\d*,"failed":0,"left":0\}\n$/);
+}
+
+async function preview(node: HeldNode): Promise<void> {
+  const body = JSON.stringify({ name: 'files', command: 'true', nats_subjects: ['files'], nats_encoding: 'base64' });
+  const file = join(await temporaryDirectory(), 'job.json');
+  await writeFile(file, body);
+
+  assert.match(await node.overHttp({ operation: 'check', body }), HOLD);
+  // The second apply stores nothing new.
+  for (const command of ['plan', 'apply', 'apply']) {
+    const { error } = await node.cli(command, '-f', file);
+    assert.equal(error.split(HOLD).length - 1, 1, `${command}: ${error}`);
+  }
+}
