@@ -172,9 +172,9 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     coverage.addAll('manual', results.manualRuns);
     coverage.addAll('fires', results.fires);
     coverage.add('checked', 'faults', faults.records.filter(({ target }) => target !== null).length);
-    // A restore at the previous feature level keeps no idempotency keys.
-    const gaps = coverage.gaps().filter((name) => !rollsBack || name !== 'checked/restored-replays');
-    violations.push(...[...teamLoad.uncoveredSteps(), ...gaps].map((name) => `coverage: ${name} is not covered`));
+    violations.push(
+      ...[...teamLoad.uncoveredSteps(), ...coverage.gaps()].map((name) => `coverage: ${name} is not covered`),
+    );
   } catch (error) {
     const health = await Promise.all(servers.map(async (server) => (await call(server, 'GET', '/health'))?.text));
     violations.push(`aborted: ${error instanceof Error ? error.stack : error}\nhealth: ${health.join(' ')}`);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ApprovalRequest, checkApprovals, type Decision } from './check-approvals.ts';
 
-const APPROVED: Decision = { as: 'approved', outcome: 'accepted', hadRun: false, maySkip: false };
+const APPROVED: Decision = { as: 'approved', outcome: 'accepted', hadRun: false };
 const RAN = { state: 'succeeded', run: 'r' };
 const SKIPPED = { state: 'skipped', run: null };
 
@@ -24,8 +24,7 @@ test('a run before or without an approval is a violation', () => {
   assert.match(check([{}], RAN, ['w', 'other']), /other ran without an approval/);
 });
 
-test('an accepted approval must get a run, except at the previous feature level', () => {
+test('an accepted approval must get a run', () => {
   assert.match(check([{}], SKIPPED, []), /skipped without a run/);
   assert.match(check([{}], RAN, []), /never reached its handler/);
-  assert.equal(check([{ maySkip: true }], SKIPPED, []), '');
 });

@@ -14,8 +14,6 @@ export interface Decision {
   readonly outcome: Outcome;
   /** The handler had run before this request was sent. */
   readonly hadRun: boolean;
-  /** Below feature level 13, an approval of a busy job skips the step. */
-  readonly maySkip: boolean;
 }
 
 /** `deliveries` has the workflow run of each attempt that the handler saw. The job has no retries. */
@@ -37,8 +35,7 @@ export function* checkApprovals(
     if (attempts > 1) yield finding(`ran ${attempts} times`);
     if (accepted.length > 1) yield finding(`accepted ${accepted.length} decisions`);
     if (step?.state === 'succeeded' && attempts === 0) yield finding('succeeded, but never reached its handler');
-    const isExcused = step?.state !== 'waiting' && approvals.some(({ maySkip }) => maySkip);
-    if (accepted[0]?.as === 'approved' && !step?.run && !isExcused)
+    if (accepted[0]?.as === 'approved' && !step?.run)
       yield finding(`was approved, but is ${step?.state} without a run`);
   }
 }

@@ -112,16 +112,17 @@ for (const [name, [fields, ...rules]] of Object.entries(CASES)) {
 
 test('an expected failure excuses only its own rule, in its own circumstance', () => {
   const finding = { rule: 'order', text: '', circumstances: ['previous-release'] } as const;
+  const known = { 'previous-release': { rules: ['order'], behaviour: 'reorders' } } as const;
 
-  assert.match(expectedFailureOf(finding) ?? '', /previous release/);
-  assert.equal(expectedFailureOf({ ...finding, rule: 'repeat' }), undefined);
-  assert.equal(expectedFailureOf({ ...finding, circumstances: [] }), undefined);
+  assert.equal(expectedFailureOf(finding, known), 'reorders');
+  assert.equal(expectedFailureOf({ ...finding, rule: 'repeat' }, known), undefined);
+  assert.equal(expectedFailureOf({ ...finding, circumstances: [] }, known), undefined);
 });
 
 test('the faults of the previous release are not excused in a later one', () => {
   assert.equal(
     LATEST_RELEASE,
-    'b9ba543a',
+    '887c6b13',
     'revise `previous-release`, `previous-level`, `hasOldNodes` and `rollsBack`',
   );
 });

@@ -4,7 +4,7 @@
 export type Outcome = 'accepted' | 'refused' | 'unknown';
 
 /** A situation in which the product has a known fault; see `expected-failures.ts`. */
-export type Circumstance = 'previous-release' | 'dropped-by-old-restore' | 'previous-level';
+export type Circumstance = 'previous-release' | 'previous-level';
 
 /** One piece of work that a caller submitted. Its payload starts with its tag. */
 export interface Item {

@@ -9,7 +9,6 @@ import { until } from '../cluster/wait.ts';
 import { Api } from './api.ts';
 import { Coverage } from './coverage.ts';
 import { SHELL_TAGS } from './jobs.ts';
-import { hasBulkActions } from './steps/repairs.ts';
 import type { World } from './team.ts';
 
 /** The second approval usually finds the job busy with the first. */
@@ -85,9 +84,8 @@ export class ApprovalLoad {
     request.step = step;
     if (step?.awaits_approval) {
       const hadRun = (await this.#deliveries()).includes(request.workflow);
-      const maySkip = !hasBulkActions(this.#world);
       const { outcome, text } = await this.#api.send(`POST ${path}/mark?step=deploy&as=${as}`);
-      request.decisions.push({ as, outcome, hadRun, maySkip });
+      request.decisions.push({ as, outcome, hadRun });
       if (text.includes('stays open')) this.#world.coverage.add('checked', 'busy-approvals');
     }
     return finished === null ? state : 'finished';

@@ -6,7 +6,6 @@ import { freePort } from '../../helpers/free-port.ts';
 import { startNatsServer } from '../../helpers/nats-server.ts';
 import { Application } from '../applications/application.ts';
 import { checkLedger, unfinishedDuring } from '../checks/check-ledger.ts';
-import { markDroppedByRestore } from '../checks/expected-failures.ts';
 import { emptyLedger, type FinalState, type Finding, type Item } from '../checks/ledger.ts';
 import { runCli } from '../cluster/build.ts';
 import { ADMIN_TOKEN, call } from '../cluster/http.ts';
@@ -123,7 +122,6 @@ async function checkRestored(
   coverage.add('checked', 'restores');
   coverage.add('checked', 'restored-items', unfinished.length);
   coverage.add('checked', 'restored-replays', ledger.replays.length);
-  if (world.rollbackBuild !== null) markDroppedByRestore(ledger, state);
   // Retention applies to history, and so excuses no loss of unfinished work.
   const jobs = Object.entries(state.jobs).map(([name, job]) => [name, { ...job, droppedFailures: 0 }]);
   return checkLedger(ledger, { ...state, jobs: Object.fromEntries(jobs) });

@@ -1,5 +1,3 @@
-/** Queue schedules that fall due throughout a seed. Their handler appends each attempt to a file. */
-import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checkQueueSchedules, type QueueScheduleHistory, silentSchedules } from '../checks/check-queue-schedules.ts';
@@ -16,7 +14,7 @@ const SCHEDULES = ['*/2 * * * * *', '@every 3s'].map((schedule, index) => {
   return { key, schedule, payload: { text: textOf(key, { fill: FILLS.join(''), bytes: 200, isEscaped: true }) } };
 });
 
-export async function startQueueSchedules({ admin, directory, hasOldNodes, rollbackBuild }: World): Promise<void> {
+export async function startQueueSchedules({ admin, directory }: World): Promise<void> {
   const file = join(directory, FILE);
   const line = `'{"run":"%s","scheduled_at":"%s","payload":%s}\\n' "$CARILLON_RUN" "$CARILLON_SCHEDULED_AT" "$payload"`;
   await writeFile(file, '');
@@ -27,17 +25,10 @@ export async function startQueueSchedules({ admin, directory, hasOldNodes, rollb
   await admin.require(`PUT ${QUEUE}/schedules`, {
     schedules: SCHEDULES.map((one) => ({ ...one, starts_at: startsAt })),
   });
-  if (hasOldNodes || rollbackBuild !== null) return;
-  // From feature level 13, one schedule opts in, and then follows an edit of its queue.
+  // One schedule opts in, and then follows an edit of its queue.
   const inheriting = { ...SCHEDULES[1], schedule: '@every 3s from 2020-01-04T09:00:01Z', inherit: true };
   await admin.require(`PUT ${QUEUE}/schedules`, { schedules: [inheriting] });
   await admin.require(`PUT ${QUEUE}`, { ...queue, concurrency: 'forbid', jitter: '1s' });
-}
-
-export function hasScheduleBackfills({ hasOldNodes, rollbackBuild, build }: World): boolean {
-  return (
-    !hasOldNodes && rollbackBuild === null && existsSync(join(build, 'src/api/queue-schedules/missed-handlers.ts'))
-  );
 }
 
 /** Two backfills race for the same times, and the check of the deliveries finds any time that ran twice. */

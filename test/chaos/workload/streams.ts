@@ -1,8 +1,6 @@
 /** Each team's JetStream streams, and the account of their messages: each ran once, or is in a recorded range. */
 
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { type ConsumerInfo, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import type { StreamRanges } from '../../../src/api/streams/schemas.ts';
 import type { Random } from '../../../src/base/random.ts';
@@ -15,16 +13,11 @@ import type { Team, World } from './team.ts';
 
 const RETENTIONS = ['limits', 'interest', 'workqueue'] as const;
 
-/** Below feature level 13, edits and limits lose messages without a record. */
-export function recordsRanges({ hasOldNodes, rollbackBuild, build }: World): boolean {
-  return !hasOldNodes && rollbackBuild === null && existsSync(join(build, 'src/jobs/runs/stream-ranges.ts'));
-}
-
 /** Consecutive values of `turn` give all retention policies. */
 export async function addStreams(world: World, name: string, turn: number, random: Random): Promise<void> {
   const { streams } = await managerOf(world);
   const retention = RETENTIONS[turn % RETENTIONS.length] ?? 'limits';
-  const isSmall = chance(random, 0.3) && recordsRanges(world);
+  const isSmall = chance(random, 0.3);
   await streams.add({ name, subjects: [`${name}.stream.>`], retention, max_msgs: isSmall ? 8 : -1 });
   await streams.add({ name: `${name}-spare`, subjects: [`${name}.spare.>`] });
   world.coverage.add('retentions', retention);
@@ -56,7 +49,6 @@ export async function accountForStream(team: Team): Promise<void> {
     const unread = consumer && consumer.num_pending + consumer.num_ack_pending;
     return unread === 0 || `(${unread} messages)`;
   });
-  if (!recordsRanges(world)) return;
   let ranges = await rangesOf(world.admin, team);
   // An unknown range may repeat messages.
   for (const { first, last, state, reason } of ranges)
@@ -79,7 +71,6 @@ export async function accountForStream(team: Team): Promise<void> {
 
 /** A restored cluster must run or record every message that was published after its backup. */
 export async function accountForRestore(admin: Api, team: Team, ledger: Ledger, backupMs: number): Promise<void> {
-  if (!recordsRanges(team.world)) return;
   const later = [...team.published].filter(([, { sentMs }]) => sentMs > backupMs);
   assert(later.length > 0, 'no message is newer than the backup');
   await until(`the restored cluster has accounted for the stream ${team.options.name}`, async () => {

@@ -121,11 +121,7 @@ export async function submit(team: Team, role: JobRole, via: Route, orders: read
   if (items.every(({ outcome }) => outcome === 'accepted')) {
     // A fault may cause a refusal, and retention may have removed the run.
     if (isRepeated) world.ledger.replays.push(...(await replay(api, submission)).filter(({ run }) => run !== null));
-    // A restore does not keep the idempotency keys that were stored at the previous release's feature level.
-    const isRestorable =
-      world.rollbackBuild === null && items.every(({ circumstances }) => !circumstances.includes('previous-release'));
-    if (isRestorable && runs.every(({ delay, key }) => delay === LONG_DELAY && key === undefined))
-      world.submissions.push(submission);
+    if (runs.every(({ delay, key }) => delay === LONG_DELAY && key === undefined)) world.submissions.push(submission);
   }
   return items;
 }

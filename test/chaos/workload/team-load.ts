@@ -6,14 +6,12 @@ import { type Finding, findingFor } from '../checks/ledger.ts';
 import { shuffle } from '../faults/plan.ts';
 import { untilIdle } from './drain.ts';
 import { QUEUES } from './jobs.ts';
-import { hasScheduleBackfills } from './queue-schedules.ts';
 import { addBystanders } from './set-up.ts';
 import { edit } from './steps/administration.ts';
 import { STEPS } from './steps/all-steps.ts';
 import { drawSizes, PRODUCER_STEPS } from './steps/producers.ts';
-import { hasBulkActions } from './steps/repairs.ts';
 import { times } from './steps/step.ts';
-import { accountForStream, recordsRanges } from './streams.ts';
+import { accountForStream } from './streams.ts';
 import { submit, submitByLibrary } from './submit.ts';
 import type { Team, World } from './team.ts';
 
@@ -68,15 +66,10 @@ export class TeamLoad {
   uncoveredSteps(): string[] {
     const { coverage, ledger } = this.#world;
     const accepted = new Set(ledger.items.filter(({ outcome }) => outcome === 'accepted').map(({ route }) => route));
-    // Resuming needs the same feature level as the backfills of schedules.
-    const isAvailable = (operation: string) => operation !== 'backfill-resume' || hasScheduleBackfills(this.#world);
     return Object.entries(STEPS).flatMap(([name, { operations = [], routes = [], commands = [] }]) => {
-      if (operations.some((operation) => operation.startsWith('ranges-')) && !recordsRanges(this.#world)) return [];
-      if (name.endsWith('-by-selector') && !hasBulkActions(this.#world)) return [];
-      if (name === 'schedule-backfill' && !hasScheduleBackfills(this.#world)) return [];
       const missing = [
         ...coverage.missing('steps', [name]),
-        ...coverage.missing('operations', operations.filter(isAvailable)),
+        ...coverage.missing('operations', operations),
         ...coverage.missing('commands', commands),
       ];
       return missing.length > 0 || routes.some((route) => !accepted.has(route)) ? [name] : [];

@@ -162,8 +162,6 @@ export class Team {
 
   /** A slip refers to nothing, so any change during it is a violation. */
   async #slip(kind: string, send: () => Promise<unknown>): Promise<void> {
-    // The previous release widens a write with an empty selector.
-    if (kind === 'empty' && this.world.hasOldNodes) return;
     await this.observe();
     await send();
     await this.observe();

@@ -3,7 +3,7 @@
 import { pick } from '../../../sim/draw.ts';
 import type { Target } from '../../checks/ledger.ts';
 import { QUEUES, SHELL_TAGS } from '../jobs.ts';
-import { backfillQueueSchedules, hasScheduleBackfills } from '../queue-schedules.ts';
+import { backfillQueueSchedules } from '../queue-schedules.ts';
 import { submit } from '../submit.ts';
 import type { Team } from '../team.ts';
 import { type Steps, times } from './step.ts';
@@ -47,7 +47,6 @@ export const ADMINISTRATION_STEPS: Steps = {
   'schedule-backfill': {
     operations: ['queue-schedule-backfill'],
     async run(team) {
-      if (!hasScheduleBackfills(team.world)) return;
       await team.write(`POST /v1/queues/${team.job('main')}/schedules/backfill?from=1h`, []);
       await backfillQueueSchedules(team.world);
     },

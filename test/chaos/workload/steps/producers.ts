@@ -4,7 +4,7 @@ import { chance, pick } from '../../../sim/draw.ts';
 import { until } from '../../cluster/wait.ts';
 import { QUEUES } from '../jobs.ts';
 import { LONG_DELAY } from '../resources.ts';
-import { consumerOf, rangesOf, recordsRanges, sourceOf } from '../streams.ts';
+import { consumerOf, rangesOf, sourceOf } from '../streams.ts';
 import { type Order, publish, submit, submitByCli, submitByLibrary } from '../submit.ts';
 import type { Team } from '../team.ts';
 import { drawNear, FILLS, INLINE_BYTES, PAYLOAD_BYTES_MAX } from '../texts.ts';
@@ -126,7 +126,6 @@ export const PRODUCER_STEPS: Steps = {
   'edited-filter': {
     operations: ['ranges-run'],
     async run(team) {
-      if (!recordsRanges(team.world)) return;
       await setSource(team, sourceOf(team, 'order'));
       await until('the consumer has the mistyped filter', async () =>
         Boolean((await consumerOf(team))?.config.filter_subject?.endsWith('.order')),
@@ -143,7 +142,6 @@ export const PRODUCER_STEPS: Steps = {
   'edited-stream': {
     operations: ['ranges-dismiss'],
     async run(team) {
-      if (!recordsRanges(team.world)) return;
       const { name } = team.options;
       const spare = { nats_stream: `${name}-spare`, nats_subjects: [`${name}.spare.>`] };
       await setSource(team, { nats_stream: `${name}-typo` });

@@ -1,7 +1,5 @@
 /** Steps that cancel, start, retry and discard runs. Each creates the run that it refers to. */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type { BulkAction } from '../../../../src/scheduler/state/model/bulk-action.ts';
 import { pick } from '../../../sim/draw.ts';
 import type { Target } from '../../checks/ledger.ts';
@@ -9,7 +7,7 @@ import { until } from '../../cluster/wait.ts';
 import { type JobRole, QUEUES } from '../jobs.ts';
 import { LONG_DELAY } from '../resources.ts';
 import { type Order, submit } from '../submit.ts';
-import type { Team, World } from '../team.ts';
+import type { Team } from '../team.ts';
 import { drawSizes } from './producers.ts';
 import type { Step, Steps } from './step.ts';
 
@@ -93,14 +91,8 @@ export async function untilFinished(team: Team, run: string): Promise<void> {
   });
 }
 
-/** Bulk actions need feature level 13. */
-export function hasBulkActions({ hasOldNodes, rollbackBuild, build }: World): boolean {
-  return !hasOldNodes && rollbackBuild === null && existsSync(join(build, 'src/api/selection/actions'));
-}
-
 function bySelector(action: BulkAction, effect: Target['effect']): Action {
   return async (team, { job, key }) => {
-    if (!hasBulkActions(team.world)) return;
     const route = `POST /v1/runs/${action}?job=${job}&key=${key}`;
     await team.send(team.options.operator, `${route}&preview=true`, []);
     await team.observe();
