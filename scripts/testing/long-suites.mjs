@@ -24,10 +24,13 @@ export const SUITES = {
     debian: SYSTEM_TOOLS,
   },
   upgrade: {
-    about: 'rolling upgrades from earlier releases, the differential test against one, and the switch to data format 2',
+    about: 'rolling upgrades from earlier releases, the differential test against two, and the switch to data format 2',
     command: [
       `CARILLON_UPGRADE_FROM=9c52d5a6 ${filesOf('upgrade')} integration/upgrade-from`,
-      `CARILLON_UPGRADE_FROM=5c8facfa DIFFERENTIAL_RELEASE=5c8facfa ${TEST} integration/upgrade-from differential/differential released/client-types`,
+      ...['5c8facfa', 'b9ba543a'].map(
+        (commit) =>
+          `CARILLON_UPGRADE_FROM=${commit} DIFFERENTIAL_RELEASE=${commit} ${TEST} integration/upgrade-from differential/differential released/client-types`,
+      ),
       `${TEST} --long integration/format-conversion`,
     ].join(' && '),
   },

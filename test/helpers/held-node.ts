@@ -9,6 +9,8 @@ import { carillon } from '../cli/cli.ts';
 import { startDevNode, temporaryDirectory } from './dev-node.ts';
 import { startNatsServer } from './nats-server.ts';
 
+const NAMES = { url: 'url', cluster: 'cluster', natsCreds: 'natsCreds', caPin: 'caPin', token: 'token' };
+
 export type HeldNode = Awaited<ReturnType<typeof startHeldNode>>;
 
 /** The node has the queue `mail`, and the scheduled job `nightly` with the input `city`. */
@@ -17,7 +19,7 @@ export async function startHeldNode(t: TestContext, level: number) {
   const node = await startDevNode({ args: ['--nats-url', nats.url, '--hold-feature-level', String(level)] });
   t.after(() => node.stop().finally(() => nats.stop()));
   const senderTo = async (url: string) => {
-    const client = await openClient({ url, cluster: 'dev' });
+    const client = await openClient({ url, cluster: 'dev', names: NAMES });
     t.after(() => client.close());
     return async (call: ClientCall): Promise<string> => {
       const reply = await client.call(call);
@@ -36,7 +38,12 @@ export async function startHeldNode(t: TestContext, level: number) {
   };
 }
 
-type Document = { readonly name: string };
+type Document = {
+  readonly name: string;
+  readonly schedule: string;
+  readonly command: string;
+  readonly targets: number;
+};
 /** Saves the job, and returns what the caller is told. */
 type WritePath = (node: HeldNode, job: Document) => Promise<string>;
 

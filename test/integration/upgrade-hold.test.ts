@@ -17,8 +17,8 @@ import { freeJoinPort } from '../helpers/free-port.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
 import { releasedMain } from '../helpers/released-build.ts';
 
-const OLD = [process.execPath, await releasedMain('b9ba543a')] as const;
-const OLD_LEVEL = 12;
+const OLD = [process.execPath, await releasedMain()] as const;
+const OLD_LEVEL = 13;
 const hold = (level: number) => ({ CARILLON_HOLD_FEATURE_LEVEL: String(level) });
 const HOLD = hold(OLD_LEVEL);
 
@@ -87,12 +87,12 @@ test('a held single server rolls back with its data and backups, until the hold 
   const backup = join(await temporaryDirectory(), 'held.jsonl.gz');
   let node = await start(OLD);
   await runJob(node, 'before');
-  assert.match(await cli(node, 'cluster', 'status'), /feature level 12/);
+  assert.match(await cli(node, 'cluster', 'status'), /feature level 13/);
   await node.stop();
 
   node = await start(MAIN_COMMAND, HOLD);
   await runJob(node, 'during');
-  assert.match(await cli(node, 'cluster', 'status'), /feature level 12\n.*hold-feature-level is set on s1/);
+  assert.match(await cli(node, 'cluster', 'status'), /feature level 13\n.*hold-feature-level is set on s1/);
   assert.match((await node.cli('doctor')).out, /WARNING +versions/);
   await cli(node, 'backup', backup);
   await node.stop();

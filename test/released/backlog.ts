@@ -44,6 +44,10 @@ export interface Task {
   readonly run: string;
   readonly input: unknown;
   readonly attempt: number;
+  readonly headers?: Item;
+  readonly workflow?: Item;
+  readonly schedule_key?: string;
+  readonly scheduled_at?: string;
   /** The number of the response that delivered it. Order within one response is unspecified. */
   readonly response: number;
 }
@@ -129,15 +133,21 @@ export function assertDelivered({ runs, order }: RecordedQueue, delivered: reado
   }
 }
 
-/** Acts as a worker until `count` attempts have succeeded. */
-export async function drain(api: ApiClient, job: string, count: number, slots: number): Promise<readonly Task[]> {
+/** Acts as a worker until `count` attempts have ended. They succeed unless `outcome` has an error. */
+export async function drain(
+  api: ApiClient,
+  job: string,
+  count: number,
+  slots: number,
+  outcome: Item = {},
+): Promise<readonly Task[]> {
   const worker = { worker: randomBytes(16).toString('hex'), jobs: [job], slots, wait: '1s' };
   const delivered = new Map<string, Task>();
   const unacknowledged = new Set<string>();
   let place: unknown = null;
   let response = 0;
   const poll = async (): Promise<true | undefined> => {
-    const runs = [...unacknowledged].map((execution) => ({ execution, ended: true }));
+    const runs = [...unacknowledged].map((execution) => ({ execution, ended: true, ...outcome }));
     const { body } = await api.call('POST', '/v1/work', { body: { ...worker, place, runs } });
     place = body['place'];
     response += 1;

@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
+import { connect } from 'nats';
 import { isFormat2 } from '../../src/scheduler/storage/state-names.ts';
 import { callWithRetry } from '../helpers/call-with-retry.ts';
 import { type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
@@ -19,17 +20,29 @@ import { type AdminContent, adminMismatches } from './admin-content.ts';
 import { assertBacklog, type Backlog, drainBacklog } from './backlog.ts';
 import { type Content, differences, readAllFires, readContent } from './content.ts';
 import {
+  assertAnswers,
   assertFormat2Content,
   assertInterruptedWork,
   assertNatsLogins,
   drainFormat2,
   type Format2Content,
 } from './format-2-content.ts';
+import { assertProblems, drainLevel13, type Level13Content } from './level-13-content.ts';
 import { type QueueContent, queueMismatches } from './queue-content.ts';
 import { exerciseQueue, type QueueUse } from './queue-use.ts';
 
 const HOUR_MS = 3_600_000;
 const READY_MS_MAX = 60_000;
+/** A recording omits the kinds of data that its cluster did not have. */
+const EMPTY_CONTENT = {
+  secrets: [],
+  tokens: [],
+  token_texts: {},
+  join_tokens: [],
+  identities: [],
+  timers: {},
+  batch_results: {},
+};
 
 for (const build of ['a339be8', 'b34cc85', '0bc3d6cc', '9c52d5a6']) {
   test(`a single node opens all data stored by ${build}, and keeps working`, async () => {
@@ -84,19 +97,13 @@ test('a server and its agent open the queues and workflow runs stored by release
 
 test('a server and its agent open the data that release b9ba543a stored in format 2, and finish its work', async () => {
   const released = await unpack('data-b9ba543a-single');
-  const content = released.content as Content & AdminContent & Backlog & Format2Content;
+  const content = released.content as Format2Data;
   const nodes = await released.start();
   const server = nodes[0] as DevNode;
   await until('the server is ready', () => isReady(server), READY_MS_MAX);
   const api = apiClientOf(server);
 
-  const current = await readContent(api);
-  // Only a sample of the runs of `mail` was recorded. The drain checks all of them.
-  const sample = new Set(content.runs['mail']?.map(({ id }) => id));
-  const runs = { ...current.runs, mail: current.runs['mail']?.filter(({ id }) => sample.has(id)) ?? [] };
-  assert.deepEqual(differences(content, { ...current, runs }, released.moving), []);
-  assert.deepEqual(await adminMismatches(content, api), []);
-  await assertBacklog(content, api);
+  await assertFormat2Data(content, released.moving, api);
   await assertFormat2Content(content, api);
   await assertNatsLogins(content, released.natsAddress);
   await drainFormat2(content, api);
@@ -105,7 +112,39 @@ test('a server and its agent open the data that release b9ba543a stored in forma
   for (const node of nodes.toReversed()) assert.equal((await node.stop()).code, 0);
 });
 
+test('a restored server opens the data and streams that release 887c6b13 stored, and finishes its work', async (t) => {
+  const released = await unpack('data-887c6b13-single');
+  const content = { ...EMPTY_CONTENT, ...released.content } as unknown as Format2Data & Level13Content;
+  const config = `jetstream { store_dir: "${join(released.folder, '887c6b13/streams')}" }`;
+  const nats = await startNatsServer({ config });
+  const publisher = await connect({ servers: `127.0.0.1:${nats.port}`, token: nats.token });
+  t.after(() => publisher.close().finally(() => nats.stop()));
+  const server = (await released.start(nats.url))[0] as DevNode;
+  await until('the server is ready', () => isReady(server), READY_MS_MAX);
+  const api = apiClientOf(server);
+
+  await assertFormat2Data(content, released.moving, api);
+  await assertProblems(content, api);
+  await drainLevel13(content.use_level_13, api, publisher);
+
+  assert.equal((await server.stop()).code, 0);
+});
+
+type Format2Data = Content & AdminContent & Backlog & Format2Content;
+
+async function assertFormat2Data(content: Format2Data, moving: readonly string[], api: ApiClient): Promise<void> {
+  const current = await readContent(api);
+  // Only a sample of the runs of `mail` was recorded. The drain checks all of them.
+  const sample = new Set(content.runs['mail']?.map(({ id }) => id));
+  const runs = { ...current.runs, mail: current.runs['mail']?.filter(({ id }) => sample.has(id)) ?? [] };
+  assert.deepEqual(differences(content, { ...current, runs }, moving), []);
+  assert.deepEqual(await adminMismatches(content, api), []);
+  await assertBacklog(content, api);
+  await assertAnswers(content, api);
+}
+
 interface ReleasedData {
+  readonly folder: string;
   readonly content: Content;
   /** Jobs that are enabled and fall due later. */
   readonly moving: readonly string[];
@@ -132,6 +171,7 @@ async function unpack(name: string): Promise<ReleasedData> {
     .map((line) => line.replace(/--nats-peers \S+/, `--nats-peers ${natsAddress}`));
   return {
     ...manifest,
+    folder,
     natsAddress,
     needsNats: manifest.start.some((line) => line.startsWith('nats-server ')),
     start: (natsUrl = '') => Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl))),

@@ -47,9 +47,12 @@ interface RecordedQueue {
   readonly now?: true;
 }
 
-export async function assertFormat2Content(released: Format2Content, api: ApiClient): Promise<void> {
+export async function assertAnswers(released: Format2Content, api: ApiClient): Promise<void> {
   for (const [path, answer] of Object.entries({ ...released.answers, '/v1/calendars': released.calendars }))
     if (!hasExpired(released.lapses, path)) await assertResponse(api, path, answer);
+}
+
+export async function assertFormat2Content(released: Format2Content, api: ApiClient): Promise<void> {
   for (const [id, digest] of Object.entries(released.large_results)) {
     const [attempt] = (await api.call('GET', `/v1/runs/${id}`)).body['executions'] as Item[];
     assert.equal(digestOf(attempt?.['result']), digest);
@@ -146,10 +149,10 @@ function assertTask(task: Task | undefined, expected: Item): void {
   assertMatches({ headers: null, ...task, input: digestOf(task.input) }, expected, task.run);
 }
 
-async function assertResponse(api: ApiClient, path: string, expected: unknown): Promise<void> {
+export async function assertResponse(api: ApiClient, path: string, expected: unknown): Promise<void> {
   assertMatches(JSON.parse((await api.call('GET', path)).text), expected, path);
 }
 
-function assertMatches(value: unknown, expected: unknown, label: string): void {
+export function assertMatches(value: unknown, expected: unknown, label: string): void {
   assert.deepEqual(valueMismatches(value, expected, label), []);
 }
