@@ -53,8 +53,8 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
     staysDisabled ? { ...fields, disabled: true } : document,
     planning,
   );
-  const job = prepared.full;
-  const warnings = plannedWarnings(await planning.joins.withWarnings(prepared), stored, context.clock.now());
+  const { full: job } = prepared;
+  const warnings = await plannedWarnings(context, await planning.joins.withWarnings(prepared), stored);
   await context.mayPut?.(prepared);
   const missingLimit = job.limits && unknownLimit(limits, job.limits);
   if (missingLimit) throw jobError(prepared, { code: 'invalid', message: missingLimit, field: 'limits' });

@@ -6,9 +6,7 @@ import { decodeText } from '../../base/text/decode.ts';
 import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
-import type { Field } from '../../jobs/fields/field.ts';
-import { fullJob, type Job, type Json, shortJob } from '../../jobs/job.ts';
-import { JOB_FIELDS } from '../../jobs/job-fields.ts';
+import { type Job, type Json, shortJob } from '../../jobs/job.ts';
 import { releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
@@ -27,6 +25,7 @@ import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
 import { hasLocalTimes } from './document-times.ts';
+import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { unknownFields, withFieldNames } from './unknown-fields.ts';
@@ -149,20 +148,26 @@ async function storedTimes(
   return view === undefined ? {} : { stored: { ...view.job, zone: view.zone } };
 }
 
-/** Adds a warning for each submitted field that was not stored because an older server does not know it. */
-export function warningsOf({ full, warnings }: PreparedJob, { job, hasReleasedRuns }: JobView): readonly string[] {
-  const stored = fullJob(job);
-  const notKept = LATER_FIELDS.filter(([key]) => JSON.stringify(full[key]) !== JSON.stringify(stored[key])).map(
-    ([, { json }]) =>
-      `${json} was not stored: a server runs a version that does not support it; save the job again after the upgrade`,
-  );
-  return [...warnings, ...notKept, ...(hasReleasedRuns ? [RELEASES_HELD_RUNS] : [])];
+export function warningsOf(
+  context: ApiContext,
+  { full, warnings }: PreparedJob,
+  { job, hasReleasedRuns }: JobView,
+): readonly string[] {
+  return [...warnings, ...droppedFieldWarnings(context, full, job), ...(hasReleasedRuns ? [RELEASES_HELD_RUNS] : [])];
 }
 
-/** Fields that older servers drop. */
-const LATER_FIELDS = (Object.entries(JOB_FIELDS) as [keyof Job, Field<unknown>][]).filter(
-  ([, { level }]) => level !== undefined,
-);
+/** Like `warningsOf`, for a dry run. */
+export async function plannedWarnings(
+  context: ApiContext,
+  { job, full, warnings }: PreparedJob,
+  stored: JobView | undefined,
+): Promise<readonly string[]> {
+  const releasesRuns = stored !== undefined && releasesHeldRuns(stored.job, full, stored, context.clock.now());
+  return [...warnings, ...(await gatedFieldWarnings(context, job)), ...(releasesRuns ? [RELEASES_HELD_RUNS] : [])];
+}
+
+const RELEASES_HELD_RUNS =
+  'the job is paused, but without on_pause: hold its held runs start if they were enqueued during the pause: keep that field until the pause ends';
 
 /** The state machine does not say which parent is missing, so look it up. */
 export async function putError({ backend }: ApiContext, prepared: PreparedJob, refusal: Omit<Refusal, 'type'>) {
@@ -192,16 +197,4 @@ export function jobError(
           allowed: 'the name of another job that is stored and does not descend from this one',
         };
   return invalid(`job ${shorten(full.name, 60)}`, [{ ...fault, message }]);
-}
-
-const RELEASES_HELD_RUNS =
-  'the job is paused, but without on_pause: hold its held runs start if they were enqueued during the pause: keep that field until the pause ends';
-
-/** The warnings of a dry run. `warningsOf` returns those of a saved job. */
-export function plannedWarnings(
-  { full, warnings }: PreparedJob,
-  stored: JobView | undefined,
-  nowMs: number,
-): readonly string[] {
-  return stored && releasesHeldRuns(stored.job, full, stored, nowMs) ? [...warnings, RELEASES_HELD_RUNS] : warnings;
 }

@@ -6,6 +6,7 @@ import { triggersOf } from '../../jobs/triggers.ts';
 import { jobPath, jobResponse, writeJob } from '../job-json.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
+import { isDroppedFieldWarning } from './dropped-fields.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
 import { jobError, type PreparedJob, plannedWarnings, putError, readPreparedJob, warningsOf } from './prepare-job.ts';
 import { writePreview } from './preview-schedule.ts';
@@ -25,12 +26,13 @@ async function putPrepared(context: ApiContext, request: ApiRequest, read: Prepa
   ];
   const body = asked.length === 0 ? request.body : `${asked.join(' ')} ${sha256Hex(request.body)}`;
   const { job, isNew } = await putSingle(context, request, prepared, body);
-  const warnings = warningsOf(prepared, job);
+  const warnings = warningsOf(context, prepared, job);
+  const ignoredCount = prepared.unknownFieldCount + warnings.filter(isDroppedFieldWarning).length;
   const headers = {
     Location: jobPath(job.job.name),
     // The status is 201 either way, as in Dkron.
     ...(isNew ? {} : { 'Carillon-Replaced': 'true' }),
-    ...(prepared.unknownFieldCount === 0 ? {} : { 'Carillon-Unknown-Fields': String(prepared.unknownFieldCount) }),
+    ...(ignoredCount === 0 ? {} : { 'Carillon-Unknown-Fields': String(ignoredCount) }),
     ...warningHeader(warnings),
   };
   // Repeat the warnings in the body, for clients that do not show headers.
@@ -57,7 +59,7 @@ const CHECKED_TIMES = 5;
 export async function checkDocument(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend, clock } = context;
   const prepared = await readPreparedJob(context, request);
-  const job = prepared.full;
+  const { full: job } = prepared;
   await context.mayPut?.(prepared);
   const stored = await backend.jobs.get(job.name);
   for (const parent of triggersOf(job).parents)
@@ -75,7 +77,7 @@ export async function checkDocument(context: ApiContext, request: ApiRequest): P
     anchorMs: stored?.job.anchorMs,
     before: stored?.job,
   });
-  const warnings = plannedWarnings(prepared, stored?.job, nowMs);
+  const warnings = await plannedWarnings(context, prepared, stored?.job);
   const preview = writePreview(job, source, defaultZone, CHECKED_TIMES);
   return { status: 200, headers: {}, body: { name: job.name, exists: stored !== undefined, warnings, ...preview } };
 }
