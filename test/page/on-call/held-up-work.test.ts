@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { missScheduledTime, startStuckWorker, throttleQueue } from '../../helpers/blocked-runs.ts';
 import { type DevNode, startDevNode } from '../../helpers/dev-node.ts';
@@ -72,14 +71,14 @@ test('a scheduled job in maintenance shows its hold and its silence, and is not 
 
   await tab.getByRole('button', { name: 'More' }).click();
   await tab.getByRole('button', { name: 'Pause …' }).click();
-  await tab.getByLabel(/^Hold manual and enqueued runs/).check();
+  await tab.getByLabel(/^Hold manual and enqueued runs/).click();
   await tab.locator('dialog').getByRole('button', { name: 'Pause' }).click();
   await tab.getByText('dump is paused.').waitFor();
   await tab.getByText(/Manual and enqueued runs are held/).waitFor();
 
   await tab.goto(`${node.url}/ui/queues?q=dump`);
   await tab.getByRole('link', { name: 'dump-requests' }).waitFor();
-  assert.equal(await tab.getByRole('link', { name: 'dump', exact: true }).count(), 0);
+  await tab.getByRole('link', { name: 'dump', exact: true }).waitFor({ state: 'detached' });
   await tab.goto(`${node.url}/ui/`);
   await tab.locator('.need a[href$="/jobs/dump"]').first().waitFor();
   await tab.getByRole('button', { name: /^End maintenance/ }).click();
