@@ -77,9 +77,11 @@ export class StartChecks {
     }
     this.#running.delete(run);
     const isUncountedAttempt = event.outcome === 'refused' || event.outcome === 'cancelled';
+    // Cluster time follows a skip only with the next heartbeats, which must not shorten a backoff.
+    const aheadMs = state.get(keys.runById(run))?.wait?.pendingJump?.aheadMs ?? 0;
     this.#backoffUntilMs.set(
       run,
-      loggedMs + (isUncountedAttempt ? REQUEUE_BACKOFF_MS_MAX : (job?.retry?.maxDelayMs ?? 0)),
+      loggedMs + aheadMs + (isUncountedAttempt ? REQUEUE_BACKOFF_MS_MAX : (job?.retry?.maxDelayMs ?? 0)),
     );
   }
 
