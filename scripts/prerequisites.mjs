@@ -1,10 +1,12 @@
 // Installs the programs that tests and packages need, unless they are present. For shell scripts:
 //   node scripts/prerequisites.mjs debian PACKAGE…
 //   node scripts/prerequisites.mjs node              prints the folder of the packaged Node's executable
+//   node scripts/prerequisites.mjs nats              prints the path of a nats-server of the packaged version
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { addNatsServer } from './nats-server.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -43,6 +45,28 @@ export function installPackagedNode(architecture = process.arch) {
   return folder;
 }
 
+/** Returns a nats-server of the version that the packages contain. If none is installed, it is built once, with Go. */
+function installPackagedNats() {
+  const version = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).config.nats;
+  const cached = join(root, `.build/nats-server-${version}`);
+  const onPath = process.env.PATH.split(':').map((folder) => join(folder, 'nats-server'));
+  const found = [cached, process.env.NATS_SERVER, ...onPath].find(
+    (file) => file && spawnSync(file, ['--version'], { encoding: 'utf8' }).stdout?.trim().endsWith(`v${version}`),
+  );
+  if (found !== undefined) return found;
+  if (!isOnPath('go')) throw new Error(`put nats-server ${version} on the PATH, or Go to build it`);
+  mkdirSync(join(root, '.build'), { recursive: true });
+  // Test files may do this concurrently.
+  const staging = mkdtempSync(`${cached}-`);
+  try {
+    addNatsServer({ folder: join(staging, 'build'), version, architecture: process.arch });
+    renameSync(join(staging, 'build/nats-server'), cached);
+  } finally {
+    rmSync(staging, { recursive: true });
+  }
+  return cached;
+}
+
 function isOnPath(program) {
   return process.env.PATH.split(':').some((folder) => existsSync(join(folder, program)));
 }
@@ -56,5 +80,6 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   const [kind, ...packages] = process.argv.slice(2);
   if (kind === 'debian') installDebian(packages);
   else if (kind === 'node') console.log(`${installPackagedNode()}/bin`);
-  else throw new Error('usage: prerequisites.mjs debian PACKAGE… | node');
+  else if (kind === 'nats') console.log(installPackagedNats());
+  else throw new Error('usage: prerequisites.mjs debian PACKAGE… | node | nats');
 }

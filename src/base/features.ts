@@ -46,6 +46,7 @@ export const FEATURES = {
   'slot-offers': [12, 'The entry that enqueues or finishes a run also fills free worker slots'],
   'slot-sharing': [12, 'A worker sets how its queues share its slots'],
   'step-repairs': [12, 'Step marks, reruns of one step, and retries of many workflow runs'],
+  'stream-identities': [14, 'Jobs record their last JetStream message, and the settings of its stream and consumer'],
   'stream-ranges': [13, 'Jobs record the JetStream messages that started no run, and have `nats_encoding`'],
   'worker-stalls': [12, 'Stalled workers are recorded'],
   'worker-streams': [12, 'Servers exchange batched orders and lease renewals for workers'],

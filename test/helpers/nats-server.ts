@@ -1,13 +1,15 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
 import { createInbox, type NatsConnection } from 'nats';
 import { fileOfDebianPackage, findOnPath, isExecutable } from './debian-package.ts';
 import { freePort } from './free-port.ts';
+import { projectRoot } from './project-root.ts';
 
 export interface NatsServer {
   /** Includes the token. */
@@ -112,6 +114,12 @@ export async function findNatsServer(): Promise<string> {
     const reason = (error instanceof Error ? error.message : String(error)).trim().split('\n').at(-1);
     throw new Error(`this test needs a nats-server: put one on the PATH (Debian's package is unavailable: ${reason})`);
   }
+}
+
+/** The version that the packages contain. Unless it is installed, it is built once, which needs Go. */
+export async function bundledNatsServer(): Promise<string> {
+  const script = join(projectRoot(), 'scripts/prerequisites.mjs');
+  return (await promisify(execFile)(process.execPath, [script, 'nats'])).stdout.trim();
 }
 
 const LOG_LINES_MAX = 200;

@@ -1,17 +1,16 @@
 /** JetStream messages that start no run, on real nodes. The tests run concurrently, each with its own stream. */
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
 import { connect, nanos } from 'nats';
-import type { StreamRanges } from '../../src/api/streams/schemas.ts';
 import { openBackup } from '../../src/backup/backup-file.ts';
 import { restoreSteps } from '../../src/backup/restorable.ts';
-import { startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
+import { eventually, numbers, type StreamJob, streamJob } from '../helpers/stream-job.ts';
 
 const directory = await temporaryDirectory();
 const leafAddress = `127.0.0.1:${await freePort()}`;
@@ -30,49 +29,9 @@ after(async () => {
   await nats.stop();
 });
 
-const numbers = (first: number, last: number) => Array.from({ length: last - first + 1 }, (_, at) => `${first + at}`);
-
-async function eventually(expected: unknown, read: () => Promise<unknown>): Promise<void> {
-  let actual: unknown;
-  const matches = async (): Promise<true | undefined> => {
-    actual = await read();
-    return (expected instanceof RegExp ? expected.test(String(actual)) : `${actual}` === `${expected}`) || undefined;
-  };
-  await until(`${expected}`, matches, 90_000).catch((error: Error) => assert.fail(`${error.message}; got ${actual}`));
-}
-
-/** A stream and a job of the same name. Each run appends its payload to a file. */
-async function setUp(name: string, config: Partial<StreamConfig> = {}, server = node) {
+async function setUp(name: string, config: Partial<StreamConfig> = {}, server = node): Promise<StreamJob> {
   await manager.streams.add({ name, subjects: [`${name}.>`], ...config });
-  const file = join(directory, `${name}.out`);
-  const job = {
-    server,
-    get: async (path: string) => (await job.server.call('GET', path)).text,
-    post: (path: string) => job.server.call('POST', `/v1/jobs/${name}/${path}`, { body: {} }),
-    why: () => job.get(`/v1/jobs/${name}/why`),
-    attention: () => job.get(`/v1/attention?job=${name}`),
-    consumer: async () => (await manager.consumers.list(name).next())[0],
-    deleteConsumer: async () => manager.consumers.delete(name, (await job.consumer())?.name ?? ''),
-    lines: async () => (await readFile(file, 'utf8').catch(() => '')).split('\n').slice(0, -1),
-    ran: (...lines: string[]) => eventually(lines, job.lines),
-    acknowledged: (sequence: number) => eventually(sequence, async () => (await job.consumer())?.ack_floor.stream_seq),
-    isPulling: () => eventually(1, async () => (await job.consumer())?.num_waiting),
-    ranges: async () => (JSON.parse(await job.get(`/v1/jobs/${name}/ranges`)) as StreamRanges).items,
-    hasRanges: (...expected: string[]) =>
-      eventually(expected, async () =>
-        (await job.ranges()).map(({ first, last, reason, state }) => `${first}-${last} ${reason} ${state}`),
-      ),
-    async put(fields: object = {}) {
-      const body = { name, nats_stream: name, concurrency: 'queue', command: `echo "$(cat)" >> ${file}`, ...fields };
-      const { status, text } = await job.server.call('POST', '/v1/jobs', { body });
-      assert.ok(status < 300, text);
-    },
-    filter: (word: string) => job.put({ nats_subjects: [`${name}.${word}`] }),
-    async publish(word: string, ...payloads: readonly (string | Uint8Array)[]) {
-      for (const payload of payloads) await manager.jetstream().publish(`${name}.${word}`, payload);
-    },
-  };
-  return job;
+  return streamJob(name, manager, server, directory);
 }
 
 describe('stream ranges', { concurrency: true }, () => {

@@ -13,7 +13,7 @@ import {
   hasLostNode,
   PARENT_STATUS_SUFFIXES,
 } from '../../jobs/runs/describe-outcome.ts';
-import { rangesClause } from '../../jobs/runs/describe-ranges.ts';
+import { rangesClause, streamWarningsClause } from '../../jobs/runs/describe-ranges.ts';
 import { describeMiss, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
@@ -64,6 +64,7 @@ export async function explainTime(context: ApiContext, request: ApiRequest): Pro
     keyedSchedulesText(request.name, time, clock.nowMs),
     view.natsProblem === undefined ? '' : `; ${view.natsProblem}`,
     rangesClause(request.name, view.streamLedger, clock.nowMs),
+    streamWarningsClause(view.job.natsStream, view.streamLedger),
     await stuckRunText(context, request.name),
     await waitingRunText(context, { job: request.name, words: explainer, explainedId: run?.run.id }),
     describeDeliveries(view, clock.nowMs, (instantMs) => formatInJobZone(subject, instantMs)),

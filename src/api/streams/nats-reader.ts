@@ -1,23 +1,17 @@
 /** Passes a stream's messages to its feed, records the gaps between them, and runs the requested ranges. */
-import type { JsMsg, StoredMsg, StreamInfo } from '@nats-io/jetstream';
+import type { JsMsg, StoredMsg, StreamConfig, StreamInfo } from '@nats-io/jetstream';
 import { PAYLOAD_BYTES_MAX } from '../../jobs/run.ts';
 import { messageHeaders } from '../../jobs/runs/message-headers.ts';
 import { isConsumed, type StreamPosition } from '../../jobs/runs/stream-cursor.ts';
 import { advanceRanges, mapRanges, pass, runningRanges } from '../../jobs/runs/stream-ledger.ts';
-import { contains, replacePart, type StreamRange } from '../../jobs/runs/stream-ranges.ts';
+import { contains, RANGES_MAX, replacePart, type StreamRange } from '../../jobs/runs/stream-ranges.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { ApiContext } from '../request.ts';
 import type { Drops } from '../transports/nats-buffer.ts';
-import { headersOf } from '../transports/nats-message.ts';
-import {
-  type BacklogSample,
-  type GapEvidence,
-  mayHaveDiscarded,
-  positionAt,
-  recordGap,
-  unreadSince,
-} from './nats-gaps.ts';
-import type { NatsStream } from './nats-requests.ts';
+import type { ConsumerHistory } from './consumer-history.ts';
+import { controlKindOf, readsAll, storedHeaders } from './nats-features.ts';
+import { type GapEvidence, mayHaveDiscarded, positionAt, recordGap, unreadSince } from './nats-gaps.ts';
+import { type NatsStream, positionOf } from './nats-requests.ts';
 import { StreamFeed, type StreamMessage } from './stream-feed.ts';
 
 export interface Reading {
@@ -25,7 +19,7 @@ export interface Reading {
   readonly view: JobView;
   readonly drops: Drops;
   readonly signal: AbortSignal;
-  samples(): readonly BacklogSample[];
+  readonly history: ConsumerHistory;
   /** Called whenever NATS has answered a pull, with any problem that does not stop the reader. */
   onReading(problem: string | null): void;
 }
@@ -36,14 +30,24 @@ const STORED_BATCH = 8;
 const UNDELIVERED_MAX = 10_000;
 /** How often the cursor of an idle job follows the messages of other subjects, unless the stream is about to pass it. */
 const IDLE_PASS_MS = 60_000;
+/** When a message that must stay in its stream is delivered again. */
+const KEPT_MS = 60_000;
 
 export class StreamReader {
   readonly stream: NatsStream;
   readonly reading: Reading;
   readonly feed: StreamFeed;
+  /** The consumer replaces a lost one, so its deliveries are no request to run a range. */
+  keepsRanges = false;
+  #config: StreamConfig;
   #unreadSinceMs = 0;
+  #waitedLast = Number.POSITIVE_INFINITY;
+  readonly #unwatchedLast: number;
+  #recordedGaps = 0;
 
-  constructor(stream: NatsStream, reading: Reading) {
+  constructor(stream: NatsStream, reading: Reading, { config, state }: StreamInfo) {
+    this.#config = config;
+    this.#unwatchedLast = state.last_seq;
     this.stream = stream;
     this.reading = reading;
     this.feed = new StreamFeed(reading.context, reading.view, reading.signal);
@@ -54,24 +58,32 @@ export class StreamReader {
     this.#unreadSinceMs = unreadSince(info, cursor, this.reading.context.clock.now());
   }
 
+  /** The messages that the stream has now may have had to wait for a pull. */
+  async noteWaiting(): Promise<void> {
+    this.#waitedLast = (await this.stream.info()).state.last_seq;
+  }
+
   /** Between the cursor and the last message, the stream must have no other messages for the job. */
   async add(batch: readonly (JsMsg | StoredMsg)[]): Promise<void> {
     const { feed } = this;
-    await this.#runRangesOf(batch);
+    if (!this.#config.allow_msg_schedules && batch.some((message) => storedHeaders(message)?.has('Nats-Schedule')))
+      this.#config = (await this.stream.info()).config;
+    if (!this.keepsRanges) await this.#runRangesOf(batch);
     const messages: StreamMessage[] = [];
     let evidence: GapEvidence | undefined;
     let previous: StreamPosition | null = feed.cursor;
-    for (const message of batch.map((one) => streamMessageOf(this.reading, one))) {
+    for (const message of batch.map((one) => this.#messageOf(one))) {
       const { progress } = feed;
       const end = { sequence: message.sequence - 1, storedMs: message.storedMs };
       if (progress !== undefined && previous !== null && end.sequence > previous.sequence) {
-        evidence ??= this.#evidence(await this.stream.info());
+        evidence ??= await this.#evidence();
         const { sequence, storedMs } = previous;
         const expected = { ...progress, cursor: { ...progress.cursor, sequence, storedMs } };
         // Most gaps are a filter's, and must not split the batch.
         if (recordGap(expected, end, evidence) !== expected) {
           await feed.add(messages.splice(0));
           await feed.write(recordGap(feed.progress ?? expected, end, evidence));
+          this.#recordedGaps += 1;
         }
       }
       if (message.sequence > (previous?.sequence ?? 0)) previous = message;
@@ -92,27 +104,28 @@ export class StreamReader {
   /** Up to `last`, the stream must have no further messages for the job. */
   async passTo(last: number): Promise<void> {
     if (last <= (this.feed.progress?.cursor.sequence ?? last)) return;
-    const evidence = this.#evidence(await this.stream.info());
+    const evidence = await this.#evidence();
     const end = positionAt(evidence.info, last, evidence.nowMs);
     await this.feed.update((progress) => pass(recordGap(progress, end, evidence), end));
   }
 
   /** Finds losses that no later message reveals, and keeps the cursor ahead of other subjects' expiring messages. */
-  async checkIdle(wasPullEmpty: boolean): Promise<void> {
+  async checkIdle(isStalled: boolean): Promise<void> {
     const { progress } = this.feed;
     if (progress === undefined) return;
     const { cursor, ledger } = progress;
-    const { state } = await this.stream.info();
+    const { state, config } = await this.stream.info();
     const nowMs = this.reading.context.clock.now();
     if (state.last_seq > cursor.sequence) {
       const { subjects } = ledger.source;
       const next = await this.stream.next(cursor.sequence + 1, subjects);
-      // NATS 2.9.10 delivers nothing once a literal filter has become a wildcard.
-      if (next !== undefined && wasPullEmpty)
+      // NATS 2.9.10 delivers nothing once a literal filter has become a wildcard. Kept messages can fill `max_ack_pending`.
+      if (next !== undefined && isStalled)
         await this.readStored(cursor.sequence, Math.min(state.last_seq, next.seq + UNDELIVERED_MAX), subjects);
       if (next !== undefined) return;
       const isDue = nowMs - cursor.storedMs > IDLE_PASS_MS || cursor.sequence < (state.first_seq + state.last_seq) / 2;
-      if (isDue) await this.passTo(state.last_seq);
+      // With per-message TTLs, the next reader would have to record what this one knows to be harmless.
+      if (isDue || config.allow_msg_ttl) await this.passTo(state.last_seq);
     }
     this.#unreadSinceMs = nowMs;
   }
@@ -140,7 +153,7 @@ export class StreamReader {
       await advance(gone, 'gone');
     };
     for await (const batch of this.#stored(range.first, range.last, subjects)) {
-      for (const message of feed.requested(batch.map((stored) => streamMessageOf(this.reading, stored)))) {
+      for (const message of feed.requested(batch.map((stored) => this.#messageOf(stored)))) {
         await recordGone(message.sequence - 1);
         waiting.push(message);
         next = message.sequence + 1;
@@ -153,7 +166,7 @@ export class StreamReader {
 
   /** Up to which sequence number a gap from `next` on may have held messages of the range. */
   async #lastGone({ last, except }: StreamRange, next: number): Promise<number> {
-    const evidence = { ...this.#evidence(await this.stream.info()), unreadSinceMs: 0 };
+    const evidence = { ...(await this.#evidence()), unreadSinceMs: 0 };
     const { config, state } = evidence.info;
     // A work queue keeps what no filter has selected.
     if (config.retention === 'workqueue' && except.length > 0)
@@ -163,14 +176,17 @@ export class StreamReader {
 
   /** A delivered message in a range is no duplicate, so the range runs from there on before it is acknowledged. */
   async #runRangesOf(batch: readonly (JsMsg | StoredMsg)[]): Promise<void> {
-    if (!this.feed.progress?.ledger.ranges.length) return;
+    const { progress } = this.feed;
+    if (!progress?.ledger.ranges.length) return;
     const request = (range: StreamRange): StreamRange | readonly StreamRange[] => {
       // A redelivery has had its outcome, unless a filter left it out.
       const sequences = batch
         .filter((message) => range.except.length > 0 || !('ack' in message && message.redelivered))
         .filter((message) => contains(range, { ...positionOf(message), subject: message.subject }))
         .map(({ seq }) => seq);
-      return replacePart(range, [Math.min(...sequences), range.last], (part) => [{ ...part, state: 'running' }]);
+      // The unread end of a replaced stream is recorded ahead of the cursor.
+      const last = Math.min(range.last, progress.cursor.sequence);
+      return replacePart(range, [Math.min(...sequences), last], (part) => [{ ...part, state: 'running' }]);
     };
     await this.feed.update(({ cursor, ledger }) => ({ cursor, ledger: mapRanges(ledger, request) }));
     await this.runRanges();
@@ -188,31 +204,44 @@ export class StreamReader {
     if (batch.length > 0) yield batch;
   }
 
-  #evidence(info: StreamInfo): GapEvidence {
-    const { context, samples } = this.reading;
-    return { info, nowMs: context.clock.now(), unreadSinceMs: this.#unreadSinceMs, samples: samples() };
+  async #evidence(): Promise<GapEvidence> {
+    const { context, history } = this.reading;
+    const { progress } = this.feed;
+    const info = await this.stream.info();
+    const isWaiting = progress !== undefined && progress.cursor.sequence < this.#waitedLast;
+    const mayExpire = isWaiting && info.config.allow_msg_ttl && !readsAll(info.config, progress.ledger.source.subjects);
+    return {
+      info: mayExpire ? await this.stream.withDeleted(info) : info,
+      nowMs: context.clock.now(),
+      unreadSinceMs: this.#unreadSinceMs,
+      samples: history.samples,
+      waitedLast: this.#waitedLast,
+      // Each recorded gap costs a log entry, and a shared work queue can have one after every message.
+      unwatchedLast: this.#recordedGaps < RANGES_MAX ? this.#unwatchedLast : 0,
+    };
   }
-}
 
-/** Both kinds of message must give the same time, so avoid the library's conversion through a float. */
-function positionOf(message: JsMsg | StoredMsg): StreamPosition {
-  const storedMs = 'ack' in message ? Number(message.timestampNanos / 1_000_000n) : Date.parse(message.timestamp);
-  return { sequence: message.seq, storedMs };
+  /** In a work queue or interest stream, an acknowledgement would delete a schedule, or a message of an open range. */
+  #messageOf(given: JsMsg | StoredMsg): StreamMessage {
+    const kind = controlKindOf(given, this.#config);
+    const message = { ...streamMessageOf(this.reading, given), isControl: kind !== undefined };
+    if (!('ack' in given) || this.#config.retention === 'limits') return message;
+    const ranges = this.keepsRanges ? (this.feed.progress?.ledger.ranges ?? []) : [];
+    const isInRange = ranges.some(
+      (range) => range.stream === this.stream.name && range.state !== 'gone' && contains(range, message),
+    );
+    return kind === 'schedule' || isInRange ? { ...message, acknowledge: () => given.nak(KEPT_MS) } : message;
+  }
 }
 
 function streamMessageOf({ view: { job }, drops }: Reading, message: JsMsg | StoredMsg): StreamMessage {
   const { subject, data: body, seq: sequence } = message;
   const stream = job.natsStream;
   const delivery = 'ack' in message ? message : undefined;
-  const headers = headersOf({
-    get headers() {
-      return 'ack' in message ? message.headers : message.header;
-    },
-  });
   return {
     subject,
     body,
-    headers: messageHeaders({ subject, stream, sequence }, headers),
+    headers: messageHeaders({ subject, stream, sequence }, storedHeaders(message)),
     acknowledge: () => delivery?.ack(),
     terminate(error) {
       const reason = body.byteLength > PAYLOAD_BYTES_MAX ? 'too-large' : 'invalid';

@@ -17,12 +17,17 @@ import {
   type StreamSource,
 } from '../../jobs/runs/stream-ledger.ts';
 import { isSubjectWithin, subjectsOverlap } from '../../jobs/subjects.ts';
-import { positionAt, subjectsOf } from './nats-gaps.ts';
+import { inactiveMsOf } from './consumer-history.ts';
+import { subjectsOf, warningsOf } from './nats-features.ts';
+import { positionAt } from './nats-gaps.ts';
+import { isCreatedSince, verifyCursor } from './nats-identity.ts';
 import type { StreamReader } from './nats-reader.ts';
 import { filterOf, type NatsStream } from './nats-requests.ts';
 
 /** A consumer that starts at the cursor's time starts this much earlier, in case the clocks of NATS servers differ. */
 const CLOCK_SKEW_MS = 600_000;
+/** Ends the description of a consumer that was set back or replaced without a request, so that later readers know. */
+const RECOVERED = ' (recovered)';
 
 export interface OpenConsumer {
   readonly consumer: ConsumerInfo;
@@ -31,28 +36,56 @@ export interface OpenConsumer {
 }
 
 /** Returns once every message that the consumer has passed has an outcome. */
-export async function openConsumer(reader: StreamReader): Promise<OpenConsumer> {
+export async function openConsumer(
+  reader: StreamReader,
+  before: StreamInfo,
+  known?: ConsumerInfo,
+): Promise<OpenConsumer> {
   const { stream, feed } = reader;
-  const { view, signal, context } = reader.reading;
+  const { view, signal, context, history } = reader.reading;
   const subjects = filtersOf(view.job);
-  const known = await stream.consumer();
-  const before = await stream.info();
   const problem = await checkFilter(stream, before, subjects);
   const hasLedger = context.backend.cluster.facts().level >= levelOf('stream-ranges');
-  const progress = hasLedger ? await startingPoint(reader, before, known) : undefined;
+  const { progress, isReplaced, isRecovered }: Partial<Start> = hasLedger
+    ? await startingPoint(reader, before, known)
+    : {};
   if (progress !== undefined) reader.startAt(progress.cursor, before);
   // The next reader could not tell that the consumer was missing. Another stream is recorded only once it is readable.
   if (progress !== undefined && feed.cursor?.stream === stream.name) await feed.write(progress);
+  if (isReplaced) history.noteReplaced();
 
   signal.throwIfAborted();
   const start = startOf(view.job, before, progress?.cursor ?? feed.cursor, hasLedger);
-  let consumer =
-    known ?? (await stream.addConsumer(subjects, { description: `Carillon job ${view.job.name}`, ...start }));
+  const description = `Carillon job ${view.job.name}${isRecovered ? RECOVERED : ''}`;
+  const askedMs = context.clock.now();
+  let consumer = known ?? (await stream.addConsumer(subjects, { description, ...start }));
+  if (isRecovered && consumer.config.description !== description) consumer = await stream.setDescription(description);
+  reader.keepsRanges = consumer.config.description?.endsWith(RECOVERED) === true;
+  history.noteOpened(consumer, askedMs);
+  if (known === undefined) history.noteActive(askedMs);
   if (!isSameFilter(filterOf(consumer), subjects)) consumer = await stream.setFilter(subjects);
-  if (progress !== undefined) await catchUp(reader, progress, { known, consumer, before });
+  const observed = observe(reader, before, consumer);
+  if (progress !== undefined) await catchUp(reader, withSource(progress, observed), { known, consumer, before });
   else if (consumer.num_ack_pending > 0)
     await reader.readStored(consumer.ack_floor.stream_seq, consumer.delivered.stream_seq, subjects);
   return { consumer, problem };
+}
+
+/** Logs new warnings, and returns what the ledger keeps for `job why` and for other leaders. */
+function observe(
+  { stream, feed, reading }: StreamReader,
+  info: StreamInfo,
+  consumer: ConsumerInfo,
+): Partial<StreamSource> {
+  const { context, history, view } = reading;
+  const warnings = warningsOf(info.config, consumer, filterOf(consumer)).map(
+    (text) => `JetStream stream ${stream.name} ${text}`,
+  );
+  for (const warning of warnings)
+    if (!history.loggedWarnings.includes(warning)) context.log.warn(warning, { job: view.job.name });
+  history.loggedWarnings = warnings;
+  const observed = { streamCreatedMs: Date.parse(info.created), inactiveMs: inactiveMsOf(consumer.config), warnings };
+  return feed.hasIdentities ? { observed } : {};
 }
 
 /** NATS refuses a filter that another one covers. */
@@ -77,31 +110,47 @@ async function checkFilter(stream: NatsStream, info: StreamInfo, subjects: reado
   return unmatched.length === 0 ? null : problem;
 }
 
-async function startingPoint(reader: StreamReader, info: StreamInfo, known?: ConsumerInfo): Promise<StreamProgress> {
-  const restoredMs = reader.reading.context.backend.jobs.restoredMs();
-  const fresh = freshProgress(reader, info, known);
-  let progress = reader.feed.progress ?? fresh;
-  const isSameStream = progress.cursor.stream === reader.stream.name;
-  if (!isSameStream) progress = changeStream(await withUnread(reader, progress), fresh);
-  const isRestored = progress.ledger.source.restoredMs !== restoredMs;
-  if (known !== undefined && !isRestored) return progress;
+interface Start {
+  readonly progress: StreamProgress;
+  /** The stream was recreated, or restored from an older copy. */
+  readonly isReplaced: boolean;
+  /** The consumer may be missing or set back without an operator's request. */
+  readonly isRecovered: boolean;
+}
 
+async function startingPoint(reader: StreamReader, info: StreamInfo, known?: ConsumerInfo): Promise<Start> {
+  const { context, history } = reader.reading;
+  const fresh = freshProgress(reader, info, known);
+  let stored = reader.feed.progress ?? fresh;
+  const isSameStream = stored.cursor.stream === reader.stream.name;
+  if (!isSameStream) stored = changeStream(await withUnread(reader, stored), fresh);
+  const progress = await verifyCursor(reader, stored, info, known);
   const { cursor, ledger } = progress;
-  if (isRecreated(info, cursor)) {
-    const { isInherited: _isInherited, ...source } = { ...fresh.ledger.source, filterFrom: 1 };
-    const old = mapRanges(ledger, (range) =>
-      range.state === 'dismissed' || range.except.length > 0 ? [] : { ...range, state: 'gone' },
-    );
-    return { cursor: { ...cursor, sequence: 0, storedMs: 0 }, ledger: { ...old, source } };
-  }
+  const isRestored = ledger.source.restoredMs !== context.backend.jobs.restoredMs();
+  const isExposed = known === undefined && stored.ledger.source !== fresh.ledger.source;
+  const isReplaced = progress !== stored;
+  const isRecovered =
+    isReplaced || history.isReplaced || (isExposed && isSameStream && mayBeLost(reader, stored, info));
+  if (known !== undefined && !isRestored) return { progress, isReplaced, isRecovered };
+
   // The old cluster may have run a range since the backup. Deleting the consumer is a request to run the ranges.
   const changed = mapRanges(ledger, (range) => {
     if (range.state === 'dismissed' || !canRun(ledger, range)) return range;
     if (isRestored) return { ...range, reason: 'unknown', state: 'open' };
-    return isSameStream ? { ...range, state: 'running' } : range;
+    return isSameStream && !isRecovered ? { ...range, state: 'running' } : range;
   });
-  const isExposed = known === undefined && ledger.source !== fresh.ledger.source;
-  return withUnprotected({ cursor, ledger: changed }, info, { isRestored, isExposed });
+  return {
+    progress: withUnprotected({ cursor, ledger: changed }, info, { isRestored, isExposed }),
+    isReplaced,
+    isRecovered,
+  };
+}
+
+/** Whether the consumer may have expired, or have been deleted with its stream. It was in use at the cursor's time. */
+function mayBeLost({ reading }: StreamReader, progress: StreamProgress, info: StreamInfo): boolean {
+  const inactiveMs = progress.ledger.source.observed?.inactiveMs ?? inactiveMsOf(info.config.consumer_limits);
+  const recorded = { inactiveMs, activeMs: progress.cursor.storedMs };
+  return isCreatedSince(info, progress) || reading.history.mayHaveExpired(recorded, reading.context.clock.now());
 }
 
 /** For a stream without a ledger. The job may have read it below feature level 13. */
@@ -143,12 +192,6 @@ async function withUnread(reader: StreamReader, progress: StreamProgress): Promi
   const recordedMs = reader.reading.context.clock.now();
   const { sequence: last, storedMs } = positionAt(info, info.state.last_seq, recordedMs);
   return { cursor, ledger: addRange(ledger, { first, last, storedMs, reason: 'stream-changed', recordedMs }) };
-}
-
-/** A rebuilt mirror is not recreated: it keeps the sequence numbers and times. */
-function isRecreated({ state, config }: StreamInfo, cursor: StreamCursor): boolean {
-  if (state.messages === 0) return state.last_seq < cursor.sequence && !config.mirror;
-  return state.first_seq <= cursor.sequence && Date.parse(state.first_ts) > cursor.storedMs;
 }
 
 /** The old cluster's acknowledgements remove messages, and so does a lack of interest (`isExposed`). */
@@ -217,22 +260,21 @@ async function catchUp(
   if (delivered.consumer_seq === 0) {
     const isSkipping = config.opt_start_time !== undefined && (view.job.startsAtMs ?? 0) > start.cursor.storedMs;
     if (isSkipping) progress = pass(progress, positionAt(info, delivered.stream_seq, nowMs));
-  } else if (floor.stream_seq > start.cursor.sequence) {
+  } else if (floor.stream_seq > start.cursor.sequence && (isRestored || config.ack_policy !== 'none')) {
     // The floor also passes other subjects and discarded messages. Anything else was acknowledged by another cluster.
     const next = await stream.next(start.cursor.sequence + 1, source.subjects);
     const isStored = next !== undefined && next.seq <= floor.stream_seq;
     const outcome = { reason: 'unknown', state: isStored ? 'open' : 'gone', recordedMs: nowMs } as const;
     if (isStored || (isRestored && info.state.first_seq > start.cursor.sequence + 1))
-      progress = pass(progress, positionAt(info, floor.stream_seq, nowMs), outcome);
+      progress = pass(progress, positionAt(info, Math.min(floor.stream_seq, info.state.last_seq), nowMs), outcome);
   }
   const isChanged = !isSameFilter(source.subjects, filterOf(consumer));
-  const last = await lastPassed(stream, source.subjects, { known, consumer, before });
+  // A stream that was cut short may end before its consumer's position.
+  const last = Math.min(await lastPassed(stream, source.subjects, { known, consumer, before }), info.state.last_seq);
   const wasMissing = known === undefined && source.unprotected !== undefined;
   const wasReverted = known !== undefined && !isChanged && !isSameFilter(filterOf(known), source.subjects);
   await feed.write(withUnprotected(progress, info, { isRestored, isExposed: wasMissing || wasReverted }));
-  // A stream that was itself restored may end before the cursor.
-  const after = progress.cursor.sequence > info.state.last_seq ? floor.stream_seq : progress.cursor.sequence;
-  await reader.readStored(after, last, source.subjects);
+  await reader.readStored(progress.cursor.sequence, last, source.subjects);
   await reader.passTo(last);
   if (!isChanged) return;
   await feed.update((current) =>

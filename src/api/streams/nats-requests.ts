@@ -6,16 +6,20 @@ import {
   JetStreamApiCodes,
   JetStreamApiError,
   type JetStreamManager,
+  type JsMsg,
   jetstreamManager,
   type StoredMsg,
   type StreamInfo,
 } from '@nats-io/jetstream';
 import { type NatsConnection, nanos } from 'nats';
+import type { StreamPosition } from '../../jobs/runs/stream-cursor.ts';
 
 const ACK_WAIT_MS = 10_000;
 /** Leaves room for the pulls of many interrupted readers. */
 const UNACKNOWLEDGED_MAX = 20_000;
 const MAX_ACK_PENDING_EXCEEDED = 10_121;
+/** A longer list of deleted messages is not requested. */
+const DELETED_MAX = 20_000;
 /** The shortest pull that the library allows. */
 const KEEP_ALIVE_PULL_MS = 1_000;
 
@@ -27,8 +31,10 @@ export class NatsStream {
   readonly manager: JetStreamManager;
   readonly name: string;
   readonly #consumer: string;
+  readonly #connection: NatsConnection;
 
-  constructor(manager: JetStreamManager, name: string, consumer: string) {
+  constructor(connection: NatsConnection, manager: JetStreamManager, name: string, consumer: string) {
+    this.#connection = connection;
     this.manager = manager;
     this.name = name;
     this.#consumer = consumer;
@@ -36,11 +42,28 @@ export class NatsStream {
 
   /** Another stream of the same job. */
   sibling(name: string): NatsStream {
-    return new NatsStream(this.manager, name, this.#consumer);
+    return new NatsStream(this.#connection, this.manager, name, this.#consumer);
   }
 
   info(): Promise<StreamInfo> {
     return this.manager.streams.info(this.name);
+  }
+
+  /** Adds `state.deleted`, unless it is empty or too long. */
+  async withDeleted(info: StreamInfo): Promise<StreamInfo> {
+    const { num_deleted: count } = info.state;
+    return count > 0 && count <= DELETED_MAX ? this.manager.streams.info(this.name, { deleted_details: true }) : info;
+  }
+
+  /** Whether the stream that `earlier` describes has been deleted, even if another one has its name now. */
+  async isDeleted(earlier: StreamInfo): Promise<boolean> {
+    return (await this.info().catch(ignoreMissing))?.created !== earlier.created;
+  }
+
+  /** Changes with every reconnection. */
+  get connectionId(): string {
+    const { info } = this.#connection;
+    return `${info?.server_id} ${info?.client_id}`;
   }
 
   /** The first stored message from this sequence number on that matches the filter. */
@@ -77,6 +100,10 @@ export class NatsStream {
     return this.manager.consumers.update(this.name, this.#consumer, { ...cleared, ...filterFields(subjects) });
   }
 
+  setDescription(description: string): Promise<ConsumerInfo> {
+    return this.manager.consumers.update(this.name, this.#consumer, { description });
+  }
+
   /** Only a pull counts as activity in every version of NATS. Its message stays unacknowledged, for the next reader. */
   async keepAlive(info: ConsumerInfo): Promise<void> {
     await this.manager.jetstream().consumers.getConsumerFromInfo(info).next({ expires: KEEP_ALIVE_PULL_MS });
@@ -89,6 +116,12 @@ export class NatsStream {
 
 export function filterOf({ config }: ConsumerInfo): readonly string[] {
   return config.filter_subjects ?? [config.filter_subject || '>'];
+}
+
+/** Both kinds of message must give the same time, so avoid the library's conversion through a float. */
+export function positionOf(message: JsMsg | StoredMsg): StreamPosition {
+  const storedMs = 'ack' in message ? Number(message.timestampNanos / 1_000_000n) : Date.parse(message.timestamp);
+  return { sequence: message.seq, storedMs };
 }
 
 function filterFields(subjects: readonly string[]): Partial<ConsumerConfig> {

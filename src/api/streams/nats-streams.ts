@@ -72,7 +72,12 @@ export class JobStreams {
   constructor(options: StreamsOptions) {
     this.#options = options;
     this.#drops = new Drops(options.context);
-    this.#watch = new ConsumerWatch(options.context.clock, (job) => this.#open(job));
+    // A reader that waits for its job, or runs a range, would not notice a pause.
+    this.#watch = new ConsumerWatch(
+      options.context.clock,
+      (job) => this.#open(job),
+      ({ uid }) => this.#stopReader(uid),
+    );
     void this.#tick();
   }
 
@@ -148,10 +153,14 @@ export class JobStreams {
       const current = this.#jobs.get(uid);
       if (keepsReaders && job.modifiedIndex === current?.modifiedIndex && job.requests === current.requests) continue;
       this.#readable.delete(uid);
-      this.#readers.get(uid)?.abort();
-      this.#readers.delete(uid);
+      this.#stopReader(uid);
       this.#failures.delete(uid);
     }
+  }
+
+  #stopReader(uid: string): void {
+    this.#readers.get(uid)?.abort();
+    this.#readers.delete(uid);
   }
 
   /** When a reader ends, the next review starts another. */
@@ -172,8 +181,8 @@ export class JobStreams {
         if (!signal.aborted) this.#readable.add(uid);
         report(problem && shorten(problem, PROBLEM_LENGTH_MAX));
       };
-      const samples = () => this.#watch.samplesOf(job);
-      await readStream(source, { context, view, drops: this.#drops, signal, samples, onReading });
+      const history = this.#watch.historyOf(job);
+      await readStream(source, { context, view, drops: this.#drops, signal, history, onReading });
     } catch (error) {
       // An election or an edit of the job interrupts a reader, which is no cause for a report.
       const isRoutine =
@@ -194,7 +203,7 @@ export class JobStreams {
     ]);
     // The uid alone could be that of another job, in an earlier cluster with the same name.
     const consumer = `carillon-${cluster}-${uid}-${createdMs.toString(36)}`;
-    return new NatsStream(await managerOf(connection, domain), stream, consumer);
+    return new NatsStream(connection, await managerOf(connection, domain), stream, consumer);
   }
 
   async #connection(): Promise<NatsConnection> {

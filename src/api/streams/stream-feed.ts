@@ -7,8 +7,15 @@ import { isUtf8 } from 'node:buffer';
 import { isDeepStrictEqual } from 'node:util';
 import { pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
-import { advanceCursor, isConsumed, type StreamCursor, type StreamPosition } from '../../jobs/runs/stream-cursor.ts';
+import {
+  acceptMessage,
+  advanceCursor,
+  isConsumed,
+  type StreamCursor,
+  type StreamPosition,
+} from '../../jobs/runs/stream-cursor.ts';
 import {
   addRange,
   advanceRanges,
@@ -33,6 +40,8 @@ export interface StreamMessage extends StreamPosition {
   readonly subject: string;
   readonly body: Uint8Array;
   readonly headers: Readonly<Record<string, string>>;
+  /** It is meant for NATS, or written by NATS, and starts no run. */
+  readonly isControl?: boolean;
   /** Its run is committed, or it needs none. */
   acknowledge(): void;
   /** It cannot start a run of the job as it is. */
@@ -76,6 +85,10 @@ export class StreamFeed {
     return this.#cursor === null || this.#ledger === null ? undefined : { cursor: this.#cursor, ledger: this.#ledger };
   }
 
+  get hasIdentities(): boolean {
+    return this.#context.backend.cluster.facts().level >= levelOf('stream-identities');
+  }
+
   /** Stores a change that starts no run. */
   async write({ cursor, ledger: changed }: StreamProgress): Promise<void> {
     const revision = this.#ledger?.revision ?? 0;
@@ -101,7 +114,8 @@ export class StreamFeed {
     const skipped: StreamMessage[] = [];
     let seen = this.#cursor;
     for (const message of messages) {
-      const isNew = !isConsumed(seen, natsStream, message) && message.storedMs >= (startsAtMs ?? 0);
+      const isNew =
+        !message.isControl && !isConsumed(seen, natsStream, message) && message.storedMs >= (startsAtMs ?? 0);
       if (isNew) seen = advanceCursor(seen, natsStream, message);
       (isNew ? waiting : skipped).push(message);
     }
@@ -119,7 +133,10 @@ export class StreamFeed {
 
   /** Like `add`, for the next messages of the running ranges. */
   runRequested(messages: readonly StreamMessage[]): Promise<void> {
-    return this.#run(this.requested(messages), 'ranges');
+    return this.#run(
+      this.requested(messages).filter(({ isControl }) => !isControl),
+      'ranges',
+    );
   }
 
   async #run(waiting: StreamMessage[], origin: Origin): Promise<void> {
@@ -133,13 +150,14 @@ export class StreamFeed {
   /** Removes each message from `waiting` once it is settled. */
   async #drain(waiting: StreamMessage[], origin: Origin): Promise<void> {
     const { natsStream } = this.#view.job;
+    const advance = this.hasIdentities ? acceptMessage : advanceCursor;
     let [countMax, waitMs] = [COMMAND_ITEMS_MAX, WAIT_MS_MIN];
     while (waiting.length > 0) {
       this.#signal.throwIfAborted();
       const runs = await this.#prepare(waiting, countMax, origin);
       const accepted = runs.length === 0 ? 0 : await this.#submit(runs, origin);
       for (const message of waiting.splice(0, accepted)) {
-        if (origin === 'cursor') this.#cursor = advanceCursor(this.#cursor, natsStream, message);
+        if (origin === 'cursor') this.#cursor = advance(this.#cursor, natsStream, message);
         else this.#ledger &&= advanceRanges(this.#ledger, message.sequence);
         message.acknowledge();
       }

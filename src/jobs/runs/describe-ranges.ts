@@ -8,7 +8,8 @@ const EXPLANATIONS: Readonly<Record<RangeReason, string>> = {
   discarded: 'discarded by the stream before being read',
   binary: 'not text, which requires nats_encoding: base64',
   invalid: 'too large, or not valid for the executor (see the log)',
-  unknown: 'outcome unknown after a restore, an upgrade or a merge of ranges',
+  unknown:
+    'outcome unknown after a restore, an upgrade or a merge of ranges, or because NATS does not say what it removed',
 };
 const DESCRIBED_MAX = 3;
 
@@ -32,4 +33,10 @@ export function rangesClause(name: string, ledger: StreamLedger | undefined, now
   const ranges = visibleRanges(ledger).filter((range) => needsAttention(range, nowMs));
   if (ranges.length === 0) return '';
   return `; stream messages without a run: ${describeRanges(ranges)}; to run or dismiss them, see carillon job ranges ${name}`;
+}
+
+/** A clause for `job why` with the warnings about the settings of the job's stream, or ''. */
+export function streamWarningsClause(stream: string, ledger: StreamLedger | undefined): string {
+  const warnings = ledger?.source.stream === stream ? (ledger.source.observed?.warnings ?? []) : [];
+  return warnings.map((warning) => `; ${warning}`).join('');
 }

@@ -9,6 +9,8 @@ export interface StreamPosition {
 /** The sequence number of the last accepted message, and the latest time of any accepted message. */
 export interface StreamCursor extends StreamPosition {
   readonly stream: string;
+  /** Identifies the last message that started a run. From feature level 14. */
+  readonly accepted?: StreamPosition;
 }
 
 /** A recreated stream reuses sequence numbers, but its messages are newer than all accepted ones. */
@@ -19,7 +21,15 @@ export function isConsumed(cursor: StreamCursor | null, stream: string, message:
 export function advanceCursor(cursor: StreamCursor | null, stream: string, message: StreamPosition): StreamCursor {
   // Times can decrease when the stream moves to another NATS server.
   const storedMs = Math.max(message.storedMs, cursor?.stream === stream ? cursor.storedMs : 0);
-  return { stream, sequence: message.sequence, storedMs };
+  const accepted = cursor?.stream === stream ? cursor.accepted : undefined;
+  // A cursor that was set back can pass another message with that number.
+  const isReused = accepted && cursor && cursor.sequence < accepted.sequence && accepted.sequence <= message.sequence;
+  return { stream, sequence: message.sequence, storedMs, ...(accepted && !isReused && { accepted }) };
+}
+
+export function acceptMessage(cursor: StreamCursor | null, stream: string, message: StreamPosition): StreamCursor {
+  const { sequence, storedMs } = message;
+  return { ...advanceCursor(cursor, stream, message), accepted: { sequence, storedMs } };
 }
 
 export function isSameCursor(left: StreamCursor | null, right: StreamCursor | null): boolean {

@@ -22,6 +22,13 @@ export interface StreamSource extends StreamFilter {
   readonly unprotected?: { readonly last: number; readonly reason: RangeReason };
   /** The cursor is older than the ledger, so its earlier filters are unknown. */
   readonly isInherited?: true;
+  /** What the latest reader found in NATS. From feature level 14. */
+  readonly observed?: {
+    readonly streamCreatedMs: number;
+    /** The consumer's `inactive_threshold`, or 0. */
+    readonly inactiveMs: number;
+    readonly warnings: readonly string[];
+  };
 }
 
 export interface StreamLedger {
@@ -104,6 +111,26 @@ export function pass(
   const cursor = advanceCursor(before, before.stream, to);
   const range = { first: before.sequence + 1, last: to.sequence, storedMs: cursor.storedMs };
   return { cursor, ledger: outcome === undefined ? ledger : addRange(ledger, { ...range, ...outcome }) };
+}
+
+/** Sets the cursor back to `to`, because the messages after `shared` are no longer the ones that it has passed. */
+export function rewind({ cursor, ledger }: StreamProgress, shared: number, to: StreamPosition): StreamProgress {
+  const { unprotected: _unprotected, isInherited, ...old } = ledger.source;
+  const source: StreamSource = {
+    ...old,
+    filterFrom: Math.min(old.filterFrom, shared + 1),
+    initialLast: Math.min(old.initialLast, shared),
+    ...(isInherited && shared > 0 && { isInherited }),
+  };
+  const visible = visibleRanges(ledger);
+  return {
+    cursor: { ...cursor, sequence: to.sequence, storedMs: to.storedMs },
+    ledger: mapRanges({ ...ledger, source }, (range) =>
+      replacePart(range, [shared + 1, range.last], (part) =>
+        range.state === 'dismissed' || !visible.includes(range) ? [] : [{ ...part, state: 'gone' }],
+      ),
+    ),
+  };
 }
 
 /** One range covers everything that the old filter has left out. */

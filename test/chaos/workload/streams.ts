@@ -41,6 +41,15 @@ export async function consumerOf(
   return (await (await managerOf(world)).consumers.list(stream).next())[0];
 }
 
+/** An operator's edit in NATS, which must not cost a message its payload. */
+export async function setHeadersOnly(team: Team, isOn: boolean): Promise<void> {
+  const { consumers } = await managerOf(team.world);
+  await until(`the consumer of ${team.options.name} is edited`, async () => {
+    const consumer = await consumerOf(team);
+    return Boolean(consumer && (await consumers.update(consumer.stream_name, consumer.name, { headers_only: isOn })));
+  });
+}
+
 /** Waits until the stream has been read, runs its ranges, and marks the messages that cannot be brought back. */
 export async function accountForStream(team: Team): Promise<void> {
   const { world, options, published, acknowledged } = team;

@@ -11,7 +11,7 @@ import {
   withEnqueueDefaults,
 } from '../../../jobs/runs/enqueue-options.ts';
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
-import { advanceCursor } from '../../../jobs/runs/stream-cursor.ts';
+import { acceptMessage, advanceCursor } from '../../../jobs/runs/stream-cursor.ts';
 import { advanceRanges } from '../../../jobs/runs/stream-ledger.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
@@ -170,8 +170,9 @@ function runStreamMessage(applying: ApplyContext, row: JobRow, message: StreamRu
   const outcome = submitRun(signed, row, { ...message, targets: [], isEvent: true });
   if (outcome.type === 'refused') return outcome;
   const { streamCursor, streamLedger } = statusRow(state, row.uid);
+  const advance = hasFeature(state, 'stream-identities') ? acceptMessage : advanceCursor;
   if (message.revision === undefined || streamLedger === null)
-    patchStatus(state, row.uid, { streamCursor: advanceCursor(streamCursor, row.job.natsStream, message) });
+    patchStatus(state, row.uid, { streamCursor: advance(streamCursor, row.job.natsStream, message) });
   else patchStatus(state, row.uid, { streamLedger: advanceRanges(streamLedger, message.sequence) });
   return outcome;
 }

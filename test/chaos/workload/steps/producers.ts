@@ -4,7 +4,7 @@ import { chance, pick } from '../../../sim/draw.ts';
 import { until } from '../../cluster/wait.ts';
 import { QUEUES } from '../jobs.ts';
 import { LONG_DELAY } from '../resources.ts';
-import { consumerOf, rangesOf, recordsRanges, sourceOf } from '../streams.ts';
+import { consumerOf, rangesOf, recordsRanges, setHeadersOnly, sourceOf } from '../streams.ts';
 import { type Order, publish, submit, submitByCli, submitByLibrary } from '../submit.ts';
 import type { Team } from '../team.ts';
 import { drawNear, FILLS, INLINE_BYTES, PAYLOAD_BYTES_MAX } from '../texts.ts';
@@ -127,6 +127,9 @@ export const PRODUCER_STEPS: Steps = {
     operations: ['ranges-run'],
     async run(team) {
       if (!recordsRanges(team.world)) return;
+      await setHeadersOnly(team, true);
+      await publish(team, {});
+      await setHeadersOnly(team, false);
       await setSource(team, sourceOf(team, 'order'));
       await until('the consumer has the mistyped filter', async () =>
         Boolean((await consumerOf(team))?.config.filter_subject?.endsWith('.order')),

@@ -1,0 +1,120 @@
+/**
+ * Verifies that a stream is still the one that the cursor refers to. A message is identified by its sequence number and
+ * time: a stream that was recreated, or restored from an older copy, reuses the numbers for newer messages.
+ *
+ *   as read    1 2 3 4 5 6 7      the cursor is at 5, so 6 and 7 are lost
+ *   restored   1 2 3 4'5'6'7'8'   it forks after 3, and the cursor returns there
+ */
+import type { ConsumerInfo, StreamInfo } from '@nats-io/jetstream';
+import type { StreamPosition } from '../../jobs/runs/stream-cursor.ts';
+import { addRange, pass, rewind, type StreamProgress } from '../../jobs/runs/stream-ledger.ts';
+import { mayHaveDiscarded } from './nats-gaps.ts';
+import type { StreamReader } from './nats-reader.ts';
+import { type NatsStream, positionOf } from './nats-requests.ts';
+
+interface Fork {
+  /** The last stored message that both versions of the stream have, or 0. */
+  readonly shared: number;
+  /** The messages from there up to this one are missing, and may have belonged to either version. */
+  readonly missing: number;
+}
+
+/** Returns `progress` itself if nothing contradicts it. */
+export async function verifyCursor(
+  reader: StreamReader,
+  progress: StreamProgress,
+  info: StreamInfo,
+  known: ConsumerInfo | undefined,
+): Promise<StreamProgress> {
+  const { stream } = reader;
+  const { context, history } = reader.reading;
+  const { cursor } = progress;
+  const { backlogEnd = cursor } = history;
+  const recordedMs = context.clock.now();
+  const lost = { reason: 'unknown', state: 'gone', storedMs: cursor.storedMs, recordedMs } as const;
+  const isNew = known === undefined && isCreatedSince(info, progress);
+  const fork = await findFork(stream, info, cursor, isNew);
+  const backlogFork = backlogEnd.sequence > cursor.sequence && (await findFork(stream, info, backlogEnd, isNew));
+  let result = progress;
+  if (fork !== undefined) {
+    const beforeFirst = Math.max(0, (info.config.first_seq ?? 0) - 1);
+    const shared = { sequence: Math.max(fork.shared, beforeFirst), storedMs: cursor.storedMs };
+    const mayBeLost =
+      info.config.retention !== 'workqueue' ||
+      info.config.allow_msg_ttl ||
+      mayHaveDiscarded(shared, { info, nowMs: recordedMs, unreadSinceMs: 0 });
+    // With the time of its creation, the next reader recognises this stream.
+    const storedMs = Math.max(cursor.storedMs, Date.parse(info.created));
+    result = rewind(progress, fork.shared, { ...shared, storedMs });
+    result = pass(result, { sequence: fork.missing, storedMs }, mayBeLost ? lost : undefined);
+  }
+  if (backlogFork) {
+    const first = Math.max(cursor.sequence, backlogFork.shared) + 1;
+    const backlog = { ...lost, first, last: backlogEnd.sequence, reason: 'discarded' } as const;
+    result = { ...result, ledger: addRange(result.ledger, backlog) };
+  } else if (fork !== undefined && !history.wasDrained) {
+    // One sequence number stands for whatever arrived unseen.
+    const next = cursor.sequence + 1;
+    result = { ...result, ledger: addRange(result.ledger, { ...lost, first: next, last: next }) };
+  }
+  return verifyAccepted(stream, result, info, recordedMs);
+}
+
+/** Also true of a stream that was restored with all its messages. */
+export function isCreatedSince({ created }: StreamInfo, { cursor, ledger }: StreamProgress): boolean {
+  const knownMs = Math.max(cursor.storedMs, ledger.source.observed?.streamCreatedMs ?? 0);
+  return knownMs > 0 && Date.parse(created) > knownMs;
+}
+
+/** Work queues and limits remove the message at `mark`, so the nearest earlier one takes its place. */
+async function findFork(
+  stream: NatsStream,
+  info: StreamInfo,
+  mark: StreamPosition,
+  isNew: boolean,
+): Promise<Fork | undefined> {
+  const { state, config } = info;
+  const nearest = await lastStored(stream, info, { ...mark, storedMs: Number.POSITIVE_INFINITY });
+  const isReused = nearest !== undefined && nearest.storedMs > mark.storedMs;
+  const isShorter = Math.max(state.last_seq, nearest?.sequence ?? 0) < mark.sequence;
+  // A rebuilt mirror gets its sequence numbers and times back.
+  if (!isReused && (config.mirror || !(isShorter || (isNew && nearest === undefined)))) return undefined;
+  const shared = (await lastStored(stream, info, mark))?.sequence ?? 0;
+  const { seq: next = state.last_seq + 1 } = (await stream.next(shared + 1, ['>'])) ?? {};
+  return { shared, missing: Math.min(next - 1, mark.sequence) };
+}
+
+/** Older messages prove no fork, but may or may not have run: another stream has this name, or a second copy is back. */
+async function verifyAccepted(
+  stream: NatsStream,
+  progress: StreamProgress,
+  info: StreamInfo,
+  recordedMs: number,
+): Promise<StreamProgress> {
+  const { accepted, ...cursor } = progress.cursor;
+  if (accepted === undefined) return progress;
+  const unknown = { reason: 'unknown', state: 'open', recordedMs } as const;
+  if (accepted.sequence > cursor.sequence)
+    return pass(progress, (await lastStored(stream, info, accepted)) ?? cursor, unknown);
+  const message = await stream.next(accepted.sequence, ['>']);
+  if (message?.seq !== accepted.sequence || positionOf(message).storedMs === accepted.storedMs) return progress;
+  const start = { ...cursor, sequence: info.state.first_seq - 1 };
+  return pass(rewind({ ...progress, cursor }, 0, start), cursor, unknown);
+}
+
+/** The last stored message that is beyond `limit` in neither number nor time. A binary search that starts at the limit. */
+async function lastStored(
+  stream: NatsStream,
+  { state }: StreamInfo,
+  limit: StreamPosition,
+): Promise<StreamPosition | undefined> {
+  let found: StreamPosition | undefined;
+  let [low, high] = [Math.max(1, state.first_seq), limit.sequence];
+  for (let probe = high; low <= high; probe = Math.ceil((low + high) / 2)) {
+    const message = await stream.next(probe, ['>']);
+    const position = message && positionOf(message);
+    if (position === undefined || position.sequence > high || position.storedMs > limit.storedMs) high = probe - 1;
+    else [found, low] = [position, position.sequence + 1];
+  }
+  return found;
+}

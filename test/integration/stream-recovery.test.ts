@@ -1,0 +1,259 @@
+/** Streams and consumers that change while Carillon cannot see them. The cases of a setting share their outages. */
+import assert from 'node:assert/strict';
+import { cp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, type TestContext, test } from 'node:test';
+import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
+import { connect, nanos } from 'nats';
+import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { startNatsProxy } from '../helpers/nats-proxy.ts';
+import { bundledNatsServer, findNatsServer, startNatsServer } from '../helpers/nats-server.ts';
+import { eventually, meetingPoint, numbers, type StreamJob, streamJob } from '../helpers/stream-job.ts';
+
+interface Steps {
+  add(config?: Partial<StreamConfig>): Promise<unknown>;
+  /** Copies the stream's files. */
+  backUp(): Promise<void>;
+  /** Starts the outage, and optionally puts the copy back. */
+  cut(from?: 'copy'): Promise<void>;
+  reconnect(): Promise<void>;
+}
+
+const CASES: Record<string, (job: StreamJob, steps: Steps) => Promise<void>> = {};
+
+/** Leaves `old` in the range 1-2. */
+async function widenFilter(job: StreamJob): Promise<void> {
+  await job.publish('us', 'old');
+  await job.publish('eu', 'a');
+  await job.filter('eu');
+  await job.acknowledged(2);
+  await job.filter('*');
+  await job.hasRanges('1-2 filter-changed open');
+}
+
+/** Returns once the reader has seen the setting. */
+async function setThreshold(job: StreamJob, ms: number): Promise<void> {
+  await job.manager.consumers.update(job.name, (await job.consumer())?.name ?? '', { inactive_threshold: nanos(ms) });
+  await job.put({ nats_subjects: [`${job.name}.*`], retries: 1 });
+  await job.publish('eu', 'b');
+  await job.ran('a', 'b');
+}
+
+for (const retention of ['limits', 'workqueue'] as const) {
+  for (const consumer of ['with', 'without'])
+    for (const count of [2, 15])
+      CASES[`${count} new messages run after a restore ${consumer} the consumer (${retention})`] = async (
+        job,
+        steps,
+      ) => {
+        await steps.add({ retention });
+        await job.publish('eu', '1', '2', '3');
+        if (consumer === 'with') await job.put().then(() => job.acknowledged(3));
+        await steps.backUp();
+        await job.put();
+        await job.publish('eu', ...numbers(4, 13));
+        await job.ran(...numbers(1, 13));
+
+        await steps.cut('copy');
+        await job.publish('eu', ...numbers(14, 13 + count));
+        await steps.reconnect();
+
+        await job.ran(...numbers(1, 13 + count));
+        await job.put({ retries: 1 });
+        await job.publish('eu', 'last');
+        await job.ran(...numbers(1, 13 + count), 'last');
+        await job.hasRanges('14-14 unknown gone');
+      };
+
+  CASES[`a recreated stream runs, and its unread end is recorded (${retention})`] = async (job, steps) => {
+    await steps.add({ retention });
+    await job.publish('eu', '1');
+    await job.put();
+    await job.ran('1');
+
+    await steps.cut();
+    await job.publish('eu', 'unread');
+    await job.manager.streams.delete(job.name);
+    await steps.add({ retention });
+    await job.publish('eu', '2', '3', '4');
+    await steps.reconnect();
+
+    await job.ran('1', '2', '3', '4');
+    await job.hasRanges('2-2 unknown gone');
+  };
+
+  CASES[`a removed cursor message is no sign of a restore (${retention})`] = async (job, steps) => {
+    await steps.add({ retention });
+    await job.publish('us', 'other');
+    await job.publish('eu', '2');
+    await job.filter('eu');
+    await job.acknowledged(2);
+
+    await steps.cut();
+    await job.manager.streams.purge(job.name, { filter: `${job.name}.eu` });
+    await job.deleteConsumer();
+    await job.publish('eu', '3');
+    await steps.reconnect();
+
+    await job.ran('2', '3');
+    assert.deepEqual(await job.ranges(), []);
+  };
+
+  CASES[`an expired consumer leaves the ranges open, and they can still run (${retention})`] = async (job, steps) => {
+    await steps.add({ retention });
+    await widenFilter(job);
+    await steps.backUp();
+    await setThreshold(job, 8_000);
+
+    await steps.cut();
+    await eventually(undefined, job.consumer);
+    await job.publish('eu', 'c');
+    await steps.reconnect();
+
+    await job.ran('a', 'b', 'c');
+    await job.hasRanges('1-2 filter-changed open');
+    await job.post('ranges/run?range=all');
+    await job.ran('a', 'b', 'c', 'old');
+  };
+}
+
+CASES['a consumer that is deleted before it can have expired runs the ranges'] = async (job, steps) => {
+  await steps.add();
+  await widenFilter(job);
+  await setThreshold(job, 3_600_000);
+
+  await steps.cut();
+  await job.deleteConsumer();
+  await steps.reconnect();
+
+  await job.ran('a', 'b', 'old');
+};
+
+CASES['a restore leaves the ranges open, and records new messages that are already gone'] = async (job, steps) => {
+  await steps.add();
+  await widenFilter(job);
+  await steps.backUp();
+  await job.publish('eu', 'b', 'c');
+  await job.ran('a', 'b', 'c');
+
+  await steps.cut('copy');
+  await job.deleteConsumer();
+  await job.publish('eu', 'deleted', 'd');
+  await job.manager.streams.deleteMessage(job.name, 3);
+  await steps.reconnect();
+
+  await job.ran('a', 'b', 'c', 'd');
+  await job.hasRanges('1-2 filter-changed open', '3-3 unknown gone', '5-5 unknown gone');
+};
+
+const LEVEL_14_CASES: typeof CASES = {
+  async 'the messages of an older stream with the same name are unknown'(job, steps) {
+    await steps.add();
+    await job.publish('eu', '1', '2', '3');
+    await steps.backUp();
+    await job.manager.streams.delete(job.name);
+    await steps.add();
+    await job.publish('eu', 'a', 'b');
+    await job.put();
+    await job.ran('a', 'b');
+
+    await steps.cut('copy');
+    await steps.reconnect();
+
+    await job.hasRanges('1-2 unknown open');
+    await job.ran('a', 'b', '3');
+    await job.post('ranges/run?range=all');
+    await job.ran('a', 'b', '3', '1', '2');
+  },
+
+  async 'a copy that replaces an empty recreated stream repeats nothing'(job, steps) {
+    await steps.add();
+    await job.publish('eu', '1', '2');
+    await job.put();
+    await job.acknowledged(2);
+    await steps.backUp();
+    await job.manager.streams.delete(job.name);
+    await steps.add();
+    await job.isPulling();
+
+    await steps.cut('copy');
+    await job.deleteConsumer();
+    await job.publish('eu', '3');
+    await steps.reconnect();
+
+    await job.ran('1', '2', '3');
+  },
+};
+
+/** With the level held, the node stays up. Otherwise it restarts, and so knows as little as a new leader. */
+async function tryCases(t: TestContext, binary: string, isHeld: boolean): Promise<void> {
+  const directory = await temporaryDirectory();
+  const [streams, copies] = [join(directory, 'jetstream/$G/streams'), join(directory, 'copies')];
+  const config = `jetstream { store_dir: "${directory}" }`;
+  let nats = await startNatsServer({ binary, config });
+  const { port, token } = nats;
+  const proxy = await startNatsProxy(nats);
+  const options = {
+    args: ['--jetstream-url', proxy.url],
+    environment: isHeld ? { CARILLON_HOLD_FEATURE_LEVEL: '13' } : {},
+  };
+  let node = await startDevNode(options);
+  const client = await connect({ port, token, maxReconnectAttempts: -1, reconnectTimeWait: 100 });
+  const manager = await jetstreamManager(client, { timeout: 60_000 });
+  t.after(() => Promise.all([client.close(), node.stop(), nats.stop(), proxy.close()]));
+  const whileStopped = async (action: () => Promise<void>): Promise<void> => {
+    await nats.stop();
+    await action();
+    nats = await startNatsServer({ binary, config, port, token });
+    await eventually(true, () =>
+      client.flush().then(
+        () => true,
+        () => false,
+      ),
+    );
+  };
+  const restored: string[] = [];
+  const backUp = meetingPoint(() => whileStopped(() => cp(streams, copies, { recursive: true })));
+  const cut = meetingPoint(async () => {
+    proxy.cut();
+    if (!isHeld) await node.stop();
+    await whileStopped(async () => {
+      for (const name of restored) {
+        await rm(join(streams, name), { recursive: true });
+        await cp(join(copies, name), join(streams, name), { recursive: true });
+      }
+    });
+  });
+  const reconnect = meetingPoint(async () => {
+    proxy.restore();
+    if (!isHeld) node = await startDevNode({ ...options, directory: node.directory });
+  });
+
+  const tests = Object.entries({ ...CASES, ...(!isHeld && LEVEL_14_CASES) }).map(([title, run], index) => {
+    const name = `case-${index}`;
+    const job = streamJob(name, manager, node, directory);
+    for (const point of [backUp, cut, reconnect]) point.expect(name);
+    const steps: Steps = {
+      add: (fields) => manager.streams.add({ name, subjects: [`${name}.>`], ...fields }),
+      backUp: () => backUp.reach(name),
+      async cut(from) {
+        if (from === 'copy') restored.push(name);
+        await backUp.reach(name);
+        await cut.reach(name);
+      },
+      async reconnect() {
+        await steps.cut();
+        await reconnect.reach(name);
+        job.server = node;
+      },
+    };
+    return t.test(title, () => run(job, steps).finally(steps.reconnect));
+  });
+  await Promise.all(tests);
+}
+
+describe('stream recovery', { concurrency: true }, () => {
+  const options = { concurrency: true };
+  test('with the packaged NATS', options, async (t) => tryCases(t, await bundledNatsServer(), false));
+  test('with the installed NATS, at feature level 13', options, async (t) => tryCases(t, await findNatsServer(), true));
+});
