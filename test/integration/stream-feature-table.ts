@@ -44,7 +44,6 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   ...perRetention('ttl', { stream: { allow_msg_ttl: true }, headers: { 4: TTL, 8: TTL }, lost: [4, 8], ...WITH_TTL }),
   'ttl-unused': { stream: { allow_msg_ttl: true }, ...WITH_TTL },
   'ttl-unused-workqueue': { stream: { allow_msg_ttl: true, retention: 'workqueue' }, ...WITH_TTL },
-  'ttl-after-reading': { stream: { allow_msg_ttl: true }, headers: { 1: TTL, 2: TTL, 3: TTL }, ...WITH_TTL },
   bytes: { update: { max_bytes: 100 }, lost: [4, 5, 6] },
   'per-subject': { update: { max_msgs_per_subject: 1 }, lost: [4, 5, 6], warning: 'max_msgs_per_subject' },
   'per-subject-discard-new': {

@@ -110,7 +110,11 @@ async function tryFeature(name: string, feature: Feature, isFiltered: boolean): 
   }
 
   await haveRun();
-  const ranges = (await job.ranges()).map(({ first, last }) => numbers(first, last).map(Number));
+  // An interest stream drops other subjects at once. Whenever a reader restarts, that looks like a TTL, hence the warning.
+  const isAmbiguous = isFiltered && stream['retention'] === 'interest' && 'allow_msg_ttl' in stream;
+  const ranges = (await job.ranges())
+    .filter(({ first, last, reason }) => !(isAmbiguous && reason === 'unknown' && first === last && !isSelected(first)))
+    .map(({ first, last }) => numbers(first, last).map(Number));
   const sequences = wanted.map((number) => sequenceOf(number) + (number > 8 ? markers : 0));
   const missed = isFiltered && undetected ? [] : lost.filter(isSelected);
   assert.deepEqual(
@@ -122,7 +126,9 @@ async function tryFeature(name: string, feature: Feature, isFiltered: boolean): 
     [],
   );
   if (warning === undefined) await eventually(false, async () => (await job.why()).includes('JetStream stream'));
-  else if (isFiltered) assert.match(await job.why(), new RegExp(`JetStream stream ${name} [^;]*${warning}`));
+  else if (isFiltered)
+    for (const text of [await job.why(), node.log()])
+      assert.match(text, new RegExp(`JetStream stream ${name} [^;\n]*${warning}`));
 }
 
 describe('JetStream features, across an outage', { concurrency: true }, () => {

@@ -1,8 +1,9 @@
 /** Streams and consumers that change while Carillon cannot see them. The cases of a setting share their outages. */
 import assert from 'node:assert/strict';
-import { cp, rm } from 'node:fs/promises';
+import { cp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
+import { gunzipSync } from 'node:zlib';
 import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
 import { connect, nanos } from 'nats';
 import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
@@ -250,6 +251,17 @@ async function tryCases(t: TestContext, binary: string, isHeld: boolean): Promis
     return t.test(title, () => run(job, steps).finally(steps.reconnect));
   });
   await Promise.all(tests);
+  await t.test('identities are stored only from feature level 14', async () => {
+    const file = join(directory, 'backup.gz');
+
+    assert.equal((await node.cli('backup', file)).code, 0);
+
+    const rows = gunzipSync(await readFile(file)).toString();
+    assert.deepEqual(
+      ['streamLedger', 'accepted', 'observed'].map((field) => rows.includes(`"${field}":{`)),
+      [true, !isHeld, !isHeld],
+    );
+  });
 }
 
 describe('stream recovery', { concurrency: true }, () => {

@@ -24,8 +24,9 @@ const PULL_MS = 5_000;
  * call it again with the job's current cursor.
  */
 export async function readStream(stream: NatsStream, reading: Reading): Promise<void> {
-  const { connectionId } = stream;
   const known = await stream.consumer();
+  // Not earlier: the request may have waited for a reconnection.
+  const { connectionId } = stream;
   const obstacle = known && obstacleOf(known);
   if (obstacle !== undefined) throw new Error(obstacle);
   const before = await stream.info();

@@ -256,11 +256,12 @@ async function catchUp(
   const [nowMs, restoredMs] = [context.clock.now(), context.backend.jobs.restoredMs()];
   const isRestored = source.restoredMs !== restoredMs;
   const { ack_floor: floor, delivered, config } = consumer;
+  const hasAcknowledgements = floor.consumer_seq > 0 && config.ack_policy !== 'none';
   let progress = withSource(start, { restoredMs });
   if (delivered.consumer_seq === 0) {
     const isSkipping = config.opt_start_time !== undefined && (view.job.startsAtMs ?? 0) > start.cursor.storedMs;
     if (isSkipping) progress = pass(progress, positionAt(info, delivered.stream_seq, nowMs));
-  } else if (floor.stream_seq > start.cursor.sequence && (isRestored || config.ack_policy !== 'none')) {
+  } else if (floor.stream_seq > start.cursor.sequence && (isRestored || hasAcknowledgements)) {
     // The floor also passes other subjects and discarded messages. Anything else was acknowledged by another cluster.
     const next = await stream.next(start.cursor.sequence + 1, source.subjects);
     const isStored = next !== undefined && next.seq <= floor.stream_seq;
