@@ -4,7 +4,7 @@ import { chance, pick } from '../../../sim/draw.ts';
 import { until } from '../../cluster/wait.ts';
 import { QUEUES } from '../jobs.ts';
 import { LONG_DELAY } from '../resources.ts';
-import { consumerOf, rangesOf, recordsRanges, setHeadersOnly, sourceOf } from '../streams.ts';
+import { consumerOf, rangesOf, setHeadersOnly, sourceOf } from '../streams.ts';
 import { type Order, publish, submit, submitByCli, submitByLibrary } from '../submit.ts';
 import type { Team } from '../team.ts';
 import { drawNear, FILLS, INLINE_BYTES, PAYLOAD_BYTES_MAX } from '../texts.ts';
@@ -126,8 +126,8 @@ export const PRODUCER_STEPS: Steps = {
   'edited-filter': {
     operations: ['ranges-run'],
     async run(team) {
-      if (!recordsRanges(team.world)) return;
-      await setHeadersOnly(team, true);
+      // Release 0.13 would run the message without its payload.
+      await setHeadersOnly(team, !team.world.hasOldNodes && team.world.rollbackBuild === null);
       await publish(team, {});
       await setHeadersOnly(team, false);
       await setSource(team, sourceOf(team, 'order'));
@@ -146,7 +146,6 @@ export const PRODUCER_STEPS: Steps = {
   'edited-stream': {
     operations: ['ranges-dismiss'],
     async run(team) {
-      if (!recordsRanges(team.world)) return;
       const { name } = team.options;
       const spare = { nats_stream: `${name}-spare`, nats_subjects: [`${name}.spare.>`] };
       await setSource(team, { nats_stream: `${name}-typo` });
