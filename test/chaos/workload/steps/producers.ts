@@ -4,7 +4,7 @@ import { chance, pick } from '../../../sim/draw.ts';
 import { until } from '../../cluster/wait.ts';
 import { QUEUES } from '../jobs.ts';
 import { LONG_DELAY } from '../resources.ts';
-import { consumerOf, rangesOf, sourceOf } from '../streams.ts';
+import { consumerOf, rangesOf, setHeadersOnly, sourceOf } from '../streams.ts';
 import { type Order, publish, submit, submitByCli, submitByLibrary } from '../submit.ts';
 import type { Team } from '../team.ts';
 import { drawNear, FILLS, INLINE_BYTES, PAYLOAD_BYTES_MAX } from '../texts.ts';
@@ -126,6 +126,10 @@ export const PRODUCER_STEPS: Steps = {
   'edited-filter': {
     operations: ['ranges-run'],
     async run(team) {
+      // Release 0.13 would run the message without its payload.
+      await setHeadersOnly(team, !team.world.hasOldNodes && team.world.rollbackBuild === null);
+      await publish(team, {});
+      await setHeadersOnly(team, false);
       await setSource(team, sourceOf(team, 'order'));
       await until('the consumer has the mistyped filter', async () =>
         Boolean((await consumerOf(team))?.config.filter_subject?.endsWith('.order')),
