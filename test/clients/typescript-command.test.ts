@@ -18,10 +18,12 @@ const COMMAND = join(cwd, 'node_modules/.bin/carillon-worker');
 /** Only first attempts misbehave. */
 const HANDLER = `async ({ how }, { run, attempt, signal, log, progress, snooze }) => {
   const sleep = (ms, options) => process.getBuiltinModule('timers/promises').setTimeout(ms, 0, options);
-  const helper = ['freeze', 'crash', 'browse'].includes(how) && attempt === 1 && process.getBuiltinModule('child_process')
+  const helper = ['freeze', 'crash', 'browse', 'export'].includes(how) && attempt === 1 && process.getBuiltinModule('child_process')
     .spawn('sleep', ['100'], { detached: true, env: how === 'freeze' ? {} : process.env });
   // A program has no readable environment while it is being loaded.
   while (helper && how === 'crash' && !process.getBuiltinModule('fs').readFileSync('/proc/' + helper.pid + '/environ').length) await sleep(1);
+  if (how === 'daemon') process.getBuiltinModule('child_process').execSync(
+    "env -u CARILLON_HANDLER_PROCESS setsid --fork sh -c 'echo daemon $$; exec sleep 100 >&- 2>&-'", { stdio: 'inherit' });
   log('working');
   progress(40, 'busy');
   console.log(run, process.pid, helper.pid ?? process.pid);
@@ -175,6 +177,25 @@ describe('workers in processes', { concurrency: 4 }, () => {
     await printed('--on-crash failed: Error: tracker down');
     await untilDead(crashed.helper);
   });
+
+  for (const victim of ['child', 'supervisor'])
+    test(`when a ${victim} is killed, the log lists the detached programs that die with it, and a way to start one that survives`, async () => {
+      const { queue, start, printed, child } = await setup(`detached-${victim}`, { options: { grace: '100ms' } });
+      const [{ helper }] = [await start('export'), await start('daemon')];
+      const daemon = Number((await printed('daemon (\\d+)'))[1]);
+      cleanups.push(() => isAlive(daemon) && process.kill(daemon));
+      const frozen = await start('freeze');
+
+      if (victim === 'child') await queue.cancel(frozen.id);
+      else child.kill('SIGKILL');
+
+      const [, programs = ''] = await printed(
+        `killed the detached programs of process ${frozen.pid}: (.*)\\. To .* env -u CARILLON_HANDLER_PROCESS setsid --fork`,
+      );
+      assert.deepEqual(new Set(programs.split(', ')), new Set([`${helper} (sleep)`, `${frozen.helper} (sleep)`]));
+      await Promise.all([helper, frozen.pid].map(untilDead));
+      assert.equal(isAlive(daemon), true);
+    });
 
   test('stallTimeout kills a frozen process whose run has no timeout', async () => {
     const { start } = await setup('blocked', { fields: "stallTimeout: '2s'" });

@@ -37,6 +37,10 @@ def act(action, context):
     match action:
         case "crash":
             os.kill(os.getpid(), signal.SIGKILL)
+        case "daemons":
+            script = "env -u CARILLON_HANDLER_PROCESS setsid --fork sh -c 'echo $$; exec sleep 100 >&- 2>&-'"
+            independent = int(subprocess.check_output(["sh", "-c", script]))
+            return [subprocess.Popen(["sleep", "100"], start_new_session=True).pid, independent]
         case "exit":
             os._exit(3)
         case "fail":

@@ -183,6 +183,22 @@ class CommandTest(ServerTest):
         calls = [line for line in self.wait_for_all_processes().splitlines() if line.startswith("hook: ")]
         self.assertEqual(calls, [f"hook: process-crashed {detach}crash", f"hook: process-killed {detach}spin"])
 
+    @unittest.skipUnless(sys.platform == "linux", "needs /proc")
+    def test_the_log_lists_killed_detached_programs_and_a_way_to_start_one_that_survives(self):
+        self.work()
+        detached, independent = self.attempt("daemons")["result"]
+        self.addCleanup(os.kill, independent, signal.SIGKILL)
+        self.attempt("spin", "progress", grace_ms=10)
+
+        self.stream.write_line(stop=["1"])
+        self.until("1", "ended")
+        self.attempt("crash")
+        self.parent.kill()
+
+        [line] = [line for line in self.wait_for_all_processes().splitlines() if "detached programs" in line]
+        self.assertRegex(line, rf": {detached} \(sleep\)\. To .* env -u CARILLON_HANDLER_PROCESS setsid --fork")
+        self.assertRegex(Path(f"/proc/{independent}/stat").read_text(), r"\) [RSD] ")
+
     def test_the_shutdown_timeout_kills_a_stuck_handler_before_it_is_handed_back(self):
         self.work("--shutdown-timeout", "0")
         running = self.attempt("spin", "progress", grace_ms=3_600_000)

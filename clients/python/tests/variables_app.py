@@ -2,10 +2,12 @@
 
 import contextvars
 import decimal
+import sqlite3
 
 import carillon
 
 tenant, tags = contextvars.ContextVar("tenant"), contextvars.ContextVar("tags")
+database, pools = contextvars.ContextVar("database", default=None), contextvars.ContextVar("pools")
 
 
 def configure():
@@ -44,3 +46,19 @@ def work():
 async def work_async():
     configure()
     await carillon.AsyncClient().get_queue("mail").work(handle_async).run()
+
+
+def query(_payload=None, _context=None):
+    if database.get() is None:
+        database.set(sqlite3.connect(":memory:"))
+    return database.get().execute("select 1").fetchone()
+
+
+def share_connections():
+    query()
+    pools.set({"default": database.get()})
+
+
+def work_without_variables():
+    share_connections()
+    contextvars.Context().run(carillon.Client().get_queue("mail").work, query).run()

@@ -11,16 +11,22 @@ import { killDescendants, MARKER_VARIABLE } from './descendants.ts';
 import { findLoader, LOADER_ADVICE, mayNeedLoader } from './development.ts';
 import { type FromChild, PULSE_MS, type ToChild } from './messages.ts';
 
+/** A full standard error must not keep an orphan alive. */
+const LAST_LINE_MS = 250;
 /** Kills the process tree once the supervisor is gone. It needs its own thread, because a handler may never yield. */
 const ORPHAN_CHECK = `
 const { workerData: { supervisor, marker } } = require('node:worker_threads');
 setInterval(() => {
   if (process.ppid === supervisor) return;
+  const die = () => process.kill(-process.pid, 'SIGKILL');
+  let report;
   try {
-    (${killDescendants})(marker, process.pid);
+    report = (${killDescendants})(marker, process.pid, false);
   } finally {
-    process.kill(-process.pid, 'SIGKILL');
+    if (report === undefined) die();
   }
+  setTimeout(die, ${LAST_LINE_MS});
+  require('node:fs').write(2, 'carillon-worker: ' + report + '\\n', die);
 }, ${PULSE_MS});`;
 /** A write's callback needs the event loop, so a handler that logs without yielding accumulates them. */
 const UNWRITTEN_MAX = 10_000;

@@ -213,7 +213,10 @@ export class HandlerProcess {
   }
 
   #killDescendants(): void {
-    killDescendants(`${MARKER_VARIABLE}=${this.#marker}`, this.#isReaped ? undefined : this.#child.pid);
+    const { pid } = this.#child;
+    if (pid === undefined) return;
+    const report = killDescendants(`${MARKER_VARIABLE}=${this.#marker}`, pid, this.#isReaped);
+    if (report !== undefined) this.#options.note(report);
   }
 
   #killGroup(): void {

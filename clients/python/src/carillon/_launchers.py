@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import contextvars
-import decimal
 import threading
 from collections.abc import Callable, Mapping
 from queue import SimpleQueue
@@ -13,6 +12,7 @@ from typing import Protocol
 
 from ._context import Context
 from ._handler import End, Handler, await_handler, call_handler, failure
+from ._variables import attempt_variables
 
 OnEnd = Callable[[Context, End], None]
 
@@ -28,15 +28,6 @@ class Launcher(Protocol):
         """For a launcher that kills, `grace_seconds` replaces the job's grace period."""
 
     def close(self) -> None: ...
-
-
-def _attempt_variables(application: contextvars.Context) -> contextvars.Context:
-    """Copies the application's context variables, and those values that are usually changed in place."""
-    variables = application.copy()
-    for variable, value in application.items():
-        if type(value) in (decimal.Context, dict, list, set):
-            variables.run(variable.set, value.copy())
-    return variables
 
 
 class ThreadLauncher:
@@ -76,7 +67,7 @@ class ThreadLauncher:
     def _serve(self) -> None:
         while (work := self._work.get()) is not None:
             context, on_end = work
-            end = _attempt_variables(self._variables).run(call_handler, self._handlers[context.queue], context)
+            end = attempt_variables(self._variables).run(call_handler, self._handlers[context.queue], context)
             self._idle.release()
             on_end(context, end)
             del work, context, end
@@ -96,7 +87,7 @@ class TaskLauncher:
         self._tasks: dict[Context, asyncio.Task[End]] = {}
 
     def start(self, context: Context, on_end: OnEnd) -> None:
-        self._loop.call_soon_threadsafe(self._create_task, context, on_end, context=_attempt_variables(self._variables))
+        self._loop.call_soon_threadsafe(self._create_task, context, on_end, context=attempt_variables(self._variables))
 
     def cancel(self, context: Context, grace_seconds: float | None = None) -> None:
         if not context.cancelled:

@@ -22,6 +22,7 @@ from ._launchers import Launcher, TaskLauncher, ThreadLauncher
 from ._spec import WorkerSpec
 from ._state import WorkerState
 from ._websocket import FALLBACK_SECONDS, UpgradeRefused
+from ._variables import warn_about_shared_objects
 from ._worker_stream import ANSWER_SECONDS, WorkerStream, check_answer
 
 logger = logging.getLogger("carillon")
@@ -59,6 +60,8 @@ class Session:
             if spec.loop is None
             else TaskLauncher(spec.handlers, spec.variables, spec.loop)
         )
+        if spec.launcher is None:
+            warn_about_shared_objects(spec.variables, self._queues)
         kills = {"kills": True} if self._launcher.kills else {}
         self._state = WorkerState({"worker": os.urandom(16).hex(), **spec.request_fields(), **kills})
         self._contexts: dict[str, Context] = {}

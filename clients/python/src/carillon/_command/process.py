@@ -53,7 +53,7 @@ class Process:
             status = await self._exited
             # After an orderly exit, a program that is still detached is meant to continue.
             if not self.was_killed and not (self._is_exit_requested and status == 0):
-                kill_descendants(self._marker, None)
+                kill_descendants(self._marker, self.pid, is_reaped=True)
             self._kill_group()
             # A descendant that has left the group can hold the channel open.
             await asyncio.wait([self._channel.ended], timeout=_LAST_LINES_SECONDS)
@@ -111,7 +111,7 @@ class Process:
     def _kill(self) -> None:
         if not self.has_exited:
             self.was_killed = True
-            kill_descendants(self._marker, self.pid)
+            kill_descendants(self._marker, self.pid, is_reaped=False)
             self._kill_group()
 
     def _kill_group(self) -> None:
