@@ -8,10 +8,15 @@ spec:
   {{- if not .Values.agents.autoscaling.enabled }}
   replicas: {{ .Values.agents.replicas }}
   {{- end }}
-  # An old agent drains only after its replacement is ready. The default would stop a quarter of them first.
   strategy:
     type: RollingUpdate
+    {{- if include "carillon.agentsSurge" . }}
+    # An old agent drains only after its replacement is ready. The default would stop a quarter of them first.
     rollingUpdate: { maxUnavailable: 0, maxSurge: 25% }
+    {{- else }}
+    # A terminating agent takes no new work, and its replacement starts while it finishes its jobs.
+    rollingUpdate: { maxUnavailable: 1, maxSurge: 0 }
+    {{- end }}
   selector:
     matchLabels:
       {{- include "carillon.selector" . | nindent 6 }}
