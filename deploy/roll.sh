@@ -11,6 +11,8 @@ readonly DRAIN_SECONDS=${ROLL_DRAIN_SECONDS:-3600}
 readonly LABEL=com.docker.compose
 # Containers with the same revision have the same image and settings.
 readonly REVISION="{{.Image}}/{{index .Config.Labels \"$LABEL.config-hash\"}}"
+# Starts the container name of a new agent that is drained until it takes over.
+readonly STANDBY=carillon-standby-
 # Keeps Git Bash from rewriting arguments that look like paths.
 export MSYS_NO_PATHCONV=1
 
@@ -97,18 +99,20 @@ roll_agents() {
   local service
   run_task tokens
   old_agents=''
-  for service in $agents; do start_agents "$service"; done
+  for service in $agents; do replace_agents "$service"; done
   [ -z "$old_agents" ] || retire_agents $old_agents
 }
 
-# Starts a full set of up-to-date agents next to the outdated ones, which it adds to `old_agents`.
-start_agents() {
+# Starts a full set of up-to-date agents, and switches to them from the outdated ones, which it adds to `old_agents`.
+# A job without `targets` runs on every agent that takes work, so an agent and its replacement must never both do so.
+replace_agents() {
   local service=$1 scale revision id current='' old='' new
   scale=$(scale_of "$service")
   [ "$scale" = "$(configured_scale "$service")" ] ||
     say "$service keeps its $scale containers, more than configured: \`docker compose up --detach --no-recreate\` removes the others afterwards"
   # `up` would start the stopped ones again.
   remove $(containers --status created --status exited --status restarting --status dead "$service")
+  remove $(placeholders "$service")
 
   # Only a container reliably shows the revision that Compose would create.
   new=$(create_agents "$service" 1)
@@ -120,14 +124,125 @@ start_agents() {
 
   say "updating $service: $scale containers"
   new=$(create_agents "$service" $((scale - $(count $current))))
-  [ -z "$new" ] || docker start $new >/dev/null || :
-  for id in $current $new; do
-    wait_until is_healthy "$id" && continue
-    for id in $new; do is_healthy "$id" || remove "$id"; done
-    fail "a container of $service did not become ready; the old agents keep running. Fix the cause and repeat the command"
-  done
+  if [ -n "$new" ]; then
+    [ -z "$old" ] || register_drained "$service" $new || abandon_agents "$service" $new
+    docker start $new >/dev/null || :
+  fi
+  for id in $current $new; do wait_until is_healthy "$id" || abandon_agents "$service" $new; done
+  hand_over "$old" "$current $new"
   old_agents+=$old
 }
+
+# register_drained SERVICE CONTAINER…: only a member can be drained, but an agent takes work as soon as it joins. So a
+# placeholder without slots joins first, is drained, and leaves its data directory to the container.
+register_drained() {
+  local service=$1 id word directory command=()
+  shift
+  while IFS= read -r word; do command+=("$word"); done < <(inspect '{{join .Config.Cmd "\n"}}' "$1")
+  directory=$(inspect '{{join .Config.Env "\n"}}' "$1" | sed -n 's/^CARILLON_DATA_DIR=//p')
+  for id; do
+    docker rename "$id" "$STANDBY$(container_name "$id")" &&
+      compose run --detach --no-deps --name "carillon-placeholder-$id" "$service" \
+        "${command[@]}" --slots=0 --node-name="$(node_names "$id")" >/dev/null || return
+  done
+  for id; do wait_until is_healthy "carillon-placeholder-$id" || return; done
+  swap_nodes "$(node_names "$@")" '' && docker stop $(placeholders "$service") >/dev/null || return
+  for id; do
+    # `swap_nodes` warns if this had no effect, as with a tmpfs.
+    docker cp "carillon-placeholder-$id:${directory:-/data}/." - | docker cp - "$id:${directory:-/data}" || :
+  done
+  remove $(placeholders "$service")
+}
+
+# abandon_agents SERVICE CONTAINER…: removes the new containers that cannot have jobs, and exits.
+abandon_agents() {
+  local id
+  remove $(placeholders "$1")
+  for id in "${@:2}"; do
+    if is_standby "$id" || ! is_healthy "$id"; then remove_agents "$id"; fi
+  done
+  fail "a container of $1 did not become ready; the old agents keep running. Fix the cause and repeat the command"
+}
+
+# hand_over OLD_CONTAINERS CURRENT_CONTAINERS: a current agent that an operator has drained stays drained.
+hand_over() {
+  local id name standbys=''
+  for id in $2; do if is_standby "$id"; then standbys+=" $id"; fi; done
+  [ -n "$1$standbys" ] || return 0
+  # A drained agent must not count as up to date if the settings are reverted after an interruption.
+  for id in $1; do is_retiring "$id" || docker rename "$id" "carillon-retiring-${id:0:12}"; done
+  swap_nodes "$(node_names $1)" "$(node_names $standbys)" ||
+    fail 'the new agents could not take over. Fix the cause and repeat the command'
+  for id in $standbys; do
+    name=$(container_name "$id")
+    docker rename "$id" "${name#"$STANDBY"}"
+  done
+}
+
+# swap_nodes NAMES_TO_DRAIN NAMES_TO_UNDRAIN: runs in one container, which finishes even if this script is killed.
+swap_nodes() {
+  compose run --rm --no-deps -T --entrypoint node cli --input-type=module --eval "$SWAP_NODES" "$1" "$2" </dev/null
+}
+
+# Separate CLI commands would leave a single agent's jobs without a node for seconds. Pipelined requests reach the log
+# together and in order. The program is inline because older images do not have it.
+readonly SWAP_NODES='
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import net from "node:net";
+import { setTimeout as pause } from "node:timers/promises";
+import tls from "node:tls";
+
+const [TRIES_MAX, REQUEST_MS, RETRY_MS] = [30, 10_000, 500];
+const [leaving, arriving] = process.argv.slice(1).map((names) => names.split(/\s+/).filter(Boolean));
+const servers = process.env.CARILLON_URL.split(",").map((url) => new URL(url));
+const token = process.env.CARILLON_TOKEN ?? readFileSync("/run/secrets/server/api-token", "utf8").trim();
+for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"]) process.on(signal, () => {});
+
+async function remainingSteps(server) {
+  const options = { headers: { Authorization: `Bearer ${token}` }, signal: AbortSignal.timeout(REQUEST_MS) };
+  const response = await fetch(new URL("/v1/members?consistent=true", server), options);
+  if (!response.ok) throw new Error(await response.text());
+  const members = await response.json();
+  const find = (name) => members.find((node) => node.Name === name && node.is_alive);
+  const offline = arriving.filter((name) => !find(name));
+  if (offline.length > 0) throw new Error(`new agents are offline: ${offline.join(", ")}`);
+  const drains = leaving.filter((name) => (find(name) ?? members.find((node) => node.Name === name))?.is_drained === false);
+  const undrains = arriving.filter((name) => find(name).is_drained);
+  if (drains.length > 0 && arriving.length > 0 && undrains.length === 0)
+    console.error("roll: warning: the new agents did not start drained, so jobs without targets may have run on both sets");
+  const steps = [];
+  // Alternating keeps the number of working agents constant, even if the requests take effect one by one.
+  while (drains.length + undrains.length > 0) {
+    if (drains.length > 0) steps.push(`${drains.pop()}/drain`);
+    if (undrains.length > 0) steps.push(`${undrains.pop()}/undrain`);
+  }
+  return steps;
+}
+
+async function send({ protocol, host, hostname, port }, steps) {
+  const socket = (protocol === "https:" ? tls : net).connect({ host: hostname, port });
+  const head = `HTTP/1.1\r\nHost: ${host}\r\nAuthorization: Bearer ${token}\r\nContent-Length: 0\r\n`;
+  socket.write(`${steps.map((step) => `POST /v1/nodes/${step} ${head}`).join("\r\n")}Connection: close\r\n\r\n`);
+  await once(socket.setTimeout(REQUEST_MS, () => socket.destroy()).resume(), "close");
+}
+
+let problem;
+for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+  try {
+    const server = servers[tries % servers.length];
+    const steps = await remainingSteps(server);
+    if (steps.length === 0) process.exit(0);
+    problem = `the cluster did not accept ${steps.join(", ")}`;
+    await send(server, steps);
+  } catch (error) {
+    problem = error.cause?.message ?? error.message;
+    await pause(RETRY_MS);
+  }
+}
+console.error(`roll: ${problem}`);
+process.exit(1);
+'
 
 # The configured scale, or a higher one from `--scale`. Counts by revision, because an interruption leaves two sets.
 scale_of() {
@@ -155,14 +270,8 @@ create_agents() {
 
 # Stopping an agent would terminate its jobs after the drain timeout, so wait until it has none.
 retire_agents() {
-  local id name names members busy deadline=$((SECONDS + DRAIN_SECONDS))
-  names=$(inspect '{{.Config.Hostname}}' "$@")
-  # A drained agent must not count as up to date if the settings are reverted after an interruption.
-  for id; do is_retiring "$id" || docker rename "$id" "carillon-retiring-${id:0:12}"; done
-  members=$(cli cluster members)
-  for name in $names; do
-    if grep -q "^$name " <<<"$members"; then cli node drain "$name"; fi
-  done
+  local names members busy deadline=$((SECONDS + DRAIN_SECONDS))
+  names=$(node_names "$@")
   say 'waiting for the jobs on the old agents'
   while :; do
     members=$(cli cluster members)
@@ -172,6 +281,12 @@ retire_agents() {
       fail "old agents still run jobs after $DRAIN_SECONDS s. Wait or cancel the runs, and repeat the command:"$'\n'"$busy"
     sleep 5
   done
+  remove_agents "$@"
+}
+
+remove_agents() {
+  local name names
+  names=$(node_names "$@")
   remove "$@"
   # The cluster lists a drained node for much longer, expecting it back.
   for name in $names; do cli node undrain "$name" >/dev/null 2>&1 || :; done
@@ -217,7 +332,11 @@ is_server_ready() {
     printf "GET /readyz HTTP/1.0\r\n\r\n" >&3 && read -r -t 5 _ status _ <&3 && [ "$status" = 200 ]' 2>/dev/null
 }
 
-is_retiring() { [[ $(inspect '{{.Name}}' "$1") == /carillon-retiring-* ]]; }
+is_retiring() { [[ $(container_name "$1") == carillon-retiring-* ]]; }
+is_standby() { [[ $(container_name "$1") == "$STANDBY"* ]]; }
+container_name() { inspect '{{.Name}}' "$1" | cut -c 2-; }
+node_names() { [ $# = 0 ] || inspect '{{.Config.Hostname}}' "$@"; }
+placeholders() { compose ps --all --format '{{.Name}}' "$1" | grep ^carillon-placeholder- || :; }
 
 # services_with_command COMMAND SERVICE…: the given services, and those that an override file adds with the same command.
 services_with_command() {

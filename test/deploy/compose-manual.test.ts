@@ -57,6 +57,8 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     blocksRun.add(`${heading} ${index}`);
     return shell(block.lines.join('\n'));
   }
+  const killRollWhen = (condition: string) =>
+    shell(`set -m; deploy/roll.sh >&2 & until ${condition}; do kill -0 $!; sleep 0.2; done; kill -KILL -- -$!`);
   /** Changes when a container is replaced, restarted or stopped. */
   const incarnations = (...services: readonly string[]) =>
     shell(`docker inspect -f '{{.Id}} {{.State.StartedAt}}' $(docker compose ps -q ${services.join(' ')}) | sort`);
@@ -96,10 +98,11 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     assert.match(await runBlock('Connect from the host'), /"state": ?"succeeded"/);
   });
 
-  test('the upgrade misses no scheduled time, refuses no submission, lets a long job finish and keeps the scale', async (t) => {
+  test('the upgrade misses and multiplies no scheduled run, refuses no submission, lets a long job finish and keeps the scale', async (t) => {
     const level = await featureLevel();
     await shell(`echo CARILLON_HOLD_FEATURE_LEVEL=${level} >.env; git checkout under-test`);
     const finish = await startLongJob('long');
+    const oldAgents = (await cluster.containers('agent')).map((id) => id.slice(0, 12));
 
     const summary = await withSteadyWork(cluster, async () => {
       let hasEnded = false;
@@ -108,7 +111,8 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
           // This takes minutes, so poll slowly.
           await pause(1_000);
           const nodes = await aliveNodes().catch(() => []);
-          return hasEnded || nodes.filter((node) => node['is_drained']).length === 3 || undefined;
+          const old = nodes.filter((node) => oldAgents.includes(String(node['Name'])));
+          return hasEnded || old.filter((node) => node['is_drained']).length === 3 || undefined;
         };
         await until('the old agents are drained', isDrained, ROLL_MS);
         await finish();
@@ -181,13 +185,30 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     await cluster.override({ agent: { ...agent, build: { context: agent.build, network: 'host' } }, grafana: GRAFANA });
     const finish = await startLongJob('longer');
 
-    await shell(`set -m; deploy/roll.sh >&2 &
-      until [ $(docker compose ps --quiet agent | wc -l) -gt 3 ]; do kill -0 $!; done; kill -KILL -- -$!`);
+    await killRollWhen('docker ps | grep -q carillon-placeholder-');
     await assert.rejects(shell('ROLL_DRAIN_SECONDS=1 deploy/roll.sh'), /old agents still run jobs/);
     await finish();
 
     assert.match(await runBlock('Custom agent image'), /Python 3\.\d+/);
     await assertAllRunCheckout();
+  });
+
+  test('a single agent and its replacement never share or miss a run, even if the script is killed while both are up', async (t) => {
+    await shell('echo CARILLON_AGENTS=1 >.env; docker compose up --detach --no-recreate');
+    await cluster.cli('job', 'put', '--name=boot', '--schedule=@reboot', '--command=true');
+    const [old] = await cluster.containers('agent');
+
+    const summary = await withSteadyWork(cluster, async () => {
+      await shell('echo CARILLON_AGENT_TAG=size=small >>.env');
+      await killRollWhen('[ $(docker compose ps --quiet agent | wc -l) = 2 ]');
+      await cluster.untilAllOnline();
+      await shell('deploy/roll.sh');
+    });
+
+    t.diagnostic(summary);
+    assert.match(await shell("docker compose ps --all --format '{{.Name}}' agent"), /^carillon-cluster-agent-\d+\n$/);
+    assert.notDeepEqual(await cluster.containers('agent'), [old]);
+    assert.equal((await cluster.call('GET', '/v1/jobs/boot')).body['success_count'], 1);
   });
 
   test('the key rotation replaces the admin token', async () => {

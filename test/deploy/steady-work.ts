@@ -8,28 +8,20 @@ import { assertNoGaps, describeFires, firstSecondMs, readFires } from '../helper
 import { type SecureCluster, WAIT_MS } from './secure-cluster.ts';
 
 const SUBMIT_MS = 500;
+const PAGE_SIZE = 100;
 
 /**
- * Runs `change` with a job due every second and NATS submissions. Checks that every scheduled time ran, and that every
- * submission was accepted and ran once. Returns a summary.
+ * Runs `change` with NATS submissions and a job without `targets` that is due every second. Checks that every scheduled
+ * time ran, on no more agents than there were before, and that every submission was accepted and ran once. Returns a summary.
  */
 export async function withSteadyWork(cluster: SecureCluster, change: () => Promise<void>): Promise<string> {
   const id = randomUUID().slice(0, 8);
   const [tick, order] = [`tick-${id}`, `order-${id}`];
-  const put = (name: string, schedule: string) =>
-    cluster.cli(
-      'job',
-      'put',
-      '--name',
-      name,
-      '--schedule',
-      schedule,
-      '--targets=1',
-      '--command=true',
-      '--keep-runs=9999',
-    );
+  const put = (name: string, schedule: string, ...flags: readonly string[]) =>
+    cluster.cli('job', 'put', '--name', name, '--schedule', schedule, ...flags, '--command=true', '--keep-runs=9999');
   const pass = await cluster.cli('token', 'create', order, '--role=runner', `--jobs=${order}`);
-  await put(order, '@manually');
+  const agents = (await cluster.containers('agent')).length;
+  await put(order, '@manually', '--targets=1');
   await put(tick, '@every 1s');
   const firstMs = firstSecondMs((await cluster.call('GET', `/v1/jobs/${tick}?consistent=true`)).body);
   const servers = [4222, 4223, 4224].map((port) => `localhost:${port}`);
@@ -59,11 +51,24 @@ export async function withSteadyWork(cluster: SecureCluster, change: () => Promi
     const haveAllRun = async () => (await counter(order, 'success_count')) === submissions.length || undefined;
     await until(`exactly ${submissions.length} submissions have succeeded`, haveAllRun, WAIT_MS);
     assert.equal(await counter(tick, 'error_count'), 0);
+    assert.equal(await mostNodesPerRun(cluster, tick), agents, 'the highest number of agents in one run');
     const resent = submissions.filter(({ sends }) => sends > 1).length;
     return `${fires.length} scheduled times and ${submissions.length} submissions ran; ${resent} were sent again`;
   } finally {
     await nats.close();
     await put(tick, '@manually');
+  }
+}
+
+async function mostNodesPerRun(cluster: SecureCluster, job: string): Promise<number> {
+  const counts = new Map<unknown, number>();
+  for (let start = 0; ; start += PAGE_SIZE) {
+    // Oldest first, so that new attempts do not shift the pages.
+    const page = await cluster.list(
+      `/v1/jobs/${job}/executions?_sort=started_at&_order=ASC&_start=${start}&_end=${start + PAGE_SIZE}`,
+    );
+    for (const { scheduled_at: at, success } of page) if (success) counts.set(at, (counts.get(at) ?? 0) + 1);
+    if (page.length < PAGE_SIZE) return Math.max(...counts.values());
   }
 }
 

@@ -1,4 +1,4 @@
-/** An upgrade from the package of the last release. */
+/** An upgrade from the package of a release without job isolation. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
