@@ -37,7 +37,8 @@ def kill_descendants(marker: str, root: int, *, is_reaped: bool) -> None:
                 owners[pid], start_ticks = _stat(pid)
                 if start_ticks < oldest_ticks:
                     continue
-                if (pid == root and not is_reaped) or owners[pid] & found or entry in _read(pid, "environ").split(b"\0"):
+                is_owned = (pid == root and not is_reaped) or owners[pid] & found
+                if is_owned or entry in _read(pid, "environ").split(b"\0"):
                     # A stopped process cannot fork, and keeps its ID and its children.
                     _signal(pid, signal.SIGSTOP)
                     found.add(pid)
