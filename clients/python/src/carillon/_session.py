@@ -21,8 +21,8 @@ from ._http import NETWORK_ERRORS
 from ._launchers import Launcher, TaskLauncher, ThreadLauncher
 from ._spec import WorkerSpec
 from ._state import WorkerState
-from ._websocket import FALLBACK_SECONDS, UpgradeRefused
 from ._variables import warn_about_shared_objects
+from ._websocket import FALLBACK_SECONDS, UpgradeRefused
 from ._worker_stream import ANSWER_SECONDS, WorkerStream, check_answer
 
 logger = logging.getLogger("carillon")
