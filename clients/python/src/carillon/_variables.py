@@ -47,5 +47,5 @@ def _shared_type(value: Any) -> type | None:
     if type(value) is decimal.Context:
         return None
     items = value.values() if type(value) is dict else value if type(value) in (list, set, tuple) else [value]
-    kinds = (type(item) for item in list(items) if item is not None)
+    kinds: list[Any] = [type(item) for item in list(items) if item is not None]
     return next((kind for kind in kinds if kind.__hash__ in (None, object.__hash__)), None)
