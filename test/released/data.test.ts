@@ -13,7 +13,7 @@ import { callWithRetry } from '../helpers/call-with-retry.ts';
 import { type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { type ApiClient, assertNoGaps, type Fire } from '../helpers/fires.ts';
 import { freeJoinPort } from '../helpers/free-port.ts';
-import { findNatsServer, startNatsServer } from '../helpers/nats-server.ts';
+import { bundledNatsServer, findNatsServer, startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { bySize } from '../helpers/size.ts';
 import { type AdminContent, adminMismatches } from './admin-content.ts';
@@ -116,7 +116,7 @@ test('a restored server opens the data and streams that release 887c6b13 stored,
   const released = await unpack('data-887c6b13-single');
   const content = { ...EMPTY_CONTENT, ...released.content } as unknown as Format2Data & Level13Content;
   const config = `jetstream { store_dir: "${join(released.folder, '887c6b13/streams')}" }`;
-  const nats = await startNatsServer({ config });
+  const nats = await startNatsServer({ config, binary: await bundledNatsServer() });
   const publisher = await connect({ servers: `127.0.0.1:${nats.port}`, token: nats.token });
   t.after(() => publisher.close().finally(() => nats.stop()));
   const server = (await released.start(nats.url))[0] as DevNode;
