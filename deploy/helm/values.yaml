@@ -76,8 +76,7 @@ agents:
   # How long running work may go on when a pod stops.
   drainSeconds: 60
   # Whether a rollout starts a new agent before it stops an old one. A job without `targets` can then run on both.
-  # With false, the cluster has one agent fewer meanwhile. Null: true with fewer than two agents; otherwise false for a
-  # new installation, and unchanged by an upgrade. With `helm template` or Argo CD, set it yourself.
+  # With false, the cluster has one agent fewer meanwhile. Null: true, with a warning.
   surge: null
   # With cgroup v2 a job that exceeds the pod's memory limit ends the agent and all its runs: give jobs a `memory` of their own.
   resources:

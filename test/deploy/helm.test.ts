@@ -71,8 +71,8 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(errors, []);
   });
 
-  test('the chart replaces one server at a time, and in an existing release stops an agent only after its replacement is ready', async () => {
-    const objects = await render({ 'agents.replicas': 8 }, ['--is-upgrade']);
+  test('the chart replaces one server at a time, and stops an agent only after its replacement is ready', async () => {
+    const objects = await render({ 'agents.replicas': 8 });
 
     const [servers, agents] = ['StatefulSet', 'Deployment'].map((kind) => objects.find((o) => o.kind === kind)?.spec);
     assert.deepEqual(servers?.['updateStrategy'], { type: 'RollingUpdate' });
@@ -83,18 +83,14 @@ describe('the Helm chart', { skip }, () => {
     for (const spec of [servers, agents]) assert.match(JSON.stringify(spec), /"readinessProbe":[^}]*"\/readyz"/);
   });
 
-  test('a new installation never has more agents than replicas, unless stopping one first could leave none', async () => {
-    const rollout = async (agents: object, ...flags: readonly string[]) =>
-      Object((await render({ agents }, flags)).find(({ kind }) => kind === 'Deployment')?.spec?.['strategy'])
-        .rollingUpdate;
+  test('with agents.surge=false, a rollout never has more agents than replicas', async () => {
+    const rollout = async (agents: object) =>
+      Object((await render({ agents })).find(({ kind }) => kind === 'Deployment')?.spec?.['strategy']).rollingUpdate;
     const stopFirst = { maxUnavailable: 1, maxSurge: 0 };
     const startFirst = { maxUnavailable: 0, maxSurge: '25%' };
 
-    assert.deepEqual(await rollout({}), stopFirst);
-    assert.deepEqual(await rollout({ replicas: 1, surge: false }, '--is-upgrade'), stopFirst);
+    assert.deepEqual(await rollout({ surge: false }), stopFirst);
     assert.deepEqual(await rollout({ surge: true }), startFirst);
-    assert.deepEqual(await rollout({ replicas: 1 }), startFirst);
-    assert.deepEqual(await rollout({ autoscaling: { enabled: true, minReplicas: 1 } }), startFirst);
     await assert.rejects(rollout({ surge: 'flase' }), /agents.surge must be true, false or null/);
   });
 
@@ -104,7 +100,7 @@ describe('the Helm chart', { skip }, () => {
       '';
 
     assert.match(await notes('agents.replicas=1'), /Warning: .*without targets.*agents.surge=false/s);
-    for (const value of ['agents.replicas=2', 'agents.surge=true']) assert.doesNotMatch(await notes(value), /Warning/);
+    for (const value of ['agents.surge=false', 'agents.surge=true']) assert.doesNotMatch(await notes(value), /Warning/);
   });
 
   test('the chart passes environment variables through, including those from secrets, and mounts volumes', async () => {

@@ -67,22 +67,6 @@ cannot be looked up.
 {{- end }}
 {{- end }}
 
-{{- /* "true" or empty. Existing releases may depend on their full capacity, so an upgrade keeps what is deployed. */ -}}
-{{- define "carillon.agentsSurge" -}}
-{{- $agents := .Values.agents }}
-{{- if kindIs "bool" $agents.surge }}
-{{- if $agents.surge }}true{{ end }}
-{{- else if not (kindIs "invalid" $agents.surge) }}
-{{- fail "agents.surge must be true, false or null" }}
-{{- else if lt (int (ternary $agents.autoscaling.minReplicas $agents.replicas (not (empty $agents.autoscaling.enabled)))) 2 }}true
-{{- else if .Release.IsInstall }}
-{{- if not (include "carillon.isRealInstall" .) }}true{{ end }}
-{{- else }}
-{{- $deployed := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-agent" (include "carillon.name" .)) }}
-{{- if ne (dig "spec" "strategy" "rollingUpdate" "maxSurge" "" $deployed | toString) "0" }}true{{ end }}
-{{- end }}
-{{- end }}
-
 {{- /* "optional", "required" or empty. YAML reads an unquoted `off` as false. */ -}}
 {{- define "carillon.encryption" -}}
 {{- $mode := .Values.encryption | default "off" | toString }}

@@ -10,7 +10,9 @@ spec:
   {{- end }}
   strategy:
     type: RollingUpdate
-    {{- if include "carillon.agentsSurge" . }}
+    {{- if not (has (kindOf .Values.agents.surge) (list "bool" "invalid")) }}
+    {{- fail "agents.surge must be true, false or null" }}
+    {{- else if ne (toString .Values.agents.surge) "false" }}
     # An old agent drains only after its replacement is ready. The default would stop a quarter of them first.
     rollingUpdate: { maxUnavailable: 0, maxSurge: 25% }
     {{- else }}
