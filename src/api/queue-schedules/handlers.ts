@@ -1,6 +1,7 @@
 /** Handlers that list, remove and explain the schedules of a queue. */
 
 import { CodedError } from '../../base/errors.ts';
+import { isHoldingAt } from '../../jobs/pause.ts';
 import { jobOfSchedule, type ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { readAskedTime, writeWhy } from '../jobs/explain-time.ts';
@@ -86,7 +87,7 @@ async function explainTime(context: ApiContext, request: ApiRequest): Promise<Ap
     throw new CodedError('not-found', message, { reason: 'expired' });
   }
   const time = await reads.time(row, askedMs);
-  const view = asJob(reads.queue, row);
+  const view = asJob(reads.queue, row, clusterNow(context));
   const subject = { view, clock, clusterMs: clusterNow(context), recent: [], scheduleKey: row.key };
   const why = await writeWhy(context, subject, { ...time, askedMs }, new RunExplainer(context, [reads.queue]));
   const isHeldBack = reads.isBacklogFull && row.nextMs !== null && row.nextMs <= clock.nowMs;
@@ -96,7 +97,7 @@ async function explainTime(context: ApiContext, request: ApiRequest): Promise<Ap
 }
 
 /** The job that would behave like the schedule. A pause that holds runs skips none of its times. */
-function asJob({ paused, ...queue }: JobView, row: ScheduleRow): JobView {
+function asJob({ paused, ...queue }: JobView, row: ScheduleRow, nowMs: number): JobView {
   const { name, disabled, retries, retry, onLost, onPause } = queue.job;
   const job = { ...jobOfSchedule(name, row), name, disabled, retries, retry, onLost };
   return {
@@ -104,6 +105,6 @@ function asJob({ paused, ...queue }: JobView, row: ScheduleRow): JobView {
     job,
     zone: row.zone,
     createdMs: row.createdMs,
-    ...(paused && onPause !== 'hold' && !paused.isHolding && { paused }),
+    ...(paused && onPause !== 'hold' && !isHoldingAt(queue.hold, nowMs) && { paused }),
   };
 }

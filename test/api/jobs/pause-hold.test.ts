@@ -57,6 +57,16 @@ test('queue schedules enqueue their runs during a hold', async () => {
   assert.deepEqual([at(queue, 'waiting'), at(queue, 'demand')], [1, 0]);
 });
 
+test('the times of a queue schedule are not explained as paused during a hold under a longer shared pause', async () => {
+  const { ok, put } = await setup();
+  await ok('POST', '/v1/jobs/sync/pause?hold=true&until=2h');
+  await put({ sync: {} });
+  await ok('POST', '/v1/pause?all=true');
+  await ok('PUT', '/v1/queues/sync/schedules', { schedules: [{ key: 'ada', schedule: '@every 1h' }] });
+
+  assert.doesNotMatch(String(at(await ok('GET', '/v1/queues/sync/schedules/why?key=ada'), 'answer')), /pause/);
+});
+
 test('at level 13 `hold` is refused, and a plan or edit that releases held runs warns', async () => {
   const { ok, call, put } = await setup(13);
   assert.match((await call('POST', '/v1/jobs/sync/pause?hold=true')).text, /cannot use hold until .* level 14/);
