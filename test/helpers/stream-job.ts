@@ -43,6 +43,8 @@ export function streamJob(name: string, manager: JetStreamManager, server: DevNo
     lines: async () => (await readFile(file, 'utf8').catch(() => '')).split('\n').slice(0, -1),
     ran: (...lines: string[]): Promise<void> =>
       eventually(lines, job.lines).catch(async ({ message }: Error) => assert.fail(`${message}; ${await job.why()}`)),
+    /** Includes runs that have not started. */
+    runCount: async (): Promise<number> => JSON.parse(await job.get(`/v1/runs?job=${name}`)).items.length,
     acknowledged: (sequence: number) => eventually(sequence, async () => (await job.consumer())?.ack_floor.stream_seq),
     isPulling: () => eventually(1, async () => (await job.consumer())?.num_waiting),
     ranges: async () => (JSON.parse(await job.get(`/v1/jobs/${name}/ranges`)) as StreamRanges).items,

@@ -11,7 +11,7 @@ export interface Feature {
   readonly consumer?: Readonly<Record<string, unknown>>;
   /** Applied to the stream from the end of the outage until a loss is recorded. */
   readonly update?: Readonly<Record<string, unknown>>;
-  /** By message number. Messages 4 to 8 are published during an outage. */
+  /** By message number. Messages 4 to 8 are published during an outage. One with `Nats-Msg-Id` is published twice. */
   readonly headers?: Readonly<Record<number, Readonly<Record<string, string>>>>;
   /** The messages that NATS removes before the job can read them. */
   readonly lost?: readonly number[];
@@ -82,6 +82,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     stream: { allow_atomic: true, allow_batched: true },
     headers: { 4: batch(1), 5: batch(2), 6: { ...batch(3), 'Nats-Batch-Commit': '1' } },
   },
+  duplicates: { stream: { duplicate_window: HOUR }, headers: { 3: { 'Nats-Msg-Id': 'a' }, 4: { 'Nats-Msg-Id': 'b' } } },
   counter: { stream: { allow_msg_counter: true } },
   memory: { stream: { storage: 'memory' } },
   files: { stream: { compression: 's2', persist_mode: 'async', deny_delete: true, deny_purge: true } },

@@ -73,6 +73,7 @@ async function tryFeature(name: string, feature: Feature, isFiltered: boolean): 
       const subject = `${'subject_transform' in stream ? 'in.' : ''}${name}.${wordOf(number)}`;
       if (isCounter) publish(subject, '', { 'Nats-Incr': `${number - (totals.get(subject) ?? 0)}` });
       else publish(subject, `${number}`, headers[number]);
+      if (headers[number]?.['Nats-Msg-Id']) publish(subject, 'duplicate', headers[number]);
       totals.set(subject, number);
       if (isSelected(number) && !headers[number]?.['Nats-Schedule']) wanted.push(number);
     }
@@ -155,7 +156,7 @@ describe('JetStream features, across an outage', { concurrency: true }, () => {
       await restore.reach(reason);
 
       await eventually(new RegExp(reason), job.why);
-      assert.deepEqual(await job.lines(), []);
+      assert.equal(await job.runCount(), 0);
       if ('pause_until' in settings) await manager.consumers.resume(job.name, original.name ?? '');
       else if ('priority_groups' in settings)
         await setConsumer(job, { priority_groups: [], priority_policy: 'none', priority_timeout: 0 }, 'update');
@@ -200,6 +201,9 @@ describe('JetStream features, while the job is reading', { concurrency: true }, 
       await eventually(/is paused in NATS/, job.why);
       await job.post('resume');
       await job.ran(...early.slice(0, 1));
+      // The leader has looked at the consumer again since the backlog emptied.
+      for await (const _ of client.subscribe(`$JS.API.CONSUMER.INFO.${name}.*`, { max: 2 }))
+        assert.equal(await job.runCount(), Math.min(1, early.length));
       await manager.consumers.resume(name, consumer);
 
       await job.ran(...early, 'late');
@@ -239,6 +243,61 @@ describe('JetStream features, while the job is reading', { concurrency: true }, 
       assert.deepEqual(await job.ranges(), []);
     });
   }
+
+  test('a message ID that returns after the duplicate_window runs again', async () => {
+    const job = await setUp('window', { duplicate_window: nanos(500) });
+    const isDuplicate = async (): Promise<boolean> =>
+      (await manager.jetstream().publish('window.eu', 'same', { msgID: 'a' })).duplicate;
+
+    await isDuplicate();
+    await eventually(false, isDuplicate);
+    await job.publish('eu', 'last');
+
+    await job.ran('same', 'same', 'last');
+  });
+
+  test('a backlog without a filter costs no stream request per pull', async () => {
+    const job = await setUp('requests', { max_age: nanos(3_600_000) });
+    await job.post('pause');
+    await job.post('disable');
+    await eventually(0, async () => (await job.consumer())?.num_waiting);
+    await setConsumer(job, { max_batch: 1 }, 'update');
+    await job.publish('eu', ...numbers(1, 50));
+    const requests = client.subscribe('$JS.API.STREAM.INFO.requests');
+
+    await job.post('enable');
+    await job.acknowledged(50);
+
+    assert.ok(requests.getReceived() < 40, `${requests.getReceived()} requests`);
+  });
+
+  for (const remedy of ['raise', 'purge'])
+    test(`kept messages that fill max_ack_pending are reported (${remedy})`, async () => {
+      const name = `kept-${remedy}`;
+      const job = await setUp(name, { retention: 'workqueue' }, { nats_subjects: [`${name}.eu`] });
+      await job.publish('us', 'old');
+      await job.publish('eu', 'a');
+      await job.ran('a');
+      await job.post('disable');
+      await eventually(0, async () => (await job.consumer())?.num_waiting);
+      // Like the replacement of an expired consumer.
+      await setConsumer(job, { description: `Carillon job ${name} (recovered)`, max_ack_pending: 1 }, 'replace');
+      await job.put({ disabled: false });
+      await job.hasRanges('1-2 filter-changed open');
+      await job.post('ranges/dismiss?range=all');
+
+      await eventually(/has reached max_ack_pending/, job.why);
+      await job.publish('eu', 'b');
+      await job.ran('a', 'b');
+      if (remedy === 'raise') await setConsumer(job, { max_ack_pending: 10 }, 'update');
+      else await manager.streams.purge(name, { filter: `${name}.us` });
+
+      await eventually(false, async () => (await job.why()).includes('max_ack_pending'));
+      await eventually(null, () => manager.streams.getMessage(name, { seq: 3 }));
+      if (remedy === 'purge') return;
+      await job.post('ranges/run?range=1-2');
+      await job.ran('a', 'b', 'old');
+    });
 
   test('a delete marker starts no run', async () => {
     const job = await setUp('marked', { allow_msg_ttl: true, subject_delete_marker_ttl: nanos(5_000) });
@@ -289,4 +348,33 @@ describe('JetStream features, while the job is reading', { concurrency: true }, 
       await job.ran('1', 'a', 'b', 'c');
       await job.hasRanges(...(unread.length > 0 ? ['2-3 discarded gone'] : []));
     });
+});
+
+describe('a message that expires while the leader is stalled is recorded', { concurrency: true }, () => {
+  const signal = (name: NodeJS.Signals) => meetingPoint(() => void process.kill(node.pid, name));
+  const [stall, resume] = [signal('SIGSTOP'), signal('SIGCONT')];
+
+  for (const [name, stream, headers, count, range] of [
+    ['stalled-age', { max_age: nanos(1_000) }, {}, 0, '1-1 discarded gone'],
+    ['stalled-ttl', { allow_msg_ttl: true }, { 'Nats-TTL': '1s' }, 0, '1-1 discarded gone'],
+    ['stalled-full-pull', { allow_msg_ttl: true }, { 'Nats-TTL': '1s' }, 8, '9-9 unknown gone'],
+  ] as const) {
+    for (const point of [stall, resume]) point.expect(name);
+    test(name, async (t) => {
+      t.after(() => stall.reach(name).then(() => resume.reach(name)));
+      const job = await setUp(name, stream, { nats_subjects: [`${name}.eu`] });
+
+      await stall.reach(name);
+      await job.publish('eu', ...numbers(1, count));
+      await eventually(0, async () => (await job.consumer())?.num_waiting);
+      publish(`${name}.eu`, 'lost', headers);
+      await eventually([count + 1, count], async () => {
+        const { state } = await manager.streams.info(name);
+        return [state.last_seq, state.messages];
+      });
+      await resume.reach(name);
+
+      await job.hasRanges(range);
+    });
+  }
 });

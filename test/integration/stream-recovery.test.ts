@@ -147,6 +147,32 @@ CASES['a restore leaves the ranges open, and records new messages that are alrea
   await job.hasRanges('1-2 filter-changed open', '3-3 unknown gone', '5-5 unknown gone');
 };
 
+for (const [title, retention, added, lost] of [
+  ['has lost none of its acknowledged messages', 'interest', [], []],
+  ['runs a new message, and has lost no earlier one', 'interest', ['new'], []],
+  ['records only the new message that was purged', 'limits', ['new'], ['purged']],
+] as const)
+  CASES[`an empty stream that is restored with its consumer ${title}`] = async (job, steps) => {
+    await steps.add({ retention });
+    await job.put();
+    await job.isPulling();
+    await job.publish('eu', '1', '2', '3');
+    await job.acknowledged(3);
+    if (retention === 'limits') await job.manager.streams.purge(job.name);
+    await steps.backUp();
+    await job.publish('eu', '4', '5', '6');
+    await job.ran(...numbers(1, 6));
+
+    await steps.cut('copy');
+    await job.publish('eu', ...lost);
+    if (lost.length > 0) await job.manager.streams.purge(job.name);
+    await job.publish('eu', ...added);
+    await steps.reconnect();
+
+    await job.ran(...numbers(1, 6), ...added);
+    await job.hasRanges(...lost.map(() => '4-4 unknown gone'), '7-7 unknown gone');
+  };
+
 const LEVEL_14_CASES: typeof CASES = {
   async 'the messages of an older stream with the same name are unknown'(job, steps) {
     await steps.add();
@@ -161,10 +187,10 @@ const LEVEL_14_CASES: typeof CASES = {
     await steps.cut('copy');
     await steps.reconnect();
 
-    await job.hasRanges('1-2 unknown open');
-    await job.ran('a', 'b', '3');
+    await job.hasRanges('1-3 unknown open');
+    await job.ran('a', 'b');
     await job.post('ranges/run?range=all');
-    await job.ran('a', 'b', '3', '1', '2');
+    await job.ran('a', 'b', '1', '2', '3');
   },
 
   async 'a copy that replaces an empty recreated stream repeats nothing'(job, steps) {
@@ -185,6 +211,35 @@ const LEVEL_14_CASES: typeof CASES = {
     await job.ran('1', '2', '3');
   },
 };
+
+for (const first of [1, 4])
+  LEVEL_14_CASES[`a copy from message ${first} on that replaces a recreated stream repeats nothing`] = async (
+    job,
+    steps,
+  ) => {
+    await steps.add();
+    await job.publish('eu', ...numbers(1, 5));
+    await job.put();
+    await job.acknowledged(5);
+    await job.manager.streams.purge(job.name, { keep: 6 - first });
+    await steps.backUp();
+    await job.manager.streams.delete(job.name);
+    await steps.add();
+    await job.publish('eu', 'a', 'b');
+    await job.ran(...numbers(1, 5), 'a', 'b');
+
+    await steps.cut('copy');
+    await job.deleteConsumer();
+    await job.publish('eu', 'new');
+    await steps.reconnect();
+
+    await job.ran(...numbers(1, 5), 'a', 'b', 'new');
+    const open = (await job.ranges()).filter(({ state }) => state === 'open');
+    assert.deepEqual(
+      open.map((range) => [range.first, range.last, range.reason]),
+      [[first, 5, 'unknown']],
+    );
+  };
 
 /** With the level held, the node stays up. Otherwise it restarts, and so knows as little as a new leader. */
 async function tryCases(t: TestContext, binary: string, isHeld: boolean): Promise<void> {

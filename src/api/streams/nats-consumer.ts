@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ConsumerInfo, ConsumerMessages, JsMsg } from '@nats-io/jetstream';
 import { messageOf } from '../../base/errors.ts';
 import { isCovered } from '../../jobs/runs/stream-ranges.ts';
-import { lacksBody, obstacleOf } from './nats-features.ts';
+import { ackLimitProblemOf, lacksBody, obstacleOf } from './nats-features.ts';
 import { TTL_MS_MIN } from './nats-gaps.ts';
 import { type Reading, StreamReader } from './nats-reader.ts';
 import { openConsumer } from './nats-reconcile.ts';
@@ -69,30 +69,42 @@ class Puller {
     const consumer = stream.manager.jetstream().consumers.getConsumerFromInfo(info);
     const expires = Math.min(PULL_MS, (info.config.max_expires ?? 0) / 1e6 || PULL_MS);
     let count = PULL_MESSAGES_MIN;
-    let endedMs = Number.NEGATIVE_INFINITY;
-    const onEnd = (): void => {
-      endedMs = clock.monotonic();
-    };
-    const checkWaiting = async (): Promise<void> => {
-      if (this.pending > 0 || clock.monotonic() - endedMs >= TTL_MS_MIN) await reader.noteWaiting();
-    };
+    let reported = problem;
+    // A pull was waiting in NATS at least until then. A stalled process notices its end late.
+    let pulledUntilMs = Number.NEGATIVE_INFINITY;
+    const mayHaveWaited = (): boolean => this.pending > 0 || clock.monotonic() - pulledUntilMs >= TTL_MS_MIN;
     while (!reading.signal.aborted) {
       const [sizes, newest]: [number[], number] = [[], this.#newest];
       count = Math.min(count, info.config.max_batch || PULL_MESSAGES_MAX);
-      await checkWaiting();
-      for await (const batch of batchesOf(await consumer.fetch({ max_messages: count, expires }), reading, onEnd)) {
+      const checkedMs = clock.monotonic();
+      if (mayHaveWaited()) await reader.noteWaiting();
+      const startedMs = clock.monotonic();
+      const pull = await consumer.fetch({ max_messages: count, expires });
+      const onEnd = (): void => {
+        pulledUntilMs = Math.min(clock.monotonic(), startedMs + expires);
+      };
+      // The check itself may have delayed the pull.
+      if (clock.monotonic() - checkedMs >= TTL_MS_MIN)
+        await reader.noteWaiting().catch((error: unknown) => {
+          pull.stop();
+          throw error;
+        });
+      for await (const batch of batchesOf(pull, reading, onEnd)) {
         if (!(await this.#isNext(batch))) return;
         sizes.push(...batch.map(({ data }) => data.byteLength));
-        reading.onReading(problem);
+        reading.onReading(reported);
         await this.#add(batch);
       }
-      if (sizes.length < count && !reading.signal.aborted) {
+      // A full pull may have ended at any time.
+      if (sizes.length >= count) pulledUntilMs = startedMs;
+      else if (!reading.signal.aborted) {
         const current = await this.#unchanged();
         if (current?.delivered.consumer_seq !== this.#deliveries) return;
-        reading.onReading(problem);
-        await checkWaiting();
+        const isStalled = this.#newest === newest;
+        reported = problem ?? (isStalled && reader.mayKeepMessages ? ackLimitProblemOf(current) : null);
+        reading.onReading(reported);
+        await reader.checkIdle(isStalled, mayHaveWaited);
         this.pending = current.num_pending;
-        await reader.checkIdle(this.#newest === newest);
         // The next reader checks whether the stream has gained the missing subject.
         if (problem !== null && sizes.length === 0) return;
       }

@@ -13,6 +13,13 @@ export function obstacleOf({ name, paused, config }: ConsumerInfo): string | und
   return config.priority_groups?.length ? `consumer ${name} has priority_groups: remove them` : undefined;
 }
 
+/** At this limit NATS delivers no new messages, and those that are read from the stream cannot be acknowledged. */
+export function ackLimitProblemOf({ config, num_ack_pending: pending }: ConsumerInfo): string | null {
+  const { max_ack_pending: max = 0 } = config;
+  if (max <= 0 || pending < max) return null;
+  return `the consumer has reached max_ack_pending (${max}), so new messages run late and stay in the stream: raise it, or purge the messages kept for ranges or schedules`;
+}
+
 /** Each text continues "JetStream stream NAME". */
 export function warningsOf(stream: StreamConfig, { config }: ConsumerInfo, subjects: readonly string[]): string[] {
   const used = (settings: Readonly<Record<string, unknown>>): string[] =>

@@ -39,13 +39,13 @@ export async function verifyCursor(
   if (fork !== undefined) {
     const beforeFirst = Math.max(0, (info.config.first_seq ?? 0) - 1);
     const shared = { sequence: Math.max(fork.shared, beforeFirst), storedMs: cursor.storedMs };
-    const mayBeLost =
-      info.config.retention !== 'workqueue' ||
-      info.config.allow_msg_ttl ||
-      mayHaveDiscarded(shared, { info, nowMs: recordedMs, unreadSinceMs: 0 });
+    const mayRemove =
+      info.config.allow_msg_ttl || mayHaveDiscarded(shared, { info, nowMs: recordedMs, unreadSinceMs: 0 });
+    const mayBeLost = info.config.retention !== 'workqueue' || mayRemove;
+    const copied = Math.min(fork.missing, lastCopied(info, known, cursor, mayRemove));
     // With the time of its creation, the next reader recognises this stream.
     const storedMs = Math.max(cursor.storedMs, Date.parse(info.created));
-    result = rewind(progress, fork.shared, { ...shared, storedMs });
+    result = rewind(progress, fork.shared, { sequence: Math.max(shared.sequence, copied), storedMs });
     result = pass(result, { sequence: fork.missing, storedMs }, mayBeLost ? lost : undefined);
   }
   if (backlogFork) {
@@ -57,7 +57,21 @@ export async function verifyCursor(
     const next = cursor.sequence + 1;
     result = { ...result, ledger: addRange(result.ledger, { ...lost, first: next, last: next }) };
   }
-  return verifyAccepted(stream, result, info, recordedMs);
+  return verifyAccepted(stream, progress, result, { info, recordedMs });
+}
+
+/** The messages up to this one are from before the restore, even if the stream no longer has them. */
+function lastCopied(
+  { state }: StreamInfo,
+  known: ConsumerInfo | undefined,
+  cursor: StreamPosition,
+  mayRemove: boolean,
+): number {
+  const lastMs = Date.parse(state.last_ts);
+  if (lastMs > 0 && lastMs <= cursor.storedMs) return state.last_seq;
+  const { stream_seq: floor = 0, consumer_seq: deliveries = 0 } = known?.ack_floor ?? {};
+  // The floor also passes new messages that the stream removes unread, but those add no deliveries.
+  return mayRemove ? Math.min(floor, deliveries) : floor;
 }
 
 /** Also true of a stream that was restored with all its messages. */
@@ -87,19 +101,35 @@ async function findFork(
 /** Older messages prove no fork, but may or may not have run: another stream has this name, or a second copy is back. */
 async function verifyAccepted(
   stream: NatsStream,
+  beforeFork: StreamProgress,
   progress: StreamProgress,
-  info: StreamInfo,
-  recordedMs: number,
+  { info, recordedMs }: { readonly info: StreamInfo; readonly recordedMs: number },
 ): Promise<StreamProgress> {
   const { accepted, ...cursor } = progress.cursor;
-  if (accepted === undefined) return progress;
   const unknown = { reason: 'unknown', state: 'open', recordedMs } as const;
-  if (accepted.sequence > cursor.sequence)
-    return pass(progress, (await lastStored(stream, info, accepted)) ?? cursor, unknown);
+  if (await isOlderStream(stream, info, beforeFork)) {
+    const start = { ...cursor, sequence: info.state.first_seq - 1 };
+    const end = await lastStored(stream, info, { ...beforeFork.cursor, sequence: info.state.last_seq });
+    return pass(rewind({ ...progress, cursor }, 0, start), end ?? cursor, unknown);
+  }
+  if (accepted === undefined || accepted.sequence <= cursor.sequence) return progress;
+  return pass(progress, (await lastStored(stream, info, accepted)) ?? cursor, unknown);
+}
+
+/** Whether an older message has the number of the last accepted one, or is the next after it. */
+async function isOlderStream(
+  stream: NatsStream,
+  info: StreamInfo,
+  { cursor, ledger }: StreamProgress,
+): Promise<boolean> {
+  const { accepted } = cursor;
+  if (accepted === undefined || accepted.sequence > cursor.sequence) return false;
   const message = await stream.next(accepted.sequence, ['>']);
-  if (message?.seq !== accepted.sequence || positionOf(message).storedMs === accepted.storedMs) return progress;
-  const start = { ...cursor, sequence: info.state.first_seq - 1 };
-  return pass(rewind({ ...progress, cursor }, 0, start), cursor, unknown);
+  if (message === undefined) return false;
+  const { sequence, storedMs } = positionOf(message);
+  if (sequence === accepted.sequence) return storedMs !== accepted.storedMs && storedMs <= cursor.storedMs;
+  // Times can also decrease within one stream, when it moves to another NATS server.
+  return storedMs < accepted.storedMs && Date.parse(info.created) !== ledger.source.observed?.streamCreatedMs;
 }
 
 /** The last stored message that is beyond `limit` in neither number nor time. A binary search that starts at the limit. */

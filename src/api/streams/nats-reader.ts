@@ -60,7 +60,15 @@ export class StreamReader {
 
   /** The messages that the stream has now may have had to wait for a pull. */
   async noteWaiting(): Promise<void> {
-    this.#waitedLast = (await this.stream.info()).state.last_seq;
+    const [config, subjects] = [this.#config, this.feed.progress?.ledger.source.subjects ?? ['>']];
+    // Only the expiry of other subjects' messages needs the exact number.
+    const isNeeded = (config.max_age > 0 || config.allow_msg_ttl) && !readsAll(config, subjects);
+    this.#waitedLast = isNeeded ? (await this.stream.info()).state.last_seq : Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether some messages may stay unacknowledged, so that the stream keeps them. */
+  get mayKeepMessages(): boolean {
+    return this.#config.retention !== 'limits' && (this.keepsRanges || this.#config.allow_msg_schedules === true);
   }
 
   /** Between the cursor and the last message, the stream must have no other messages for the job. */
@@ -110,11 +118,13 @@ export class StreamReader {
   }
 
   /** Finds losses that no later message reveals, and keeps the cursor ahead of other subjects' expiring messages. */
-  async checkIdle(isStalled: boolean): Promise<void> {
+  async checkIdle(isStalled: boolean, mayHaveWaited: () => boolean): Promise<void> {
     const { progress } = this.feed;
     if (progress === undefined) return;
     const { cursor, ledger } = progress;
     const { state, config } = await this.stream.info();
+    this.#config = config;
+    if (mayHaveWaited() || this.#waitedLast > state.last_seq) this.#waitedLast = state.last_seq;
     const nowMs = this.reading.context.clock.now();
     if (state.last_seq > cursor.sequence) {
       const { subjects } = ledger.source;
@@ -221,7 +231,7 @@ export class StreamReader {
     };
   }
 
-  /** In a work queue or interest stream, an acknowledgement would delete a schedule, or a message of an open range. */
+  /** In a work queue or interest stream, an acknowledgement would delete a schedule, or a message that can still run. */
   #messageOf(given: JsMsg | StoredMsg): StreamMessage {
     const kind = controlKindOf(given, this.#config);
     const message = { ...streamMessageOf(this.reading, given), isControl: kind !== undefined };
