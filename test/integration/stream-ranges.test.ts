@@ -128,7 +128,8 @@ describe('stream ranges', { concurrency: true }, () => {
       const consumer = (await job.consumer())?.name ?? '';
       await job.publish('eu', '2');
       // A pull passes that message. Then a reader changes the filter, and is stopped.
-      await (await manager.jetstream().consumers.get(name, consumer)).next({ expires: 1_000 });
+      const pull = JSON.stringify({ batch: 1, expires: nanos(1_000) });
+      await client.request(`$JS.API.CONSUMER.MSG.NEXT.${name}.${consumer}`, pull, { timeout: 60_000 });
       await manager.consumers.update(name, consumer, { filter_subject: `${name}.eu` });
       await job.publish('eu', '3');
 
