@@ -58,6 +58,7 @@ export const PAUSE = object(
       orNull(text('the `name=value` label of the paused jobs; null for all jobs; absent for a single job')),
     ),
     hold: optional(bool('the pause holds manual and enqueued runs, whatever `on_pause` says')),
+    hold_until: optional(time("in a job's shared pause: the end of its own, shorter pause with `hold`")),
     by: optional(text('who paused, if known')),
   },
   'Pause',

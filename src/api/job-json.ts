@@ -113,7 +113,7 @@ export function writeJob(view: JobView, nowMs: number): JobJson {
   shown['created_at'] = writeInstant(view.createdMs);
   shown['modified_index'] = view.modifiedIndex;
   shown['missed'] = view.missed && writeMiss(view.missed);
-  shown['paused'] = view.paused && !hasPauseEnded(view.paused, nowMs) ? writePause(view.paused) : null;
+  shown['paused'] = writeJobPause(view, nowMs);
   shown['parent_status'] = view.parentStatus ?? null;
   if (view.arrived !== undefined) shown['arrived'] = view.arrived.map(writeArrival);
   if (view.by !== undefined) shown['by'] = formatCaller(view.by);
@@ -162,6 +162,13 @@ export function writeBriefJob(view: JobView, nowMs: number): JobJson {
   return Object.fromEntries(
     fields.filter(([name, value]) => !NEWER_FIELD_DEFAULTS.has(name) || NEWER_FIELD_DEFAULTS.get(name) !== value),
   );
+}
+
+/** The longest pause, which may be a shared one that outlasts the job's own hold. */
+function writeJobPause({ paused, hold }: JobView, nowMs: number): JobJson | null {
+  if (!paused || hasPauseEnded(paused, nowMs)) return null;
+  const isOutlasted = hold !== undefined && paused.label !== undefined && !hasPauseEnded(hold, nowMs);
+  return { ...writePause(paused), ...(isOutlasted && { hold_until: writeInstantOrNull(hold.untilMs) }) };
 }
 
 /** `label` is null for a pause of all jobs, and absent for a pause of one job. */

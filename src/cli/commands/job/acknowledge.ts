@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import type { Attention } from '../../../api/attention/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { warningOf } from '../../../client/client.ts';
 import { ATTENTION_KINDS } from '../../../jobs/attention.ts';
 import { formatTime } from '../common/output.ts';
 import { answerOf, type ClientFlags, definedFields, type Session, sessionAction } from '../common/session.ts';
@@ -58,7 +59,10 @@ async function startMaintenance(
   until: string | undefined,
 ): Promise<number> {
   const query = definedFields({ maintenance: 'true', until });
-  const { taken, zone } = answerOf(await session.ask({ operation: 'take', name, query }));
+  const reply = await session.ask({ operation: 'take', name, query });
+  if (warningOf(reply)?.includes('ignored: maintenance'))
+    throw new CodedError('conflict', 'the server is too old for --maintenance, and stored a plain acknowledgement');
+  const { taken, zone } = answerOf(reply);
   // The server has warned if it could not store a maintenance period.
   const state = taken?.is_maintenance ? 'in a maintenance period' : 'acknowledged';
   const text = `${noun} ${name} is ${state}${taken ? ` until ${formatTime(Date.parse(taken.until), zone)}` : ''}`;

@@ -36,7 +36,7 @@ export async function withSharedPauses(
     const flags = label === null ? '--all' : `--label ${cellText(label)}`;
     note(`${pauseText(pause)}, as in the source cluster; to resume them: carillon job resume ${flags}${where}`);
   }
-  return new Set(paused.filter((document) => !shared.includes(document)));
+  return new Set(paused.filter((document) => !shared.includes(document) || holdsRuns(pauseOf(document))));
 }
 
 /** Creates a paused job: saves it disabled, pauses it, then saves it as given. */
@@ -51,15 +51,26 @@ export async function putPaused<Outcome extends { readonly isReplaced: boolean; 
   const pause = pauseOf(document);
   // A shared pause in this cluster may already cover the job.
   const isCovered = pause?.['label'] !== undefined && pauseOf(JSON.parse(first.text) as Document) !== undefined;
+  const call = {
+    operation: 'pause',
+    name,
+    query: pauseQuery(isCovered ? { until: pause['hold_until'] } : pause),
+  } as const;
+  let isHoldLost = false;
   try {
-    const call = { operation: 'pause', name, query: pauseQuery(pause) } as const;
-    if (!isCovered) await (pause?.['hold'] === true ? pauseWithHold(session, call) : session.ask(call));
+    if (holdsRuns(pause))
+      isHoldLost = !holdsRuns(pauseOf(JSON.parse((await pauseWithHold(session, call)).text) as Document));
+    else if (!isCovered) await session.ask(call);
   } catch (error) {
     if (!(error instanceof CodedError && isRequestError(error))) throw error;
     return new CodedError(error.code, `job ${name} is stored, but disabled: it could not be paused: ${error.message}`);
   }
-  const last = await put(document);
+  const last = await put(isHoldLost ? { ...document, on_pause: 'hold' } : document);
   return last instanceof CodedError ? last : { ...last, isReplaced: first.isReplaced };
+}
+
+function holdsRuns(pause: Document | undefined): boolean {
+  return pause?.['hold'] === true || Date.parse(String(pause?.['hold_until'])) > Date.now();
 }
 
 function pauseQuery(pause: Document | undefined): Readonly<Record<string, string>> {

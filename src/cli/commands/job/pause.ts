@@ -126,7 +126,7 @@ async function jobOutcome(
   const text = jobText(`${noun} ${name}`, job);
   if (operation === 'resume') return `${text}${resumeAdvice(job.paused, session.where)}\n`;
   const isOnDemand = job.executor === 'worker' || (job.schedule === '@manually' && parentsIn(job).length === 0);
-  if ((noun === 'queue' || isOnDemand) && job.on_pause !== 'hold' && job.paused?.hold !== true) {
+  if ((noun === 'queue' || isOnDemand) && job.on_pause !== 'hold' && !(job.paused?.hold || job.paused?.hold_until)) {
     session.warn(`newly enqueued runs still start, because job ${name} does not have on_pause: hold`);
     session.note('to hold them, repeat the command with --hold');
   }
