@@ -65,6 +65,16 @@ export function streamJob(name: string, manager: JetStreamManager, server: DevNo
   return job;
 }
 
+/** Leaves `old` in the range 1-2. */
+export async function widenFilter(job: StreamJob): Promise<void> {
+  await job.publish('us', 'old');
+  await job.publish('eu', 'a');
+  await job.filter('eu');
+  await job.acknowledged(2);
+  await job.filter('*');
+  await job.hasRanges('1-2 filter-changed open');
+}
+
 export interface MeetingPoint {
   expect(name: string): void;
   /** Resolves once all expected tests have called it, and the action is done. A test that fails must still call it. */

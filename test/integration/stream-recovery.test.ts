@@ -9,7 +9,7 @@ import { connect, nanos } from 'nats';
 import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { startNatsProxy } from '../helpers/nats-proxy.ts';
 import { bundledNatsServer, findNatsServer, startNatsServer } from '../helpers/nats-server.ts';
-import { eventually, meetingPoint, numbers, type StreamJob, streamJob } from '../helpers/stream-job.ts';
+import { eventually, meetingPoint, numbers, type StreamJob, streamJob, widenFilter } from '../helpers/stream-job.ts';
 
 interface Steps {
   add(config?: Partial<StreamConfig>): Promise<unknown>;
@@ -21,16 +21,6 @@ interface Steps {
 }
 
 const CASES: Record<string, (job: StreamJob, steps: Steps) => Promise<void>> = {};
-
-/** Leaves `old` in the range 1-2. */
-async function widenFilter(job: StreamJob): Promise<void> {
-  await job.publish('us', 'old');
-  await job.publish('eu', 'a');
-  await job.filter('eu');
-  await job.acknowledged(2);
-  await job.filter('*');
-  await job.hasRanges('1-2 filter-changed open');
-}
 
 /** Returns once the reader has seen the setting. */
 async function setThreshold(job: StreamJob, ms: number): Promise<void> {

@@ -3,7 +3,7 @@
 import { pluralize } from '../../base/text/pluralize.ts';
 import { runIdOf } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { describeRanges } from '../../jobs/runs/describe-ranges.ts';
+import { describeRanges, summarizeRanges } from '../../jobs/runs/describe-ranges.ts';
 import { describeMiss, describeWait } from '../../jobs/runs/describe-wait.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { logicalDateOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
@@ -81,7 +81,7 @@ export async function describeProblem(
       const ranges = visibleRanges(status.streamLedger).filter(
         ({ state, recordedMs }) => state !== 'dismissed' && recordedMs >= problem.sinceMs,
       );
-      return { summary: `up to ${pluralize(count, 'stream message')} without a run`, cause: describeRanges(ranges) };
+      return { summary: summarizeRanges(ranges, count), cause: describeRanges(ranges) };
     }
     case 'unretried-failures': {
       const kept = run?.failure === undefined ? undefined : reader.get(keys.failure(job.uid, run.failure));

@@ -45,6 +45,14 @@ export function warningsOf(stream: StreamConfig, { config }: ConsumerInfo, subje
   ].filter((warning) => warning !== false);
 }
 
+/** Like `warningsOf`, below feature level 14, where a new leader knows only the stream's `consumer_limits`. */
+export function expiryWarningsOf(stream: StreamConfig, { config }: ConsumerInfo): string[] {
+  if (!config.inactive_threshold || config.inactive_threshold === stream.consumer_limits?.inactive_threshold) return [];
+  return [
+    'has a consumer with its own inactive_threshold, which is not recorded below feature level 14 (see hold-feature-level): a new leader would take its expiry for a deletion, and run the open ranges',
+  ];
+}
+
 /** Whether every sequence number of the stream is that of a message for the job. */
 export function readsAll(config: StreamConfig, subjects: readonly string[]): boolean {
   return !isFilteredMirror(config) && (subjectsOf(config) ?? ['>']).every((subject) => isCovered(subject, subjects));

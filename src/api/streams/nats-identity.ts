@@ -91,11 +91,20 @@ async function findFork(
   const nearest = await lastStored(stream, info, { ...mark, storedMs: Number.POSITIVE_INFINITY });
   const isReused = nearest !== undefined && nearest.storedMs > mark.storedMs;
   const isShorter = Math.max(state.last_seq, nearest?.sequence ?? 0) < mark.sequence;
+  const isUnverified = isNew && nearest === undefined && !isDrainedCopy(info, mark);
   // A rebuilt mirror gets its sequence numbers and times back.
-  if (!isReused && (config.mirror || !(isShorter || (isNew && nearest === undefined)))) return undefined;
+  if (!isReused && (config.mirror || !(isShorter || isUnverified))) return undefined;
   const shared = (await lastStored(stream, info, mark))?.sequence ?? 0;
   const { seq: next = state.last_seq + 1 } = (await stream.next(shared + 1, ['>'])) ?? {};
   return { shared, missing: Math.min(next - 1, mark.sequence) };
+}
+
+/** A stream that ends at `mark` without having received a message got that number from a snapshot, or from `first_seq`. */
+function isDrainedCopy({ state, config }: StreamInfo, mark: StreamPosition): boolean {
+  const hasReceived = Date.parse(state.last_ts) > 0;
+  return (
+    state.last_seq === mark.sequence && !hasReceived && (config.first_seq ?? 0) <= mark.sequence && mark.sequence > 0
+  );
 }
 
 /** Older messages prove no fork, but may or may not have run: another stream has this name, or a second copy is back. */
@@ -133,7 +142,7 @@ async function isOlderStream(
 }
 
 /** The last stored message that is beyond `limit` in neither number nor time. A binary search that starts at the limit. */
-async function lastStored(
+export async function lastStored(
   stream: NatsStream,
   { state }: StreamInfo,
   limit: StreamPosition,

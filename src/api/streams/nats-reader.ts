@@ -11,6 +11,7 @@ import type { Drops } from '../transports/nats-buffer.ts';
 import type { ConsumerHistory } from './consumer-history.ts';
 import { controlKindOf, readsAll, storedHeaders } from './nats-features.ts';
 import { type GapEvidence, mayHaveDiscarded, positionAt, recordGap, unreadSince } from './nats-gaps.ts';
+import { isCreatedSince } from './nats-identity.ts';
 import { type NatsStream, positionOf } from './nats-requests.ts';
 import { StreamFeed, type StreamMessage } from './stream-feed.ts';
 
@@ -42,12 +43,13 @@ export class StreamReader {
   #config: StreamConfig;
   #unreadSinceMs = 0;
   #waitedLast = Number.POSITIVE_INFINITY;
-  readonly #unwatchedLast: number;
+  /** The stream as this reader found it. */
+  readonly #opened: StreamInfo;
   #recordedGaps = 0;
 
-  constructor(stream: NatsStream, reading: Reading, { config, state }: StreamInfo) {
-    this.#config = config;
-    this.#unwatchedLast = state.last_seq;
+  constructor(stream: NatsStream, reading: Reading, info: StreamInfo) {
+    this.#config = info.config;
+    this.#opened = info;
     this.stream = stream;
     this.reading = reading;
     this.feed = new StreamFeed(reading.context, reading.view, reading.signal);
@@ -56,6 +58,16 @@ export class StreamReader {
   /** The cursor of a new or quiet job is old, which must not be taken for a backlog that has reached `max_age`. */
   startAt(cursor: StreamPosition, info: StreamInfo): void {
     this.#unreadSinceMs = unreadSince(info, cursor, this.reading.context.clock.now());
+  }
+
+  /**
+   * Below feature level 14, only the cursor's time can tell the next reader that a restored stream has been verified. It
+   * must not pass an unread message, whose age shows whether `max_age` may have removed it.
+   */
+  async noteCreation(lastSequence: number): Promise<void> {
+    const { progress } = this.feed;
+    if (progress?.cursor.sequence !== lastSequence || !isCreatedSince(this.#opened, progress)) return;
+    await this.feed.write({ ...progress, cursor: { ...progress.cursor, storedMs: Date.parse(this.#opened.created) } });
   }
 
   /** The messages that the stream has now may have had to wait for a pull. */
@@ -138,6 +150,7 @@ export class StreamReader {
       if (isDue || config.allow_msg_ttl) await this.passTo(state.last_seq);
     }
     this.#unreadSinceMs = nowMs;
+    await this.noteCreation(state.last_seq);
   }
 
   /** Runs the requested ranges in order. Each run shortens them, so another reader continues where this one stopped. */
@@ -227,7 +240,7 @@ export class StreamReader {
       samples: history.samples,
       waitedLast: this.#waitedLast,
       // Each recorded gap costs a log entry, and a shared work queue can have one after every message.
-      unwatchedLast: this.#recordedGaps < RANGES_MAX ? this.#unwatchedLast : 0,
+      unwatchedLast: this.#recordedGaps < RANGES_MAX ? this.#opened.state.last_seq : 0,
     };
   }
 
@@ -240,7 +253,18 @@ export class StreamReader {
     const isInRange = ranges.some(
       (range) => range.stream === this.stream.name && range.state !== 'gone' && contains(range, message),
     );
+    if (isInRange) this.#warnOfRollback();
     return kind === 'schedule' || isInRange ? { ...message, acknowledge: () => given.nak(KEPT_MS) } : message;
+  }
+
+  #warnOfRollback(): void {
+    const { context, history, view } = this.reading;
+    if (this.feed.hasIdentities || history.hasLoggedKept) return;
+    history.hasLoggedKept = true;
+    context.log.warn(
+      `JetStream stream ${this.stream.name} keeps the messages of open or dismissed ranges, which 0.13.0 would run after a rollback (see hold-feature-level): before a rollback, run the ranges by number, or purge their messages`,
+      { job: view.job.name },
+    );
   }
 }
 

@@ -18,9 +18,9 @@ import {
 } from '../../jobs/runs/stream-ledger.ts';
 import { isSubjectWithin, subjectsOverlap } from '../../jobs/subjects.ts';
 import { inactiveMsOf } from './consumer-history.ts';
-import { subjectsOf, warningsOf } from './nats-features.ts';
+import { expiryWarningsOf, subjectsOf, warningsOf } from './nats-features.ts';
 import { positionAt } from './nats-gaps.ts';
-import { isCreatedSince, verifyCursor } from './nats-identity.ts';
+import { isCreatedSince, lastStored, verifyCursor } from './nats-identity.ts';
 import type { StreamReader } from './nats-reader.ts';
 import { filterOf, type NatsStream } from './nats-requests.ts';
 
@@ -68,6 +68,7 @@ export async function openConsumer(
   if (progress !== undefined) await catchUp(reader, withSource(progress, observed), { known, consumer, before });
   else if (consumer.num_ack_pending > 0)
     await reader.readStored(consumer.ack_floor.stream_seq, consumer.delivered.stream_seq, subjects);
+  await reader.noteCreation(before.state.last_seq);
   return { consumer, problem };
 }
 
@@ -78,7 +79,8 @@ function observe(
   consumer: ConsumerInfo,
 ): Partial<StreamSource> {
   const { context, history, view } = reading;
-  const warnings = warningsOf(info.config, consumer, filterOf(consumer)).map(
+  const whileHeld = feed.hasIdentities ? [] : expiryWarningsOf(info.config, consumer);
+  const warnings = [...warningsOf(info.config, consumer, filterOf(consumer)), ...whileHeld].map(
     (text) => `JetStream stream ${stream.name} ${text}`,
   );
   for (const warning of warnings)
@@ -119,7 +121,7 @@ interface Start {
 }
 
 async function startingPoint(reader: StreamReader, info: StreamInfo, known?: ConsumerInfo): Promise<Start> {
-  const { context, history } = reader.reading;
+  const { context, history, view } = reader.reading;
   const fresh = freshProgress(reader, info, known);
   let stored = reader.feed.progress ?? fresh;
   const isSameStream = stored.cursor.stream === reader.stream.name;
@@ -129,8 +131,15 @@ async function startingPoint(reader: StreamReader, info: StreamInfo, known?: Con
   const isRestored = ledger.source.restoredMs !== context.backend.jobs.restoredMs();
   const isExposed = known === undefined && stored.ledger.source !== fresh.ledger.source;
   const isReplaced = progress !== stored;
-  const isRecovered =
-    isReplaced || history.isReplaced || (isExposed && isSameStream && mayBeLost(reader, stored, info));
+  const isCopy = !isReplaced && isCreatedSince(info, stored);
+  if (isCopy)
+    context.log.warn(
+      `JetStream stream ${cursor.stream} has a new creation time, as after a restore: if it had unread messages that the copy lacks, their loss cannot be detected`,
+      { job: view.job.name },
+    );
+  const isMissing = isExposed && isSameStream;
+  const mayBeExpired = isMissing && mayHaveExpired(reader, stored, info);
+  const isRecovered = isReplaced || history.isReplaced || mayBeExpired || (isMissing && isCopy);
   if (known !== undefined && !isRestored) return { progress, isReplaced, isRecovered };
 
   // The old cluster may have run a range since the backup. Deleting the consumer is a request to run the ranges.
@@ -139,18 +148,33 @@ async function startingPoint(reader: StreamReader, info: StreamInfo, known?: Con
     if (isRestored) return { ...range, reason: 'unknown', state: 'open' };
     return isSameStream && !isRecovered ? { ...range, state: 'running' } : range;
   });
+  const start = withUnprotected({ cursor, ledger: changed }, info, { isRestored, isExposed });
   return {
-    progress: withUnprotected({ cursor, ledger: changed }, info, { isRestored, isExposed }),
+    progress: isRestored && mayBeExpired ? await passSinceBackup(reader, start, info) : start,
     isReplaced,
     isRecovered,
   };
 }
 
-/** Whether the consumer may have expired, or have been deleted with its stream. It was in use at the cursor's time. */
-function mayBeLost({ reading }: StreamReader, progress: StreamProgress, info: StreamInfo): boolean {
+/** Only the consumer knew which messages the old cluster ran, except in a work queue, which has removed those. */
+async function passSinceBackup(
+  { stream, reading }: StreamReader,
+  progress: StreamProgress,
+  info: StreamInfo,
+): Promise<StreamProgress> {
+  if (info.config.retention === 'workqueue') return progress;
+  const { backend, clock } = reading.context;
+  const next = await stream.next(progress.cursor.sequence + 1, progress.ledger.source.subjects);
+  const end = await lastStored(stream, info, { sequence: info.state.last_seq, storedMs: backend.jobs.restoredMs() });
+  const mayHaveRun = next && end && next.seq <= end.sequence && end.storedMs >= (reading.view.job.startsAtMs ?? 0);
+  return mayHaveRun ? pass(progress, end, { reason: 'unknown', state: 'open', recordedMs: clock.now() }) : progress;
+}
+
+/** The missing consumer was in use at the cursor's time. */
+function mayHaveExpired({ reading }: StreamReader, progress: StreamProgress, info: StreamInfo): boolean {
   const inactiveMs = progress.ledger.source.observed?.inactiveMs ?? inactiveMsOf(info.config.consumer_limits);
   const recorded = { inactiveMs, activeMs: progress.cursor.storedMs };
-  return isCreatedSince(info, progress) || reading.history.mayHaveExpired(recorded, reading.context.clock.now());
+  return reading.history.mayHaveExpired(recorded, reading.context.clock.now());
 }
 
 /** For a stream without a ledger. The job may have read it below feature level 13. */

@@ -1,4 +1,5 @@
 /** Puts the ranges of stream messages without a run into words. */
+import { pluralize } from '../../base/text/pluralize.ts';
 import { type StreamLedger, visibleRanges } from './stream-ledger.ts';
 import { needsAttention, type RangeReason, type StreamRange } from './stream-ranges.ts';
 
@@ -11,10 +12,23 @@ const EXPLANATIONS: Readonly<Record<RangeReason, string>> = {
   unknown:
     'outcome unknown after a restore, an upgrade or a merge of ranges, or because NATS does not say what it removed',
 };
+const UNCOUNTED =
+  "outcome unknown, and no longer stored (if the stream was replaced, the last number is the old stream's, and represents any number of unseen messages, or none)";
 const DESCRIBED_MAX = 3;
 
-export function explainRange({ reason, except }: StreamRange): string {
-  return `${EXPLANATIONS[reason]}${except.length === 0 ? '' : ` (subjects other than ${except.join(', ')})`}`;
+/** Whether the range may include the unseen end of a replaced stream, so that its size is no upper bound. */
+function isUncounted({ reason, state }: StreamRange): boolean {
+  return reason === 'unknown' && state === 'gone';
+}
+
+export function summarizeRanges(ranges: readonly StreamRange[], count: number): string {
+  if (ranges.some(isUncounted)) return 'an unknown number of stream messages may have no run';
+  return `up to ${pluralize(count, 'stream message')} without a run`;
+}
+
+export function explainRange(range: StreamRange): string {
+  const { reason, except } = range;
+  return `${isUncounted(range) ? UNCOUNTED : EXPLANATIONS[reason]}${except.length === 0 ? '' : ` (subjects other than ${except.join(', ')})`}`;
 }
 
 export function describeSequences({ first, last }: Pick<StreamRange, 'first' | 'last'>): string {
