@@ -112,7 +112,6 @@ const LONG = {
     'integration/package',
     'integration/proxy-node',
     'integration/stream-ranges',
-    'integration/stream-restores',
     'integration/study-job',
     'integration/first-run',
     'integration/import',
