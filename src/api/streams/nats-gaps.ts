@@ -108,3 +108,9 @@ export function positionAt({ state, ts }: StreamInfo, sequence: number, nowMs: n
   // Prefer the clock of NATS (from 2.10): after a time in its future, a recreated stream would look like duplicates.
   return { sequence, storedMs: lastMs > 0 ? lastMs : Date.parse(ts ?? '') || nowMs };
 }
+
+/** Also true of a stream that was restored with all its messages. */
+export function isCreatedSince({ created }: StreamInfo, { cursor, ledger }: StreamProgress): boolean {
+  const knownMs = Math.max(cursor.storedMs, ledger.source.observed?.streamCreatedMs ?? 0);
+  return knownMs > 0 && Date.parse(created) > knownMs;
+}

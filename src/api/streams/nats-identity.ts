@@ -8,7 +8,7 @@
 import type { ConsumerInfo, StreamInfo } from '@nats-io/jetstream';
 import type { StreamPosition } from '../../jobs/runs/stream-cursor.ts';
 import { addRange, pass, rewind, type StreamProgress } from '../../jobs/runs/stream-ledger.ts';
-import { mayHaveDiscarded } from './nats-gaps.ts';
+import { isCreatedSince, mayHaveDiscarded } from './nats-gaps.ts';
 import type { StreamReader } from './nats-reader.ts';
 import { type NatsStream, positionOf } from './nats-requests.ts';
 
@@ -72,12 +72,6 @@ function lastCopied(
   const { stream_seq: floor = 0, consumer_seq: deliveries = 0 } = known?.ack_floor ?? {};
   // The floor also passes new messages that the stream removes unread, but those add no deliveries.
   return mayRemove ? Math.min(floor, deliveries) : floor;
-}
-
-/** Also true of a stream that was restored with all its messages. */
-export function isCreatedSince({ created }: StreamInfo, { cursor, ledger }: StreamProgress): boolean {
-  const knownMs = Math.max(cursor.storedMs, ledger.source.observed?.streamCreatedMs ?? 0);
-  return knownMs > 0 && Date.parse(created) > knownMs;
 }
 
 /** Work queues and limits remove the message at `mark`, so the nearest earlier one takes its place. */

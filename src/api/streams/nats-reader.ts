@@ -10,8 +10,7 @@ import type { ApiContext } from '../request.ts';
 import type { Drops } from '../transports/nats-buffer.ts';
 import type { ConsumerHistory } from './consumer-history.ts';
 import { controlKindOf, readsAll, storedHeaders } from './nats-features.ts';
-import { type GapEvidence, mayHaveDiscarded, positionAt, recordGap, unreadSince } from './nats-gaps.ts';
-import { isCreatedSince } from './nats-identity.ts';
+import { type GapEvidence, isCreatedSince, mayHaveDiscarded, positionAt, recordGap, unreadSince } from './nats-gaps.ts';
 import { type NatsStream, positionOf } from './nats-requests.ts';
 import { StreamFeed, type StreamMessage } from './stream-feed.ts';
 

@@ -19,8 +19,8 @@ import {
 import { isSubjectWithin, subjectsOverlap } from '../../jobs/subjects.ts';
 import { inactiveMsOf } from './consumer-history.ts';
 import { expiryWarningsOf, subjectsOf, warningsOf } from './nats-features.ts';
-import { positionAt } from './nats-gaps.ts';
-import { isCreatedSince, lastStored, verifyCursor } from './nats-identity.ts';
+import { isCreatedSince, positionAt } from './nats-gaps.ts';
+import { lastStored, verifyCursor } from './nats-identity.ts';
 import type { StreamReader } from './nats-reader.ts';
 import { filterOf, type NatsStream } from './nats-requests.ts';
 
