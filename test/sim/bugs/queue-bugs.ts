@@ -31,8 +31,8 @@ const BUG_PATCHES: readonly Omit<PlantedBug, 'seedsMax'>[] = [
   {
     name: 'a backoff ends a minute late',
     file: 'scheduler/state/model/run-index.js',
-    find: '`, fromMs) }];',
-    replace: '`, fromMs + 60_000) }];',
+    find: '`, fromMs, wait.pendingJump);',
+    replace: '`, fromMs + 60_000, wait.pendingJump);',
   },
   {
     name: 'the newest run of a concurrency key is released first',
