@@ -1,4 +1,4 @@
-/** One fixed seed of `npm run chaos`, which takes about two minutes. */
+/** One fixed seed of `npm run chaos`, which takes about three minutes. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
@@ -28,9 +28,10 @@ test('accepted work survives faults, limits, slips and restores, through every i
   assert.notEqual(stdout, '', stderr);
   const report = JSON.parse(stdout) as ChaosReport;
   assert.equal(status, 0, `${stderr}\n${writeReport(report)}`);
+  t.diagnostic(`exercised: ${report.exercisedRules.join(' ')}`);
   t.diagnostic(JSON.stringify(report.coverage['checked']));
   assert.equal(report.coverage['checked']?.['restores'], 2);
-  assert.equal(report.coverage['checked']?.['verified-backups'], 2);
+  assert.equal(report.coverage['checked']?.['verified-backups'], 3);
   for (const fault of FAULTS) {
     await t.test(`the fault ${fault} was injected`, { skip: report.leftOut[fault] }, () => {
       assert.ok(report.faults.some(({ kind, target }) => kind === fault && target !== null));

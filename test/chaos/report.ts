@@ -14,6 +14,8 @@ export interface ChaosReport {
   readonly leftOut: Readonly<Partial<Record<FaultKind, string>>>;
   /** What the seed has exercised, by group and name. */
   readonly coverage: Readonly<Record<string, Readonly<Record<string, number>>>>;
+  /** The rules that had something to check. Any other rule causes a `coverage` violation. */
+  readonly exercisedRules: readonly string[];
   /** The number of findings that each known fault explains. */
   readonly expectedFailures: Readonly<Record<string, number>>;
   /** Each starts with its rule and a colon. */
@@ -34,6 +36,7 @@ export function writeReport(report: ChaosReport): string {
     ...Object.entries(report.leftOut).map(([kind, reason]) => `  skipped    ${kind}: ${reason}`),
     '',
     ...Object.entries(coverage).map(([group, counts]) => `${group.padEnd(10)} ${describeCounts(counts)}`),
+    `exercised  ${report.exercisedRules.join(' ')}`,
     '',
     ...Object.entries(expectedFailures).map(([behaviour, count]) => `expected   ${count}× ${behaviour}`),
     ...[...byRule(violations).values()]

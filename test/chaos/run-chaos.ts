@@ -7,6 +7,8 @@ import { streamFor } from '../sim/draw.ts';
 import { LANGUAGES } from './applications/application.ts';
 import { checkCluster } from './checks/check-cluster.ts';
 import { checkLedger } from './checks/check-ledger.ts';
+import { checkMisses, countUndisturbed } from './checks/check-misses.ts';
+import { checkQueueSchedule } from './checks/check-queue-schedules.ts';
 import { expectedFailureOf } from './checks/expected-failures.ts';
 import type { FinalState, Finding } from './checks/ledger.ts';
 import { ChaosCluster } from './cluster/chaos-cluster.ts';
@@ -14,15 +16,19 @@ import { call } from './cluster/http.ts';
 import { detectMachine, missingFaults } from './cluster/machine.ts';
 import { knownLevelOf, restartWith, untilNewestLevel } from './cluster/upgrade.ts';
 import { STALL_MS_MAX } from './cluster/wait.ts';
+import { injectAimedFaults } from './faults/aimed.ts';
+import { Disturbances } from './faults/disturbances.ts';
 import { Faults } from './faults/faults.ts';
 import { FAULT_KINDS, planCluster, planFaults } from './faults/plan.ts';
 import type { ChaosOptions } from './options.ts';
 import type { ChaosReport } from './report.ts';
 import { ApprovalLoad } from './workload/approvals.ts';
-import { type Backup, checkBackup, takeBackup } from './workload/backups.ts';
+import { type Backup, checkBackup, takeBackup, takeIdleBackup } from './workload/backups.ts';
+import type { Coverage } from './workload/coverage.ts';
 import { readFinalState, runRemainingWork } from './workload/drain.ts';
+import { readOutsideScope } from './workload/isolation.ts';
 import { ManualRuns } from './workload/manual-runs.ts';
-import { checkScheduledDeliveries, endQueueSchedules, startQueueSchedules } from './workload/queue-schedules.ts';
+import { QueueSchedules } from './workload/queue-schedules.ts';
 import { CLIENTS, RegisterLoad } from './workload/register-load.ts';
 import { MANUAL_JOB, Schedules } from './workload/schedules.ts';
 import { createTeam, createWorld } from './workload/set-up.ts';
@@ -85,9 +91,12 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
   const applications = teams.map((team) => team.options.application);
   const approvals = new ApprovalLoad(world);
   await approvals.put();
+  const disturbances = new Disturbances();
+  void disturbances.watch(servers, cluster.agents);
   const schedules = new Schedules(directory, servers);
   await schedules.put();
-  await startQueueSchedules(world);
+  const queueSchedules = new QueueSchedules(world);
+  await queueSchedules.put();
 
   log(`load for ${options.minutes} minutes, ${plan.length} faults`);
   loadStartMs = performance.now();
@@ -121,48 +130,74 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       load.run(),
       manualRuns.run(),
       approvals.run(shouldStop),
+      queueSchedules.watch(shouldStop),
       teamLoad.run(shouldStop),
-      ...plan.map((fault) => at(fault.atMs, fault.kind, () => faults.inject(fault))),
+      ...plan.map((fault) =>
+        at(fault.atMs, fault.kind, () => disturbances.during(fault.kind, () => faults.inject(fault))),
+      ),
       at(backupAtMs, 'backup', () => backUp('backup-under-faults')),
       at(release === null ? null : (upgradeAtMs ?? 0), 'rolling upgrade', async () => {
-        await restartWith(cluster.nodes, build);
+        await disturbances.during('restarts', () => restartWith(cluster.nodes, build));
         await untilNewestLevel(admin, rollbackBuild ?? build);
         world.hasOldNodes = false;
         coverage.add('checked', 'upgrades');
       }),
     ]);
-    const faultsEndMs = Date.now();
     log('waiting until work resumes');
     await cluster.untilComplete(STALL_MS_MAX);
     findings.push(...(await teamLoad.checkResumption()));
+    for (const name of await injectAimedFaults({ cluster, teams, disturbances }, log)) coverage.add('aimed', name);
+    const faultsEndMs = Date.now();
     log(`taking the remaining steps: ${teamLoad.uncoveredSteps().join(' ') || 'none'}`);
-    await Promise.all([teamLoad.complete(), approvals.run(() => true)]);
-    await endQueueSchedules(world, faultsEndMs);
+    await alongside(Promise.all([teamLoad.complete(), approvals.run(() => true)]), (isOver) =>
+      queueSchedules.watch(isOver),
+    );
+    log('reading outside the scopes');
+    await Promise.all(teams.map((team, index) => readOutsideScope(team, teams.at(index - 1) ?? team)));
+    await queueSchedules.end(faultsEndMs);
     log('backing up full queues');
     await teamLoad.withFullBacklogs(() => backUp('backup-of-full-queues'));
     if (rollbackBuild !== null) {
       log('rolling back under load');
       world.hasOldNodes = true;
-      let isOver = false;
-      const rollback = restartWith(cluster.nodes.toReversed(), rollbackBuild).finally(() => {
-        isOver = true;
-      });
-      await Promise.all([rollback, teamLoad.run(() => isOver)]);
+      const rollback = disturbances.during('restarts', () => restartWith(cluster.nodes.toReversed(), rollbackBuild));
+      await alongside(rollback, (isOver) => teamLoad.run(isOver));
       await cluster.untilComplete(STALL_MS_MAX);
       findings.push(...(await teamLoad.checkResumption()));
       coverage.add('checked', 'rollbacks');
     }
+    const results = await checkCluster({
+      cluster,
+      load,
+      manualRuns,
+      schedules,
+      disturbances: disturbances.records,
+      operations,
+      log,
+    });
+    disturbances.stop();
+    violations.push(...results.violations.map((text) => `cluster: ${text}`));
+    const queueHistories = await queueSchedules.histories(faultsEndMs);
+    findings.push(...queueHistories.flatMap(checkQueueSchedule));
+    for (const history of [...results.histories, ...queueHistories]) {
+      findings.push(...checkMisses(history, disturbances.records));
+      coverage.add('checked', 'undisturbed-times', countUndisturbed(history, disturbances.records));
+    }
+    log('backing up the idle cluster');
+    // It is restored first, before the other restores add stream messages.
+    backups.unshift(await takeIdleBackup(world));
     log('running the delayed and failed work');
     world.witness.endFailures();
     await runRemainingWork(admin, teams, ledger);
     state = await readFinalState(admin, teams, ledger);
     findings.push(...checkLedger(ledger, state), ...(await approvals.check()));
-    const results = await checkCluster({ cluster, load, manualRuns, schedules, operations, log });
-    violations.push(...results.violations.map((text) => `cluster: ${text}`));
-    findings.push(...(await checkScheduledDeliveries(world, faultsEndMs)));
     for (const application of applications) application.kill();
     await cluster.close();
+    const hasFailed = (): boolean =>
+      violations.length > 0 || findings.some((one) => expectedFailureOf(one) === undefined);
     for (const backup of backups) {
+      // The checks of a restore rely on a correct history.
+      if (hasFailed()) break;
       log(`restoring ${backup.name}`);
       findings.push(...(await checkBackup(world, teams, state, backup, cluster.jetStream.url)));
     }
@@ -172,9 +207,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     coverage.addAll('manual', results.manualRuns);
     coverage.addAll('fires', results.fires);
     coverage.add('checked', 'faults', faults.records.filter(({ target }) => target !== null).length);
-    violations.push(
-      ...[...teamLoad.uncoveredSteps(), ...coverage.gaps()].map((name) => `coverage: ${name} is not covered`),
-    );
+    if (!hasFailed()) violations.push(...coverageViolations(teamLoad, coverage));
   } catch (error) {
     const health = await Promise.all(servers.map(async (server) => (await call(server, 'GET', '/health'))?.text));
     violations.push(`aborted: ${error instanceof Error ? error.stack : error}\nhealth: ${health.join(' ')}`);
@@ -188,7 +221,18 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
   const times = { originMs: performance.timeOrigin, loadStartMs };
   await writeFile(
     join(directory, 'ledger.json'),
-    JSON.stringify({ ...times, settings, backups, ...ledger, state }, null, 1),
+    JSON.stringify(
+      {
+        ...times,
+        settings,
+        backups: backups.map(({ view: _view, ...rest }) => rest),
+        disturbances: disturbances.records,
+        ...ledger,
+        state,
+      },
+      null,
+      1,
+    ),
   );
   const expectedFailures: Record<string, number> = {};
   for (const finding of findings) {
@@ -204,7 +248,23 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     faults: faults.records,
     leftOut,
     coverage: coverage.counts,
+    exercisedRules: Object.entries(coverage.gaps()).flatMap(([rule, gaps]) => (gaps.length === 0 ? rule : [])),
     expectedFailures,
     violations,
   };
+}
+
+function* coverageViolations(teamLoad: TeamLoad, coverage: Coverage): Iterable<string> {
+  for (const name of teamLoad.uncoveredSteps()) yield `coverage: the step ${name} is not covered`;
+  for (const [rule, gaps] of Object.entries(coverage.gaps()))
+    if (gaps.length > 0) yield `coverage: the rule ${rule} was not exercised: no ${gaps.join(', ')}`;
+}
+
+/** Runs a loop for as long as the task takes. */
+async function alongside(task: Promise<unknown>, loop: (isOver: () => boolean) => Promise<void>): Promise<void> {
+  let isOver = false;
+  const ended = task.finally(() => {
+    isOver = true;
+  });
+  await Promise.all([ended, loop(() => isOver)]);
 }

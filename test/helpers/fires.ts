@@ -14,6 +14,7 @@ export interface Fire {
   readonly first?: string;
   readonly last?: string;
   readonly count?: number;
+  readonly made_up?: boolean;
 }
 
 /** A node, or a whole cluster. */

@@ -14,14 +14,16 @@ import type { NodeProcess } from '../cluster/node-process.ts';
 import { STALL_MS_MAX, until } from '../cluster/wait.ts';
 import type { ManualRuns } from '../workload/manual-runs.ts';
 import type { RegisterLoad } from '../workload/register-load.ts';
-import { MANUAL_JOB, type Schedules, type Start } from '../workload/schedules.ts';
+import { MANUAL_JOB, type ScheduledJob, type Schedules, type Start } from '../workload/schedules.ts';
 import { checkFires, checkStarts, isOnTime } from './check-fires.ts';
+import { countUndisturbed, type Disturbance, type ScheduleHistory } from './check-misses.ts';
 import { mustBeLinearizable } from './guarantees.ts';
 
 export interface CheckResults {
   readonly violations: readonly string[];
   /** Counts of scheduled times by outcome and reason. */
   readonly fires: Readonly<Record<string, number>>;
+  readonly histories: readonly ScheduleHistory[];
   /** Counts of manual runs by state. */
   readonly manualRuns: Readonly<Record<string, number>>;
 }
@@ -31,6 +33,7 @@ export interface CheckOptions {
   readonly load: RegisterLoad;
   readonly manualRuns: ManualRuns;
   readonly schedules: Schedules;
+  readonly disturbances: readonly Disturbance[];
   readonly operations: () => readonly Operation[];
   readonly log: (description: string) => void;
 }
@@ -58,6 +61,7 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
     await cluster.untilComplete(STALL_MS_MAX);
     const sinceMs = Date.now();
     await until('jobs fire on time', () => haveFiredOnTime(sinceMs, server, schedules));
+    await until('a scheduled time passes undisturbed', () => hasUndisturbedTime(server, options));
     endedAtMs = await schedules.end();
     await until('no run is active', () => hasNoActiveRuns(server, schedules));
   });
@@ -72,6 +76,7 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
   });
 
   const outcomes: Record<string, number> = {};
+  const histories: ScheduleHistory[] = [];
   let starts: readonly Start[] = [];
   let states: Record<string, number> = {};
   await runCheck('counting scheduled times, starts and runs', async () => {
@@ -86,10 +91,11 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
       const untilMs = (endedAtMs.get(job.name) ?? 0) - EDIT_MARGIN_MS - job.everyMs;
       const jobStarts = starts.filter((start) => start.job === job.name);
       violations.push(...checkFires({ job, fires, starts: jobStarts, untilMs }));
+      histories.push({ ...job, fires, started: new Set(jobStarts.map(({ scheduledAtMs }) => scheduledAtMs)) });
     }
     states = await checkManualRuns(server, manualRuns, starts, violations);
   });
-  return { violations, fires: outcomes, manualRuns: states };
+  return { violations, histories, fires: outcomes, manualRuns: states };
 }
 
 function checkOperations(operations: readonly Operation[], violations: string[]): void {
@@ -104,6 +110,14 @@ async function haveFiredOnTime(sinceMs: number, server: NodeProcess, schedules: 
     if (!isOnTime(job, await readFires(server, job.name), sinceMs, Date.now())) return false;
   }
   return true;
+}
+
+/** Without one, the rule for misses would have had nothing to check. Recent times may yet turn out to be disturbed. */
+async function hasUndisturbedTime(server: NodeProcess, { schedules, disturbances }: CheckOptions): Promise<boolean> {
+  const [job] = schedules.jobs as [ScheduledJob];
+  const unknown = { kind: 'stall', fromMs: Date.now() - 10_000, toMs: Number.POSITIVE_INFINITY } as const;
+  const history = { ...job, fires: await readFires(server, job.name), started: new Set<number>() };
+  return countUndisturbed(history, [...disturbances, unknown]) > 0;
 }
 
 async function hasNoActiveRuns(server: NodeProcess, schedules: Schedules): Promise<boolean> {

@@ -51,6 +51,11 @@ const OVERTAKING = [{ ...DELIVERY, tag: 'b', run: 'r2', fence: 40, startMs: 8, e
 const ROOT = { items: [{ ...ITEM, region: 'us' }], deliveries: [{ ...DELIVERY, region: 'us' }] };
 const CHILD = { ...DELIVERY, tag: '', run: 'c1', region: 'eu', parent: { run: 'r1', result: 'ok' } };
 
+const DONE_CANCEL: Write = { ...CANCEL, completedMs: 4 };
+const DELAYED: Item = { ...ITEM, hasLongDelay: true };
+const PROMOTION: Write = { ...CANCEL, targets: [{ effect: 'promote', job: 'mail' }] };
+const seenUntil = (lastMs: number) => ({ r1: { resource: CHANGE.resource, firstMs: 2, lastMs } });
+
 function refused(detail: string, isOversized = false): Partial<Ledger> {
   return { items: [{ ...ITEM, outcome: 'refused', detail, isOversized }], deliveries: [] };
 }
@@ -59,6 +64,22 @@ const CASES: Readonly<Record<string, readonly [Partial<Ledger & FinalState>, ...
   'work that ran once': [{ runs: SUCCEEDED }],
   'lost work': [{ deliveries: [], writes: [OTHER_CANCEL] }, 'accounted'],
   'cancelled work': [{ deliveries: [], writes: [CANCEL], changes: [CHANGE] }],
+  'a run that started although it was cancelled during its delay': [
+    { items: [DELAYED], writes: [DONE_CANCEL] },
+    'effect',
+  ],
+  'a run that started although it was cancelled during a pause': [
+    { items: [{ ...ITEM, pausedUntilMs: 5 }], writes: [DONE_CANCEL] },
+    'effect',
+  ],
+  'a run that started during a pause': [{ items: [{ ...ITEM, pausedUntilMs: 20 }] }, 'effect'],
+  'a cancellation that raced with the start': [{ writes: [DONE_CANCEL] }],
+  'a cancellation that raced with the end of a delay': [{ items: [DELAYED], writes: [PROMOTION, DONE_CANCEL] }],
+  'a cancellation that was not completed': [{ items: [DELAYED], writes: [CANCEL] }],
+  'a delayed run that outlasted its cancellation': [{ writes: [DONE_CANCEL], sightings: seenUntil(5) }, 'effect'],
+  'a delayed run that was read during its cancellation': [{ writes: [DONE_CANCEL], sightings: seenUntil(3) }],
+  'a wrong count': [{ comparisons: [{ rule: 'count', subject: '', actual: 2, expected: 1 }] }, 'count'],
+  'a correct list': [{ comparisons: [{ rule: 'selector', subject: '', actual: ['r1'], expected: ['r1'] }] }],
   'two losses, of which retention counted one': [
     { items: [ITEM, SECOND], deliveries: [], jobs: { mail: { ...JOB, droppedFailures: 1 } } },
     'accounted',

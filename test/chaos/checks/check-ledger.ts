@@ -2,29 +2,24 @@
  * The rules for accepted work. They apply once an operator has retried every kept failure and ended every delay, so
  * that work which was still waiting or reported as failed has run too.
  */
+import { checkEffects } from './check-effects.ts';
 import {
   type Change,
   type Delivery,
+  EFFECTS,
   type FinalState,
   type Finding,
   findingFor,
   groupBy,
   type Item,
   type Ledger,
-  type Resource,
+  selects,
   type Target,
   type Write,
 } from './ledger.ts';
 
 /** Parents share 64 KiB for their results, including some overhead. */
 const PARENT_RESULT_BYTES = 60_000;
-
-const EFFECTS: Readonly<Record<Resource['kind'], readonly Target['effect'][]>> = {
-  job: ['edit'],
-  schedule: ['schedule'],
-  delayed: ['cancel', 'promote'],
-  failure: ['discard', 'retry'],
-};
 
 interface Evidence {
   readonly item: Item;
@@ -43,6 +38,7 @@ export function checkLedger(ledger: Ledger, state: FinalState): readonly Finding
     ...checkAttempts(ledger, state),
     ...checkOrder(evidence, state),
     ...checkReplays(ledger),
+    ...checkEffects(ledger),
   ];
 }
 
@@ -75,10 +71,6 @@ function gatherEvidence(ledger: Ledger): readonly Evidence[] {
       .map(({ effect }) => effect);
     return { item, deliveries, effects, children: runs.flatMap((run) => byParent.get(run) ?? []) };
   });
-}
-
-function selects(target: Target, { job, run, key }: Pick<Resource, 'job' | 'run' | 'key'>): boolean {
-  return target.job === job && (target.run ?? run) === run && (target.key ?? key) === key;
 }
 
 function checkChange({ resource, description, fromMs, toMs }: Change, writes: readonly Write[]): Finding[] {

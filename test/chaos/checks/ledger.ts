@@ -24,6 +24,10 @@ export interface Item {
   readonly region?: string;
   /** Items with the same value were submitted together, and must keep the order that they have in the ledger. */
   readonly sequence?: string;
+  /** It starts only if an operator ends its delay. */
+  readonly hasLongDelay?: true;
+  /** When the request was sent that ended the pause in which it was submitted. */
+  pausedUntilMs?: number;
   readonly sentMs: number;
   answeredMs: number;
   /** A deduplicated item counts as refused. */
@@ -76,6 +80,23 @@ export interface Write {
   readonly sentMs: number;
   /** Infinite if an unanswered copy of the request may still arrive. */
   readonly settledMs: number;
+  /** When it was acknowledged, unless the response said that something was left to do. */
+  readonly completedMs?: number;
+}
+
+/** A delayed run or a kept failure existed at least from `firstMs` to `lastMs`. */
+export interface Sighting {
+  readonly resource: Resource;
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/** A value in a response, and what the caller knew it had to be. */
+export interface Comparison {
+  readonly rule: Rule;
+  readonly subject: string;
+  readonly actual: unknown;
+  readonly expected: unknown;
 }
 
 /** A resource that differed between two reads. */
@@ -99,6 +120,9 @@ export interface Ledger {
   readonly writes: Write[];
   readonly changes: Change[];
   readonly replays: Replay[];
+  /** By the resource's name. */
+  readonly sightings: Record<string, Sighting>;
+  readonly comparisons: Comparison[];
 }
 
 /** What the cluster reports at the end. */
@@ -121,6 +145,12 @@ export interface JobRecord {
 
 export type Rule =
   | 'accounted'
+  | 'effect'
+  | 'count'
+  | 'selector'
+  | 'isolation'
+  | 'misses'
+  | 'restore'
   | 'refusal'
   | 'access'
   | 'valid'
@@ -142,8 +172,20 @@ export interface Finding {
   readonly circumstances: readonly Circumstance[];
 }
 
+/** The effects that change each kind of resource. */
+export const EFFECTS: Readonly<Record<Resource['kind'], readonly Target['effect'][]>> = {
+  job: ['edit'],
+  schedule: ['schedule'],
+  delayed: ['cancel', 'promote'],
+  failure: ['discard', 'retry'],
+};
+
+export function selects(target: Target, { job, run, key }: Pick<Resource, 'job' | 'run' | 'key'>): boolean {
+  return target.job === job && (target.run ?? run) === run && (target.key ?? key) === key;
+}
+
 export function emptyLedger(): Ledger {
-  return { items: [], deliveries: [], writes: [], changes: [], replays: [] };
+  return { items: [], deliveries: [], writes: [], changes: [], replays: [], sightings: {}, comparisons: [] };
 }
 
 export function findingFor(rule: Rule, item: Item, text: string): Finding {

@@ -1,4 +1,4 @@
-/** A TCP proxy that can add latency, limit bandwidth and leave connections half-open. It needs no kernel support. */
+/** A TCP proxy that can add latency, limit bandwidth, lose responses and leave connections half-open. It needs no kernel support. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -11,6 +11,9 @@ export class Relay {
   latencyMs = 0;
   /** For each connection and direction. */
   bytesPerSecond = Number.POSITIVE_INFINITY;
+  dropsResponses = false;
+  /** Further latency for particular data. */
+  delayMsOf: (data: Buffer) => number = () => 0;
   readonly #server = createServer({ noDelay: true });
   readonly #sockets = new Set<Socket>();
   readonly #silenced = new WeakSet<Socket>();
@@ -19,8 +22,8 @@ export class Relay {
     const relay = new Relay();
     relay.#server.on('connection', (client) => {
       const upstream = connect({ ...target, noDelay: true });
-      relay.#forward(client, upstream);
-      relay.#forward(upstream, client);
+      relay.#forward(client, upstream, () => false);
+      relay.#forward(upstream, client, () => relay.dropsResponses);
     });
     await once(relay.#server.listen(0, host), 'listening');
     return relay;
@@ -39,14 +42,20 @@ export class Relay {
 
   close(): void {
     this.#server.close();
+    this.reset();
+  }
+
+  /** Breaks all connections. New ones get their responses. */
+  reset(): void {
+    this.dropsResponses = false;
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #forward(from: Socket, to: Socket): void {
+  #forward(from: Socket, to: Socket, drops: () => boolean): void {
     let sent = Promise.resolve();
     let bufferedBytes = 0;
-    const enqueue = (bytes: number, deliver: () => void): void => {
-      const dueMs = performance.now() + this.latencyMs;
+    const enqueue = (bytes: number, deliver: () => void, delayMs = 0): void => {
+      const dueMs = performance.now() + this.latencyMs + delayMs;
       bufferedBytes += bytes;
       if (bufferedBytes > BUFFERED_BYTES_MAX) from.pause();
       sent = sent.then(async () => {
@@ -58,7 +67,9 @@ export class Relay {
       });
     };
     this.#sockets.add(from);
-    from.on('data', (data: Buffer) => enqueue(data.length, () => to.write(data)));
+    from.on('data', (data: Buffer) => {
+      if (!drops()) enqueue(data.length, () => to.write(data), this.delayMsOf(data));
+    });
     // An error is followed by `close`.
     from.on('error', () => {});
     from.on('close', () => {

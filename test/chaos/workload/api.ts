@@ -12,6 +12,7 @@ export interface ApiOptions {
   readonly nats: NatsConnection;
   readonly token: string;
   readonly coverage: Coverage;
+  readonly onResponse?: (route: string, text: string) => void;
 }
 
 export interface Response<Body = unknown> {
@@ -57,6 +58,7 @@ export class Api {
     const isCertain = unanswered === 0;
     const refusal = isCertain ? 'refused' : 'unknown';
     this.options.coverage.addRequest(route, status);
+    this.options.onResponse?.(route, text);
     return { status, text, body: json as Body, isCertain, outcome: status < 300 ? 'accepted' : refusal };
   }
 
@@ -67,6 +69,14 @@ export class Api {
 
   read<Body>(path: string): Promise<Body> {
     return this.require(`GET ${path}${path.includes('?') ? '&' : '?'}consistent=true`);
+  }
+
+  /** Follows `next`. The route must have a query. */
+  async pages<Page>(route: string): Promise<Page[]> {
+    const pages = [await this.require<Page & { next: string | null }>(route)];
+    for (const { next } of pages)
+      if (next !== null) pages.push(await this.require(`${route}&cursor=${encodeURIComponent(next)}`));
+    return pages;
   }
 
   async #sendOnce(route: string, body: unknown, requestId: string, timeoutMs: number): Promise<Reply | undefined> {

@@ -1,4 +1,4 @@
-/** Takes backups, and restores each into a new cluster, which must then do the work that was unfinished in the backup. */
+/** Takes backups, and restores each into a new cluster, which must show the same state or do the unfinished work. */
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,17 +6,20 @@ import { freePort } from '../../helpers/free-port.ts';
 import { startNatsServer } from '../../helpers/nats-server.ts';
 import { Application } from '../applications/application.ts';
 import { checkLedger, unfinishedDuring } from '../checks/check-ledger.ts';
-import { emptyLedger, type FinalState, type Finding, type Item } from '../checks/ledger.ts';
-import { runCli } from '../cluster/build.ts';
+import { checkRestoredView, type Reading } from '../checks/check-restored-view.ts';
+import { emptyLedger, type FinalState, type Finding, findingFor, type Item } from '../checks/ledger.ts';
+import { type CliResult, runCli } from '../cluster/build.ts';
 import { ADMIN_TOKEN, call } from '../cluster/http.ts';
 import { NodeProcess } from '../cluster/node-process.ts';
+import { Relay } from '../cluster/relay.ts';
 import { untilNewestLevel } from '../cluster/upgrade.ts';
 import { STALL_MS_MAX, until } from '../cluster/wait.ts';
 import { Api } from './api.ts';
 import { jobsOf, readFinalState, runRemainingWork } from './drain.ts';
 import { QUEUES, WORKER_JOBS } from './jobs.ts';
-import { accountForRestore, sourceOf } from './streams.ts';
-import { replay } from './submit.ts';
+import { generalReads, jobReads, readAll } from './reads.ts';
+import { sourceOf, unaccountedMessages } from './streams.ts';
+import { publish, replay } from './submit.ts';
 import type { Team, World } from './team.ts';
 
 export interface Backup {
@@ -24,6 +27,27 @@ export interface Backup {
   readonly file: string;
   readonly fromMs: number;
   readonly toMs: number;
+  /** What the API showed, if the cluster was idle. */
+  readonly view?: readonly Reading[];
+}
+
+/** Longer than the intervals at which a server looks for work. */
+const RESTORE_STALL_MS = 2_500;
+const RESTORE_WITHIN_MS = 15 * 60_000;
+
+/** Call this while nothing changes, and all servers have applied the whole log. */
+export async function takeIdleBackup(world: World): Promise<Backup> {
+  const { admin, coverage } = world;
+  const jobs = await admin.read<{ name: string }[]>('/v1/jobs');
+  const reads = await Promise.all(jobs.map(({ name }) => jobReads(admin, name)));
+  // Of the lists with a job filter, only that of the runs needs more than one page for all jobs.
+  const own = reads.flat().filter(({ operation, path }) => operation === 'run-find' || !path.includes('&job='));
+  // `stats` counts back from today, which may end before the restore.
+  const isDayEnding = new Date(Date.now() + RESTORE_WITHIN_MS).getUTCDate() !== new Date().getUTCDate();
+  const readings = await readAll(admin, [...generalReads(), ...own]);
+  const view = readings.filter(({ operation }) => !(isDayEnding && operation === 'stats'));
+  for (const { operation, status } of readings) if (status === 200) coverage.add('reads', operation);
+  return { ...(await takeBackup(world, 'backup-of-idle-cluster')), view };
 }
 
 /** Tries the servers in turn, until a download is complete. */
@@ -56,6 +80,9 @@ export async function checkBackup(
   const findings: Finding[] = [];
   const report = (text: string): void => void findings.push({ rule: 'backup', text, circumstances: [] });
   await mkdir(join(directory, 'logs'), { recursive: true });
+  // A restored cluster that has handled these has handled all earlier messages.
+  const lastMessagesMs = performance.now();
+  if (backup.view === undefined) for (const team of teams) await publish(team, { failures: 0 });
   const nats = await startNatsServer();
   const server = await startServer(world, directory, ['--nats-url', nats.url, '--jetstream-url', jetStreamUrl], () =>
     report('the new server exited'),
@@ -69,11 +96,12 @@ export async function checkBackup(
     await until('the new server is ready', async () => (await call(server, 'GET', '/readyz'))?.status === 200);
     const admin = new Api({ ...world.admin.options, servers: [server] });
     await untilNewestLevel(admin, server.build);
-    const restored = await runCli(server.build, server.spec.url, ADMIN_TOKEN, ['restore', backup.file]);
+    const restored = await restoreSlowly(world, server, backup);
     const unfinished = unfinishedDuring(world.ledger, state, backup.fromMs, backup.toMs);
-    if (restored.code === 0)
-      findings.push(...(await checkRestored({ ...world, admin, directory }, teams, unfinished, backup)));
-    else report(`does not restore: ${restored.error.trim()}`);
+    const restoredWorld = { ...world, admin, directory };
+    if (restored.code !== 0) report(`does not restore: ${restored.error.trim()}`);
+    else if (backup.view !== undefined) findings.push(...(await checkView(restoredWorld, backup.view)));
+    else findings.push(...(await checkWork(restoredWorld, teams, unfinished, backup, lastMessagesMs)));
   } finally {
     await server.kill();
     await nats.stop();
@@ -81,11 +109,35 @@ export async function checkBackup(
   return findings.map((finding) => ({ ...finding, text: `${backup.name}: ${finding.text}` }));
 }
 
-async function checkRestored(
+/** An aimed fault: the last request is late, so the server spends some time with all rows but an unfinished restore. */
+async function restoreSlowly({ coverage }: World, server: NodeProcess, { file }: Backup): Promise<CliResult> {
+  const { hostname: host, port } = new URL(server.spec.url);
+  const relay = await Relay.start(host, { host, port: Number(port) });
+  relay.delayMsOf = (data) => {
+    if (!data.includes('"step":"end"')) return 0;
+    relay.delayMsOf = () => 0;
+    coverage.add('aimed', 'stall-restore');
+    return RESTORE_STALL_MS;
+  };
+  return runCli(server.build, `http://${host}:${relay.port}`, ADMIN_TOKEN, ['restore', file]).finally(() =>
+    relay.close(),
+  );
+}
+
+async function checkView({ admin, directory, coverage }: World, original: readonly Reading[]): Promise<Finding[]> {
+  const restored = await readAll(admin, original);
+  const findings = [...checkRestoredView(original, restored)];
+  coverage.add('checked', 'restored-responses', restored.length);
+  if (findings.length > 0) await writeFile(join(directory, 'views.json'), JSON.stringify({ original, restored }));
+  return findings;
+}
+
+async function checkWork(
   world: World,
   teams: readonly Team[],
   unfinished: readonly Item[],
   backup: Backup,
+  lastMessagesMs: number,
 ): Promise<readonly Finding[]> {
   const { admin, build, directory, witness, coverage } = world;
   const ledger = emptyLedger();
@@ -100,7 +152,7 @@ async function checkRestored(
     if (submission.items.every((item) => unfinished.includes(item)))
       ledger.replays.push(...(await replay(admin, submission)));
   // The backup may have been taken during a pause or a typo.
-  for (const job of teams.flatMap((team) => QUEUES.map((role) => team.job(role)))) {
+  for (const job of teams.flatMap((team) => [...QUEUES, 'held'].map((role) => team.job(role)))) {
     await admin.require(`PUT /v1/queues/${job}`, { disabled: false, tags: jobsOf(teams).get(job)?.['tags'] ?? null });
     await admin.require(`POST /v1/jobs/${job}/resume`);
   }
@@ -115,8 +167,20 @@ async function checkRestored(
     slots: 16,
     queues: teams.flatMap((team) => WORKER_JOBS.map((role) => team.job(role))),
   });
-  const accounts = teams.map((team) => accountForRestore(admin, team, ledger, backup.toMs));
-  await Promise.all([runRemainingWork(admin, teams, ledger), ...accounts]).finally(() => worker.kill());
+  const unaccountedSince = async (sinceMs: number): Promise<Item[]> =>
+    (await Promise.all(teams.map((team) => unaccountedMessages(admin, team, ledger, sinceMs)))).flat();
+  try {
+    await until(
+      'the restored cluster has read the streams',
+      async () => (await unaccountedSince(lastMessagesMs)).length === 0,
+    );
+    await runRemainingWork(admin, teams, ledger);
+  } finally {
+    worker.kill();
+  }
+  const lostMessages = (await unaccountedSince(backup.toMs)).map((item) =>
+    findingFor('accounted', item, 'is newer than the backup, but neither ran nor is in a recorded range'),
+  );
   const state = await readFinalState(admin, teams, ledger);
   await writeFile(join(directory, 'ledger.json'), JSON.stringify({ ...ledger, state }, null, 1));
   coverage.add('checked', 'restores');
@@ -124,7 +188,7 @@ async function checkRestored(
   coverage.add('checked', 'restored-replays', ledger.replays.length);
   // Retention applies to history, and so excuses no loss of unfinished work.
   const jobs = Object.entries(state.jobs).map(([name, job]) => [name, { ...job, droppedFailures: 0 }]);
-  return checkLedger(ledger, { ...state, jobs: Object.fromEntries(jobs) });
+  return [...lostMessages, ...checkLedger(ledger, { ...state, jobs: Object.fromEntries(jobs) })];
 }
 
 async function startServer(

@@ -17,5 +17,13 @@ test('an operation is covered only by an accepted request to its route or subjec
   coverage.addRequest('POST /v1/jobs/mail/runs', 429);
 
   assert.deepEqual(coverage.missing('operations', ['run', 'enqueue', 'run-many', 'put']), ['run-many', 'put']);
-  assert.ok(coverage.gaps().includes('checked/attempts'));
+});
+
+test('a rule counts as exercised only with all its evidence', () => {
+  const coverage = new Coverage();
+
+  coverage.addAll('checked', { ordered: 3, results: 1, children: 0 });
+
+  const { order, result, inputs } = coverage.gaps();
+  assert.deepEqual([order, result, inputs], [['aimed/refuse-some-calls'], [], ['checked/children']]);
 });

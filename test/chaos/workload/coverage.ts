@@ -2,7 +2,9 @@
 
 import { OPERATION_ENTRIES, type OperationName } from '../../../src/api/operation-table.ts';
 import { LANGUAGES } from '../applications/application.ts';
-import type { FinalState, Ledger } from '../checks/ledger.ts';
+import { cancellationWhileWaiting } from '../checks/check-effects.ts';
+import type { FinalState, Ledger, Rule } from '../checks/ledger.ts';
+import { READ_OPERATIONS } from './reads.ts';
 import { INLINE_BYTES } from './texts.ts';
 
 const LIBRARIES = 'the libraries choose among these transports themselves';
@@ -38,33 +40,35 @@ const ROUTES = OPERATION_ENTRIES.filter(([, { changes }]) => changes !== undefin
 
 export const WRITE_OPERATIONS: readonly OperationName[] = ROUTES.map(({ name }) => name);
 
-/** The counts that must not be zero, in addition to those that the steps declare. */
-const REQUIRED: Readonly<Record<string, readonly string[]>> = {
-  checked: [
-    'faults',
-    'steps-under-faults',
-    'attempts',
-    'results',
-    'large-payloads',
-    'ordered',
-    'children',
-    'approved-runs',
-    'resources',
-    'changes',
-    'replays',
-    'stream-acks',
-    'queue-fires-under-faults',
-    'queue-fires-after-faults',
-    'restores',
-    'restored-items',
-    'restored-replays',
-  ],
-  items: ['accepted', 'refused'],
-  retentions: ['limits', 'interest', 'workqueue'],
-  routes: LANGUAGES,
-  slips: ['empty'],
-  registers: ['acknowledged', 'reads'],
-  fires: ['ran'],
+/** For each rule, the counts that must not be zero if it has had something to check. Steps declare further counts. */
+const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readonly string[]>>>> = {
+  accounted: {
+    items: ['accepted'],
+    checked: ['steps-under-faults', 'stream-acks'],
+    retentions: ['limits', 'interest', 'workqueue'],
+    aimed: ['kill-before-commit'],
+  },
+  effect: { checked: ['cancelled-while-delayed', 'cancelled-while-paused'], compared: ['effect'] },
+  count: { compared: ['count'] },
+  selector: { compared: ['selector'] },
+  refusal: { items: ['refused'] },
+  access: { routes: [...LANGUAGES, 'webhook'] },
+  isolation: { compared: ['isolation'] },
+  valid: { checked: ['large-payloads'] },
+  scope: { checked: ['resources', 'changes'], slips: ['empty'] },
+  approval: { checked: ['approved-runs'] },
+  payload: { checked: ['attempts', 'large-payloads'] },
+  inputs: { checked: ['children'] },
+  result: { checked: ['results'] },
+  order: { checked: ['ordered'], aimed: ['refuse-some-calls'] },
+  repeat: { checked: ['attempts'], aimed: ['lose-reply'] },
+  idempotency: { checked: ['replays', 'restored-replays'], compared: ['idempotency'] },
+  schedules: { checked: ['queue-fires-under-faults', 'queue-fires-after-faults'] },
+  misses: { checked: ['undisturbed-times'] },
+  backup: { checked: ['restores', 'restored-items'], aimed: ['stall-restore'] },
+  restore: { checked: ['restored-responses'], reads: READ_OPERATIONS.map(([name]) => name) },
+  resumes: { checked: ['resumptions'] },
+  cluster: { checked: ['faults'], registers: ['acknowledged', 'reads'], fires: ['ran'] },
 };
 
 export class Coverage {
@@ -88,11 +92,14 @@ export class Coverage {
     for (const [name, count] of Object.entries(counts)) this.add(group, name, count);
   }
 
-  addLedger({ items, deliveries, changes, replays }: Ledger, { runs }: FinalState): void {
+  addLedger({ items, deliveries, writes, changes, replays, comparisons }: Ledger, { runs }: FinalState): void {
     const tags = new Set(deliveries.map(({ tag }) => tag));
     const delivered = items.filter(({ tag }) => tags.has(tag));
     for (const { outcome } of items) this.add('items', outcome);
     for (const { route } of delivered) this.add('routes', route);
+    for (const { rule } of comparisons) this.add('compared', rule);
+    for (const item of items.filter((one) => cancellationWhileWaiting(one, writes) !== undefined))
+      this.add('checked', item.hasLongDelay ? 'cancelled-while-delayed' : 'cancelled-while-paused');
     this.addAll('checked', {
       attempts: deliveries.length,
       results: Object.values(runs).filter(({ state }) => state === 'succeeded').length,
@@ -104,10 +111,13 @@ export class Coverage {
     });
   }
 
-  gaps(): string[] {
-    return Object.entries(REQUIRED).flatMap(([group, names]) =>
-      this.missing(group, names).map((name) => `${group}/${name}`),
-    );
+  /** For each rule, the counts that it still lacks. */
+  gaps(): Record<string, string[]> {
+    const gapsOf = (evidence: (typeof EVIDENCE)[Rule]): string[] =>
+      Object.entries(evidence).flatMap(([group, names]) =>
+        this.missing(group, names).map((name) => `${group}/${name}`),
+      );
+    return Object.fromEntries(Object.entries(EVIDENCE).map(([rule, evidence]) => [rule, gapsOf(evidence)]));
   }
 
   missing(group: string, names: readonly string[]): string[] {

@@ -4,8 +4,9 @@ import { pick } from '../../sim/draw.ts';
 
 /** Only `scratch` is purged as a whole, so that a purge cannot hide a loss in the other queues. */
 export const QUEUES = ['main', 'scratch', 'shell'] as const;
-export const WORKER_JOBS = ['main', 'scratch', 'events', 'stream', 'child', 'summary'] as const;
-export type JobRole = (typeof WORKER_JOBS)[number] | 'root' | 'shell' | 'nightly';
+export const WORKER_JOBS = ['main', 'scratch', 'events', 'stream', 'child', 'summary', 'held'] as const;
+export const JOB_ROLES = [...WORKER_JOBS, 'root', 'shell', 'nightly'] as const;
+export type JobRole = (typeof JOB_ROLES)[number];
 
 export interface JobFields {
   readonly retries: number;
@@ -49,6 +50,7 @@ export function drawJobs(random: Random, team: string, command: string): Readonl
     },
     child: { ...worker, after: [`${team}-root`] },
     summary: worker,
+    held: { ...worker, retries: 0, max_backlog: 1_000 },
     // A backfill has no payload, so its time takes that place. Its failures are not kept, hence the retries.
     nightly: { ...shell, retries: 20, command: `printf '%s ' "$CARILLON_JOB@$CARILLON_SCHEDULED_AT" | ${command}` },
   };

@@ -14,7 +14,9 @@ import { untilNewestLevel } from '../cluster/upgrade.ts';
 import { until } from '../cluster/wait.ts';
 import { Api, untilAccepted } from './api.ts';
 import { Coverage } from './coverage.ts';
+import { watchForLeaks } from './isolation.ts';
 import { drawJobs, QUEUES, WORKER_JOBS } from './jobs.ts';
+import { LASTING } from './reads.ts';
 import { LONG_DELAY } from './resources.ts';
 import { drawSizes } from './steps/producers.ts';
 import { untilFinished } from './steps/repairs.ts';
@@ -41,6 +43,8 @@ export async function createWorld(
     await createToken(admin, { role: 'viewer' }),
     await createToken(admin, { role: 'operator', jobs: ['other-*'] }),
   ];
+  await admin.require(`PUT /v1/calendars/${LASTING}`, { closed: ['sat-sun'] });
+  await admin.require(`PUT /v1/secrets/${LASTING}`, { value: randomUUID() });
   const jetStream = await connectTo(cluster.jetStream.url);
   const witness = await Witness.start(ledger.deliveries);
   await writeFile(join(fields.directory, 'functions/witness.mjs'), witness.module);
@@ -56,8 +60,9 @@ export async function createTeam(
 ): Promise<Team> {
   const { admin, witness, build, directory } = world;
   const scope = { labels: { team: name }, subjects: [`${name}.>`] };
-  const operator = await createToken(admin, { role: 'operator', ...scope });
-  const runner = await createToken(admin, {
+  const watched = new Api({ ...admin.options, onResponse: watchForLeaks(name, world.ledger) });
+  const operator = await createToken(watched, { role: 'operator', ...scope });
+  const runner = await createToken(watched, {
     role: 'runner',
     ...scope,
     ...(chance(random, 0.25) && { max_waiting: 60 }),
@@ -68,6 +73,8 @@ export async function createTeam(
   await addStreams(world, name, turn, random);
   const jobs = drawJobs(random, name, witness.command);
   for (const [role, fields] of Object.entries(jobs)) await operator.require(`PUT /v1/queues/${name}-${role}`, fields);
+  const schedules = [{ key: LASTING, schedule: '@every 2400h', payload: `${name}#0` }];
+  await operator.require(`PUT /v1/queues/${name}-shell/schedules`, { schedules });
   const application = await Application.start({
     language: name,
     build,

@@ -1,11 +1,10 @@
 /** Each team's JetStream streams, and the account of their messages: each ran once, or is in a recorded range. */
 
-import assert from 'node:assert/strict';
 import { type ConsumerInfo, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import type { StreamRanges } from '../../../src/api/streams/schemas.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { chance } from '../../sim/draw.ts';
-import type { Ledger } from '../checks/ledger.ts';
+import type { Item, Ledger } from '../checks/ledger.ts';
 import { STALL_MS_MAX, until } from '../cluster/wait.ts';
 import type { Api } from './api.ts';
 import { publish } from './submit.ts';
@@ -78,17 +77,13 @@ export async function accountForStream(team: Team): Promise<void> {
   }
 }
 
-/** A restored cluster must run or record every message that was published after its backup. */
-export async function accountForRestore(admin: Api, team: Team, ledger: Ledger, backupMs: number): Promise<void> {
-  const later = [...team.published].filter(([, { sentMs }]) => sentMs > backupMs);
-  assert(later.length > 0, 'no message is newer than the backup');
-  await until(`the restored cluster has accounted for the stream ${team.options.name}`, async () => {
-    const ranges = await rangesOf(admin, team);
-    const delivered = new Set(ledger.deliveries.map(({ tag }) => tag));
-    const missing = later.filter(([sequence, { tag }]) => !delivered.has(tag) && !includes(ranges, sequence));
-    return missing.length === 0 || `(messages ${missing.map(([sequence]) => sequence)})`;
-  });
-  team.world.coverage.add('checked', 'restored-messages', later.length);
+/** The messages published after the backup that the restored cluster has neither run nor recorded. */
+export async function unaccountedMessages(admin: Api, team: Team, ledger: Ledger, backupMs: number): Promise<Item[]> {
+  const ranges = await rangesOf(admin, team);
+  const delivered = new Set(ledger.deliveries.map(({ tag }) => tag));
+  return [...team.published]
+    .filter(([sequence, { tag, sentMs }]) => sentMs > backupMs && !delivered.has(tag) && !includes(ranges, sequence))
+    .map(([, item]) => item);
 }
 
 export async function rangesOf(api: Api, team: Team): Promise<StreamRanges['items']> {

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { jetstream } from '@nats-io/jetstream';
 import { chance, pick } from '../../sim/draw.ts';
 import type { Item, Outcome, Replay } from '../checks/ledger.ts';
@@ -28,12 +29,14 @@ export interface Order {
   readonly payload?: TextShape;
   readonly result?: TextShape;
   readonly failures?: number;
+  readonly hold?: () => Promise<void>;
   readonly region?: string;
   readonly options?: {
     readonly delay?: string;
     readonly key?: string;
     readonly on_same_key?: string;
     readonly concurrency_key?: string;
+    readonly headers?: Readonly<Record<string, string>>;
     readonly priority?: number;
     readonly inputs?: { readonly region: string };
   };
@@ -67,7 +70,9 @@ export function draft(team: Team, role: JobRole, route: string, order: Order, se
     resultBytes: jsonBytes(resultText),
     isOversized: jsonBytes(payload) > PAYLOAD_BYTES_MAX,
     ...(options.key && { key: options.key }),
-    ...(options.concurrency_key && { concurrencyKey: options.concurrency_key }),
+    ...(options.delay === LONG_DELAY && { hasLongDelay: true }),
+    // A delayed run takes its turn when it is due.
+    ...(options.concurrency_key && !options.delay && { concurrencyKey: options.concurrency_key }),
     ...(region && { region }),
     ...(sequence && { sequence }),
     sentMs: performance.now(),
@@ -76,7 +81,8 @@ export function draft(team: Team, role: JobRole, route: string, order: Order, se
     circumstances: world.hasOldNodes ? ['previous-release'] : world.rollbackBuild === null ? [] : ['previous-level'],
   };
   world.ledger.items.push(item);
-  world.witness.behaviours.set(tag, { result, failures, durationMs: chance(random, 0.03) ? 500 : 5 });
+  const durationMs = chance(random, 0.03) ? 500 : 5;
+  world.witness.behaviours.set(tag, { result, failures, hold: order.hold ?? (() => pause(durationMs)) });
   return { item, payload };
 }
 
@@ -163,12 +169,14 @@ export async function submitByCli(team: Team, role: JobRole, order: Order): Prom
   settle(item, code === 0 ? 'accepted' : 'unknown', out.trim(), error);
 }
 
-export async function publish(team: Team, order: Order): Promise<void> {
+/** Returns the message's sequence number. */
+export async function publish(team: Team, order: Order): Promise<number> {
   const { item, payload } = draft(team, 'stream', 'jetstream', order);
   const client = jetstream(team.world.jetStream, { timeout: STALL_MS_MAX });
   const { seq } = await client.publish(`${team.options.name}.stream.orders`, JSON.stringify(payload));
   team.published.set(seq, item);
   settle(item, 'accepted');
+  return seq;
 }
 
 function outcomesOf({ outcome, body }: Response): readonly RunOutcome[] {

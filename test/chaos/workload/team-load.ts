@@ -54,6 +54,7 @@ export class TeamLoad {
       const { application } = team.options;
       let [item] = await submitByLibrary(team, 'summary', [{}]);
       if (item?.outcome !== 'accepted') [item] = await submitByLibrary(team, 'summary', [{}]);
+      this.#world.coverage.add('checked', 'resumptions');
       if (item === undefined || item.outcome === 'accepted') return;
       findings.push(findingFor('resumes', item, `is the second call to fail after the faults: ${item.detail}`));
       application.restart();
@@ -66,11 +67,12 @@ export class TeamLoad {
   uncoveredSteps(): string[] {
     const { coverage, ledger } = this.#world;
     const accepted = new Set(ledger.items.filter(({ outcome }) => outcome === 'accepted').map(({ route }) => route));
-    return Object.entries(STEPS).flatMap(([name, { operations = [], routes = [], commands = [] }]) => {
+    return Object.entries(STEPS).flatMap(([name, { operations = [], routes = [], commands = [], checks = [] }]) => {
       const missing = [
         ...coverage.missing('steps', [name]),
         ...coverage.missing('operations', operations),
         ...coverage.missing('commands', commands),
+        ...coverage.missing('checked', checks),
       ];
       return missing.length > 0 || routes.some((route) => !accepted.has(route)) ? [name] : [];
     });

@@ -1,9 +1,10 @@
 /** A tenant with its own jobs, scoped tokens and application. It takes one step at a time, and makes an operator's slips. */
+import { randomUUID } from 'node:crypto';
 import type { NatsConnection } from 'nats';
 import type { Random } from '../../../src/base/random.ts';
 import { chance, pick } from '../../sim/draw.ts';
 import type { Application, Language } from '../applications/application.ts';
-import type { Item, Ledger, Target } from '../checks/ledger.ts';
+import type { Item, Ledger, Rule, Target } from '../checks/ledger.ts';
 import { type CliResult, runCli } from '../cluster/build.ts';
 import { type Api, type Response, untilAccepted } from './api.ts';
 import type { Coverage } from './coverage.ts';
@@ -49,6 +50,8 @@ export interface TeamOptions {
 /** The query fields and flags that select what a write applies to. */
 const QUERY_SELECTOR = /(?<=[?&](?:job|key|run|only|date|step|metadata\[team\])=)[^&]+/;
 const FLAG_SELECTOR = /^--(job|key|run)$/;
+/** A response that leaves work to a later request. */
+const INCOMPLETE = /"next":"|"problem":\{|"skipped_because":"/;
 
 export class Team {
   readonly world: World;
@@ -86,20 +89,39 @@ export class Team {
     if (this.#snapshot !== undefined) this.world.ledger.changes.push(...changesBetween(this.#snapshot, snapshot));
     this.world.coverage.add('checked', 'resources', snapshot.resources.size);
     this.#snapshot = snapshot;
+    const { sightings } = this.world.ledger;
+    for (const [name, resource] of snapshot.resources)
+      if (resource.run !== undefined)
+        sightings[name] = {
+          resource,
+          firstMs: sightings[name]?.firstMs ?? performance.now(),
+          lastMs: snapshot.startMs,
+        };
   }
 
-  /** An operator's request, which may follow a slip or be given twice. */
+  compare(rule: Rule, subject: string, actual: unknown, expected: unknown): void {
+    this.world.ledger.comparisons.push({ rule, subject, actual, expected });
+  }
+
+  /** An operator's request, which may follow a slip, lose its response, or be given twice. */
   async write<Body>(route: string, targets: readonly Target[], body?: unknown): Promise<Response<Body>> {
     const { operator, name } = this.options;
     const emptied = route.replace(QUERY_SELECTOR, '');
     // A PUT to a mistyped name would create a job.
     const mistyped = route.startsWith('PUT') ? route : route.replace(`${name}-`, `${name}_`);
     const outsider = pick(this.random, this.world.outsiders);
-    const slip = pick(this.random, ['typo', 'wrong-token', 'twice', 'none', 'none', 'none']);
+    const slip = pick(this.random, ['typo', 'wrong-token', 'twice', 'lost-reply', 'none', 'none']);
     if (emptied !== route) await this.#slip('empty', () => this.send(operator, emptied, [], body));
     if (slip === 'typo' && mistyped !== route) await this.#slip(slip, () => this.send(operator, mistyped, [], body));
     if (slip === 'wrong-token') await this.#slip(slip, () => this.send(outsider, route, [], body));
-    const response = await this.send<Body>(operator, route, targets, body);
+    const requestId = randomUUID();
+    const response = await this.send<Body>(operator, route, targets, body, requestId);
+    if (slip === 'lost-reply' && response.outcome === 'accepted') {
+      this.world.coverage.add('slips', slip);
+      const { status } = await this.send(operator, route, targets, body, requestId);
+      if (![429, 507].includes(status))
+        this.compare('idempotency', `the repeated ${route}`, status < 300 ? 'accepted' : status, 'accepted');
+    }
     if (response.outcome === 'refused') await this.observe();
     if (slip === 'twice') {
       this.world.coverage.add('slips', slip);
@@ -114,9 +136,15 @@ export class Team {
   }
 
   /** Sends and records a request without slips. */
-  async send<Body>(api: Api, route: string, targets: readonly Target[], body?: unknown): Promise<Response<Body>> {
+  async send<Body>(
+    api: Api,
+    route: string,
+    targets: readonly Target[],
+    body?: unknown,
+    requestId?: string,
+  ): Promise<Response<Body>> {
     const sentMs = performance.now();
-    const response = await api.send<Body>(route, body);
+    const response = await api.send<Body>(route, body, requestId);
     this.record(route, targets, sentMs, response);
     return response;
   }
@@ -131,6 +159,7 @@ export class Team {
       targets,
       sentMs,
       settledMs,
+      ...(outcome === 'accepted' && !INCOMPLETE.test(text) && { completedMs: performance.now() }),
     });
   }
 

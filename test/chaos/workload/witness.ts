@@ -2,13 +2,13 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Delivery } from '../checks/ledger.ts';
 import { fingerprint, type TextShape, textOf } from './texts.ts';
 
 export interface Behaviour {
   readonly result: TextShape;
-  readonly durationMs: number;
+  /** An attempt lasts until this resolves. */
+  readonly hold: () => Promise<void>;
   /** How many more attempts fail. */
   failures: number;
 }
@@ -68,7 +68,7 @@ export class Witness {
     if (!hasSucceeded) behaviour.failures -= 1;
     const region = (parent ? inputs : payload)?.region;
     const startMs = performance.now();
-    await pause(behaviour?.durationMs ?? 0);
+    await behaviour?.hold();
     this.deliveries.push({
       ...attempt,
       tag,

@@ -2,7 +2,7 @@
 
 import { pick } from '../../../sim/draw.ts';
 import type { Target } from '../../checks/ledger.ts';
-import { QUEUES, SHELL_TAGS } from '../jobs.ts';
+import { type JobRole, QUEUES, SHELL_TAGS } from '../jobs.ts';
 import { backfillQueueSchedules } from '../queue-schedules.ts';
 import { submit } from '../submit.ts';
 import type { Team } from '../team.ts';
@@ -114,6 +114,18 @@ export const ADMINISTRATION_STEPS: Steps = {
 
 export function edit(job: string): readonly Target[] {
   return [{ effect: 'edit', job }];
+}
+
+/** The work that is enqueued during the action must not start until its end. */
+export async function whilePaused<Result>(team: Team, role: JobRole, action: () => Promise<Result>): Promise<Result> {
+  const job = team.job(role);
+  const { items } = team.world.ledger;
+  await team.require(`POST /v1/jobs/${job}/pause`, edit(job));
+  const first = items.length;
+  const result = await action();
+  for (const item of items.slice(first)) if (item.job === job) item.pausedUntilMs = performance.now();
+  await team.require(`POST /v1/jobs/${job}/resume`, edit(job));
+  return result;
 }
 
 async function interrupt(team: Team, begin: string, end: string): Promise<void> {

@@ -104,6 +104,7 @@ export const PRODUCER_STEPS: Steps = {
           targets,
           sentMs,
           settledMs: sentMs,
+          ...(item.outcome === 'accepted' && { completedMs: item.answeredMs }),
         });
       }
       await team.write(`POST /v1/queues/${job}/run-now?key=${key}`, [{ effect: 'promote', job, key }]);

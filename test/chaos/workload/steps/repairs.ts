@@ -73,10 +73,7 @@ export const REPAIR_STEPS: Steps = {
       const targets = [{ effect: 'cancel', job }] as const;
       await submit(team, 'scratch', 'enqueue', [{}, {}, { options: { delay: LONG_DELAY } }]);
       await team.require(`POST /v1/queues/${job}/purge${pick(team.random, ['', '?only=delayed'])}`, targets);
-      await until(
-        `${job} is purged`,
-        async () => (await team.options.operator.read<{ done: boolean }>(`/v1/queues/${job}/purge`)).done,
-      );
+      await untilPurged(team, job);
     },
   },
 };
@@ -91,6 +88,13 @@ export async function untilFinished(team: Team, run: string): Promise<void> {
   });
 }
 
+export async function untilPurged(team: Team, job: string): Promise<void> {
+  await until(
+    `${job} is purged`,
+    async () => (await team.options.operator.read<{ done: boolean }>(`/v1/queues/${job}/purge`)).done,
+  );
+}
+
 function bySelector(action: BulkAction, effect: Target['effect']): Action {
   return async (team, { job, key }) => {
     const route = `POST /v1/runs/${action}?job=${job}&key=${key}`;
@@ -103,7 +107,9 @@ function bySelector(action: BulkAction, effect: Target['effect']): Action {
 function onDelayed(action: Action): Step['run'] {
   return async (team) => {
     const subject = await create(team, pick(team.random, QUEUES), { options: { delay: LONG_DELAY } });
-    if (subject !== undefined) await action(team, subject);
+    if (subject === undefined) return;
+    await team.observe();
+    await action(team, subject);
   };
 }
 
@@ -116,6 +122,7 @@ function onFailed(action: Action): Step['run'] {
     });
     if (subject === undefined) return;
     await untilFinished(team, subject.run);
+    await team.observe();
     await action(team, subject);
   };
 }

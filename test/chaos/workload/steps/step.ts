@@ -9,6 +9,8 @@ export interface Step {
   readonly routes?: readonly string[];
   /** Likewise, the CLI commands that must have succeeded. */
   readonly commands?: readonly string[];
+  /** Likewise, the counts of the coverage group `checked`. */
+  readonly checks?: readonly string[];
   run(team: Team): Promise<void>;
 }
 

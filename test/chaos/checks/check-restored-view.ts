@@ -1,0 +1,54 @@
+/** A restored cluster must show what the idle cluster showed when its backup was taken. */
+import type { Finding } from './ledger.ts';
+
+export interface Reading {
+  readonly operation: string;
+  readonly path: string;
+  readonly status: number;
+  readonly body: unknown;
+}
+
+/** The values that may differ, as `operation.field.field`, without list positions. See "After a restore" in the manual. */
+const DIFFERENCES: readonly RegExp[] = [
+  // The nodes and workers are those of the new cluster.
+  /^members$/,
+  /^(queue|queues\.items)\.(workers|slots|worker_list)$/,
+  // Each server measures these itself.
+  /^(queue|queues\.items)\.(in_per_minute|out_per_minute|history)$/,
+  // The restore adds audit records.
+  /^audit\.newest$/,
+  // Two requests to one cluster differ too: a cursor contains the time, and a search stops after a fixed time.
+  /^run-find\.next$/,
+  /^run-search$/,
+];
+
+/** `restored` has the responses to the same requests. */
+export function* checkRestoredView(original: readonly Reading[], restored: readonly Reading[]): Iterable<Finding> {
+  const byPath = new Map(restored.map((reading) => [reading.path, reading]));
+  for (const { operation, path, status, body } of original) {
+    const other = byPath.get(path);
+    const texts =
+      other?.status === status
+        ? differences(operation, body, other.body)
+        : [`status ${status} became ${other?.status}`];
+    for (const text of texts) yield { rule: 'restore', text: `${text} (${path})`, circumstances: [] };
+  }
+}
+
+function* differences(field: string, before: unknown, after: unknown): Iterable<string> {
+  if (before === after || DIFFERENCES.some((pattern) => pattern.test(field))) return;
+  if (!isObject(before) || !isObject(after)) yield `${field} was ${excerpt(before)}, and is ${excerpt(after)}`;
+  else if (Array.isArray(before) && before.length !== after['length'])
+    yield `${field} had ${before.length} entries, and has ${after['length']}`;
+  else
+    for (const key of Object.keys({ ...before, ...after }))
+      yield* differences(Array.isArray(before) ? field : `${field}.${key}`, before[key], after[key]);
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}
+
+function excerpt(value: unknown): string {
+  return JSON.stringify(value)?.slice(0, 150) ?? 'absent';
+}
