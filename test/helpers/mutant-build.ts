@@ -20,11 +20,11 @@ const HARD_LINKED = ['dist', 'scripts'];
 /** Downloads and released builds in `.build`. The rest, such as the test bundle, depends on the code. */
 const SHARED_CACHE = /^(released$|node-|nats-)/;
 
-/** Plants a bug in a copy that is removed on exit, and returns the copy's `dist/src`. */
-export async function buildMutant(change: SourceChange): Promise<string> {
+/** Applies the changes to a copy that is removed on exit, and returns the copy's `dist/src`. */
+export async function buildMutant(...changes: readonly SourceChange[]): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'carillon-mutant-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-  await plantCheckout(folder, [change]);
+  await plantCheckout(folder, changes);
   return join(folder, 'dist/src');
 }
 
