@@ -126,6 +126,17 @@ test('no test is marked skip, todo or only', () => {
   );
 });
 
+test('only test files import helpers/slow.ts, because CI selects them by that import', () => {
+  const violations = FILES.filter(
+    ({ path, text }) => !path.endsWith('.test.ts') && importsOf(text).some((target) => target.endsWith('/slow.ts')),
+  );
+
+  assert.deepEqual(
+    violations.map(({ path }) => path),
+    [],
+  );
+});
+
 test('no two tests of one file have the same name', () => {
   const violations: string[] = [];
   for (const { path, text } of FILES) {

@@ -1,5 +1,6 @@
 // Decides which test files each command runs. A file is named by its path in `test/`, such as `jobs/runs/retry`; an entry that ends
 // with a slash stands for a folder. A new file needs no entry: a unit test joins `npm test`, and any other test joins CI.
+import { readFileSync } from 'node:fs';
 import { LONG, NOT_LONG } from './long-files.mjs';
 
 /** Tests that start nodes or other programs, or take long. Each file gets its own process. All other tests are unit tests. */
@@ -17,9 +18,12 @@ const SYSTEM = [
   'mutants',
   'helpers/arguments',
   'messages/email',
+  'bench/study/plot',
+  'cli/commands/backup/verify-state',
   'client/nats-client',
   'cluster/nats/nats-connection',
   'cluster/nats/nats-dial',
+  'cluster/nats/nats-transport',
   'executors/clients/container-client',
   'executors/functions/function-executor',
   'executors/clients/gcppubsub-client',
@@ -53,6 +57,7 @@ const REPEATED = [
   'store/level-storage',
   'api/transports/socket-routes',
   'api/workers/worker-stream',
+  'executors/http/system-http-body',
   'startup/memory-settings',
   'startup/pid-one',
 ];
@@ -61,7 +66,7 @@ const REPEATED = [
 export const SELECTIONS = {
   quick: (name) => isUnit(name) || isListed(name, SMOKE),
   unit: isUnit,
-  ci: (name) => !isLong(name) && (!isUnit(name) || isListed(name, REPEATED)),
+  ci: (name) => (!isLong(name) && (!isUnit(name) || isListed(name, REPEATED))) || leavesTestsToCi(name),
   all: (name) => !isLong(name) || isListed(name, SMOKE),
 };
 
@@ -78,6 +83,12 @@ export function patternsOf(suite) {
 
 export function isListed(name, entries) {
   return entries.some((entry) => (entry.endsWith('/') ? name.startsWith(entry) : name === entry));
+}
+
+/** Whether `npm test` runs the file without its slow tests. */
+function leavesTestsToCi(name) {
+  const source = new URL(`../../test/${name}.test.ts`, import.meta.url);
+  return SELECTIONS.quick(name) && readFileSync(source, 'utf8').includes("/slow.ts';");
 }
 
 function isLong(name) {

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
@@ -7,6 +6,7 @@ import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { Disk } from '../../src/store/disk.ts';
 import { type ClockWorld, playFalseFuture } from '../helpers/false-future.ts';
+import { test } from '../helpers/slow.ts';
 import { checkRows } from '../scheduler/invariants.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
@@ -47,7 +47,7 @@ test("schedules keep running while and after a single server's clock is a day ah
   assert.ok(cluster.state.meta.loggedMs <= cluster.nowMs);
 });
 
-test('a single server catches up a minute after a suspend, and at once after downtime', async () => {
+test('a single server catches up a minute after a suspend, and at once after downtime', { slow: true }, async () => {
   const { cluster, started, put } = await setup();
   await put('daily', '@daily');
 
@@ -62,7 +62,9 @@ test('a single server catches up a minute after a suspend, and at once after dow
   assert.equal(started.length, 2);
 });
 
-test('accepted clock jumps do not age an idempotency key, which still expires after ten minutes', async () => {
+test('accepted clock jumps do not age an idempotency key, which still expires after ten minutes', {
+  slow: true,
+}, async () => {
   const { cluster, put } = await setup();
   await put('daily', '@yearly', 'key');
   const reused = await put('daily', '@monthly', 'key');
@@ -111,7 +113,9 @@ function worldOf(cluster: VirtualCluster): ClockWorld {
 }
 
 for (const fault of ['jump', 'boot'] as const)
-  test(`a ${fault} to next year is reported, and a reset brings all work back to the true time`, async () => {
+  test(`a ${fault} to next year is reported, and a reset brings all work back to the true time`, {
+    slow: true,
+  }, async () => {
     const { cluster } = await setup();
     const fences: number[] = [];
     cluster.fateOf = ({ job, fence }) => {
@@ -124,7 +128,9 @@ for (const fault of ['jump', 'boot'] as const)
     assert.ok(fences.length === 2 && Number(fences[1]) > Number(fences[0]), String(fences));
   });
 
-test('a reset ends the attempts that were running, and moves the output of an early run out of the way', async () => {
+test('a reset ends the attempts that were running, and moves the output of an early run out of the way', {
+  slow: true,
+}, async () => {
   const { cluster, started, put } = await setup();
   const world = worldOf(cluster);
   await put('daily', '@daily');
@@ -157,7 +163,9 @@ test('a reset ends the attempts that were running, and moves the output of an ea
   await world.verify();
 });
 
-test('a retry whose start time has passed finds its run before any entry has recorded the jump', async () => {
+test('a retry whose start time has passed finds its run before any entry has recorded the jump', {
+  slow: true,
+}, async () => {
   const { cluster, put } = await setup();
   await put('plain', '@manually');
   const body = { at: new Date(cluster.nowMs + 1_000).toISOString() };
@@ -173,7 +181,9 @@ test('a retry whose start time has passed finds its run before any entry has rec
   assert.equal(JSON.parse(again?.text ?? '').run?.id, JSON.parse(first?.text ?? '').run.id, again?.text);
 });
 
-test('a reset moves only the delays and backoffs of the false future, once, even if it is interrupted', async () => {
+test('a reset moves only the delays and backoffs of the false future, once, even if it is interrupted', {
+  slow: true,
+}, async () => {
   const { cluster, put } = await setup();
   const world = worldOf(cluster);
   cluster.fateOf = () => ({ runMs: 0, outcome: 'failed', outputBytes: 0 });
@@ -236,7 +246,7 @@ async function afterJump(level?: number) {
 }
 
 for (const end of ['accepted', 'corrected', 'followed by a restart'] as const)
-  test(`a delay that is requested after a jump keeps its length if the jump is ${end}`, async () => {
+  test(`a delay that is requested after a jump keeps its length if the jump is ${end}`, { slow: true }, async () => {
     const { cluster, world, started, enqueue, runOf, minutesUntil, earlier } = await afterJump();
     const ids: string[] = [];
     for (const delay of ['3m', '1h', '24h', '2h']) ids.push(await enqueue({ delay, key: delay }));
@@ -281,7 +291,9 @@ test('a backoff that starts after a jump keeps its length', async () => {
   await world.verify();
 });
 
-test('a pending jump moves no date, and holds up no short delay, promotion, cancellation or deletion', async () => {
+test('a pending jump moves no date, and holds up no short delay, promotion, cancellation or deletion', {
+  slow: true,
+}, async () => {
   const { cluster, world, started, enqueue, runOf } = await afterJump();
   const atMs = cluster.nowMs + HOUR_MS;
   const dated = await enqueue({ delay: '1h', key: 'a' });

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { dispatchRequest } from '../../src/api/dispatch.ts';
 import { writeJson } from '../../src/api/json.ts';
 import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
 import { fc } from '../helpers/seed.ts';
 import { bySize } from '../helpers/size.ts';
+import { test } from '../helpers/slow.ts';
 import { jobView, operationOf } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
 
@@ -19,7 +19,7 @@ const anyValue = fc.oneof(
   fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 1 })),
 );
 
-test('no job document causes a 500', async () => {
+test('no job document causes a 500', { slow: true }, async () => {
   const { call } = setup();
 
   await fc.assert(
@@ -33,7 +33,7 @@ test('no job document causes a 500', async () => {
   );
 });
 
-test('Object.prototype property names cause no 500, in any field and for any executor', async () => {
+test('Object.prototype property names cause no 500, in any field and for any executor', { slow: true }, async () => {
   const { call } = setup();
   const validJob = { name: 'a', schedule: '@hourly', executor: 'shell', executor_config: { command: 'true' } };
   const documents = ['constructor', 'valueOf', '__proto__'].flatMap((name) => [

@@ -1,7 +1,7 @@
 /** Requests that are stored in several log entries, on a real server. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Backend } from '../../src/api/backend.ts';
+import { test } from '../helpers/slow.ts';
 import { at } from './http-transport.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
@@ -45,7 +45,9 @@ for (const url of ['/v1/jobs/mail/runs', '/v1/queues/mail/runs']) {
     assert.deepEqual([status, at(json, 'refused'), await waiting()], [202, 0, 20]);
   });
 
-  test(`${url} reports its partial progress when the cluster is overloaded, and repeating the request completes it`, async () => {
+  test(`${url} reports its partial progress when the cluster is overloaded, and repeating the request completes it`, {
+    slow: true,
+  }, async () => {
     const { call, intercept, waiting } = await start();
     intercept(1, () => OVERLOADED);
 
@@ -58,7 +60,7 @@ for (const url of ['/v1/jobs/mail/runs', '/v1/queues/mail/runs']) {
   });
 }
 
-test('a bulk save that fails partway reports the jobs that were already saved', async () => {
+test('a bulk save that fails partway reports the jobs that were already saved', { slow: true }, async () => {
   const { call, intercept } = await start();
 
   intercept(1, () => REFUSED);

@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { SEED } from '../helpers/seed.ts';
 import { bySize } from '../helpers/size.ts';
+import { test } from '../helpers/slow.ts';
 import { RequestSequence } from './request-sequence.ts';
 
 const SEQUENCES = bySize({ quick: 6, all: 16, long: 200 });
 const TRACE_LINES = 30;
 
-test('no sequence of requests causes an internal error, reuses a run id, or leaves rows inconsistent', async () => {
+test('no sequence of requests causes an internal error, reuses a run id, or leaves rows inconsistent', {
+  slow: true,
+}, async () => {
   const statuses: number[] = [];
 
   for (let number = 0; number < SEQUENCES; number += 1) {

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { ActorRef, AskOutcome } from '../../src/actors/actor.ts';
 import { LIST_MAX } from '../../src/api/runs/list-executions.ts';
@@ -22,6 +21,7 @@ import { ALL_CHANGED } from '../../src/scheduler/storage/changes.ts';
 import type { StoredAnswer } from '../../src/scheduler/storage/flusher.ts';
 import type { StateMessage } from '../../src/scheduler/storage/state-actor.ts';
 import type { Row, ScanRange, Storage } from '../../src/store/storage.ts';
+import { test } from '../helpers/slow.ts';
 import { runView } from './fake-backend.ts';
 import { setup } from './http-transport.ts';
 
@@ -91,7 +91,7 @@ test('a removed server serves no reads from its old state', async () => {
   }
 });
 
-test('run and execution lists are bounded, newest first, and yield to the event loop', async () => {
+test('run and execution lists are bounded, newest first, and yield to the event loop', { slow: true }, async () => {
   const backend = backendWithRows(jobRows(LIST_MAX + 5));
   const { call } = setup({ backend });
   let turns = 0;

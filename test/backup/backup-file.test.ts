@@ -3,13 +3,14 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { after, describe } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { type BackupHead, openBackup } from '../../src/backup/backup-file.ts';
 import type { BackupItem, BackupOutput, BackupRow } from '../../src/backup/backup-format.ts';
 import { packBackup } from '../../src/backup/state-items.ts';
 import { CodedError } from '../../src/base/errors.ts';
 import { fc } from '../helpers/seed.ts';
+import { test } from '../helpers/slow.ts';
 
 const FOLDER = mkdtempSync(join(tmpdir(), 'carillon-backup-'));
 after(() => rmSync(FOLDER, { recursive: true }));
@@ -35,7 +36,7 @@ const ROWS: readonly BackupRow[] = [
 const PLAIN_OBJECTS = { noNullPrototype: true };
 
 describe('backup files', () => {
-  test('a backup file round-trips each row and output byte for byte', async () => {
+  test('a backup file round-trips each row and output byte for byte', { slow: true }, async () => {
     const key = fc.stringMatching(/^[\x20-\x7e]+$/);
     const row = fc.record({ key, value: fc.json() }, PLAIN_OBJECTS);
     const output = fc.record({ execution: fc.string(), bytes: fc.option(fc.uint8Array()) }, PLAIN_OBJECTS);
@@ -53,7 +54,7 @@ describe('backup files', () => {
     );
   });
 
-  test('a backup file with any byte changed is either rejected or yields the same rows', async () => {
+  test('a backup file with any byte changed is either rejected or yields the same rows', { slow: true }, async () => {
     const intact = await pack(ROWS);
     await fc.assert(
       fc.asyncProperty(fc.nat(intact.length - 1), fc.integer({ min: 1, max: 255 }), async (offset, mask) => {
@@ -68,7 +69,7 @@ describe('backup files', () => {
     );
   });
 
-  test('a backup file that is truncated anywhere is rejected', async () => {
+  test('a backup file that is truncated anywhere is rejected', { slow: true }, async () => {
     const intact = await pack(ROWS);
     for (let length = 0; length < intact.length; length += 1) {
       const reason = await read(write('cut', intact.subarray(0, length))).catch(rejectionMessage);

@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import { openBackup } from '../../src/backup/backup-file.ts';
 import { partsOfRow, ROW_PARTS_MAX, restoreSteps, STEP_BYTES } from '../../src/backup/restorable.ts';
 import { packBackup } from '../../src/backup/state-items.ts';
@@ -14,6 +14,7 @@ import { at, type Reply } from '../api/http-transport.ts';
 import { VirtualCluster } from '../api/virtual-cluster.ts';
 import { fc } from '../helpers/seed.ts';
 import { bySize } from '../helpers/size.ts';
+import { test } from '../helpers/slow.ts';
 import { SnapshotServer } from '../scheduler/storage/snapshot-server.ts';
 
 const FOLDER = mkdtempSync(join(tmpdir(), 'carillon-round-trip-'));
@@ -108,7 +109,9 @@ const VALUE = fc.oneof(
   fc.constantFrom('12345678901234567890', '1.0', '-0', '1e400', '{"2":1,"1":2,"1":3}'),
 );
 
-test('random payloads and jobs at the maximum nesting depth and size survive backup and restore', async () => {
+test('random payloads and jobs at the maximum nesting depth and size survive backup and restore', {
+  slow: true,
+}, async () => {
   const payloadShapes = fc.record({ character: CHARACTER, key: fc.option(KEY), value: VALUE });
   const property = fc.asyncProperty(fc.array(payloadShapes, { minLength: 2, maxLength: 2 }), async (cases) => {
     const { cluster, callOk, postLargest } = await startCluster();
@@ -148,7 +151,9 @@ test('random payloads and jobs at the maximum nesting depth and size survive bac
   });
 });
 
-test('a job of the maximum size and a payload full of JSON escapes survive backup and restore', async () => {
+test('a job of the maximum size and a payload full of JSON escapes survive backup and restore', {
+  slow: true,
+}, async () => {
   const { cluster, callOk, postLargest } = await startCluster();
   const job = (name: string, extra: string) => ({
     name,
@@ -168,7 +173,7 @@ test('a job of the maximum size and a payload full of JSON escapes survive backu
   await roundTrip(cluster, ['job', 'run']);
 });
 
-test('version history too large for one Raft log entry survives backup and restore', async () => {
+test('version history too large for one Raft log entry survives backup and restore', { slow: true }, async () => {
   const { cluster, callOk } = await startCluster();
   const closedDaysOf = (version: number) => Array.from({ length: 325 }, () => `12-25 # ${version} `.padEnd(200, 'x'));
   for (let version = 0; version <= 10; version += 1)
@@ -203,7 +208,9 @@ test('a stored payload with a __proto__ key survives backup and restore as plain
   assert.equal(run?.change?.payload, input);
 });
 
-test('a row in parts is stored only when complete and valid, also after repeated parts, a restart and a resume', async () => {
+test('a row in parts is stored only when complete and valid, also after repeated parts, a restart and a resume', {
+  slow: true,
+}, async () => {
   const { cluster, call } = await startCluster();
   const send = async (...steps: readonly (object | undefined)[]): Promise<number[]> => {
     const statuses: number[] = [];

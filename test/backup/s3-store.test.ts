@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
-import { after, beforeEach, describe, test } from 'node:test';
+import { after, beforeEach, describe } from 'node:test';
 import { missingForS3, openS3Store, readS3File } from '../../src/backup/system-s3-store.ts';
 import { startS3Server } from '../helpers/s3-server.ts';
+import { test } from '../helpers/slow.ts';
 
 const s3 = await startS3Server();
 after(() => s3.close());
@@ -29,7 +30,9 @@ describe('the S3 backup store', () => {
     assert.deepEqual(await store.list('a'), []);
   });
 
-  test('the S3 store uploads a large file in parts, and retries after a transient failure', async () => {
+  test('the S3 store uploads a large file in parts, and retries after a transient failure', {
+    slow: true,
+  }, async () => {
     const store = openS3Store('s3://bucket', s3.variables, PART_BYTES);
     const texts = Array.from({ length: 90 }, (_, index) => `line ${index}\n`);
     s3.failures.push([503, 'SlowDown']);
@@ -42,7 +45,7 @@ describe('the S3 backup store', () => {
   });
 
   // https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html: the socket was idle for too long, so the request can be retried.
-  test('the S3 store uploads a part again after S3 reports a timeout', async () => {
+  test('the S3 store uploads a part again after S3 reports a timeout', { slow: true }, async () => {
     const store = openS3Store('s3://bucket', s3.variables, PART_BYTES);
     s3.failures.push([400, 'RequestTimeout'], [409, 'OperationAborted']);
 

@@ -7,13 +7,14 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import type { Command } from 'commander';
 import { SELECTORS } from '../../src/api/selectors.ts';
 import { packageFile } from '../../src/base/process/system-package.ts';
 import { escapeControls, printJobOutput } from '../../src/cli/commands/common/terminal.ts';
 import { ESCAPE, markedCluster } from '../api/marked-cluster.ts';
 import { commandTree } from '../helpers/command-tree.ts';
+import { test } from '../helpers/slow.ts';
 import { carillon } from './cli.ts';
 
 /** Serves reads from the marked cluster. Writes and long polls are refused with a marked error. */
@@ -83,7 +84,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   login: '--group',
 };
 
-test('every command that writes refuses an empty selector before it sends a request', async () => {
+test('every command that writes refuses an empty selector before it sends a request', { slow: true }, async () => {
   const { cli, lineOf, requests } = await serveMarked();
   const declared = Object.entries(SELECTORS).filter(([write]) => write.startsWith('carillon '));
   const names = new Set(declared.flatMap(([, selectors]) => selectors));
@@ -117,7 +118,7 @@ test('every command that writes refuses an empty selector before it sends a requ
   assert.match((await cli(['run', 'list', '--job', ''])).out, /mail/);
 });
 
-test('no command prints a control character from a response', async () => {
+test('no command prints a control character from a response', { slow: true }, async () => {
   const { cli, lineOf } = await serveMarked();
   const [raw, escaped]: [string[], string[]] = [[], []];
 
@@ -156,7 +157,9 @@ test('escaped JSON keeps its value, and job output is unchanged in a pipe and ke
   assert.deepEqual(JSON.parse(escapeControls(`[\r\n${JSON.stringify(ESCAPE)}\r]`)), [ESCAPE]);
 });
 
-test('every command with --payload-file warns of malformed JSON with its position, and sends it as a string', async () => {
+test('every command with --payload-file warns of malformed JSON with its position, and sends it as a string', {
+  slow: true,
+}, async () => {
   const { cli, lineOf, home, run, requests } = await serveMarked();
   const [file, payload] = [join(home, 'order.json'), '{\n  "customer": 7,\n}\n'];
   writeFileSync(file, payload);

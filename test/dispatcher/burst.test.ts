@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { LeaderCache, type SweepResult } from '../../src/scheduler/leader/cache/leader-cache.ts';
 import { statusRow } from '../../src/scheduler/state/core/apply-context.ts';
+import { test } from '../helpers/slow.ts';
 import { makeFinish, makeJob, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { leadingServer, put, type Server } from '../scheduler/server.ts';
 
@@ -13,7 +13,9 @@ function startRun(server: Server, name: string): string {
   return response.result.run.id;
 }
 
-test('when many jobs are due at once, the leader starts their runs before recording results, but delays the results only briefly', () => {
+test('when many jobs are due at once, the leader starts their runs before recording results, but delays the results only briefly', {
+  slow: true,
+}, () => {
   const server = leadingServer(2_000);
   for (let number = 0; number < 900; number += 1)
     server.submit({
@@ -78,7 +80,7 @@ function resultsPerEntry(server: Server): readonly number[] {
   return server.commands('finish').map(({ finishes }) => finishes.length);
 }
 
-test('routine results wait until the last fire of a burst is applied, but a failure does not', () => {
+test('routine results wait until the last fire of a burst is applied, but a failure does not', { slow: true }, () => {
   const server = serverInMidBurst();
 
   report(server, ordered(server).slice(0, 150));
@@ -92,7 +94,7 @@ test('routine results wait until the last fire of a burst is applied, but a fail
   assert.deepEqual(resultsPerEntry(server), [1, 100, 50]);
 });
 
-test('the result of a job that forbids overlap does not wait for the last fire', () => {
+test('the result of a job that forbids overlap does not wait for the last fire', { slow: true }, () => {
   const server = serverInMidBurst({ concurrency: 'forbid' });
 
   report(server, ordered(server).slice(0, 1));
@@ -100,7 +102,7 @@ test('the result of a job that forbids overlap does not wait for the last fire',
   assert.deepEqual(resultsPerEntry(server), [1]);
 });
 
-test('routine results wait for at most five seconds, and their orders are not repeated', () => {
+test('routine results wait for at most five seconds, and their orders are not repeated', { slow: true }, () => {
   const server = serverInMidBurst();
 
   report(server, ordered(server));
@@ -113,7 +115,7 @@ test('routine results wait for at most five seconds, and their orders are not re
   assert.equal(ordered(server).length, 200);
 });
 
-test('in a long burst, only the results that have waited for five seconds are recorded', () => {
+test('in a long burst, only the results that have waited for five seconds are recorded', { slow: true }, () => {
   const server = serverInMidBurst();
 
   report(server, ordered(server).slice(0, 10));
@@ -124,7 +126,7 @@ test('in a long burst, only the results that have waited for five seconds are re
   assert.deepEqual(resultsPerEntry(server), [10]);
 });
 
-test('the state is not flushed while full fire commands keep arriving', () => {
+test('the state is not flushed while full fire commands keep arriving', { slow: true }, () => {
   const server = serverInMidBurst();
   server.advance(800, ['n1']);
   const { storedIndex } = server;
@@ -141,7 +143,9 @@ test('the state is not flushed while full fire commands keep arriving', () => {
   assert.equal(server.storedIndex, server.machine.state.meta.appliedIndex);
 });
 
-test("while many jobs wait for slots, a node's slots are refilled together, and results share an entry", () => {
+test("while many jobs wait for slots, a node's slots are refilled together, and results share an entry", {
+  slow: true,
+}, () => {
   const server = serverWithBurst(4, 400);
   server.advance(DUE_MS + 1 - server.machine.clock.now(), ['n1']);
 
@@ -183,7 +187,7 @@ test('during a burst, sweeps read the upcoming jobs, and only every sixth reads 
   assert.deepEqual(read, [[overdue, upcoming], ...Array(5).fill([upcoming]), [overdue, upcoming]]);
 });
 
-test('a failure does not overtake an earlier success of its job', () => {
+test('a failure does not overtake an earlier success of its job', { slow: true }, () => {
   const server = serverWithBurst(4, 400);
   const manual = startRun(server, 'report');
   const uid = put(server, { name: 'report', schedule: '9 * * * * *' });
@@ -198,7 +202,7 @@ test('a failure does not overtake an earlier success of its job', () => {
   assert.deepEqual(resultsPerEntry(server), [2, 2]);
 });
 
-test('the success of an ephemeral job does not wait, since it must prevent the next run', () => {
+test('the success of an ephemeral job does not wait, since it must prevent the next run', { slow: true }, () => {
   const server = serverInMidBurst({ ephemeral: true });
 
   report(server, ordered(server).slice(0, 1));
@@ -206,7 +210,7 @@ test('the success of an ephemeral job does not wait, since it must prevent the n
   assert.deepEqual(resultsPerEntry(server), [1]);
 });
 
-test('the results of a stopping node do not wait for the last fire', () => {
+test('the results of a stopping node do not wait for the last fire', { slow: true }, () => {
   const server = serverInMidBurst();
   report(server, ordered(server).slice(0, 2));
 
@@ -217,7 +221,7 @@ test('the results of a stopping node do not wait for the last fire', () => {
   assert.deepEqual(resultsPerEntry(server), [2, 1]);
 });
 
-test('the results of a node that falls silent do not wait for the last fire', () => {
+test('the results of a node that falls silent do not wait for the last fire', { slow: true }, () => {
   const server = serverInMidBurst();
   report(server, ordered(server).slice(0, 2));
 

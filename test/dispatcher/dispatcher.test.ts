@@ -1,7 +1,7 @@
 /** The leader's side of the node protocol: sessions, leases, dispatching attempts and recording their results. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Job } from '../../src/jobs/job.ts';
+import { test } from '../helpers/slow.ts';
 import { MINUTE_MS, makeFinish, makeJob, SECOND_MS } from '../scheduler/machine.ts';
 import { Server } from '../scheduler/server.ts';
 
@@ -426,7 +426,7 @@ test('a burst of new sessions causes a bounded number of node scans', () => {
   assert.ok(scans <= 10, `${scans} scans for 200 sessions`);
 });
 
-test('no message to a node exceeds the NATS payload limit', () => {
+test('no message to a node exceeds the NATS payload limit', { slow: true }, () => {
   const server = setup(400);
   const input = 'x'.repeat(60_000);
   for (let number = 0; number < 100; number += 1) {
@@ -450,7 +450,7 @@ test('no message to a node exceeds the NATS payload limit', () => {
   }
 });
 
-test('attempt results whose output consists of control characters still fit in log entries', () => {
+test('attempt results whose output consists of control characters still fit in log entries', { slow: true }, () => {
   const server = setup(200);
   const runs = Array.from({ length: 100 }, (_, number) => start(server, { name: `job-${number}` }));
   server.refuse = (_, bytes) => (bytes > 512 * 1024 ? 'too-large' : null);

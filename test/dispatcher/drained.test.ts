@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../helpers/slow.ts';
 import { makeFinish, makeJob, SECOND_MS } from '../scheduler/machine.ts';
 import { Server } from '../scheduler/server.ts';
 
@@ -41,7 +41,9 @@ test('a drained node gets no new runs, and its running attempts continue', () =>
   assert.deepEqual(server.sentTo('n1', 'cancel'), []);
 });
 
-test('a node stays drained across a restart, a failover and a day offline, until it is undrained', () => {
+test('a node stays drained across a restart, a failover and a day offline, until it is undrained', {
+  slow: true,
+}, () => {
   const server = setup();
   server.submit({ type: 'drain-node', name: 'one' });
 

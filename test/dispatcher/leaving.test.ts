@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import { test } from '../helpers/slow.ts';
 import { MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL, SECOND_MS } from '../scheduler/machine.ts';
 import { Server } from '../scheduler/server.ts';
 
@@ -180,7 +180,9 @@ test('a result that is still uncommitted when its node leaves is recorded, and t
   assert.equal(server.machine.state.meta.lateFinishes, 0);
 });
 
-test("an agent's record is deleted ten minutes after it leaves or a day after it times out, but a server's only after its removal from the cluster", () => {
+test("an agent's record is deleted ten minutes after it leaves or a day after it times out, but a server's only after its removal from the cluster", {
+  slow: true,
+}, () => {
   const server = setup();
   server.servers.add('server');
   server.hello('left');

@@ -4,9 +4,9 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { projectRoot } from '../helpers/project-root.ts';
+import { test } from '../helpers/slow.ts';
 
 const CASES: readonly (readonly [string, (archive: string) => void, RegExp])[] = [
   ['changed', changeOneByte, /its checksum is \w{64}, but format-1\/manifest\.json requires \w{64}/],
@@ -15,7 +15,7 @@ const CASES: readonly (readonly [string, (archive: string) => void, RegExp])[] =
 ];
 
 for (const [state, damage, reason] of CASES)
-  test(`the build fails and unpacks nothing if the archive of the format-1 server is ${state}`, (t) => {
+  test(`the build fails and unpacks nothing if the archive of the format-1 server is ${state}`, { slow: true }, (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'carillon-artifact-'));
     t.after(() => rmSync(folder, { recursive: true }));
     for (const path of ['scripts', 'format-1'])

@@ -3,7 +3,6 @@
  * format 1, a `line` row heads a linked list of queued runs, and an `open` row marks an unfinished attempt.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { convertState, Draft } from '../../src/format-1/conversion.ts';
 import { uidInKey } from '../../src/format-1/rows/convert-rows.ts';
 import type { OldRow, OldRun } from '../../src/format-1/rows/old-rows.ts';
@@ -15,6 +14,7 @@ import { findAttempt, findRun } from '../../src/scheduler/state/model/run-lookup
 import { hasEnded, type RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { testRandom } from '../helpers/seed.ts';
 import { casesBySize } from '../helpers/size.ts';
+import { test } from '../helpers/slow.ts';
 import { checkState } from '../scheduler/invariants.ts';
 import { type Machine, MINUTE_MS } from '../scheduler/machine.ts';
 import { timersIn, waitsIn } from '../scheduler/row-lists.ts';
@@ -27,7 +27,9 @@ const random = testRandom();
 for (let round = 0; round < casesBySize(16); round += 1) {
   const [level, seed] = [LEVELS[round % LEVELS.length] as number, Math.floor(random() * 1e9)];
 
-  test(`all ways to convert a random workload at feature level ${level} give the same state, and its runs then finish (seed ${seed})`, async () => {
+  test(`all ways to convert a random workload at feature level ${level} give the same state, and its runs then finish (seed ${seed})`, {
+    slow: true,
+  }, async () => {
     const workload = new OldWorkload(level, seed);
     workload.work(30);
     const liveState = oldStateOf(workload, () => void (workload.random() < 0.01 && workload.work(1)));

@@ -1,6 +1,5 @@
 /** Crash safety of the migration ("conversion") of a data directory from storage format 1 to format 2. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { seededRandom } from '../../src/base/random.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
@@ -12,6 +11,7 @@ import { isFormat2, markFormat, readStateNames } from '../../src/scheduler/stora
 import type { Disk } from '../../src/store/disk.ts';
 import type { Storage } from '../../src/store/storage.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
+import { test } from '../helpers/slow.ts';
 import { MemoryDrive } from '../store/memory-disk.ts';
 
 const META = { ...EMPTY_META, appliedIndex: 70, appliedTerm: 3, featureLevel: 11, cluster: 'shop', lanes: 0, later: 0 };
@@ -92,7 +92,9 @@ function withInterceptor<Target extends object>(target: Target, before: () => vo
 }
 
 for (const fault of ['crash', 'full disk']) {
-  test(`after a ${fault} at any step of a conversion, the data is complete in the old or the new format, and the conversion can finish`, async () => {
+  test(`after a ${fault} at any step of a conversion, the data is complete in the old or the new format, and the conversion can finish`, {
+    slow: true,
+  }, async () => {
     let steps = 0;
     const referenceDirectory = await Directory.inFormat1();
     await referenceDirectory.run(convert(withInterceptor(referenceDirectory.disk, () => steps++)));

@@ -6,7 +6,6 @@ import assert from 'node:assert/strict';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
 import { silentLog } from '../../src/base/telemetry.ts';
 import type { OldState } from '../../src/format-1/contract.ts';
 import { DirectoryConverter } from '../../src/format-1/system-converter.ts';
@@ -15,6 +14,7 @@ import { EMPTY_META, readMeta } from '../../src/scheduler/state/core/state.ts';
 import { openCurrentState } from '../../src/scheduler/storage/state-names.ts';
 import { findCorruption } from '../../src/scheduler/storage/verify.ts';
 import { openSystemDisk } from '../../src/store/system-disk.ts';
+import { test } from '../helpers/slow.ts';
 
 const rowOf = (data: string) => Buffer.from(JSON.stringify([2, { type: 'payload', data }]));
 const PADDING = rowOf('x'.repeat(512 * 1024));
@@ -27,7 +27,7 @@ const CASES = [
 ];
 
 for (const { title, changed, scans } of CASES) {
-  test(`after a preparatory conversion, the final format switch converts ${title}`, async (context) => {
+  test(`after a preparatory conversion, the final format switch converts ${title}`, { slow: true }, async (context) => {
     const directory = await mkdtemp(join(tmpdir(), 'carillon-converter-'));
     context.after(() => rm(directory, { recursive: true }));
     const rows = new Map(Array.from({ length: 64 }, (_, number) => [`row/${number}`, PADDING])).set('meta', metaAt(5));

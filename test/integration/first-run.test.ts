@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type DevNode, MODULES_COMMAND, startDevNode, until } from '../helpers/dev-node.ts';
+import { test } from '../helpers/slow.ts';
 
 test('the sample job fires, and its output is visible by CLI and HTTP', async () => {
   const node = await startDevNode({ command: MODULES_COMMAND, args: ['--sample'] });
@@ -23,7 +23,9 @@ test('the sample job fires, and its output is visible by CLI and HTTP', async ()
   assert.deepEqual([result.code, listed.code, single.code, healthy.code], [0, 0, 0, 0]);
 });
 
-test('the demo runs a schedule, a queue and a workflow, and a restart neither reruns the workflow nor recreates deleted demo jobs', async () => {
+test('the demo runs a schedule, a queue and a workflow, and a restart neither reruns the workflow nor recreates deleted demo jobs', {
+  slow: true,
+}, async () => {
   const node = await startDevNode({ args: ['--demo'] });
   for (const list of ['runs?job=hello', 'runs?job=thumbnails', 'workflows?job=sales-report'])
     await until(`a success in ${list}`, async () => {

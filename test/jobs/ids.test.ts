@@ -1,6 +1,5 @@
 /** A uid identifies a job. In a run ID, the letter after the uid is the trigger: `s` for scheduled, `h` for manual. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import {
   executionIdOf,
   hashKey,
@@ -15,6 +14,7 @@ import {
   uidOf,
 } from '../../src/jobs/ids.ts';
 import { fc } from '../helpers/seed.ts';
+import { test } from '../helpers/slow.ts';
 import { hashedRunId } from './hashed-run-id.ts';
 
 const uids = fc.tuple(fc.integer({ min: 0, max: 0xffff }), fc.integer({ min: 0, max: 2 ** 48 - 1 }));
@@ -149,7 +149,7 @@ test('malformed run and execution IDs are rejected', () => {
   }
 });
 
-test('ID parsers never throw, and accept only the canonical form', () => {
+test('ID parsers never throw, and accept only the canonical form', { slow: true }, () => {
   const texts = fc.oneof(
     fc.string(),
     fc.stringMatching(/^[0-9a-z]{0,12}-[0-9a-z]{0,12}(-[shpb]?[0-9a-z]{0,28}){0,4}$/),

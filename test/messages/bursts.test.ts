@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { SystemClock } from '../../src/base/system-clock.ts';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import { buildNotificationConfig } from '../../src/messages/config.ts';
 import { NotificationSender } from '../../src/messages/sender.ts';
+import { test } from '../helpers/slow.ts';
 import { NO_NOTIFICATIONS, sampleNotification } from './sample-notification.ts';
 
-test('a burst of 1,000 emails is fully delivered over at most 4 connections', async () => {
+test('a burst of 1,000 emails is fully delivered over at most 4 connections', { slow: true }, async () => {
   let [inFlight, peak, count] = [0, 0, 0];
   const sender = new NotificationSender(
     buildNotificationConfig({ ...NO_NOTIFICATIONS, mailHost: '127.0.0.1' }, null, []),

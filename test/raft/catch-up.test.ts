@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../helpers/slow.ts';
 import { type Node, World, type WorldOptions } from './world.ts';
 
 const LARGE = 'x'.repeat(100_000);
@@ -19,7 +19,9 @@ class LinkedWorld extends World {
   }
 }
 
-test('while a follower catches up over a 100 Mbit link, commits take at most 100 ms and the link stays busy', async () => {
+test('while a follower catches up over a 100 Mbit link, commits take at most 100 ms and the link stays busy', {
+  slow: true,
+}, async () => {
   const { world, leader, behind } = await withBacklog(120);
   world.link = { bytesPerMs: 12_500, delayMs: 10 };
 
@@ -32,7 +34,9 @@ test('while a follower catches up over a 100 Mbit link, commits take at most 100
   assert(world.clock.monotonic() - startMs < 1_500, '12 MB need 960 ms');
 });
 
-test('a distant follower catches up although more than its window is written in each round trip', async () => {
+test('a distant follower catches up although more than its window is written in each round trip', {
+  slow: true,
+}, async () => {
   const { world, leader, behind } = await withBacklog(20);
   world.link = { bytesPerMs: 125_000, delayMs: 50 };
 
@@ -46,7 +50,7 @@ test('a distant follower catches up although more than its window is written in 
   assert(missing <= 10, `${missing} entries are missing, more than those of one round trip`);
 });
 
-test('a follower that the quorum depends on catches up with the full window', async () => {
+test('a follower that the quorum depends on catches up with the full window', { slow: true }, async () => {
   const { world, leader, behind, other } = await withBacklog(200);
   world.link = { bytesPerMs: 125_000, delayMs: 100 };
 
@@ -62,7 +66,7 @@ for (const [source, options, count, text] of [
   ['the log', {}, 150, LARGE],
   ['a snapshot', { actor: { keepEntries: 2, logBytesMax: 1 } }, 40, 'x'.repeat(40)],
 ] as const) {
-  test(`a follower reports that it lags until it has caught up from ${source}`, async () => {
+  test(`a follower reports that it lags until it has caught up from ${source}`, { slow: true }, async () => {
     const { world, behind, other } = await withBacklog(count, text, options);
     world.link = { bytesPerMs: 125_000, delayMs: 100 };
 

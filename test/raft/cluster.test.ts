@@ -7,9 +7,9 @@
  * `SEEDS=1000 FROM=1 node --test dist/test/raft/cluster.test.js` runs more seeds; a failure reports its seed.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../src/base/random.ts';
 import type { Configuration, ConfigurationChange, RaftAnswer } from '../../src/raft/model/raft-protocol.ts';
+import { test } from '../helpers/slow.ts';
 import { type Node, World } from './world.ts';
 
 const SEEDS = Number(process.env['SEEDS'] ?? 40);
@@ -19,7 +19,9 @@ const STEPS = 150;
 const responseCounts = new Map<string, number>();
 
 for (let seed = FROM; seed < FROM + SEEDS; seed += 1) {
-  test(`a Raft cluster stays safe under random faults and then converges, seed ${seed}`, async () => {
+  test(`a Raft cluster stays safe under random faults and then converges, seed ${seed}`, {
+    slow: seed > 10,
+  }, async () => {
     await runSeed(seed);
   });
 }
@@ -30,7 +32,10 @@ test('the same seed makes a simulated Raft cluster send the same frames, byte fo
   assert.equal(digests[0], digests[1]);
 });
 
-test('the randomised Raft simulations exercise accepted and rejected membership changes and reads', () => {
+// Needs the totals of all seeds.
+test('the randomised Raft simulations exercise accepted and rejected membership changes and reads', {
+  slow: true,
+}, () => {
   for (const type of ['configured', 'configure-refused', 'read', 'read-refused'])
     assert((responseCounts.get(type) ?? 0) > 20);
 });

@@ -1,9 +1,9 @@
 /** Unreachability hints about the leader: they speed up failover, and false ones are harmless. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { seededRandom } from '../../src/base/random.ts';
 import { decodeMessage } from '../../src/raft/actor/wire.ts';
 import { BlockEncoder, clusterHash } from '../../src/raft/model/log-record.ts';
+import { test } from '../helpers/slow.ts';
 import { CoreNode, network } from './core-node.ts';
 import { CLUSTER, type Node, World } from './world.ts';
 
@@ -209,7 +209,9 @@ test('a follower learns of commits with a delay while it has no clients, and imm
   assert.deepEqual([before, after, idle.state.commands.length], [[1, 1, 0], 1, 2]);
 });
 
-test(`with unreachability hints, 95% of failovers take less than 600 ms, ${SEEDS} seeds from ${FROM}`, async () => {
+test(`with unreachability hints, 95% of failovers take less than 600 ms, ${SEEDS} seeds from ${FROM}`, {
+  slow: true,
+}, async () => {
   const times: number[] = [];
   for (let seed = FROM; seed < FROM + SEEDS; seed += 1) times.push(await measureFailover(seed));
 
@@ -275,7 +277,9 @@ async function measureFailover(seed: number): Promise<number> {
   return world.clock.monotonic() - startMs;
 }
 
-test(`false unreachability hints never depose a reachable leader, ${SEEDS} seeds from ${FROM}`, async () => {
+test(`false unreachability hints never depose a reachable leader, ${SEEDS} seeds from ${FROM}`, {
+  slow: true,
+}, async () => {
   for (let seed = FROM; seed < FROM + SEEDS; seed += 1) {
     const random = seededRandom(seed * 15_485_863);
     const network = { loss: 0, duplicate: 0.1, delayMsMax: 20 };

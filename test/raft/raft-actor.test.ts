@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { ProposeAnswer } from '../../src/raft/model/raft-protocol.ts';
+import { test } from '../helpers/slow.ts';
 import { type Node, World } from './world.ts';
 
 test('the only voter of a cluster becomes leader immediately, and commits as soon as its write is durable, without waiting for a tick', async () => {
@@ -102,7 +102,9 @@ test('once the limit on uncommitted entries is reached, client proposals are rej
   assert.deepEqual(huge.answer, { type: 'refused', code: 'too-large', leader: leader.name });
 });
 
-test("a proposal that specifies an earlier term than the leader's is rejected with `not-leader`", async () => {
+test("a proposal that specifies an earlier term than the leader's is rejected with `not-leader`", {
+  slow: true,
+}, async () => {
   const world = await new World({ voters: 3 }).start();
   const leader = world.electLeader();
   const firstProposal = leader.propose('first');
@@ -118,7 +120,7 @@ test("a proposal that specifies an earlier term than the leader's is rejected wi
   assert.deepEqual(inEarlierTerm?.answer, { type: 'refused', code: 'not-leader', leader: leader.name });
 });
 
-test('a stalled state machine is not flooded with entries', async () => {
+test('a stalled state machine is not flooded with entries', { slow: true }, async () => {
   const world = await new World({ voters: 1 }).start();
   const node = world.electLeader();
   node.holdsApplied = true;
@@ -161,7 +163,9 @@ test('a follower that needs compacted entries gets a snapshot, over a lossy netw
   world.advanceUntil(() => victim.state.commands.includes('last'), 'the installed snapshot survives a restart');
 });
 
-test('a server that lost its state but not its log still votes, and gets a snapshot from the leader', async () => {
+test('a server that lost its state but not its log still votes, and gets a snapshot from the leader', {
+  slow: true,
+}, async () => {
   const network = { loss: 0.1, duplicate: 0.1, delayMsMax: 5 };
   const world = await new World({ voters: 2, network, actor: { keepEntries: 8, logBytesMax: 1 } }).start();
   for (const victim of [world.node(1), world.node(2)]) {
@@ -207,7 +211,7 @@ test('a server with the newest log but no state replicates its log, then hands o
   world.advanceUntil(() => victim.state.commands.includes('known to two'), 'the other server has caught up');
 });
 
-test('a follower catches up from a snapshot despite continuous writes', async () => {
+test('a follower catches up from a snapshot despite continuous writes', { slow: true }, async () => {
   const network = { loss: 0, duplicate: 0, delayMsMax: 5 };
   // The eight retained entries alone exceed the smaller size limit.
   for (const logBytesMax of [128 * 1024 * 1024, 400]) {
@@ -235,7 +239,7 @@ test('a follower catches up from a snapshot despite continuous writes', async ()
   }
 });
 
-test('a slow follower is served from disk when its entries are no longer cached', async () => {
+test('a slow follower is served from disk when its entries are no longer cached', { slow: true }, async () => {
   const world = new World({ voters: 3 });
   await world.start();
   const leader = world.electLeader();
@@ -310,7 +314,7 @@ test('each role change is reported once, and a leader is ready only after its no
   assert.deepEqual(world.node(1).roles, ['candidate@2', 'leader@2', 'leader@2 ready']);
 });
 
-test('a paused process does not trigger an election when it resumes', async () => {
+test('a paused process does not trigger an election when it resumes', { slow: true }, async () => {
   const world = await new World({ voters: 3 }).start();
   const leader = world.electLeader();
   const term = leader.role?.term;
@@ -322,7 +326,9 @@ test('a paused process does not trigger an election when it resumes', async () =
   assert.equal(world.leader?.role?.term, term);
 });
 
-test('a leader steps down if the disk of its only remaining follower hangs, and reports that follower as unresponsive', async () => {
+test('a leader steps down if the disk of its only remaining follower hangs, and reports that follower as unresponsive', {
+  slow: true,
+}, async () => {
   const world = await new World({ voters: 3 }).start();
   const leader = world.electLeader();
   const [hanging, crashed] = world.nodes.filter((node) => node !== leader) as [Node, Node];
@@ -372,7 +378,9 @@ test('a process pause during a write is not mistaken for a hanging disk', async 
   assert.ok(node.state.commands.includes('written meanwhile'));
 });
 
-test('a leader steps down if the disk of its only remaining follower hangs during a snapshot, and that follower stops', async () => {
+test('a leader steps down if the disk of its only remaining follower hangs during a snapshot, and that follower stops', {
+  slow: true,
+}, async () => {
   const world = await new World({ voters: 3, actor: { keepEntries: 8, logBytesMax: 1 } }).start();
   const leader = world.electLeader();
   const [hanging, crashed] = world.nodes.filter((node) => node !== leader) as [Node, Node];

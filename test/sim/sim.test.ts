@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { bySize } from '../helpers/size.ts';
+import { test } from '../helpers/slow.ts';
 import { flagsOf, optionsOf, REPLAY_FLAGS, type ReplayOptions, replayCommand } from './replay.ts';
 import { EVENTS_DEFAULT, type SimulationReport, simulate } from './simulate.ts';
 
 const REPLAYED_SEED = 1_002;
 const SEEDS = Array.from({ length: bySize({ quick: 1, all: 4, long: 60 }) }, (_, index) => REPLAYED_SEED + index);
 const optionsFor = (seed: number): ReplayOptions => ({
-  events: bySize({ quick: 4_000, all: 4_000, long: EVENTS_DEFAULT }),
+  events: bySize({ quick: 1_000, all: 4_000, long: EVENTS_DEFAULT }),
   hasBasicJobs: false,
   hasDisasters: seed % 2 === 1,
 });
@@ -28,7 +28,9 @@ test('simulated clusters keep their invariants under faults', async () => {
   assert.equal(digests.size, SEEDS.length, 'each seed has its own trace');
 });
 
-test('the replay command reproduces the trace of a simulation from its seed in another process', async () => {
+test('the replay command reproduces the trace of a simulation from its seed in another process', {
+  slow: true,
+}, async () => {
   const { digest } = await reportOf(REPLAYED_SEED);
   const main = fileURLToPath(new URL('main.js', import.meta.url));
   const flags = replayCommand(REPLAYED_SEED, optionsFor(REPLAYED_SEED)).replace('npm run sim -- ', '').split(' ');

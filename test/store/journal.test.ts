@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { cp, mkdtemp, readdir, readFile, rm, stat, truncate, unlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { crc32 } from 'node:zlib';
@@ -15,6 +15,7 @@ import { SegmentReplay } from '../../src/store/segment-replay.ts';
 import type { Journal, Write } from '../../src/store/storage.ts';
 import { openSystemDisk } from '../../src/store/system-disk.ts';
 import { openSystemJournal } from '../../src/store/system-journal.ts';
+import { test } from '../helpers/slow.ts';
 import { ALL, asStorage, hasCode, put, scan, write } from '../suites/storage-calls.ts';
 
 const run = promisify(execFile);
@@ -61,7 +62,7 @@ async function inspectModifiedCopy(path: string, change: (copy: string) => Promi
   return inspect(copy);
 }
 
-test('random writes survive every reopening, and disk usage stays bounded', async (context) => {
+test('random writes survive every reopening, and disk usage stays bounded', { slow: true }, async (context) => {
   const path = await setup(context);
   const random = seededRandom(5);
   const model = new Map<string, string>();
@@ -96,7 +97,9 @@ test('random writes survive every reopening, and disk usage stays bounded', asyn
   assert.ok(bytes <= 2 * liveBytes + 4 * SEGMENT_BYTES, `${bytes} bytes on disk for ${liveBytes} live bytes`);
 });
 
-test('a last write truncated at any byte is discarded atomically, and is not reported as corruption', async (context) => {
+test('a last write truncated at any byte is discarded atomically, and is not reported as corruption', {
+  slow: true,
+}, async (context) => {
   const path = await setup(context);
   const rows = await fill(path, 3);
   const [file = ''] = await segmentsOf(path);
@@ -155,7 +158,7 @@ test('a torn write whose value contains valid records is not reported as corrupt
   assert.deepEqual(await inspect(path), { rows, damage: [] });
 });
 
-test('no single bit flip causes undetected data loss', async (context) => {
+test('no single bit flip causes undetected data loss', { slow: true }, async (context) => {
   const path = await setup(context);
   const rows = await fill(path);
   const files = await Promise.all((await segmentsOf(path)).map((file) => readFile(file)));
@@ -297,7 +300,9 @@ test('reading a large value that was corrupted while the journal is open fails, 
   await journal.close();
 });
 
-test('after a failed write all operations fail, and reopening recovers the acknowledged rows', async (context) => {
+test('after a failed write all operations fail, and reopening recovers the acknowledged rows', {
+  slow: true,
+}, async (context) => {
   const path = await setup(context);
   const script = fileURLToPath(new URL('./fixtures/full-disk.js', import.meta.url));
 
@@ -311,6 +316,7 @@ test('after a failed write all operations fail, and reopening recovers the ackno
 });
 
 test('no acknowledged write is lost when the disk fills up and space is freed again', {
+  slow: true,
   skip: process.getuid?.() === 0 ? false : 'only root may mount a small file system',
 }, async (context) => {
   const path = await setup(context);

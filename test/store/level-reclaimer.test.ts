@@ -3,12 +3,13 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import type { TestContext } from 'node:test';
 import { openLevelStorage } from '../../src/store/level-storage.ts';
 import type { Write } from '../../src/store/storage.ts';
 import { sizeOfFolder } from '../../src/store/system-disk-space.ts';
 import { parseTableFiles, splitKeys, toleratedBytes } from '../../src/store/table-files.ts';
 import { until } from '../helpers/dev-node.ts';
+import { test } from '../helpers/slow.ts';
 import { ALL, put, scan, scanKeys, write } from '../suites/storage-calls.ts';
 
 const MIB = 2 ** 20;
@@ -53,7 +54,7 @@ test('an idle store frees the space of rows deleted before a restart, once a ste
   assert.deepEqual(await scan(storage, ALL), ['a=1', 'z=2']);
 });
 
-test('a store frees the space of rows that were replaced with small ones', async (context) => {
+test('a store frees the space of rows that were replaced with small ones', { slow: true }, async (context) => {
   const { storage, untilFreed } = await setup(context, []);
 
   await write(storage, ...KEYS.map((key) => put(key, 'small')));
@@ -62,7 +63,7 @@ test('a store frees the space of rows that were replaced with small ones', async
   assert.deepEqual(await scan(storage, ALL), ['a=1', ...KEYS.map((key) => `${key}=small`), 'z=2']);
 });
 
-test('rows deleted during a snapshot are freed after it has closed', async (context) => {
+test('rows deleted during a snapshot are freed after it has closed', { slow: true }, async (context) => {
   const { storage, disk, untilFreed, assertNotFreed } = await setup(context, []);
   const snapshot = storage.snapshot();
   await write(storage, ...DELETIONS);

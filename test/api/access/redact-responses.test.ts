@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { OPERATION_ENTRIES } from '../../../src/api/operation-table.ts';
 import { isAtLeast } from '../../../src/jobs/role.ts';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { markedCluster, SECRET } from '../marked-cluster.ts';
 
@@ -12,7 +12,7 @@ const QUERIES: Readonly<Record<string, string>> = {
   'queue-schedule-why': 'key=ada',
 };
 
-test('no read shows a viewer a marked secret', async () => {
+test('no read shows a viewer a marked secret', { slow: true }, async () => {
   const { call, ok, viewer, tasks, workflow, rootRun, backfill, batch } = await markedCluster();
   await ok('POST', '/v1/queues/mail/purge');
   const version = /"version":(\d+)/.exec((await call('GET', '/v1/jobs/dump/versions')).text)?.[1] ?? '';
@@ -39,7 +39,9 @@ test('no read shows a viewer a marked secret', async () => {
   assert.equal(at(await ok('GET', `/v1/workflows/${workflow}`), 'inputs.db_password'), SECRET);
 });
 
-test("a runner sees no marked secret in a plan or a write's response, but its worker gets the real values", async () => {
+test("a runner sees no marked secret in a plan or a write's response, but its worker gets the real values", {
+  slow: true,
+}, async () => {
   const { call, runner, tasks, workflow, rootRun, backfill } = await markedCluster();
 
   for (const [url, body] of [
@@ -59,7 +61,9 @@ test("a runner sees no marked secret in a plan or a write's response, but its wo
   assert.equal(at(taskOf('upload'), 'workflow.inputs.db_password'), SECRET);
 });
 
-test('a masked default cannot overwrite the real one, while placeholders and menus keep working', async () => {
+test('a masked default cannot overwrite the real one, while placeholders and menus keep working', {
+  slow: true,
+}, async () => {
   const { call, ok, viewer } = await markedCluster();
   const job = { schedule: '@manually', command: 'true', inputs: { db_password: '***', sort_key: 'name|date' } };
 

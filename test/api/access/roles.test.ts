@@ -1,11 +1,12 @@
 /** Which operations each role may call, over HTTP and NATS. */
 import assert from 'node:assert/strict';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import { API } from '../../../src/api/dispatch.ts';
 import { createHttpTransport } from '../../../src/api/transports/fastify-http.ts';
 import { sha256Hex } from '../../../src/base/hash.ts';
 import { SystemClock } from '../../../src/base/system-clock.ts';
 import { type Role, TOKEN_ROLES } from '../../../src/jobs/role.ts';
+import { test } from '../../helpers/slow.ts';
 import { FakeBackend, fakeContext, jobView, NOW_MS } from '../fake-backend.ts';
 import { codeOf, natsFixture } from '../nats-transport.ts';
 
@@ -89,7 +90,9 @@ test('the expected permissions list every role and every operation exactly once'
   assert.deepEqual(publicOperations.map(({ name }) => name).sort(), [...PUBLIC_OPERATIONS].sort());
 });
 
-test('over HTTP, each role may call exactly the operations that the permission table grants it', async () => {
+test('over HTTP, each role may call exactly the operations that the permission table grants it', {
+  slow: true,
+}, async () => {
   const backend = new FakeBackend();
   addTokens(backend);
   const context = fakeContext(backend, { clock: new SystemClock({ unref: true }) });
@@ -142,7 +145,9 @@ test('a metrics token can read /metrics but not the node summary at /v1', async 
   assert.deepEqual(await statuses('viewer'), [200, 200, 200]);
 });
 
-test('over NATS, each role may call exactly the operations that the permission table grants it', async () => {
+test('over NATS, each role may call exactly the operations that the permission table grants it', {
+  slow: true,
+}, async () => {
   const { backend, request } = await setup({ natsRole: null });
   addTokens(backend);
   const send = async (subject: string, headers: Record<string, string>): Promise<string> =>
@@ -157,7 +162,7 @@ test('over NATS, each role may call exactly the operations that the permission t
   }
 });
 
-test("a NATS request without a token gets the role in the node's `nats-role` setting", async () => {
+test("a NATS request without a token gets the role in the node's `nats-role` setting", { slow: true }, async () => {
   for (const natsRole of ROLES) {
     const { backend, request } = await setup({ natsRole });
     addTokens(backend);

@@ -1,6 +1,6 @@
 /** A token's `max_waiting`, on a real server. No worker is connected, so the runs of worker jobs wait. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { type ApiRequest, VirtualCluster } from '../virtual-cluster.ts';
 
@@ -53,7 +53,9 @@ test("a token's `max_waiting` cap counts waiting and delayed runs of all jobs in
   assert.equal((await admin('/v1/jobs/a/run?wait=false')).status, 202);
 });
 
-test('capacity under `max_waiting` is freed when a run is cancelled, or its job is deleted or leaves the scope', async () => {
+test('capacity under `max_waiting` is freed when a run is cancelled, or its job is deleted or leaves the scope', {
+  slow: true,
+}, async () => {
   const { admin, team } = await start();
   const countAccepted = async (job: string) =>
     5 - Number(at((await team(`/v1/jobs/${job}/runs`, runs(5))).json, 'refused'));
@@ -69,7 +71,9 @@ test('capacity under `max_waiting` is freed when a run is cancelled, or its job 
   assert.equal(await countAccepted('c'), 3);
 });
 
-test('concurrent requests with two tokens of the same team reach the `max_waiting` cap without exceeding it', async () => {
+test('concurrent requests with two tokens of the same team reach the `max_waiting` cap without exceeding it', {
+  slow: true,
+}, async () => {
   const { cluster, headers, tokenHeaders } = await start(100);
   const headersPerToken = [headers, await tokenHeaders('db-2', { max_waiting: 100 })];
 
@@ -86,7 +90,9 @@ test('concurrent requests with two tokens of the same team reach the `max_waitin
   );
 });
 
-test('at the `max_waiting` cap, idempotent retries, deduplicated runs and runs that start immediately are still accepted', async () => {
+test('at the `max_waiting` cap, idempotent retries, deduplicated runs and runs that start immediately are still accepted', {
+  slow: true,
+}, async () => {
   const { admin, team } = await start();
   await admin('/v1/jobs', { ...SHELL, name: 'now' });
   const idempotent = { headers: { 'Idempotency-Key': 'once' } };
@@ -107,7 +113,7 @@ test('at the `max_waiting` cap, idempotent retries, deduplicated runs and runs t
   assert.equal(at(started.json, 'run.state'), 'running');
 });
 
-test('at the `max_waiting` cap, every operation that would add a waiting run is rejected', async () => {
+test('at the `max_waiting` cap, every operation that would add a waiting run is rejected', { slow: true }, async () => {
   const { cluster, admin, team } = await start();
   cluster.fateOf = (task) => ({
     runMs: 0,

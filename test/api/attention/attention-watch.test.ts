@@ -1,6 +1,5 @@
 /** Notifications for the attention list, which holds the job problems that need an operator. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { AttentionReader } from '../../../src/api/attention/attention-reader.ts';
 import { AttentionWatch } from '../../../src/api/attention/attention-watch.ts';
 import type { Backend } from '../../../src/api/backend.ts';
@@ -8,6 +7,7 @@ import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';
 import type { Notify } from '../../../src/jobs/fields/notify.ts';
 import { RECEIVERS } from '../../../src/messages/receivers/receivers.ts';
+import { test } from '../../helpers/slow.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../../scheduler/machine.ts';
 import { FakeBackend } from '../fake-backend.ts';
 import { diskOf, storageOf } from '../machine-disk.ts';
@@ -102,7 +102,9 @@ test('a failure is resolved by a successful run for the same scheduled time, but
   assert.deepEqual(sent(), ['failed', 'outdated succeeded', 'recovered', 'succeeded']);
 });
 
-test('with 100,000 jobs, listing problems reads rows only for changed jobs and for the requested page', async (t) => {
+test('with 100,000 jobs, listing problems reads rows only for changed jobs and for the requested page', {
+  slow: true,
+}, async (t) => {
   const { machine, jobs, run } = setup({});
   const [healthy] = await jobs();
   run('failed');

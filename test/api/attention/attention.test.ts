@@ -1,6 +1,5 @@
 /** `GET /v1/attention` lists the job problems that need an operator. A job's `take` route acknowledges its problem. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { problemsOf } from '../../../src/api/attention/rule.ts';
 import type { Attention } from '../../../src/api/attention/schemas.ts';
 import type { RetryingRuns } from '../../../src/api/failures/schemas.ts';
@@ -10,6 +9,7 @@ import { refreshAttentionMetrics } from '../../../src/api/telemetry/attention-me
 import { refreshQueueMetrics } from '../../../src/api/telemetry/queue-metrics.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { hasUnresolvedFailure, NEW_STATUS } from '../../../src/scheduler/state/model/status-row.ts';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { DIAMOND, workflowFixture } from '../workflow-fixture.ts';
 
@@ -56,7 +56,7 @@ test('a queue whose attempts all fail needs attention until its retries succeed'
   assert.deepEqual(await lines(), []);
 });
 
-test('a busy queue with an occasional retry needs no attention', async () => {
+test('a busy queue with an occasional retry needs no attention', { slow: true }, async () => {
   const { cluster, fill, lines, ok } = await setup();
   let attempts = 0;
   cluster.fateOf = () => ({ runMs: 1_000, outcome: ++attempts % 7 === 0 ? 'failed' : 'succeeded', outputBytes: 0 });
@@ -69,7 +69,9 @@ test('a busy queue with an occasional retry needs no attention', async () => {
   assert.ok(Number(at(await ok('GET', '/v1/jobs/mail'), 'error_count')) > 10);
 });
 
-test('the attention list counts failed runs exactly, sorts acknowledged problems last, and drops discarded failures', async () => {
+test('the attention list counts failed runs exactly, sorts acknowledged problems last, and drops discarded failures', {
+  slow: true,
+}, async () => {
   const { cluster, failing, fill, read, lines, ok } = await setup({ backup: {} });
   failing.add('mail').add('backup');
   await fill('mail', 260, { command: 'true', retries: 0 });
@@ -86,7 +88,9 @@ test('the attention list counts failed runs exactly, sorts acknowledged problems
   assert.deepEqual(await lines('job=mail'), []);
 });
 
-test('a backlog without workers needs attention after a minute, unless its queue is paused', async () => {
+test('a backlog without workers needs attention after a minute, unless its queue is paused', {
+  slow: true,
+}, async () => {
   const { cluster, fill, lines, ok } = await setup();
   await fill('mail', 4, {});
   const initially = await lines();
@@ -169,7 +173,9 @@ test('a missed scheduled time and a NATS stream that cannot be consumed are both
   assert.match(items[0]?.since ?? '', /^2026-01-01T12:00/);
 });
 
-test('a failed workflow run is listed as one problem, which is resolved by a retry but not by a backfill of an earlier date', async () => {
+test('a failed workflow run is listed as one problem, which is resolved by a retry but not by a backfill of an earlier date', {
+  slow: true,
+}, async () => {
   const { failing, run, get, read, lines, ok } = await setup(NIGHTLY);
   failing.add('b');
   const { id } = await run('a');
@@ -194,7 +200,7 @@ for (const [kind, body, isLasting] of [
   ['an older workflow run resolves', {}, false],
   ['a backfill of an earlier date does not resolve', { scheduled_at: '2025-12-01T18:00:00Z' }, true],
 ] as const)
-  test(`a job's status follows the run that ended last, and ${kind} its failure`, async () => {
+  test(`a job's status follows the run that ended last, and ${kind} its failure`, { slow: true }, async () => {
     const { cluster, failing, slow, run, ok } = await setup({ a: NIGHTLY.a, b: { after: 'a', concurrency: 'allow' } });
     const status = async () => at(await ok('GET', '/v1/jobs/b'), 'status');
     slow.add('b');
@@ -228,7 +234,9 @@ test('a scoped token sees its own failed step, and no step of another team', asy
   assert.deepEqual(await seenBy('c'), [0]);
 });
 
-test('the metrics of a queue that needs attention are exported even if the limit on exported queues is reached', async () => {
+test('the metrics of a queue that needs attention are exported even if the limit on exported queues is reached', {
+  slow: true,
+}, async () => {
   const { cluster, backend, failing, fill, run } = await setup(DIAMOND);
   failing.add('small').add('a');
   await fill('large', 30, {});
@@ -258,7 +266,7 @@ for (const [kind, scheduledAt, unmetDeadlines] of [
   ['a backfill of the same time meets the deadline', '2026-01-01T12:00:05Z', 0],
   ['a manual run meets the deadline', undefined, 0],
 ] as const)
-  test(`after a root or dependent job with must_succeed_by has failed, ${kind}`, async () => {
+  test(`after a root or dependent job with must_succeed_by has failed, ${kind}`, { slow: true }, async () => {
     for (const job of ['a', 'b']) {
       const deadline = { must_succeed_by: '20s', notify: { to: ['ops@example.org'] } };
       const { cluster, failing, run } = await setup({
@@ -301,7 +309,9 @@ for (const [fields, route] of [
     assert.deepEqual([count, items[0]?.error], [6, item?.cause]);
   });
 
-test('the list of failures finds a failed run behind more than 250 newer runs, whether or not it is a kept failure', async () => {
+test('the list of failures finds a failed run behind more than 250 newer runs, whether or not it is a kept failure', {
+  slow: true,
+}, async () => {
   const { cluster, failing, fill, ok } = await setup();
   const fields = { command: 'true', retries: 0, keep_runs: 300 };
   const latest = async () => at(await ok('GET', '/v1/failures'), 'items.0.run');

@@ -1,7 +1,7 @@
 /** The backfill operations, against a real server on a virtual clock. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { WholeBackfill } from '../../../src/api/backfills/schemas.ts';
+import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
@@ -36,7 +36,9 @@ async function start(fields: object = {}) {
   return { cluster, call, get, backfill, paged };
 }
 
-test('a backfill runs each scheduled time exactly once despite a crash, and keeps its results after its runs are deleted', async () => {
+test('a backfill runs each scheduled time exactly once despite a crash, and keeps its results after its runs are deleted', {
+  slow: true,
+}, async () => {
   const { cluster, get, backfill } = await start({ keep_runs: 1 });
   const id = await backfill({ from: '120d', parallel: 6 }, { 'idempotency-key': 'once' });
   await cluster.runFor(10_000);
@@ -70,7 +72,9 @@ test("a backfill's idempotency key holds until ten minutes after it ends", async
   assert.deepEqual([(await sendAfter(1)) === id, at(await get('/v1/backfills'), 'items.length')], [false, 2]);
 });
 
-test('a backfill accepts up to 10,000 scheduled times, and an invalid request is rejected with the reason', async () => {
+test('a backfill accepts up to 10,000 scheduled times, and an invalid request is rejected with the reason', {
+  slow: true,
+}, async () => {
   const { call } = await start();
 
   for (const [body, reason] of [

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { largestJobs } from '../../../src/api/disk/largest-jobs.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
@@ -12,6 +12,7 @@ import { uidOf } from '../../../src/jobs/ids.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { openLevelStorage } from '../../../src/store/level-storage.ts';
 import type { Write } from '../../../src/store/storage.ts';
+import { test } from '../../helpers/slow.ts';
 
 const JOBS = 10_000;
 
@@ -30,7 +31,7 @@ function rows(count: number, bytes: number, keyOf: (at: number) => string): Writ
   return Array.from({ length: count }, (_, at) => ({ type: 'put', key: keyOf(at), value: randomBytes(bytes) }));
 }
 
-test('the largest jobs are found among many with a bounded number of reads', async (context) => {
+test('the largest jobs are found among many with a bounded number of reads', { slow: true }, async (context) => {
   const [backlog, uploads, chatty] = [uidOf(7, 57), uidOf(49, 9_999), uidOf(3, 3)];
   const state = await readerOf(context, [
     ...rows(JOBS, 200, (at) => keys.run(uidOf(at % 50, at), 'a')),

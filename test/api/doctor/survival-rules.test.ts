@@ -1,8 +1,8 @@
 /** The `carillon doctor` checks of whether a cluster survives the loss of any one machine. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Facts } from '../../../src/api/doctor/facts.ts';
 import { SURVIVAL_RULES } from '../../../src/api/doctor/survival-rules.ts';
+import { test } from '../../helpers/slow.ts';
 import { factsOf, formatResults, jobOf, LINKS } from './cluster-facts.ts';
 
 const DOWN = { isAlive: false, isSilent: true, voter: { alive: false } } as const;
@@ -208,7 +208,7 @@ const CASES: readonly (readonly [keyof typeof SURVIVAL_RULES, string, Facts, Reg
 for (const [check, name, facts, expected] of CASES)
   test(`the ${check} check ${name}`, () => assert.match(formatResults(SURVIVAL_RULES[check](facts)), expected));
 
-test('the findings stay short however many jobs and nodes are affected', () => {
+test('the findings stay short however many jobs and nodes are affected', { slow: true }, () => {
   const names = Array.from({ length: 300 }, (_, index) => `a${index}`);
   const nodes = Object.fromEntries(names.map((name) => [name, { tags: { host: name } }]));
   const jobs = names.map((name) => jobOf(`on-${name}`, { tags: { host: name } }));

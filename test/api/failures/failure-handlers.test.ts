@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { KeptFailures } from '../../../src/api/failures/schemas.ts';
+import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
@@ -36,7 +36,9 @@ function payloads(count: number): readonly object[] {
   return Array.from({ length: count }, (_, payload) => ({ payload }));
 }
 
-test('a bulk retry retries each failed run only once, even if the retries fail too and the request is repeated', async () => {
+test('a bulk retry retries each failed run only once, even if the retries fail too and the request is repeated', {
+  slow: true,
+}, async () => {
   const { cluster, call, fail, list } = await setup();
   const failed = await fail(payloads(450));
   const retry = () => call('POST', `${FAILURES_URL}/retry?all=true`, undefined, { 'idempotency-key': 'one' });
@@ -53,7 +55,7 @@ test('a bulk retry retries each failed run only once, even if the retries fail t
   assert.match(JSON.stringify(audit), /"queue-retry"/);
 });
 
-test('failures are selected by group, time, key or run', async () => {
+test('failures are selected by group, time, key or run', { slow: true }, async () => {
   const { cluster, call, fail, list, advance } = await setup();
   await fail([{ payload: 1, key: 'a' }, { payload: 2, concurrency_key: 'b' }, { payload: 3 }]);
   await advance(HOUR_MS);
@@ -85,7 +87,9 @@ test('a discard request removes no failed runs if its filter is missing, empty, 
   assert.deepEqual([statuses, (await list()).count], [[400, 400, 400, 400, 400], 1]);
 });
 
-test('a bulk retry reports when the backlog is full, and can be resumed from the returned cursor', async () => {
+test('a bulk retry reports when the backlog is full, and can be resumed from the returned cursor', {
+  slow: true,
+}, async () => {
   const { call, put, fail } = await setup();
   await fail(payloads(5));
   await put({ start_within: '1h', max_backlog: 3 });
@@ -115,7 +119,9 @@ test('one failed run can be retried by its id even without a payload, but only o
   assert.deepEqual([typeof retry, at(first.json, 'run'), at(second.json, 'run')], ['string', retry, retry]);
 });
 
-test('`run again` replays failed runs that are no longer in the run history, except discarded runs and runs whose key is in use', async () => {
+test('`run again` replays failed runs that are no longer in the run history, except discarded runs and runs whose key is in use', {
+  slow: true,
+}, async () => {
   const { call, put, fail, list, advance } = await setup();
   const failed = await fail([{ payload: 'old', key: 'k' }, ...payloads(249)]);
   await advance(2 * HOUR_MS);

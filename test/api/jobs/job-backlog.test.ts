@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
-test('a change to a job that is catching up on overdue runs is rejected with 429, and succeeds once the job has caught up', async () => {
+test('a change to a job that is catching up on overdue runs is rejected with 429, and succeeds once the job has caught up', {
+  slow: true,
+}, async () => {
   const cluster = new VirtualCluster(1);
   await cluster.start();
   const body = {

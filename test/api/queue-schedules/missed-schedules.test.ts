@@ -1,9 +1,9 @@
 /** Missed times of queue schedules, against a real server on a virtual clock that starts at noon UTC. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { BackfilledSchedules, MissedSchedules } from '../../../src/api/queue-schedules/schemas.ts';
 import { DAY_MS, HOUR_MS } from '../../../src/base/time-units.ts';
 import { responseMismatches } from '../../helpers/response-schema.ts';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
@@ -69,7 +69,7 @@ test("a missed time needs attention after another key's run, until each time has
   assert.equal(at(await send('GET', `${PATH}/why?key=a&time=14:30`), 'made_up'), true);
 });
 
-test('concurrent and repeated steps enqueue each time once, across a restart', async () => {
+test('concurrent and repeated steps enqueue each time once, across a restart', { slow: true }, async () => {
   const { cluster, outage, backfill, runs } = await afterOutage([{ ...HOURLY, schedule: '* 13-16 * * *' }], 6);
   const repeated = { 'idempotency-key': 'first' };
   const request = { method: 'POST', url: `${PATH}/backfill` };
@@ -84,7 +84,7 @@ test('concurrent and repeated steps enqueue each time once, across a restart', a
   assert.deepEqual([all.length, new Set(all).size], [240, 240]);
 });
 
-test('times that do not fit the backlog stay missed, and a mistyped key changes nothing', async () => {
+test('times that do not fit the backlog stay missed, and a mistyped key changes nothing', { slow: true }, async () => {
   const { missed, backfill, attention } = await afterOutage([HOURLY], 5, { max_backlog: 2 });
 
   const typos = [await backfill('key=A'), await backfill('key='), await backfill('kee=a')];
@@ -98,7 +98,7 @@ test('times that do not fit the backlog stay missed, and a mistyped key changes 
   assert.deepEqual([await missed(), await attention()], [['a 14:30 3'], 3]);
 });
 
-test('misses from feature level 12 are listed in pages, and can be backfilled or removed', async () => {
+test('misses from feature level 12 are listed in pages, and can be backfilled or removed', { slow: true }, async () => {
   const { send, outage, page, missed, backfill, attention } = await afterOutage(
     [HOURLY, { ...HOURLY, key: 'b/ü' }],
     2,
@@ -115,7 +115,9 @@ test('misses from feature level 12 are listed in pages, and can be backfilled or
   assert.equal(await attention(), 2);
 });
 
-test('a miss on another day ends an acknowledgement, and old misses age out but are still counted', async () => {
+test('a miss on another day ends an acknowledgement, and old misses age out but are still counted', {
+  slow: true,
+}, async () => {
   const { send, outage, page, attention } = await afterOutage([{ ...HOURLY, schedule: '30 12 1,2 * *' }], 1);
 
   await send('POST', '/v1/jobs/mail/take?until=48h');
@@ -126,7 +128,7 @@ test('a miss on another day ends an acknowledgement, and old misses age out but 
   assert.deepEqual([await attention(), (await page()).others.earlier], [undefined, 2]);
 });
 
-test('missed times that the history has dropped are counted', async () => {
+test('missed times that the history has dropped are counted', { slow: true }, async () => {
   const { page } = await afterOutage(
     [{ ...HOURLY, schedule: '* 13-15 * * *', catch_up: 'all', catch_up_within: '2h' }],
     5,
@@ -137,7 +139,7 @@ test('missed times that the history has dropped are counted', async () => {
   assert.deepEqual([items, others.dropped], [[], 121]);
 });
 
-test('a missed run is made up once, by a retry or by a backfill', async () => {
+test('a missed run is made up once, by a retry or by a backfill', { slow: true }, async () => {
   const schedules = ['a', 'b'].map((key) => ({ key, schedule: '30 12 * * *' }));
   const { cluster, send, missed, backfill, runs } = await afterOutage(schedules, 1, { start_within: '10s' });
   await cluster.runFor(15_000);
@@ -150,7 +152,7 @@ test('a missed run is made up once, by a retry or by a backfill', async () => {
   assert.deepEqual(await runs(), ['a 12:30', 'a 12:30', 'b 12:30', 'b 12:30']);
 });
 
-test('the backfilled runs of a schedule that inherits `forbid` take turns', async () => {
+test('the backfilled runs of a schedule that inherits `forbid` take turns', { slow: true }, async () => {
   const queue = { concurrency: 'forbid', command: 'true' };
   const { cluster, backfill } = await afterOutage([{ ...HOURLY, inherit: true }], 2, queue);
   let starts = 0;
@@ -194,7 +196,9 @@ test('listing or backfilling times from before a restore warns that they may hav
   }
 });
 
-test("acknowledging the misses of a queue's schedules does not hide a later miss of its own schedule", async () => {
+test("acknowledging the misses of a queue's schedules does not hide a later miss of its own schedule", {
+  slow: true,
+}, async () => {
   const own = { schedule: '0 18 * * *', catch_up: 'none' };
   const { send, outage, attention } = await afterOutage([{ ...HOURLY, schedule: '30 12 * * *' }], 2, own);
   await send('POST', '/v1/jobs/mail/take?kind=missed');

@@ -1,8 +1,8 @@
 /** The operations on a queue's schedules, against a real server on a virtual clock. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { describeTriggers, nextRunTime } from '../../../src/jobs/dependencies.ts';
 import { responseMismatches } from '../../helpers/response-schema.ts';
+import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
@@ -172,7 +172,7 @@ test('a schedule key may contain any characters, and pagination lists each key e
   assert.deepEqual([await get('', 'total'), (await send('DELETE', PATH)).status], [0, 400]);
 });
 
-test('one invalid schedule rejects the whole request, and the error names it', async () => {
+test('one invalid schedule rejects the whole request, and the error names it', { slow: true }, async () => {
   const { put, get } = await setup();
 
   for (const [fields, detail] of [
@@ -200,7 +200,7 @@ test('one invalid schedule rejects the whole request, and the error names it', a
   assert.equal(await get('', 'total'), 0);
 });
 
-test('a request that needs several log entries is not applied again when it is repeated', async () => {
+test('a request that needs several log entries is not applied again when it is repeated', { slow: true }, async () => {
   const { send, put, get } = await setup();
   const schedules = manySchedules(450, { payload: 'x'.repeat(2_000) });
   const first = await put(schedules, { 'Idempotency-Key': 'once' });
@@ -290,7 +290,9 @@ test("a runner token cannot read a password in a schedule's payload, or overwrit
   assert.match((await put(listed, runner)).text, /payload.password: contains a masked secret/);
 });
 
-test('scheduled times missed because the queue requires an input are listed as a problem even after a later scheduled time runs', async () => {
+test('scheduled times missed because the queue requires an input are listed as a problem even after a later scheduled time runs', {
+  slow: true,
+}, async () => {
   const { cluster, send, put } = await setup({ command: 'true' });
   const problems = async () => pluck(at((await send('GET', '/v1/attention')).json, 'items'), 'summary');
   await put([{ ...FREQUENT, payload: { customer: 7 } }]);

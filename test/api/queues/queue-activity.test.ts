@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { QueuePeriod } from '../../../src/api/queues/schemas.ts';
 import { activityPeriod, readActivity } from '../../../src/api/state/queue-activity.ts';
+import { test } from '../../helpers/slow.ts';
 import { Machine, MINUTE_MS } from '../../scheduler/machine.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
@@ -41,7 +41,9 @@ function activityKeys(machine: Machine): readonly string[] {
   return [...machine.rows().keys()].filter((key) => key.startsWith('activity/'));
 }
 
-test('queue activity matches the enqueued runs at every time resolution, and uses a bounded number of rows that are deleted with the job', () => {
+test('queue activity matches the enqueued runs at every time resolution, and uses a bounded number of rows that are deleted with the job', {
+  slow: true,
+}, () => {
   const machine = new Machine();
   const uid = machine.put(QUEUE);
   const times: number[] = [];

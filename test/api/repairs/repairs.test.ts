@@ -1,14 +1,16 @@
 /** Operator actions on runs: starting delayed runs early (`run-now`), and retrying a failed run with edits. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { PROMOTED_PER_ENTRY } from '../../../src/scheduler/state/queue/promote-runs.ts';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { makeRuns, setup } from './failing-queue.ts';
 
 const RUN_NOW_URL = '/v1/queues/mail/run-now';
 const IDEMPOTENT = { 'idempotency-key': 'once' };
 
-test('`run-now` starts delayed runs that share a concurrency key in due order, even across several log entries', async () => {
+test('`run-now` starts delayed runs that share a concurrency key in due order, even across several log entries', {
+  slow: true,
+}, async () => {
   const { cluster, post, settle, enqueue, started } = await setup();
   const count = PROMOTED_PER_ENTRY + 20;
   const hours = (index: number): number => 1 + ((index * 7) % 50);
@@ -38,7 +40,7 @@ test('`run-now` starts delayed runs without a concurrency key in due order', asy
   assert.deepEqual(started(), [ids[1], ids[2], ids[0]]);
 });
 
-test('`run-now` starts retrying runs in due order', async () => {
+test('`run-now` starts retrying runs in due order', { slow: true }, async () => {
   const { call, post, settle, enqueue, started } = await setup();
   await call('PUT', '/v1/limits/one?units=1');
   const ids: string[] = [];
@@ -53,7 +55,9 @@ test('`run-now` starts retrying runs in due order', async () => {
   assert.deepEqual(started().slice(3), [ids[1], ids[2], ids[0]]);
 });
 
-test('`run-now` uses up only one retry per run, even if the runs fail again and the request is resumed or repeated', async () => {
+test('`run-now` uses up only one retry per run, even if the runs fail again and the request is resumed or repeated', {
+  slow: true,
+}, async () => {
   const { post, get, settle, enqueue, started } = await setup({ retries: 5 });
   const count = PROMOTED_PER_ENTRY + 20;
   await enqueue(...makeRuns(count, (payload) => ({ payload })), { delay: '3h' });
@@ -102,7 +106,9 @@ test('`run-now` ends the retry backoff on every target node of a multi-node run'
   assert.equal(started().length, 6);
 });
 
-test('a `run-now` or retry request with a missing, empty, misspelt or misplaced field is rejected and starts nothing', async () => {
+test('a `run-now` or retry request with a missing, empty, misspelt or misplaced field is rejected and starts nothing', {
+  slow: true,
+}, async () => {
   const { post, settle, enqueue, started } = await setup();
   const [id] = await enqueue({ payload: 'bad' }, { delay: '3h' });
   const retry = `/v1/runs/${id}/retry`;

@@ -1,7 +1,7 @@
 /** Caller-supplied values stay plain text unless the caller may refer to the secret. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { fc } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { overrides, variablesOf } from '../run-overrides.ts';
 
@@ -119,7 +119,9 @@ const encodedReference = fc
     }, parts.join('')),
   );
 
-test("a runner token's payload or input is never resolved as a secret, however it is encoded", async () => {
+test("a runner token's payload or input is never resolved as a secret, however it is encoded", {
+  slow: true,
+}, async () => {
   const http = {
     executor: 'http',
     executor_config: { method: 'POST', url: `http://a:${inlineReference('own')}@127.0.0.1/` },

@@ -1,10 +1,10 @@
 /** Large payloads and repeated requests, from the HTTP routes through the state machine to the task on a node. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { sha256Hex } from '../../../src/base/hash.ts';
 import { PAYLOAD_BYTES_MAX } from '../../../src/jobs/run.ts';
 import { STORED_PAYLOADS_MAX } from '../../../src/scheduler/state/events/stored-payloads.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { test } from '../../helpers/slow.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { overrides } from '../run-overrides.ts';
@@ -36,7 +36,9 @@ test('a maximum-size payload reaches the command intact through the single-run, 
   assert.ok(fixture.machine.log.every((entry) => entry.length < 256 * 1024));
 });
 
-test('a function receives a large payload unescaped and merged with its inputs, however many JSON values it contains', async () => {
+test('a function receives a large payload unescaped and merged with its inputs, however many JSON values it contains', {
+  slow: true,
+}, async () => {
   const fixture = webhookFixture({ ...FUNCTION, inputs: INPUTS });
   const items = Array(200_000).fill(1);
 
@@ -86,7 +88,9 @@ test("the large payload of a batch's follow-up run is retained until the batch f
   assert.ok(fixture.stdin(String(at(machine.state.get(keys.batch(batch)), 'followUp.run'))) === payload);
 });
 
-test('a full payload quota rejects only new large payloads, and evicts the payloads of failed runs last', async () => {
+test('a full payload quota rejects only new large payloads, and evicts the payloads of failed runs last', {
+  slow: true,
+}, async () => {
   const fixture = webhookFixture({ gatherPayloads: 'all' });
   const largeRun = { payload: noise(300_000), delay };
   const failed = idOf(await fixture.call('POST', RUN_URL, largeRun, IDEMPOTENT));
@@ -107,7 +111,9 @@ test('a full payload quota rejects only new large payloads, and evicts the paylo
   assert.deepEqual([afterEviction.status, fixture.retry(failed).type], [202, 'retried']);
 });
 
-test("the fields of a function's payload are inputs of its workflow run, at any size and by any route", async () => {
+test("the fields of a function's payload are inputs of its workflow run, at any size and by any route", {
+  slow: true,
+}, async () => {
   const fixture = webhookFixture({ ...FUNCTION, inputs: INPUTS });
   fixture.machine.put({ name: 'notify', schedule: '', parentJob: 'deploy' });
 
@@ -178,7 +184,9 @@ test('a repeated enqueue request is deduplicated after the job was edited, even 
   }
 });
 
-test('a repeated bulk enqueue that spans several log entries is deduplicated after the job was edited', async () => {
+test('a repeated bulk enqueue that spans several log entries is deduplicated after the job was edited', {
+  slow: true,
+}, async () => {
   for (const edit of EDITS) {
     const fixture = webhookFixture();
     const first = await fixture.call('POST', BULK_URL, { runs: MANY_RUNS }, IDEMPOTENT);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts';
 import { inputText, WRITTEN_INPUT } from '../../../src/jobs/values/raw-input.ts';
 import { jobOfRun } from '../../../src/scheduler/state/core/apply-context.ts';
+import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { type OverridesFixture, overrides, variablesOf } from '../run-overrides.ts';
 
@@ -31,7 +31,9 @@ function effectiveOptions({ [WRITTEN_INPUT]: rawInput, ...config }: ExecutorConf
   return 'input' in config ? { ...config, input: inputText(config['input'] ?? null, rawInput) } : config;
 }
 
-test("after a job's executor changes, a pending run gets the same executor options as a new run with the same payload", async () => {
+test("after a job's executor changes, a pending run gets the same executor options as a new run with the same payload", {
+  slow: true,
+}, async () => {
   const payloads = [
     '"plain"',
     '"123"',

@@ -1,8 +1,8 @@
 /** How long a caller's idempotency key holds, from the HTTP routes to the state machine. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { levelOf } from '../../../src/base/features.ts';
 import { writeSequencedKey } from '../../../src/jobs/runs/sequenced-key.ts';
+import { test } from '../../helpers/slow.ts';
 import { checkState } from '../../scheduler/invariants.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
 import { at } from '../http-transport.ts';
@@ -46,7 +46,9 @@ for (const [url, length, slowest] of [
   [ENQUEUE, LONG, LONG - 1],
   [BATCH, LONG, LONG - 1],
 ] as const)
-  test(`the key of ${url} holds until ten minutes after its slowest run, number ${slowest}, has ended and been deleted`, async () => {
+  test(`the key of ${url} holds until ten minutes after its slowest run, number ${slowest}, has ended and been deleted`, {
+    slow: true,
+  }, async () => {
     const { machine, send, cancel, wait, active, responses } = setup();
     const runs = await send(url, length);
     cancel(runs.toSpliced(slowest, 1));
@@ -80,7 +82,9 @@ test('the key of a short run holds for the full ten minutes after its end', asyn
   assert.deepEqual([active(), responses()], [0, 0]);
 });
 
-test('the keys of more deduplicated requests than one entry can release all hold until after their run', async () => {
+test('the keys of more deduplicated requests than one entry can release all hold until after their run', {
+  slow: true,
+}, async () => {
   const { send, cancel, wait, active, responses } = setup();
   const sendNumber = (number: number) =>
     send([SINGLE, ENQUEUE, BATCH][number % 3] as string, 2, `call-${number}`, { ...DELAYED, key: 'k' });

@@ -1,6 +1,6 @@
 /** A run that is refused for backpressure is not overtaken by later runs of its request, on a real server. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { VirtualCluster } from '../virtual-cluster.ts';
 
@@ -36,7 +36,9 @@ const codesOf = (json: unknown) => (at(json, 'runs') as unknown[]).map((run) => 
 
 for (const url of ['/v1/jobs/mail/runs', '/v1/queues/mail/runs'])
   for (const run of [{ concurrency_key: 'a' }, {}])
-    test(`${url} keeps runs like ${JSON.stringify(run)} in order if a full backlog gets room between log entries`, async () => {
+    test(`${url} keeps runs like ${JSON.stringify(run)} in order if a full backlog gets room between log entries`, {
+      slow: true,
+    }, async () => {
       const { call, makeRoomAfterFirstPart } = await start({ max_backlog: 150 });
       const duplicate = { ...run, key: 'once' };
       const independent = [duplicate, { concurrency_key: 'b' }, { delay: '1h' }];

@@ -1,6 +1,5 @@
 /** `--literal-payloads`, from the HTTP routes through the state machine to the options that an executor gets. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { compactJson } from '../../../src/base/json/json-parts.ts';
 import { executeItem } from '../../../src/dispatcher/orders.ts';
 import { payloadOptionOf } from '../../../src/jobs/executor-kinds/executor-kinds.ts';
@@ -8,6 +7,7 @@ import { executionIdOf } from '../../../src/jobs/ids.ts';
 import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts';
 import { inputText, WRITTEN_INPUT } from '../../../src/jobs/values/raw-input.ts';
 import { fc } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 import { SimLog } from '../../sim/runtime/sim-platform.ts';
 import { at } from '../http-transport.ts';
 import { overrides, type TokenName, variablesOf } from '../run-overrides.ts';
@@ -85,7 +85,7 @@ function objectWith(value: string): string {
 }
 
 for (const [executor, config] of Object.entries(CONFIGS)) {
-  test(`the ${executor} executor gets any payload unchanged, from every role`, async () => {
+  test(`the ${executor} executor gets any payload unchanged, from every role`, { slow: true }, async () => {
     const api = await serverWith({ executor, executor_config: config });
     const asText = executor === 'grpc' ? fc.constant(false) : fc.boolean();
 
@@ -102,7 +102,9 @@ for (const [executor, config] of Object.entries(CONFIGS)) {
   });
 }
 
-test("a run's inputs stay literal when it is updated by key, while the job's own secret references are resolved", async () => {
+test("a run's inputs stay literal when it is updated by key, while the job's own secret references are resolved", {
+  slow: true,
+}, async () => {
   const [shellApi, functionApi] = [await serverWith(SHELL), await serverWith(FUNCTION)];
   let count = 0;
 

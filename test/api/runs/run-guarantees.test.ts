@@ -3,8 +3,8 @@
  * One scenario checks this across run sources, executors, payload sizes and numbers of target nodes.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { bySize } from '../../helpers/size.ts';
+import { test } from '../../helpers/slow.ts';
 import { HeldAttempts, NODES } from '../held-attempts.ts';
 import { at } from '../http-transport.ts';
 import { noise } from '../webhook-job.ts';
@@ -26,7 +26,9 @@ for (const [row, [name, source]] of Object.entries(SOURCES).entries())
   for (const [column, [executor, executor_config]] of Object.entries(EXECUTORS).entries())
     for (const bytes of source.hasNoPayload ? [0] : roundRobin(PAYLOAD_BYTES, row + column))
       for (const targets of roundRobin(TARGETS, row + column))
-        test(`the run guarantees hold for ${name}, ${executor}, ${bytes} bytes, targets ${targets}`, async () => {
+        test(`the run guarantees hold for ${name}, ${executor}, ${bytes} bytes, targets ${targets}`, {
+          slow: column !== row,
+        }, async () => {
           const harness = await clusterWith({ ...source.job, executor, executor_config, targets });
           await checkGuarantees(harness, source, bytes, targets === 'all' ? NODES : targets);
         });

@@ -1,11 +1,11 @@
 /** Per-run timeout, retries and headers, from the HTTP routes to the assignment sent to a node. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { redactSecrets } from '../../../src/api/access/redact.ts';
 import { OPERATIONS } from '../../../src/api/operation-table.ts';
 import { executeItem } from '../../../src/dispatcher/orders.ts';
 import { EXECUTORS } from '../../../src/jobs/executor-kinds/executor-kinds.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
+import { test } from '../../helpers/slow.ts';
 import { WorkerCluster } from '../../node/workers/worker-cluster.ts';
 import { at } from '../http-transport.ts';
 import { overrides } from '../run-overrides.ts';
@@ -56,7 +56,9 @@ test("a run's own `retries`, not the job's, determines whether its attempt must 
   }
 });
 
-test("only a caller who may edit the job can give a run a longer timeout than the job's, including in a bulk enqueue", async () => {
+test("only a caller who may edit the job can give a run a longer timeout than the job's, including in a bulk enqueue", {
+  slow: true,
+}, async () => {
   for (const [token, job, isAllowed] of [
     ['runner', {}, true],
     ['runner', { timeout: '1m' }, true],
@@ -118,7 +120,7 @@ for (const [owner, job, run] of [
   ['job', { timeout: '40s' }, {}],
   ['run', { executor_config: { timeout: '1s' } }, { attempt_timeout: '40s' }],
 ] as const) {
-  test(`a worker's attempt keeps the timeout of its ${owner} after a server restart`, async () => {
+  test(`a worker's attempt keeps the timeout of its ${owner} after a server restart`, { slow: true }, async () => {
     const workers = await WorkerCluster.start(job);
     const { cluster } = workers;
     // The server issues `place`, and a worker sends it back with each poll.

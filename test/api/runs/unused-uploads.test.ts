@@ -1,9 +1,9 @@
 /** Uploads that create no run, and the evictions of those that do. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { MessageBuffer } from '../../../src/api/transports/nats-buffer.ts';
 import { STORED_PAYLOADS_MAX } from '../../../src/scheduler/state/events/stored-payloads.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { test } from '../../helpers/slow.ts';
 import { HeldAttempts } from '../held-attempts.ts';
 import { at } from '../http-transport.ts';
 import { noise, webhookFixture } from '../webhook-job.ts';
@@ -32,7 +32,9 @@ async function fullQuota(limit: 'bytes' | 'count') {
 }
 
 for (const limit of ['bytes', 'count'] as const) {
-  test(`at the quota's limit on ${limit}, an upload that creates no run evicts nothing and is freed`, async () => {
+  test(`at the quota's limit on ${limit}, an upload that creates no run evicts nothing and is freed`, {
+    slow: true,
+  }, async () => {
     const { call, deliver, put, payloads, payloadRows } = await fullQuota(limit);
     const before = [payloads(), payloadRows()];
     const requests = {
@@ -59,9 +61,9 @@ for (const limit of ['bytes', 'count'] as const) {
     }
   });
 
-  test(`at the quota's limit on ${limit}, an update evicts nothing, and a new run's eviction is reported`, async ({
-    mock,
-  }) => {
+  test(`at the quota's limit on ${limit}, an update evicts nothing, and a new run's eviction is reported`, {
+    slow: true,
+  }, async ({ mock }) => {
     const { machine, uid, call, put, failed, retry } = await fullQuota(limit);
     put({});
     const applied = mock.method(machine, 'apply');
@@ -80,7 +82,9 @@ for (const limit of ['bytes', 'count'] as const) {
   });
 }
 
-test('the payload of a run that a restore has interrupted is not evicted until the run is discarded', async () => {
+test('the payload of a run that a restore has interrupted is not evicted until the run is discarded', {
+  slow: true,
+}, async () => {
   const { machine, call, put, start, payloads } = await fullQuota('count');
   put({});
   const run = String(at((await call('POST', RUN_URL, LARGE)).json, 'run.id'));
@@ -110,7 +114,9 @@ test('the list of failures counts the evicted payloads', async () => {
   assert.equal(at((await call('GET', '/v1/queues/deploy/failures')).json, 'evicted_payloads'), 1);
 });
 
-test('the upload of a NATS message is freed when the message is dropped or is a duplicate', async () => {
+test('the upload of a NATS message is freed when the message is dropped or is a duplicate', {
+  slow: true,
+}, async () => {
   const { fixture } = new HeldAttempts();
   const { cluster } = fixture;
   await cluster.start();

@@ -1,10 +1,10 @@
 /** For any selector on resting queues, all operations select the same runs as a model does. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { SearchPage } from '../../../src/api/search/schemas.ts';
 import type { FoundRuns } from '../../../src/api/selection/schemas.ts';
 import { type Random, seededRandom } from '../../../src/base/random.ts';
 import { pick, SEED } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 import { ERRORS, type Fields, fillQueues, type ModelRun, type Queues, startQueues } from './resting-queues.ts';
 
 interface Case {
@@ -36,7 +36,9 @@ const ACTIONS: Readonly<Record<string, Action>> = {
 const CASES = 25;
 
 for (const [index, [name, { phases, hasChanged }]] of Object.entries(ACTIONS).entries())
-  test(`for any selector and token, the lists, the count, the preview and '${name}' agree with a model`, async () => {
+  test(`for any selector and token, the lists, the count, the preview and '${name}' agree with a model`, {
+    slow: true,
+  }, async () => {
     const random = seededRandom(SEED * 4 + index);
     const { queues, model, admin, errors, drawCase } = await setup(random);
     const cases = Array.from({ length: CASES }, drawCase);

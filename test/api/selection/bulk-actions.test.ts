@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { ChangedRuns } from '../../../src/api/selection/actions/schemas.ts';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { makeRuns, setup } from '../repairs/failing-queue.ts';
 
@@ -14,7 +14,9 @@ async function setupActions(fields?: object) {
   return { ...queue, act };
 }
 
-test("one tenant's runs are previewed without a write, then cancelled and audited with the selector", async () => {
+test("one tenant's runs are previewed without a write, then cancelled and audited with the selector", {
+  slow: true,
+}, async () => {
   const { cluster, act, post, get, enqueue } = await setupActions();
   await post('/v1/jobs/mail/pause');
   await enqueue(...makeRuns(240, (index) => ({ concurrency_key: 'k', headers: { tenant: index % 2 ? 'a' : 'b' } })));
@@ -33,7 +35,9 @@ test("one tenant's runs are previewed without a write, then cancelled and audite
   assert.ok(cluster.replica.check());
 });
 
-test('run now keeps the due order across steps, and spares the runs that fail again meanwhile', async () => {
+test('run now keeps the due order across steps, and spares the runs that fail again meanwhile', {
+  slow: true,
+}, async () => {
   const { act, call, enqueue, settle, started } = await setupActions();
   await call('PUT', '/v1/limits/one?units=1');
   await call('PUT', '/v1/queues/mail', { command: 'send', retries: 1, retry: { delay: '1h' }, limits: { one: 1 } });
@@ -52,7 +56,9 @@ test('run now keeps the due order across steps, and spares the runs that fail ag
   assert.deepEqual(started(), ids.toReversed());
 });
 
-test('retry and discard reach failures that have left the history, and a repeated request spares failed retries', async () => {
+test('retry and discard reach failures that have left the history, and a repeated request spares failed retries', {
+  slow: true,
+}, async () => {
   const { act, get, enqueue, settle, started } = await setupActions({ keep_runs: 1, keep_failures_for: '1d' });
   await enqueue(...makeRuns(8, (payload) => ({ payload })));
   const retry = () => act('retry?job=mail', { 'idempotency-key': 'once' });
@@ -77,7 +83,9 @@ test('a retry counts the runs of a disabled job as skipped', async () => {
   assert.match(skipped_because ?? '', /disabled/);
 });
 
-test('a token acts only within its scope, and its retry stops at max_waiting with a cursor for the rest', async () => {
+test('a token acts only within its scope, and its retry stops at max_waiting with a cursor for the rest', {
+  slow: true,
+}, async () => {
   const { act, post, enqueue, token } = await setupActions();
   await enqueue(...makeRuns(5, (payload) => ({ payload })));
   await post('/v1/jobs/mail/pause');
@@ -92,7 +100,7 @@ test('a token acts only within its scope, and its retry stops at max_waiting wit
   assert.equal((await act(`retry?all=true&cursor=${next}`)).changed, 3);
 });
 
-test('neither a mistyped request nor the preview of a purge cancels a run', async () => {
+test('neither a mistyped request nor the preview of a purge cancels a run', { slow: true }, async () => {
   const { post, get, enqueue } = await setupActions();
   await enqueue(...makeRuns(12, () => ({ delay: '1h' })));
 
@@ -107,7 +115,7 @@ test('neither a mistyped request nor the preview of a purge cancels a run', asyn
   assert.equal(await get('/v1/queues/mail', 'delayed'), 12);
 });
 
-test('cancelling a flood in several steps starts none of its waiting runs', async () => {
+test('cancelling a flood in several steps starts none of its waiting runs', { slow: true }, async () => {
   const { cluster, act, enqueue, settle, get } = await setupActions();
   let starts = 0;
   cluster.fateOf = () => {

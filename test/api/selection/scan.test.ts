@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { SearchPage } from '../../../src/api/search/schemas.ts';
 import type { FoundRuns } from '../../../src/api/selection/schemas.ts';
+import { test } from '../../helpers/slow.ts';
 import { startQueues } from './resting-queues.ts';
 
 test('a scan visits each run once while runs change phase, and omits runs that are created meanwhile', async () => {
@@ -30,7 +30,7 @@ test('a scan visits each run once while runs change phase, and omits runs that a
   );
 });
 
-test('runs that were created under a wrong clock are still selected after a clock reset', async () => {
+test('runs that were created under a wrong clock are still selected after a clock reset', { slow: true }, async () => {
   const { cluster, enqueue, find } = await startQueues();
   const stopWithClocks = (skewMs: number): void => {
     for (const node of [cluster.agent, cluster.server]) {
@@ -118,7 +118,9 @@ test('a count by hour or day uses the time zone of the selected job', async () =
   );
 });
 
-test('a count with too many groups for one response continues in the next, and drops none', async () => {
+test('a count with too many groups for one response continues in the next, and drops none', {
+  slow: true,
+}, async () => {
   const { enqueue, count } = await startQueues();
   await enqueue(
     'video',

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { nextPullSize } from '../../../src/api/streams/nats-consumer.ts';
 import { StreamFeed } from '../../../src/api/streams/stream-feed.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { test } from '../../helpers/slow.ts';
 import { HeldAttempts } from '../held-attempts.ts';
 import { noise } from '../webhook-job.ts';
 
@@ -10,7 +10,9 @@ for (const [expectation, waitMs] of [
   ['is uploaded only once', 20_000],
   ['is uploaded again after its upload has expired', 330_000],
 ] as const)
-  test(`the payload of a large stream message that cannot start its run yet ${expectation}`, async () => {
+  test(`the payload of a large stream message that cannot start its run yet ${expectation}`, {
+    slow: true,
+  }, async () => {
     const harness = new HeldAttempts();
     const { fixture } = harness;
     const { cluster } = fixture;

@@ -1,6 +1,5 @@
 /** The buffer for messages on job subjects, with the real state machine behind it. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Failed } from '../../../src/api/backend.ts';
 import {
@@ -18,6 +17,7 @@ import { patchStatus } from '../../../src/scheduler/state/core/apply-context.ts'
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
+import { test } from '../../helpers/slow.ts';
 import { Machine } from '../../scheduler/machine.ts';
 import { FakeBackend, fakeContext } from '../fake-backend.ts';
 
@@ -88,7 +88,9 @@ function numberedBodies(count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `n${index}`);
 }
 
-test('a burst of NATS messages is submitted in batches, and the runs start in message order', async () => {
+test('a burst of NATS messages is submitted in batches, and the runs start in message order', {
+  slow: true,
+}, async () => {
   const { intents, dropped, publish, advance, statuses, payloads } = setup();
 
   publish(numberedBodies(1_201));
@@ -99,7 +101,7 @@ test('a burst of NATS messages is submitted in batches, and the runs start in me
   assert.deepEqual([intents.length, dropped], [7, {}]);
 });
 
-test('a batch of large messages fits in a log entry', async () => {
+test('a batch of large messages fits in a log entry', { slow: true }, async () => {
   const { intents, publish, advance, payloads } = setup();
 
   publish(Array.from({ length: 30 }, () => '€'.repeat(20_000)));
@@ -109,7 +111,7 @@ test('a batch of large messages fits in a log entry', async () => {
   assert.ok(intents.every((intent) => Buffer.byteLength(JSON.stringify(intent)) < DEFAULT_LIMITS.entryBytesMax));
 });
 
-test('under backpressure messages wait without a time limit, and keep their order', async () => {
+test('under backpressure messages wait without a time limit, and keep their order', { slow: true }, async () => {
   const { machine, dropped, publish, advance, payloads } = setup();
   machine.submit({ type: 'set-settings', settings: { pendingRunsMax: 100 } });
 
@@ -215,7 +217,7 @@ test('messages dropped for a quarantined job are not counted as dropped because 
   assert.deepEqual([statuses(), dropped], [[409, 409, 409], { refused: 3 }]);
 });
 
-test('shutdown submits what is buffered', async () => {
+test('shutdown submits what is buffered', { slow: true }, async () => {
   const { buffer, publish, payloads } = setup();
   publish(numberedBodies(500));
 

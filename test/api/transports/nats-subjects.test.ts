@@ -1,6 +1,5 @@
 /** Jobs triggered by NATS subjects, against a real NATS server. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { connect, headers as createHeaders } from 'nats';
 import { parseNatsAddress } from '../../../src/api/transports/nats-address.ts';
 import { startNatsService } from '../../../src/api/transports/nats-service.ts';
@@ -13,6 +12,7 @@ import { payloadOptions } from '../../../src/jobs/runs/payload-options.ts';
 import { ALL_CHANGED } from '../../../src/scheduler/storage/changes.ts';
 import { until } from '../../helpers/dev-node.ts';
 import { hasSubscriber, startNatsServer } from '../../helpers/nats-server.ts';
+import { test } from '../../helpers/slow.ts';
 import { FakeBackend, fakeContext } from '../fake-backend.ts';
 import { codeOf, natsFixture } from '../nats-transport.ts';
 import { jobView } from '../views.ts';
@@ -136,7 +136,7 @@ test("a lagging server stops taking requests, but stays subscribed to the jobs' 
   assert.ok(await hasSubscriber(nats.client, 'late'));
 });
 
-test('a burst of 3,000 messages starts one run per message', async () => {
+test('a burst of 3,000 messages starts one run per message', { slow: true }, async () => {
   const { backend, request } = await setup();
   put(backend, 'burst', ['burst']);
   await until('the server subscribes', async () => ((await hasSubscriber(nats.client, 'burst')) ? true : undefined));
@@ -190,7 +190,9 @@ test("no reply is sent if the reply subject belongs to the cluster's API, where 
   requests.unsubscribe();
 });
 
-test('a lost connection is counted, since NATS does not say how many messages it discarded', async (t) => {
+test('a lost connection is counted, since NATS does not say how many messages it discarded', {
+  slow: true,
+}, async (t) => {
   const server = await startNatsServer();
   const client = await connect({ servers: `127.0.0.1:${server.port}`, token: server.token, reconnect: false });
   const backend = new FakeBackend();

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { API } from '../../../src/api/dispatch.ts';
 import { writeJob } from '../../../src/api/job-json.ts';
 import type { JsonOut } from '../../../src/api/json.ts';
@@ -7,6 +6,7 @@ import { problem } from '../../../src/api/problem.ts';
 import { truncateResponse } from '../../../src/api/transports/truncate-response.ts';
 import { writeExecution, writeMember } from '../../../src/api/view-json.ts';
 import { PAYLOAD_BYTES_MIN } from '../../../src/cluster/nats/nats-connection.ts';
+import { test } from '../../helpers/slow.ts';
 import { executionView, jobView, NOW_MS, node, operationOf } from '../fake-backend.ts';
 import { at } from '../http-transport.ts';
 
@@ -57,7 +57,9 @@ function truncate(operation: string, body: JsonOut) {
 const WRITES = API.filter(({ isRead }) => isRead !== true);
 
 for (const [what, body] of Object.entries(OVERSIZED_BODIES)) {
-  test(`every applied write still returns success when ${what} must be truncated to fit in a NATS message`, () => {
+  test(`every applied write still returns success when ${what} must be truncated to fit in a NATS message`, {
+    slow: true,
+  }, () => {
     for (const { name: operation } of WRITES) {
       const { status, warning } = truncate(operation, body);
 
@@ -114,7 +116,9 @@ test('a truncated bulk save response keeps the outcome and reason for each rejec
 });
 
 for (const acceptedCount of [0, 2_000, 9_999]) {
-  test(`a truncated response for 10,000 runs keeps each run's ID or error code if ${acceptedCount} were accepted`, () => {
+  test(`a truncated response for 10,000 runs keeps each run's ID or error code if ${acceptedCount} were accepted`, {
+    slow: true,
+  }, () => {
     const backlogFull = { problem: problem('overloaded', 'the backlog is full').body };
     const ids = Array.from({ length: 10_000 }, (_, n) => (n < acceptedCount ? String(n).padStart(32, '0') : undefined));
     const runs = ids.map((id) => (id === undefined ? backlogFull : { id, state: 'pending', repeated: true }));
@@ -132,7 +136,7 @@ for (const acceptedCount of [0, 2_000, 9_999]) {
   });
 }
 
-test('a response that cannot be shortened is a 413 only if the operation changes nothing', () => {
+test('a response that cannot be shortened is a 413 only if the operation changes nothing', { slow: true }, () => {
   for (const { name, changes } of API) {
     const { status, json } = truncate(name, { other: CONTROL_CHARACTERS });
 

@@ -1,10 +1,10 @@
 /** Webhook deliveries in the formats of real senders: signatures, events, inputs, and the record of rejections. */
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
-import { test } from 'node:test';
 import { taskEnvironment } from '../../../src/executors/hosts/system-environment.ts';
 import { readVariables } from '../../../src/jobs/values/variables.ts';
 import { signedPost } from '../../../src/messages/webhook-signature.ts';
+import { test } from '../../helpers/slow.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
 import {
   BEARER,
@@ -170,7 +170,7 @@ test('query parameters fill inputs, as literal text, with small and large bodies
   }
 });
 
-test('a webhook query parameter is never resolved as a secret reference', async () => {
+test('a webhook query parameter is never resolved as a secret reference', { slow: true }, async () => {
   for (const note of ['secret:db', ' secret:db', 'a,env=secret:db', REFERENCE, `$${REFERENCE}`, '["secret:db"]']) {
     const hook = webhookFixture({ inputs: INPUTS });
 
@@ -214,7 +214,9 @@ test('deliveries with different inputs are neither deduplicated nor combined int
   assert.deepEqual([new Set(runs).size, runs[3]], [3, runs[0]]);
 });
 
-test('a flood of unauthenticated deliveries writes only two log entries, and evicts no other record of a rejected delivery', async () => {
+test('a flood of unauthenticated deliveries writes only two log entries, and evicts no other record of a rejected delivery', {
+  slow: true,
+}, async () => {
   const hook = webhookFixture({ disabled: true });
   await hook.deliver('{}', githubHeaders('push', '{}'));
   await hook.why();

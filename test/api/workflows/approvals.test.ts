@@ -1,8 +1,8 @@
 /** Approvals of busy jobs, across teams, and after objections, through the API of a virtual cluster. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { WholeWorkflowRun } from '../../../src/api/workflows/schemas.ts';
 import { workflowText } from '../../../src/cli/commands/workflow/workflow-text.ts';
+import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { statesOf, workflowFixture } from '../workflow-fixture.ts';
 
@@ -33,7 +33,7 @@ for (const [concurrency, admitted] of [
   ['forbid', 1],
   ['queue', 2],
 ] as const)
-  test(`an approval stays open while concurrency ${concurrency} would skip the step`, async () => {
+  test(`an approval stays open while concurrency ${concurrency} would skip the step`, { slow: true }, async () => {
     const { release, decide, slow, get, cluster } = await setup({ deploy: { ...GATE, concurrency } });
     slow.add('deploy');
     let previous = '';
@@ -53,7 +53,9 @@ for (const [concurrency, admitted] of [
     cluster.replica.check();
   });
 
-test('the last five rejections survive every kind of retry, and the next approver is warned', async () => {
+test('the last five rejections survive every kind of retry, and the next approver is warned', {
+  slow: true,
+}, async () => {
   const { release, decide, ok, get } = await setup();
   const id = await release();
 
@@ -69,7 +71,9 @@ test('the last five rejections survive every kind of retry, and the next approve
   assert.deepEqual([state, rejections.map(({ reason }) => reason.at(-1)).join('')], ['succeeded', '12345']);
 });
 
-test('an approver is warned if a later workflow run has run the job, unless that run failed', async () => {
+test('an approver is warned if a later workflow run has run the job, unless that run failed', {
+  slow: true,
+}, async () => {
   const { release, decide, get, failing } = await setup();
   const [first, second, third] = [await release(), await release(), await release()];
   failing.add('deploy');
@@ -95,7 +99,9 @@ test('adding approve_within warns about the runs that will start or continue wit
   assert.deepEqual(await put({ deploy: GATE }), {});
 });
 
-test("a team finds and answers its approval request in another team's workflow run, and can do nothing more", async () => {
+test("a team finds and answers its approval request in another team's workflow run, and can do nothing more", {
+  slow: true,
+}, async () => {
   const { release, asOps, failing } = await setupTeams({
     build: { inputs: { product: 'unreleased' } },
     lint: { after: 'build' },

@@ -1,9 +1,9 @@
 /** Marking, rerunning and approving workflow steps, and cleanup steps, through the API of a virtual cluster. */
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Attention } from '../../../src/api/attention/schemas.ts';
 import type { RetriedWorkflow } from '../../../src/api/workflows/schemas.ts';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { DIAMOND, documentsOf, statesOf, workflowFixture } from '../workflow-fixture.ts';
 
@@ -24,7 +24,9 @@ async function setup(jobs: Record<string, object>, ...failing: string[]) {
 }
 
 for (const markedState of ['succeeded', 'skipped'])
-  test(`marking a failed step as ${markedState} runs its descendants, removes it from the failed runs, and records who marked it`, async () => {
+  test(`marking a failed step as ${markedState} runs its descendants, removes it from the failed runs, and records who marked it`, {
+    slow: true,
+  }, async () => {
     const { change, ok } = await setup(DIAMOND, 'b');
     const failureCount = async () => (at(await ok('GET', '/v1/queues/b/failures'), 'items') as unknown[]).length;
     const failuresBefore = await failureCount();
@@ -57,7 +59,9 @@ test('an invalid request to mark or rerun a workflow step is rejected with the r
     assert.match((await post(path)).text, expected);
 });
 
-test('rerunning a single step starts none of its descendants, even with `after_any`, but a later workflow retry continues with them', async () => {
+test('rerunning a single step starts none of its descendants, even with `after_any`, but a later workflow retry continues with them', {
+  slow: true,
+}, async () => {
   const { change, failing } = await setup({ ...DIAMOND, e: { after: 'b, c', after_any: true } }, 'b');
   const runCountsAfter = async (path: string) => (await change(path)).steps.map(({ history }) => history?.length);
   failing.clear();
@@ -67,7 +71,7 @@ test('rerunning a single step starts none of its descendants, even with `after_a
   assert.deepEqual(await runCountsAfter('retry'), [2, 2, 1, 1, 1]);
 });
 
-test("the wait before a retry does not count towards a workflow run's duration", async () => {
+test("the wait before a retry does not count towards a workflow run's duration", { slow: true }, async () => {
   const { first, change, slow, run } = await setup(DIAMOND, 'b');
   slow.add('a');
   await run('a');
@@ -78,7 +82,9 @@ test("the wait before a retry does not count towards a workflow run's duration",
   assert.ok(Number(ms) <= Date.parse(end ?? '') - Date.parse(start) - 2_000);
 });
 
-test('retrying a date range retries only the failed workflow runs in that range, once per request ID', async () => {
+test('retrying a date range retries only the failed workflow runs in that range, once per request ID', {
+  slow: true,
+}, async () => {
   const { call, get, run, failing } = await workflowFixture({ ...DIAMOND, a: { schedule: '0 2 * * *' } });
   const ids: string[] = [];
   failing.add('b');
@@ -110,7 +116,9 @@ test('retrying a date range retries only the failed workflow runs in that range,
 });
 
 for (const concurrency of ['forbid', 'queue', 'replace'])
-  test(`workflow runs retried by date range run one at a time in jobs with concurrency ${concurrency}`, async () => {
+  test(`workflow runs retried by date range run one at a time in jobs with concurrency ${concurrency}`, {
+    slow: true,
+  }, async () => {
     const { cluster, ok, run, list, failing } = await workflowFixture({
       a: { schedule: '0 2 * * *', concurrency },
       b: { after: 'a', concurrency },
@@ -141,7 +149,9 @@ for (const concurrency of ['forbid', 'queue', 'replace'])
     cluster.replica.check();
   });
 
-test('retrying a date range retries each date once, and reports workflow runs that a backfill has superseded', async () => {
+test('retrying a date range retries each date once, and reports workflow runs that a backfill has superseded', {
+  slow: true,
+}, async () => {
   const { ok, run, failing } = await workflowFixture({ ...DIAMOND, a: { schedule: '0 2 * * *' } });
   const runForDay = async (day: number) => (await run('a', { scheduled_at: `2025-01-0${day}T02:00:00+09:00` })).id;
   failing.add('b');
@@ -180,7 +190,7 @@ test("a step whose approval was rejected appears in its job's history like a run
   cluster.replica.check();
 });
 
-test('a step runs once it is approved, and every further run needs a new approval', async () => {
+test('a step runs once it is approved, and every further run needs a new approval', { slow: true }, async () => {
   const { first, change, post, call } = await setup(WITH_APPROVAL, 'b');
 
   const failed = await change('mark?step=b&as=approved');
@@ -209,7 +219,7 @@ test('the attention list includes a pending approval, but not a failed step that
   assert.deepEqual(await problems(), []);
 });
 
-test('a step that is not approved in time is missed', async () => {
+test('a step that is not approved in time is missed', { slow: true }, async () => {
   const { first, get, post } = await setup(WITH_APPROVAL);
 
   const finishedWorkflow = await get(first.id, 'wait=30s');
@@ -219,7 +229,7 @@ test('a step that is not approved in time is missed', async () => {
   assert.match((await post('mark?step=b&as=approved')).text, /deadline has passed/);
 });
 
-test('with after_any, each run needs its own approval', async () => {
+test('with after_any, each run needs its own approval', { slow: true }, async () => {
   const { change } = await setup({ ...DIAMOND, d: { after: 'b, c', after_any: true, approve_within: '1h' } });
 
   const afterApprovals = [await change('mark?step=d&as=approved'), await change('mark?step=d&as=approved')];
@@ -255,7 +265,7 @@ test('a cleanup step runs even if its parent never ran because of an upstream fa
   assert.equal(statesOf(await run('a')), 'a succeeded, b skipped, c skipped, d succeeded, e skipped');
 });
 
-test('a cancelled workflow run still runs a cleanup step whose other conditions are met', async () => {
+test('a cancelled workflow run still runs a cleanup step whose other conditions are met', { slow: true }, async () => {
   const { slow, run, ok, get } = await workflowFixture(WITH_CLEANUP);
   const cancelDuring = async (job: string) => {
     slow.add(job);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { WholeWorkflowRun } from '../../../src/api/workflows/schemas.ts';
 import { sortSteps } from '../../../src/api/workflows/step-order.ts';
 import { workflowText } from '../../../src/cli/commands/workflow/workflow-text.ts';
+import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { DIAMOND, statesOf, workflowFixture } from '../workflow-fixture.ts';
 
@@ -129,7 +129,9 @@ test('cancelling a workflow run stops its active runs and waiting steps', async 
   assert.equal(at(await ok('POST', `/v1/workflows/${id}/cancel`), 'changed_steps'), 0);
 });
 
-test('the workflow run list is paginated newest first, and can be filtered by job, state, time and logical date', async () => {
+test('the workflow run list is paginated newest first, and can be filtered by job, state, time and logical date', {
+  slow: true,
+}, async () => {
   const { cluster, run, list, failing } = await workflowFixture({ ...DIAMOND, x: {}, y: { after: 'x' } });
   const first = await run('a', { scheduled_at: dayBefore(cluster.nowMs) });
   const other = await run('x');
@@ -208,7 +210,9 @@ async function setupTwoTeams(root: object = {}) {
   return { ...fixture, sendScoped };
 }
 
-test('a scoped token sees only workflow runs whose root job is in scope, and only their in-scope steps', async () => {
+test('a scoped token sees only workflow runs whose root job is in scope, and only their in-scope steps', {
+  slow: true,
+}, async () => {
   const { put, run, sendScoped, slow } = await setupTwoTeams();
   await put({ web: { after: 'db-a' }, 'web-root': {}, 'db-d': { after: 'web-root, db-a' } });
   slow.add('db-a');
@@ -240,7 +244,9 @@ test('a scoped token sees only workflow runs whose root job is in scope, and onl
   assert.equal((await sendScoped('GET', '/v1/workflows?job=web')).status, 403);
 });
 
-test('a scoped token cannot cancel or retry a workflow run if that could affect an out-of-scope job, even one that has not started', async () => {
+test('a scoped token cannot cancel or retry a workflow run if that could affect an out-of-scope job, even one that has not started', {
+  slow: true,
+}, async () => {
   const { put, run, get, sendScoped, slow } = await setupTwoTeams();
   slow.add('db-a');
   const before = await run('db-a');

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type JsonOut, writeJson } from '../../../src/api/json.ts';
 import { compactJson, membersOf, parseExactly, partsOf } from '../../../src/base/json/json-parts.ts';
 import { fc } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 
-test('partsOf and membersOf split any JSON array or object into its elements', () => {
+test('partsOf and membersOf split any JSON array or object into its elements', { slow: true }, () => {
   const name = fc.string({ unit: 'binary' });
   fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.dictionary(name, fc.jsonValue()), fc.nat(3), (list, object, indent) => {

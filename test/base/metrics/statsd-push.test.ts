@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { PACKET_BYTES_MAX, packetsOf, pushMetrics, type Resolve } from '../../../src/base/metrics/statsd-push.ts';
 import { silentLog } from '../../../src/base/telemetry.ts';
+import { test } from '../../helpers/slow.ts';
 
 const FORMAT = { node: 's1', tags: null, hasDkronNames: false };
 
@@ -78,7 +79,7 @@ test('job status gauges are reset to 0 at shutdown', async () => {
   );
 });
 
-test('a push is limited to 2,000 packets, and the rest are counted as dropped', async () => {
+test('a push is limited to 2,000 packets, and the rest are counted as dropped', { slow: true }, async () => {
   const server = createSocket('udp4');
   after(() => server.close());
   server.bind(0, '127.0.0.1');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { fitScalability, throughput } from '../../../bench/study/scalability.ts';
 import { fc } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 
 test('the Universal Scalability Law fit reproduces the coefficients of a published benchmark', () => {
   // A Sun SPARCcenter 2000 in SPEC SDM91, from Neil J. Gunther, Guerrilla Capacity Planning (2007). The coefficients are
@@ -18,7 +18,7 @@ test('the Universal Scalability Law fit reproduces the coefficients of a publish
   assert.equal(model?.fit.toFixed(2), '0.99');
 });
 
-test('the scalability fit recovers known coefficients, including zeros, from noise-free data', () => {
+test('the scalability fit recovers known coefficients, including zeros, from noise-free data', { slow: true }, () => {
   const coefficient = (max: number) => fc.oneof(fc.constant(0), fc.double({ min: max / 1_000, max, noNaN: true }));
   const knownCoefficients = fc.record({
     lambda: fc.double({ min: 0.1, max: 10_000, noNaN: true }),

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { jobView } from '../../api/fake-backend.ts';
 import { runView } from '../../api/views.ts';
+import { test } from '../../helpers/slow.ts';
 import { hashedRunId } from '../../jobs/hashed-run-id.ts';
 import { carillon, serve } from '../cli.ts';
 
 for (const subcommand of ['put', 'create']) {
-  test(`the command "job ${subcommand}" stores a job`, async () => {
+  test(`the command "job ${subcommand}" stores a job`, { slow: true }, async () => {
     const { cli, backend } = await serve();
 
     const { code, error } = await cli(['job', subcommand, '--name', 'a', '--schedule', '@daily', '--command', 'date']);
@@ -43,7 +43,7 @@ for (const subcommand of ['again', 'retry']) {
   });
 }
 
-test('`carillon notification` is an alias of `carillon message`', async () => {
+test('`carillon notification` is an alias of `carillon message`', { slow: true }, async () => {
   const { cli } = await serve();
 
   const [message, notification] = [await cli(['message', 'list']), await cli(['notification', 'list'])];

@@ -1,12 +1,12 @@
 /** In the importer's notes, `place` is a line number, and `isLeftOut` marks an entry that was not imported. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { checkJobs } from '../../../src/cli/commands/import/run-import.ts';
 import { type CrontabOptions, importCrontab } from '../../../src/cli/import/crontab.ts';
 import { splitCommand } from '../../../src/cli/import/crontab-command.ts';
 import { hasUserColumn } from '../../../src/cli/import/crontab-lines.ts';
 import { nameOfCommand } from '../../../src/cli/import/job-names.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
+import { test } from '../../helpers/slow.ts';
 import { carillon } from '../cli.ts';
 
 function read(text: string, options: Partial<CrontabOptions> = {}) {
@@ -40,7 +40,9 @@ test('a crontab line becomes a shell job with its comment and time zone', () => 
   });
 });
 
-test('as in cron, fixed-time lines run once across a DST change, and other lines follow the wall clock', () => {
+test('as in cron, fixed-time lines run once across a DST change, and other lines follow the wall clock', {
+  slow: true,
+}, () => {
   for (const schedule of ['30 2 * * *', '0-20/10 2,3 * * 0', '@daily'])
     assert.deepEqual(jobOf(`${schedule} a`)['clock_change'], { missing: 'next', repeated: 'once' }, schedule);
   for (const schedule of ['*/30 2 * * *', '5 * * * *', '15 */2 * * *', '@hourly', '@reboot'])
@@ -48,7 +50,7 @@ test('as in cron, fixed-time lines run once across a DST change, and other lines
   assert.equal(jobOf('30 2 * * * a', { zone: 'UTC' })['clock_change'], undefined);
 });
 
-test('line endings, whitespace and quoting do not change the imported jobs', () => {
+test('line endings, whitespace and quoting do not change the imported jobs', { slow: true }, () => {
   const canonicalText = 'MAILTO=ops@example.org\n# Rows\n\n0 3 * * 1 ./rows\n@hourly date\n';
   const jobs = JSON.stringify(read(canonicalText).jobs.map(({ document }) => document));
 
@@ -88,7 +90,7 @@ test('the first unescaped percent sign ends the command, and later ones are newl
     assert.deepEqual(splitCommand(text), input === undefined ? { command } : { command, input });
 });
 
-test("imported schedules keep cron's meaning", () => {
+test("imported schedules keep cron's meaning", { slow: true }, () => {
   const table: readonly (readonly [string, string])[] = [
     ['*/5 8-18 * * mon-fri', '*/5 8-18 * * mon-fri'],
     ['0 0 * * 5-0', '0 0 * * 5-7'],
@@ -145,7 +147,9 @@ test('detection of the user column is inconclusive if the first word could be ei
   assert.equal(hasUserColumn('-', '# m h  dom mon dow   command', ['ann /srv/a']), false, 'as crontab -l prints it');
 });
 
-test('an imported job runs with the working directory, shell and user name that cron would use for its user', () => {
+test('an imported job runs with the working directory, shell and user name that cron would use for its user', {
+  slow: true,
+}, () => {
   const systemJobOf = (line: string) => jobOf(line, { hasUsers: true, home: '/srv/me' });
 
   const root = systemJobOf('@daily root ./a');

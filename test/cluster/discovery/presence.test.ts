@@ -3,7 +3,6 @@
  * incarnation), `asks` makes the message a probe, and `answers` holds the replies to other nodes' probes.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import {
   ANSWERS_MAX,
@@ -17,6 +16,7 @@ import { Presence } from '../../../src/cluster/discovery/presence.ts';
 import { encodeFrame } from '../../../src/cluster/transport/json-frame.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { fc } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 
 const LOCAL_ID = '5'.repeat(32);
 const PEER_ID = '7'.repeat(32);
@@ -251,7 +251,7 @@ test('a closed `Presence` sends and receives no discovery messages', () => {
   assert.equal(clock.pending, 0);
 });
 
-test('malformed discovery messages are ignored', () => {
+test('malformed discovery messages are ignored', { slow: true }, () => {
   const { clock, sent, presence, receiveBytes } = setup();
   presence.update({ stage: 'running' });
   sent.length = 0;
@@ -380,7 +380,9 @@ test('a server with 1,000 agents answers a stream of new agents about once a sec
   assert.equal(sent.flatMap(({ answers }) => answers).length, 200);
 });
 
-test("while many new agents start, a probe from a server, an agent with a stale boot number or another cluster's agent is still answered immediately", () => {
+test("while many new agents start, a probe from a server, an agent with a stale boot number or another cluster's agent is still answered immediately", {
+  slow: true,
+}, () => {
   const member = { isServer: false, name: 'a1', clusterUuid: CLUSTER };
   for (const [prober, nodeId, boot] of [
     [{}, PEER_ID, 1],

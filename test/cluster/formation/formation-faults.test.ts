@@ -7,9 +7,9 @@
  * `SEEDS=1000 FROM=1 node --test dist/test/cluster/formation/formation-faults.test.js` runs more; a failure prints its seed.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../../src/base/random.ts';
 import { bySize } from '../../helpers/size.ts';
+import { test } from '../../helpers/slow.ts';
 import { TestNode, World } from '../formation-world.ts';
 
 const SEEDS = Number(process.env['SEEDS'] ?? bySize({ quick: 10, all: 30, long: 30 }));
@@ -19,7 +19,7 @@ const STEPS = 60;
 const ROUNDS_MAX = 12;
 
 for (let seed = FROM; seed < FROM + SEEDS; seed += 1) {
-  test(`exactly one cluster forms after random faults, seed ${seed}`, async () => {
+  test(`exactly one cluster forms after random faults, seed ${seed}`, { slow: seed > 1 }, async () => {
     await runScenario(seededRandom(seed * 7919));
   });
 }

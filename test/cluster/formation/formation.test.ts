@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { CodedError } from '../../../src/base/errors.ts';
 import { seededRandom } from '../../../src/base/random.ts';
 import { watchJobs } from '../../../src/cluster/discovery/had-jobs.ts';
 import { joinCluster, saveHadJobs } from '../../../src/cluster/identity.ts';
+import { test } from '../../helpers/slow.ts';
 import { TestNode, type TestNodeOptions, World } from '../formation-world.ts';
 
 function setup(): World {
@@ -64,7 +64,7 @@ test('a server with data starts even while an empty one is bootstrapping a clust
   assert.notEqual(original?.formed, undefined);
 });
 
-test('a cluster that expects three servers forms when the third server starts late', async () => {
+test('a cluster that expects three servers forms when the third server starts late', { slow: true }, async () => {
   const world = setup();
   const [first] = start(world, { name: 's1' }, { name: 's2' });
   await world.advance(20_000);
@@ -76,7 +76,9 @@ test('a cluster that expects three servers forms when the third server starts la
   await world.until(() => first?.formed !== undefined, 3_000);
 });
 
-test('four servers configured to expect a cluster of three form no cluster until one of them is stopped', async () => {
+test('four servers configured to expect a cluster of three form no cluster until one of them is stopped', {
+  slow: true,
+}, async () => {
   const world = setup();
   const nodes = start(world, ...THREE_SERVERS, { name: 's4' });
   await world.advance(20_000);
@@ -90,7 +92,9 @@ test('four servers configured to expect a cluster of three form no cluster until
   await world.until(() => nodes.every(({ formed }) => formed !== undefined), 3_000);
 });
 
-test('when six new servers are split by a partition, only the side that contains the server at the join address forms a cluster', async () => {
+test('when six new servers are split by a partition, only the side that contains the server at the join address forms a cluster', {
+  slow: true,
+}, async () => {
   const world = setup();
   const names = ['s1', 's2', 's3', 's4', 's5', 's6'];
   for (const left of names.slice(0, 3))
@@ -108,7 +112,9 @@ test('when six new servers are split by a partition, only the side that contains
   assert.match(nodes.at(-1)?.lines.at(-1) ?? '', /^cluster demo exists .* add it: carillon cluster add s6$/);
 });
 
-test('a server that starts after the cluster has formed waits for `cluster add`, and a server with a wiped disk waits for `cluster replace`', async () => {
+test('a server that starts after the cluster has formed waits for `cluster add`, and a server with a wiped disk waits for `cluster replace`', {
+  slow: true,
+}, async () => {
   const world = setup();
   const [, , third] = await startThreeServers(world);
   third.crash();

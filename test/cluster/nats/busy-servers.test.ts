@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import type { Server } from 'nats';
 import { dialNats } from '../../../src/cluster/nats/nats-dial.ts';
 import { clientOptions } from '../../../src/cluster/nats/nats-endpoint.ts';
 import { BusyServers } from '../../../src/cluster/nats/reconnect-backoff.ts';
+import { test } from '../../helpers/slow.ts';
 
 test('a server whose handshake times out is retried with exponential backoff, until a connection succeeds', () => {
   const busy = new BusyServers();
@@ -41,7 +42,7 @@ for (const { title, greet, isBusy } of [
   { title: 'accepts a connection but never completes the handshake is busy', greet: () => {}, isBusy: true },
   { title: 'closes the connection immediately is not busy', greet: (socket: Socket) => socket.end(), isBusy: false },
 ]) {
-  test(`a server that ${title}`, async () => {
+  test(`a server that ${title}`, { slow: true }, async () => {
     const server = createServer((socket) => {
       socket.on('error', () => {});
       socket.write('INFO {"version":"2.10.0","max_payload":1048576}\r\n');

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { PAYLOAD_BYTES_MIN } from '../../../src/cluster/nats/nats-connection.ts';
 import { FragmentJoiner, fragmentsOf } from '../../../src/cluster/transport/fragments.ts';
 import { decodeFrame, encodeFrame } from '../../../src/cluster/transport/json-frame.ts';
+import { test } from '../../helpers/slow.ts';
 
 const bodyOf = (type: string, length: number) => encodeFrame({ type: type.repeat(length) });
 
@@ -19,7 +19,7 @@ test('each message is reassembled exactly once from fragments that arrive reorde
   assert.ok(a.every((fragment) => fragment.length < PAYLOAD_BYTES_MIN && decodeFrame(fragment) === undefined));
 });
 
-test('the oldest partially reassembled messages are dropped when too many are pending', () => {
+test('the oldest partially reassembled messages are dropped when too many are pending', { slow: true }, () => {
   const bodies = Array.from({ length: 65 }, (_, index) => fragmentsOf(bodyOf('x', 600_000 + index)));
   const joiner = new FragmentJoiner();
 

@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { NULL_ID } from '../../../src/cluster/transport/envelope.ts';
 import type { Channel } from '../../../src/cluster/transport/transport.ts';
 import { pick, testRandom } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 import { A, B, CLUSTER, seal } from '../../suites/invalid-frames.ts';
 import { NatsWorld } from '../nats-world.ts';
 
 const CHANNELS: readonly Channel[] = ['raft', 'bulk', 'exec', 'report', 'forward', 'leader', 'alive'];
 const ROUNDS = 300;
 
-test('malformed frames on every internal subject are dropped and counted, and nodes keep working', async () => {
+test('malformed frames on every internal subject are dropped and counted, and nodes keep working', {
+  slow: true,
+}, async () => {
   const random = testRandom();
   const world = await NatsWorld.start();
   try {

@@ -4,14 +4,16 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { BODY_START_BYTES } from '../../../src/executors/http/system-http-body.ts';
+import { bySize } from '../../helpers/size.ts';
 
 const MATCHER = new URL('../../../src/executors/http/system-http-body.js', import.meta.url).href;
-/** 150 matches that take a fraction of a millisecond each. */
+/** Each match takes a fraction of a millisecond. */
+const MATCHES = bySize({ quick: 30, all: 150, long: 150 });
 const MATCH_SCRIPT = `
   import('${MATCHER}').then(({ matchesBody }) => {
     const body = 'x'.repeat(${BODY_START_BYTES});
     console.log('begun');
-    const found = Array.from({ length: 150 }, () => matchesBody({ source: 'x{3}y|x$', flags: '' }, body));
+    const found = Array.from({ length: ${MATCHES} }, () => matchesBody({ source: 'x{3}y|x$', flags: '' }, body));
     console.log([...new Set(found)].join());
   });
 `;

@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { closeSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readlinkSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import { OutputBudget, type OutputBudgetOptions } from '../../../src/executors/hosts/system-output-budget.ts';
 import { OutputFiles } from '../../../src/executors/shell/system-output-files.ts';
 import { RunOutput } from '../../../src/executors/shell/system-run-output.ts';
 import { until } from '../../helpers/dev-node.ts';
+import { test } from '../../helpers/slow.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'carillon-growing-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -46,7 +47,7 @@ test('running attempts share a disk quota for output, and excess output is dropp
   assert.equal(await budget.isLeft(), true);
 });
 
-test("an output's oldest files are deleted to make room for new ones", async () => {
+test("an output's oldest files are deleted to make room for new ones", { slow: true }, async () => {
   const { files, directory } = setup({ bytesMax: 1_500 });
   for (let from = 0; from < 10_000; from += 100) {
     files.write(chunk(from, String(from).padEnd(100)));

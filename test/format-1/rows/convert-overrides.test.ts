@@ -1,16 +1,18 @@
 /** Migrates a run's overrides of its job, stored as `change`, from storage format 1 to format 2. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { convertOverrides } from '../../../src/format-1/rows/convert-overrides.ts';
 import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts';
 import { secretsOfCaller } from '../../../src/jobs/secrets/referenced-secrets.ts';
 import { overrides } from '../../api/run-overrides.ts';
+import { test } from '../../helpers/slow.ts';
 import { RELEASED_OVERRIDES } from './released-overrides.ts';
 
 const RUN = '/v1/jobs/job/run';
 const CASES = RELEASED_OVERRIDES.flatMap(({ job, runs }) => runs.map((run) => ({ job, ...run })));
 
-test('new runs and runs converted from format 1 get the same executor options as in the format-1 release', async () => {
+test('new runs and runs converted from format 1 get the same executor options as in the format-1 release', {
+  slow: true,
+}, async () => {
   for (const { job, body, change, config } of CASES) {
     const api = overrides();
     await api.put(job);
@@ -25,7 +27,9 @@ test('new runs and runs converted from format 1 get the same executor options as
   }
 });
 
-test('a run request matches the idempotency hash that the format-1 release stored for the same request', async () => {
+test('a run request matches the idempotency hash that the format-1 release stored for the same request', {
+  slow: true,
+}, async () => {
   for (const { job, body, hash } of CASES) {
     const api = overrides();
     await api.put(job);

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { ValidationError } from '../../../src/base/errors.ts';
 import { randomInteger } from '../../../src/base/random.ts';
 import { closedAt, movedDays } from '../../../src/jobs/schedule/business-days.ts';
@@ -8,6 +7,7 @@ import { dateOf, dayNumberOf } from '../../../src/jobs/schedule/time/civil-date.
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import type { ZoneTable } from '../../../src/jobs/schedule/time/zone.ts';
 import { pick, testRandom } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 
 const random = testRandom();
 const zones = createIntlZones();
@@ -101,7 +101,9 @@ test('the result of closedAt holds until the time that it returns, even across a
   }
 });
 
-test('runs on closed days move to the next or previous business day without duplicates, unless that day is over 31 days away', () => {
+test('runs on closed days move to the next or previous business day without duplicates, unless that day is over 31 days away', {
+  slow: true,
+}, () => {
   const start = dayNumberOf(2026, 1);
   for (let round = 0; round < 200; round += 1) {
     const closedDays = new Set(Array.from({ length: 120 }, () => start + randomInteger(random, 0, 400)));
@@ -190,7 +192,9 @@ test('a malformed calendar entry is rejected with the specific reason', () => {
   }
 });
 
-test('a calendar that covers too many days is rejected, because parsing it would block the server', () => {
+test('a calendar that covers too many days is rejected, because parsing it would block the server', {
+  slow: true,
+}, () => {
   const errorsOf = (count: number) => {
     const errors: ValidationError[] = [];
     readCalendar(Array(count).fill('2026-01-01..2035-12-31'), errors);

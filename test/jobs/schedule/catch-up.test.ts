@@ -1,6 +1,5 @@
 /** Plans which overdue scheduled times ("fires") run after downtime. The cursor is the last time already handled. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { randomInteger } from '../../../src/base/random.ts';
 import { closedAt, movedDays } from '../../../src/jobs/schedule/business-days.ts';
 import { readCalendar } from '../../../src/jobs/schedule/calendar.ts';
@@ -11,6 +10,7 @@ import { parseSchedule } from '../../../src/jobs/schedule/schedule.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import { UTC } from '../../../src/jobs/schedule/time/zone.ts';
 import { pick, testRandom } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 import { sparseCron } from './cron/random-cron.ts';
 
 const random = testRandom();
@@ -138,7 +138,9 @@ test('the catch-up policy selects which overdue times run after downtime', () =>
   }
 });
 
-test('`catch_up: all` runs at most the latest 1,000 overdue times, plus those of the last minute', () => {
+test('`catch_up: all` runs at most the latest 1,000 overdue times, plus those of the last minute', {
+  slow: true,
+}, () => {
   const nowMs = NOON_MS + 30 * 24 * 60 * MINUTE_MS;
 
   const catchUp = { catchUp: 'all', catchUpWithinMs: null } as const;
@@ -160,7 +162,7 @@ test('a catch-up plan stops at its run limit, and the next plan continues from t
   assert.equal(second.items.length, 6);
 });
 
-test('a year of downtime with daily closed hours is planned completely, in bounded batches', () => {
+test('a year of downtime with daily closed hours is planned completely, in bounded batches', { slow: true }, () => {
   const calendar = readCalendar(['mon-sun 02:00-03:00', 'mon-sun 04:00-05:00']);
   const from = source('0 0 * * * *', { closures: { calendars: [calendar], zone: UTC } });
   const nowMs = NOON_MS + 365 * 24 * 60 * MINUTE_MS;
@@ -254,7 +256,9 @@ test('scheduled times are skipped as disabled or paused only between starts_at a
   assert.deepEqual(plan({ ...job, disabled: true }, NOON_MS).items, []);
 });
 
-test('catch-up plans cover every scheduled time between the cursor and now exactly once, in order', () => {
+test('catch-up plans cover every scheduled time between the cursor and now exactly once, in order', {
+  slow: true,
+}, () => {
   for (let round = 0; round < 3_000; round += 1) {
     const text = pick(random, [
       () => sparseCron(random),
@@ -341,7 +345,9 @@ function assertReasons(job: FireSource, items: readonly PlannedFire[], nowMs: nu
   assert.ok(!isAnyMissed || runs.length > 0, `a plan with missed times also has a run: ${description}`);
 }
 
-test('the search for the next scheduled time terminates when a calendar excludes all times, even if runs may move to other days', () => {
+test('the search for the next scheduled time terminates when a calendar excludes all times, even if runs may move to other days', {
+  slow: true,
+}, () => {
   for (const closures of [['09-01..02-28'], ['mon-sun'], ['sat-sun', 'mon-fri 00:00-12:00', 'mon-fri 12:00-24:00']])
     for (const direction of [null, 1, -1] as const)
       for (const text of ['0 9 25 12 *', '0 9 * 12 *']) {

@@ -3,7 +3,6 @@
  * `CARILLON_CHANGES=all npm test -- jobs/schedule/dst` checks every change in every zone.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import {
   countInstants,
   type DstRule,
@@ -14,6 +13,7 @@ import {
 import { parseSchedule, type Schedule } from '../../../src/jobs/schedule/schedule.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import { pick, testRandom } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 import { type LocalMinute, localMinutes, matchingInstants } from './brute-force.ts';
 import { CHANGING_ZONES } from './changing-zones.ts';
 import { sparseCron } from './cron/random-cron.ts';
@@ -25,7 +25,7 @@ const MARGIN_MS = 3 * 60 * MINUTE_MS;
 const IS_EXHAUSTIVE = process.env['CARILLON_CHANGES'] === 'all';
 const EXPRESSIONS = ['0 30 2 * * *', '0 0 * * * *', '0 */15 0-3 * * *', '0 0 0 L * *', '30 * * * * *'];
 
-test('every DST rule yields the same times as a brute-force search of local time', () => {
+test('every DST rule yields the same times as a brute-force search of local time', { slow: true }, () => {
   const zones = createIntlZones();
   const names = IS_EXHAUSTIVE ? zones.names : Array.from({ length: 20 }, () => pick(random, CHANGING_ZONES));
   const sampledChanges = names.flatMap((name) => {

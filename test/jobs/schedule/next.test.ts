@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { randomInteger } from '../../../src/base/random.ts';
 import { countInstants, nextInstant, previousInstant, type ScheduleContext } from '../../../src/jobs/schedule/next.ts';
 import { parseSchedule, type Schedule } from '../../../src/jobs/schedule/schedule.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import { pick, testRandom } from '../../helpers/seed.ts';
 import { casesBySize } from '../../helpers/size.ts';
+import { test } from '../../helpers/slow.ts';
 import { localMinutes, matchingInstants } from './brute-force.ts';
 import { CHANGING_ZONES } from './changing-zones.ts';
 import { randomCron, sparseCron } from './cron/random-cron.ts';
@@ -136,7 +136,7 @@ test('an @at schedule fires once, and a manual schedule never', () => {
   assert.equal(countInstants({ type: 'manual' }, context, 0, DAY_MS).count, 0);
 });
 
-test('scheduled times around offset changes match a brute-force search', () => {
+test('scheduled times around offset changes match a brute-force search', { slow: true }, () => {
   for (const zone of CHANGING_ZONES) {
     const context = contextOf(zone);
     const changes = context.zone.transitionsMs.filter(
@@ -182,7 +182,7 @@ test('a per-second schedule matches every second around an offset change exactly
   }
 });
 
-test('next and previous times are consistent wherever the search starts', () => {
+test('next and previous times are consistent wherever the search starts', { slow: true }, () => {
   for (let round = 0; round < casesBySize(4_000); round += 1) {
     const text = random() < 0.5 ? randomCron(random) : sparseCron(random);
     const schedule = scheduleOf(text);
@@ -240,7 +240,7 @@ function allInstantsUpTo(schedule: Schedule, context: ScheduleContext, fromMs: n
   return instants;
 }
 
-test('a time that several cron expressions match occurs and is counted once', () => {
+test('a time that several cron expressions match occurs and is counted once', { slow: true }, () => {
   for (let round = 0; round < casesBySize(500); round += 1) {
     const texts = Array.from({ length: randomInteger(random, 2, 4) }, () => sparseCron(random));
     const context = contextOf(pick(random, CHANGING_ZONES));

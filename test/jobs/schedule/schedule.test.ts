@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { parseSchedule, type Schedule, usesExtendedSyntax } from '../../../src/jobs/schedule/schedule.ts';
 import { fc } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 
 function scheduleOf(text: string): Schedule {
   const parsed = parseSchedule(text);
@@ -88,7 +88,9 @@ test('the cron placeholders H and ~ get values derived deterministically from th
   }
 });
 
-test('the cron placeholder H spreads jobs evenly over hours and minutes, whatever their names have in common', () => {
+test('the cron placeholder H spreads jobs evenly over hours and minutes, whatever their names have in common', {
+  slow: true,
+}, () => {
   const starts = new Map<string, number>();
   for (let job = 0; job < 14_400; job += 1) {
     const parsed = parseSchedule('H H * * *', `job-${job}`);
@@ -200,7 +202,7 @@ test('extended syntax is distinguished from classic cron syntax', () => {
     assert.equal(usesExtendedSyntax(text), true, text);
 });
 
-test('parsing arbitrary text as a schedule never throws', () => {
+test('parsing arbitrary text as a schedule never throws', { slow: true }, () => {
   const plausible = fc.stringMatching(
     /^((CRON_)?TZ=[A-Za-z/]{0,10} ?)?(@(every|at|daily|after) )?[-0-9*,/ TZhms.:]{0,40}$/,
   );

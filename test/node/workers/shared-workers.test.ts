@@ -4,11 +4,11 @@
  * read.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Member } from '../../../src/api/cluster/schemas.ts';
 import type { WholeQueue } from '../../../src/api/queues/schemas.ts';
 import type { WrittenWorkerAnswer } from '../../../src/api/workers/definitions.ts';
 import type { Task } from '../../../src/client/work/port.ts';
+import { test } from '../../helpers/slow.ts';
 import { WorkerCluster } from './worker-cluster.ts';
 
 const IDENTITY = { worker: 'a'.repeat(32), jobs: ['a', 'b', 'c'] };
@@ -66,7 +66,9 @@ async function setup(worker: object, jobs: Readonly<Record<string, object>> = {}
 
 const countPerQueue = (order: string): number[] => IDENTITY.jobs.map((job) => order.split(job).length - 1);
 
-test('a worker with strictly ordered queues empties earlier queues first, and returns to them when new runs arrive', async () => {
+test('a worker with strictly ordered queues empties earlier queues first, and returns to them when new runs arrive', {
+  slow: true,
+}, async () => {
   const { enqueue, queueOrder } = await setup({ ordered: true });
   for (const job of ['c', 'b', 'a']) await enqueue(job, 3);
 
@@ -76,7 +78,7 @@ test('a worker with strictly ordered queues empties earlier queues first, and re
   assert.equal(first + (await queueOrder(6)), 'aaabbaabccc');
 });
 
-test("if a queue's runs cannot start, the worker's free slots go to later queues", async () => {
+test("if a queue's runs cannot start, the worker's free slots go to later queues", { slow: true }, async () => {
   const { enqueue, queueOrder } = await setup({ ordered: true, slots: 6 }, { a: { tags: { gpu: 'yes' } } });
   await enqueue('c', 9);
   await enqueue('a', 9);
@@ -85,7 +87,9 @@ test("if a queue's runs cannot start, the worker's free slots go to later queues
   assert.deepEqual(countPerQueue(await queueOrder(6)), [0, 2, 4]);
 });
 
-test("runs from a worker's preferred queue still respect their concurrency limit and priority order", async () => {
+test("runs from a worker's preferred queue still respect their concurrency limit and priority order", {
+  slow: true,
+}, async () => {
   const { fixture, enqueue, nextTasks } = await setup({ ordered: true, slots: 5 });
   await fixture.call('PUT', '/v1/limits/db?units=2');
   await fixture.call('POST', '/v1/jobs', { name: 'a', schedule: '@manually', executor: 'worker', limits: { db: 1 } });
@@ -100,14 +104,16 @@ test("runs from a worker's preferred queue still respect their concurrency limit
 });
 
 for (const slots of [1, 7, 28])
-  test(`a worker's queues share ${slots} slots in the ratio of their weights`, async () => {
+  test(`a worker's queues share ${slots} slots in the ratio of their weights`, { slow: true }, async () => {
     const { enqueue, queueOrder } = await setup({ weights: { a: 2, c: 4 }, slots });
     for (const job of IDENTITY.jobs) await enqueue(job, 40);
 
     assert.deepEqual(countPerQueue(await queueOrder(28)), [8, 4, 16]);
   });
 
-test('neither backfills nor enqueued runs are starved when the sum of the queue weights equals the length of the priority rotation', async () => {
+test('neither backfills nor enqueued runs are starved when the sum of the queue weights equals the length of the priority rotation', {
+  slow: true,
+}, async () => {
   const { fixture, enqueue, nextTasks } = await setup({ weights: { b: 4 } });
   await enqueue('a', 20);
   await enqueue('b', 80);
@@ -121,7 +127,9 @@ test('neither backfills nor enqueued runs are starved when the sum of the queue 
   assert.deepEqual([areBackfills.length, new Set(areBackfills.slice(2)).size], [20, 2]);
 });
 
-test('a weighted queue gets no extra share of a worker for the time during which it was empty', async () => {
+test('a weighted queue gets no extra share of a worker for the time during which it was empty', {
+  slow: true,
+}, async () => {
   const { enqueue, queueOrder } = await setup({ weights: { a: 1 } });
   await enqueue('b', 20);
   await queueOrder(10);
@@ -131,12 +139,14 @@ test('a weighted queue gets no extra share of a worker for the time during which
   assert.equal(await queueOrder(6), 'aababa');
 });
 
-test('invalid queue weights are rejected', async () => {
+test('invalid queue weights are rejected', { slow: true }, async () => {
   for (const worker of [{ weights: { a: 0 } }, { weights: { d: 1 } }, { weights: [1] }, { weights: {}, ordered: true }])
     await assert.rejects((await setup(worker)).poll([]), /"code":"invalid"/);
 });
 
-test('if a worker can kill its handlers, a timed-out attempt keeps its slot for the grace period plus five seconds', async () => {
+test('if a worker can kill its handlers, a timed-out attempt keeps its slot for the grace period plus five seconds', {
+  slow: true,
+}, async () => {
   const { fixture, enqueue, nextTasks, outcomes } = await setup({ kills: true }, { a: { timeout: '1s', grace: '2s' } });
   const ids = await enqueue('a', 1);
   const [task] = await nextTasks();
@@ -148,7 +158,9 @@ test('if a worker can kill its handlers, a timed-out attempt keeps its slot for 
   assert.deepEqual([task?.grace_ms, before, await outcomes(ids)], [2_000, [[null]], [['timed-out']]]);
 });
 
-test('a worker that sends only heartbeats is shown as stalled until it sends a full report', async () => {
+test('a worker that sends only heartbeats is shown as stalled until it sends a full report', {
+  slow: true,
+}, async () => {
   const { fixture, poll, sendOnlyHeartbeats } = await setup({});
   const stalledFlags = async (): Promise<boolean[]> => {
     const { worker_list: workers } = (await fixture.call('GET', '/v1/queues/a')) as WholeQueue;
@@ -166,7 +178,9 @@ test('a worker that sends only heartbeats is shown as stalled until it sends a f
   assert.deepEqual(await stalledFlags(), [false, false]);
 });
 
-test("a stalled worker's unread tasks are revoked once they expire, but its started tasks only if the worker gives them up", async () => {
+test("a stalled worker's unread tasks are revoked once they expire, but its started tasks only if the worker gives them up", {
+  slow: true,
+}, async () => {
   const { enqueue, nextTasks, sendOnlyHeartbeats, outcomes } = await setup({ slots: 5 });
   const ids = await enqueue('a', 2);
   const fence = (await nextTasks()).at(-1)?.fence;
@@ -181,7 +195,7 @@ test("a stalled worker's unread tasks are revoked once they expire, but its star
   assert.deepEqual(await outcomes(ids), [['lost'], ['lost'], ['refused']]);
 });
 
-test('a delayed heartbeat from an earlier stall revokes no tasks', async () => {
+test('a delayed heartbeat from an earlier stall revokes no tasks', { slow: true }, async () => {
   const { enqueue, poll, nextTasks, sendOnlyHeartbeats, outcomes } = await setup({});
   await poll([]);
   const stall = await sendOnlyHeartbeats(8, { fence: 0 });

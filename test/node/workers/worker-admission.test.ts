@@ -1,10 +1,10 @@
 /** Admission of many workers at once, as after their server has died. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { pauseOn } from '../../../src/base/clock.ts';
 import { type AdmissionOptions, WorkerAdmission } from '../../../src/node/workers/worker-admission.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
+import { test } from '../../helpers/slow.ts';
 import { WorkerCluster } from './worker-cluster.ts';
 
 const WORKERS = 10_000;
@@ -37,7 +37,7 @@ test('a cluster that takes 500 ms to answer admits fewer than 20 idle workers pe
   assert.equal((await admitted({ answerMs: 500, forMs: 11_000 })).length, 200);
 });
 
-test('a failed lookup of undelivered attempts is repeated, until no worker is waiting', async () => {
+test('a failed lookup of undelivered attempts is repeated, until no worker is waiting', { slow: true }, async () => {
   let lookups = 0;
   const assignees = async (): Promise<ReadonlySet<string>> => {
     if (++lookups === 1) throw new Error('no leader');
@@ -50,7 +50,9 @@ test('a failed lookup of undelivered attempts is repeated, until no worker is wa
   assert.deepEqual([nodes.length, lookups], [WORKERS, 9]);
 });
 
-test('a worker whose attempt was not delivered before its server died overtakes the idle workers', async () => {
+test('a worker whose attempt was not delivered before its server died overtakes the idle workers', {
+  slow: true,
+}, async () => {
   const fixture = await WorkerCluster.start({ retries: 1, on_lost: 'retry', lease: '30s' });
   const { server } = fixture.cluster;
   const answered: string[] = [];

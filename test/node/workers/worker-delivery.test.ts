@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { WorkContext } from '../../../src/client/work/handler.ts';
+import { test } from '../../helpers/slow.ts';
 import { type RunSummary, WorkerCluster, type WorkerProcess } from './worker-cluster.ts';
 
 const AT_LEAST_ONCE = { retries: 1, on_lost: 'retry' };
@@ -22,7 +22,9 @@ test('runs that arrive after an idle worker was killed are not assigned to it', 
   assert.deepEqual(await fixture.summaries(ids), expectedRuns(10, 'pending'));
 });
 
-test('each run of a burst of schedules arrives with its own key, payload and scheduled time', async () => {
+test('each run of a burst of schedules arrives with its own key, payload and scheduled time', {
+  slow: true,
+}, async () => {
   const fixture = await WorkerCluster.start({ targets: 1 });
   const seen: unknown[] = [];
   fixture.work((_process, input, context) =>
@@ -41,7 +43,7 @@ test('each run of a burst of schedules arrives with its own key, payload and sch
   );
 });
 
-test('undelivered runs become pending again, and still execute under at-most-once', async () => {
+test('undelivered runs become pending again, and still execute under at-most-once', { slow: true }, async () => {
   const fixture = await WorkerCluster.start({ executor_config: { timeout: '2s' } });
   await stalledWorker(fixture);
   const ids = await fixture.enqueue(5);
@@ -98,7 +100,9 @@ async function closeWhileRunning(job: object): Promise<readonly RunSummary[]> {
   return fixture.finished(ids);
 }
 
-test('when `close()` times out, the worker returns its running attempts to the queue without using up a retry', async () => {
+test('when `close()` times out, the worker returns its running attempts to the queue without using up a retry', {
+  slow: true,
+}, async () => {
   assert.deepEqual(
     await closeWhileRunning(AT_LEAST_ONCE),
     expectedRuns(1, 'succeeded', 'cancelled', 'failed', 'succeeded'),
@@ -126,22 +130,26 @@ async function blockEventLoop(job: object, isAbortable: boolean, workers = 1): P
   return fixture.finished(ids);
 }
 
-test("with a long `lease`, attempts survive a worker's blocked event loop and are not moved to an idle worker", async () => {
+test("with a long `lease`, attempts survive a worker's blocked event loop and are not moved to an idle worker", {
+  slow: true,
+}, async () => {
   const runs = await blockEventLoop({ ...AT_LEAST_ONCE, lease: '30s' }, true, 2);
 
   assert.deepEqual(runs, expectedRuns(8, 'succeeded', 'succeeded'));
 });
 
-test("at-most-once attempts survive a worker's blocked event loop only if the job sets `lease`", async () => {
+test("at-most-once attempts survive a worker's blocked event loop only if the job sets `lease`", {
+  slow: true,
+}, async () => {
   assert.deepEqual(await blockEventLoop({ lease: '30s' }, true), expectedRuns(8, 'succeeded', 'succeeded'));
   assert.deepEqual(await blockEventLoop({}, true), expectedRuns(8, 'failed', 'lost'));
 });
 
-test('late results are accepted if no other attempt has started', async () => {
+test('late results are accepted if no other attempt has started', { slow: true }, async () => {
   assert.deepEqual(await blockEventLoop(AT_LEAST_ONCE, false), expectedRuns(8, 'succeeded', 'succeeded'));
 });
 
-test('attempts that were aborted because of a blocked event loop run again', async () => {
+test('attempts that were aborted because of a blocked event loop run again', { slow: true }, async () => {
   const runs = await blockEventLoop(AT_LEAST_ONCE, true);
 
   assert.deepEqual(runs, [
@@ -150,11 +158,13 @@ test('attempts that were aborted because of a blocked event loop run again', asy
   ]);
 });
 
-test('a late result is ignored once another attempt has started', async () => {
+test('a late result is ignored once another attempt has started', { slow: true }, async () => {
   assert.deepEqual(await blockEventLoop(AT_LEAST_ONCE, false, 2), expectedRuns(8, 'succeeded', 'lost', 'succeeded'));
 });
 
-test('a run that crashes its workers does not use up the retries of other runs on those workers', async () => {
+test('a run that crashes its workers does not use up the retries of other runs on those workers', {
+  slow: true,
+}, async () => {
   const fixture = await WorkerCluster.start(AT_LEAST_ONCE);
   const ids = await fixture.enqueue(10);
   const handler = async (process: WorkerProcess, input: unknown): Promise<void> => {

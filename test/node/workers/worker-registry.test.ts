@@ -3,7 +3,6 @@
  * "server.incarnation", `boot` is the incarnation number, `via` is the hosting server, and `question` is a request ID.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { silentLog } from '../../../src/base/telemetry.ts';
 import { decodeFrame } from '../../../src/cluster/transport/json-frame.ts';
@@ -12,8 +11,9 @@ import type { WorkerCall, WorkerRelayMessage } from '../../../src/executors/work
 import type { StartedAttempt } from '../../../src/node/workers/worker-orders.ts';
 import { WorkerRegistry, type WorkerRegistryOptions, workerNodeId } from '../../../src/node/workers/worker-registry.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
+import { test } from '../../helpers/slow.ts';
 
-test('a server rejects workers beyond its limit', async () => {
+test('a server rejects workers beyond its limit', { slow: true }, async () => {
   const findStarted = () => new Promise<never>(() => {});
   const registry = new WorkerRegistry({
     server: 's1',

@@ -7,9 +7,9 @@
  * `isWounded` means that a server has lost log entries, and does not vote until it has recovered them.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { randomInteger } from '../../../src/base/random.ts';
 import type { ConfigurationChange } from '../../../src/raft/model/raft-protocol.ts';
+import { test } from '../../helpers/slow.ts';
 import type { CoreNode } from '../core-node.ts';
 import { CoreWorld } from './core-world.ts';
 
@@ -19,13 +19,14 @@ const STEPS = 5_000;
 const totals = new Map<string, number>();
 
 for (let seed = FROM; seed < FROM + SEEDS; seed += 1) {
-  test(`Raft cores stay safe under random faults and then converge, seed ${seed}`, () => {
+  test(`Raft cores stay safe under random faults and then converge, seed ${seed}`, { slow: seed > 30 }, () => {
     const world = runSeed(seed);
     for (const [name, count] of Object.entries(world.counts)) totals.set(name, (totals.get(name) ?? 0) + count);
   });
 }
 
-test('the randomised Raft simulations produce every kind of event that the test harness counts', () => {
+// Needs the totals of all seeds.
+test('the randomised Raft simulations produce every kind of event that the test harness counts', { slow: true }, () => {
   if (process.env['VERBOSE'] === '1') console.log(totals);
   for (const [name, count] of totals) assert(count > SEEDS / 10, `only ${count} ${name} in ${SEEDS} seeds`);
 });

@@ -3,7 +3,6 @@
  * not vote until it has recovered them. The ballot file holds a second copy of the term and vote.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { seededRandom } from '../../../src/base/random.ts';
 import { encodeBallot } from '../../../src/raft/log/ballot.ts';
 import { decodeInstallMarker } from '../../../src/raft/log/log-head.ts';
@@ -12,6 +11,7 @@ import { recordKey } from '../../../src/raft/log/stable-entries.ts';
 import { NO_CONFIGURATION } from '../../../src/raft/model/configuration.ts';
 import { clusterHash } from '../../../src/raft/model/log-record.ts';
 import { UNKNOWN_CHAIN } from '../../../src/raft/model/types.ts';
+import { test } from '../../helpers/slow.ts';
 import { entriesOf } from '../core-node.ts';
 import {
   allEntries,
@@ -52,7 +52,7 @@ test('a compaction with no whole record to drop completes without changes', asyn
   assert.equal(store.base.index, 16);
 });
 
-test('a bit flip in any record or in the log header puts the log into recovery mode', async () => {
+test('a bit flip in any record or in the log header puts the log into recovery mode', { slow: true }, async () => {
   for (let seed = 0; seed < 60; seed += 1) {
     const random = seededRandom(seed);
     const { disk } = await filledLog();
@@ -285,7 +285,9 @@ test('a write of term and vote completes only once the ballot file is written, a
   await assert.rejects(disk.open(), { code: 'foreign-directory' });
 });
 
-test('any bit flip in the ballot file or snapshot install marker is detected, and an intact log repairs the ballot file', async () => {
+test('any bit flip in the ballot file or snapshot install marker is detected, and an intact log repairs the ballot file', {
+  slow: true,
+}, async () => {
   const { disk, store } = await filledLog();
   const point = { index: 60, term: 2, chain: 5 };
   await disk.append(store, [], { term: 2, vote: 'n3', commit: 12 });

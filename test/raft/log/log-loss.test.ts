@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import type { TestContext } from 'node:test';
 import { type BallotFile, ballotFileOn } from '../../../src/raft/log/ballot.ts';
 import { bootstrapLog, openLogStore } from '../../../src/raft/log/log-open.ts';
 import type { LogStore } from '../../../src/raft/log/log-store.ts';
@@ -21,6 +21,7 @@ import type { Journal, JournalDamage, Row } from '../../../src/store/storage.ts'
 import { openSystemDisk } from '../../../src/store/system-disk.ts';
 import { openSystemJournal } from '../../../src/store/system-journal.ts';
 import { runningClock } from '../../helpers/running-clock.ts';
+import { test } from '../../helpers/slow.ts';
 import { MemoryDatabase } from '../../store/memory-storage.ts';
 import { entriesOf } from '../core-node.ts';
 
@@ -118,7 +119,9 @@ async function journalOf(rows: readonly Row[], damage: readonly JournalDamage[])
   return storage;
 }
 
-test('after a bit flip at any byte, the log opens intact, or enters recovery and keeps its vote', async (context) => {
+test('after a bit flip at any byte, the log opens intact, or enters recovery and keeps its vote', {
+  slow: true,
+}, async (context) => {
   const { files, ballot, intact } = await writeSampleLog(await setup(context));
   assert.ok(files.length >= 2);
   const counts = { intact: 0, recovering: 0 };
@@ -148,7 +151,7 @@ test('after a bit flip at any byte, the log opens intact, or enters recovery and
   assert.ok(counts.recovering > 500 && counts.intact > 50, JSON.stringify(counts));
 });
 
-test('a last write that is torn at any byte is dropped, leaving a valid log', async (context) => {
+test('a last write that is torn at any byte is dropped, leaving a valid log', { slow: true }, async (context) => {
   const { files, ballot, intact, beforeLast } = await writeSampleLog(await setup(context));
   // The newest segment may have nothing in it yet.
   const position = files.findLastIndex((bytes) => bytes.includes(RECORD_START));
@@ -162,7 +165,7 @@ test('a last write that is torn at any byte is dropped, leaving a valid log', as
   assert.deepEqual(allEntries(await openFrom(files, ballot, NO_STATE)), intact.entries);
 });
 
-test('a crash at any step of installing a snapshot leaves a valid log', async (context) => {
+test('a crash at any step of installing a snapshot leaves a valid log', { slow: true }, async (context) => {
   const point = { index: 50, term: 4, chain: 77 };
   const reset: LogReset = {
     point,

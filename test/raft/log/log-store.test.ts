@@ -3,13 +3,13 @@
  * checksum of the log.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { seededRandom } from '../../../src/base/random.ts';
 import { bootstrapLog, hasLog, openLogStore } from '../../../src/raft/log/log-open.ts';
 import type { LogStore } from '../../../src/raft/log/log-store.ts';
 import { recordKey } from '../../../src/raft/log/stable-entries.ts';
 import { NO_CONFIGURATION } from '../../../src/raft/model/configuration.ts';
 import type { SnapshotMeta } from '../../../src/raft/model/raft-protocol.ts';
+import { test } from '../../helpers/slow.ts';
 import { entriesOf } from '../core-node.ts';
 import {
   allEntries,
@@ -94,7 +94,9 @@ test('reading compacted entries returns nothing, and reading a missing or corrup
   await assert.rejects(disk.read(store, 18, 21), { code: 'storage-failed', message: /entry 18: its record is broken/ });
 });
 
-test('acknowledged entries survive a crash at any point, whichever unsynced writes are lost', async () => {
+test('acknowledged entries survive a crash at any point, whichever unsynced writes are lost', {
+  slow: true,
+}, async () => {
   for (let seed = 0; seed < 200; seed += 1) {
     const random = seededRandom(seed);
     const disk = new Disk();

@@ -1,10 +1,10 @@
 /** Checks joint quorums against naive counting. Simple quorums are covered in `log-parts.test.ts`. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type Electorate, jointCommittedIndex, jointVoteResult } from '../../../src/raft/model/configuration.ts';
 import { changeMembership, leaveJoint, promoteLearners, VOTERS_MAX } from '../../../src/raft/model/membership.ts';
 import type { Configuration, ConfigurationChange } from '../../../src/raft/model/raft-protocol.ts';
 import { type Arbitrary, fc } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 
 const RUNS = { numRuns: 3_000 };
 const NODES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'] as const;
@@ -75,7 +75,9 @@ function leaveJointIfNeeded(history: Configuration[]): void {
   if (last.outgoing.length > 0) history.push(leaveJoint(last));
 }
 
-test('any sequence of membership changes respects the size limits and creates no duplicate members', () => {
+test('any sequence of membership changes respects the size limits and creates no duplicate members', {
+  slow: true,
+}, () => {
   fc.assert(
     fc.property(fc.array(change, { maxLength: 20 }), (changes) => {
       for (const { voters, outgoing, learners } of configurationsAfter(changes)) {
@@ -91,7 +93,7 @@ test('any sequence of membership changes respects the size limits and creates no
   );
 });
 
-test('any two quorums of consecutive configurations intersect', () => {
+test('any two quorums of consecutive configurations intersect', { slow: true }, () => {
   const subset = fc.array(fc.boolean(), { minLength: 9, maxLength: 9 });
   fc.assert(
     fc.property(fc.array(change, { maxLength: 12 }), subset, (changes, picked) => {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { addTimer } from '../../../src/scheduler/state/core/timers.ts';
 import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { KIND_NAMES, type KindName, kindOfKey } from '../../../src/scheduler/state/model/row-kinds.ts';
 import type { StateRow } from '../../../src/scheduler/state/model/state-row.ts';
 import { timerId } from '../../../src/scheduler/state/model/timer-kinds.ts';
+import { test } from '../../helpers/slow.ts';
 import { checkState, violationsIn } from '../invariants.ts';
 import { Machine } from '../machine.ts';
 import { DAY_MS, settle } from '../workflow-graph.ts';
@@ -29,7 +29,7 @@ function isReferredTo(rows: ReadonlyMap<string, StateRow>, key: string): boolean
   return row?.type !== 'activity' || [...rows.keys()].some((other) => other.startsWith(`${key}/`));
 }
 
-test('the removal of a row of any kind is detected', () => {
+test('the removal of a row of any kind is detected', { slow: true }, () => {
   const rows = allRows(busyState());
   assert.deepEqual(violationsIn(rows), []);
 
@@ -43,7 +43,7 @@ test('the removal of a row of any kind is detected', () => {
   assert.deepEqual(missed, []);
 });
 
-test('a counter that is off by one is detected', () => {
+test('a counter that is off by one is detected', { slow: true }, () => {
   const rows = allRows(busyState());
   const counters = {
     meta: 'jobs waits lanes later requests orphans scheduledQueues quarantined',
@@ -96,7 +96,9 @@ test('a timer that no row records is detected', () => {
 });
 
 for (let featureLevel = FORMAT_2_LEVEL; featureLevel <= KNOWN_LEVEL; featureLevel += 1)
-  test(`at feature level ${featureLevel}, the invariants hold at each step of purges and deletions`, () => {
+  test(`at feature level ${featureLevel}, the invariants hold at each step of purges and deletions`, {
+    slow: true,
+  }, () => {
     const machine = new Machine();
     machine.state.meta = { ...machine.state.meta, featureLevel };
     busyState(machine);

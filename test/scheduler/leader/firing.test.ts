@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../helpers/slow.ts';
 import { SECOND_MS } from '../machine.ts';
 import { leadingServer, put } from '../server.ts';
 
-test('a leader with many due jobs pauses between proposals that Raft refuses', () => {
+test('a leader with many due jobs pauses between proposals that Raft refuses', { slow: true }, () => {
   const server = leadingServer(2_000);
   for (let number = 0; number < 1_200; number += 1) put(server, { name: `job-${number}`, schedule: '10 * * * * *' });
   const refusedMs: number[] = [];

@@ -3,7 +3,6 @@
  * notification subscriptions, and a `happening` is an event type.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Job } from '../../../src/jobs/job.ts';
 import { describeMiss } from '../../../src/jobs/runs/describe-wait.ts';
 import type { JobNotification } from '../../../src/messages/notification.ts';
@@ -11,6 +10,7 @@ import type { NotificationSubscription } from '../../../src/messages/subscriptio
 import { SlowRuns } from '../../../src/scheduler/leader/slow-runs.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { OpenRow } from '../../../src/scheduler/state/model/rows.ts';
+import { test } from '../../helpers/slow.ts';
 import { Machine, makeFinish, SECOND_MS } from '../machine.ts';
 import { put, Server } from '../server.ts';
 
@@ -65,7 +65,7 @@ test('a failure notification mentions that the failure paused the job', () => {
   assert.equal(sentNotifications(server)[0]?.reason, 'exit code 3. The job is paused: 1 failed runs in a row');
 });
 
-test('a missed-run notification gives the tag that no node matched, as `job why` does', () => {
+test('a missed-run notification gives the tag that no node matched, as `job why` does', { slow: true }, () => {
   const { server } = setup({
     schedule: '@every 1h',
     startWithinMs: MINUTE_MS,
@@ -116,7 +116,9 @@ test("a lost-run notification explains why the job's retries were not used", () 
   }
 });
 
-test('a missed start deadline sends a notification with the tag that no node matched, and later a recovery notification', () => {
+test('a missed start deadline sends a notification with the tag that no node matched, and later a recovery notification', {
+  slow: true,
+}, () => {
   const { server } = setup({
     schedule: '@every 1h',
     mustStartWithinMs: MINUTE_MS,
@@ -270,7 +272,7 @@ test('a run lost in a restore is notified once, when the restore completes', () 
   );
 });
 
-test('a run that exceeds its slowness threshold is notified once, while still running', () => {
+test('a run that exceeds its slowness threshold is notified once, while still running', { slow: true }, () => {
   for (const [earlierMinutes, changes, slowAfterMinutes] of [
     [[1, 1, 1], {}, 10],
     [[4, 5, 1], {}, 15],
@@ -324,7 +326,7 @@ test('a run whose node has just died is not reported as slow', () => {
   assert.deepEqual(sentNotifications(server), []);
 });
 
-test('a delivery error too large for a log entry does not block other notifications', () => {
+test('a delivery error too large for a log entry does not block other notifications', { slow: true }, () => {
   const { server, fail } = setup();
   server.refuse = (_, bytes) => (bytes > 20_000 ? 'too-large' : null);
   server.deliver = () =>
@@ -395,7 +397,7 @@ test('the notification dispatcher checks all due deadlines in a single pass', ()
   assert.ok(allKeys.every((key) => checked.includes(key)));
 });
 
-test('slow runs are detected in batches of at most 50', () => {
+test('slow runs are detected in batches of at most 50', { slow: true }, () => {
   const machine = new Machine();
   const target = machine.node('n1', { slots: 1_000 });
   const notify = { to: ['ops@example.org'], slowerThanMs: 10 * SECOND_MS };
@@ -422,7 +424,9 @@ test('slow runs are detected in batches of at most 50', () => {
   );
 });
 
-test('subscribers to missed or waiting runs are notified of a ten-minute wait, and then of the recovery', () => {
+test('subscribers to missed or waiting runs are notified of a ten-minute wait, and then of the recovery', {
+  slow: true,
+}, () => {
   for (const on of [
     ['missed', 'recovered'],
     ['waiting', 'recovered'],

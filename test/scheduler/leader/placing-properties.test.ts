@@ -1,10 +1,10 @@
 /** Property test of placement, with a leader and four nodes that fill up, drain, crash and restart. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../../src/base/random.ts';
 import type { ExecutionOutcome, RefusalReason } from '../../../src/jobs/execution.ts';
 import { fc } from '../../helpers/seed.ts';
 import { casesBySize } from '../../helpers/size.ts';
+import { test } from '../../helpers/slow.ts';
 import { makeFinish, makeJob, SECOND_MS } from '../machine.ts';
 import { Server } from '../server.ts';
 
@@ -140,7 +140,9 @@ function simulate(server: Server, random: Random): readonly Node[] {
   return nodes;
 }
 
-test('under random node faults every run ends, no attempt starts twice, and no node is used twice by one multi-node run', () => {
+test('under random node faults every run ends, no attempt starts twice, and no node is used twice by one multi-node run', {
+  slow: true,
+}, () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const server = new Server();

@@ -3,9 +3,9 @@
  * yet.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX } from '../../../src/scheduler/state/model/command.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { test } from '../../helpers/slow.ts';
 import { MINUTE_MS, makeJob, NOON_MS, SECOND_MS } from '../machine.ts';
 import { put, Server, leadingServer as setup } from '../server.ts';
 
@@ -76,7 +76,7 @@ test('a job that a clock jump makes due fires in the next pass, without waiting 
   assert.equal(server.commands('fire').length, 1);
 });
 
-test('jobs that are due at the same time are batched into shared Raft commands', () => {
+test('jobs that are due at the same time are batched into shared Raft commands', { slow: true }, () => {
   const server = setup(2_000);
   for (let number = 0; number < 1_200; number += 1) put(server, { name: `job-${number}`, schedule: '10 * * * * *' });
 
@@ -90,7 +90,9 @@ test('jobs that are due at the same time are batched into shared Raft commands',
   assert.ok(sizes.length <= 1 + 1_200 / COMMAND_ITEMS_MAX, `${sizes}`);
 });
 
-test('multi-node jobs that are due together are batched up to the maximum number of target nodes per command', () => {
+test('multi-node jobs that are due together are batched up to the maximum number of target nodes per command', {
+  slow: true,
+}, () => {
   const server = setup(200);
   const nodes = Array.from({ length: 20 }, (_, number) => `n${number + 1}`);
   for (const node of nodes.slice(1)) server.hello(node, { slots: 200 });
@@ -185,7 +187,7 @@ function finishOf(execution: string, server: Server) {
   };
 }
 
-test('runs that match no node do not block the runs behind them', () => {
+test('runs that match no node do not block the runs behind them', { slow: true }, () => {
   const server = setup();
   for (let number = 0; number < 1_100; number += 1) {
     put(server, { name: `lost-${number}`, schedule: '@hourly', tags: { role: 'gpu' } });
@@ -324,7 +326,7 @@ test('concurrent backfills of one job cost one log entry each', () => {
   assert.equal(server.commands('run-job').length, 20);
 });
 
-test('the leader purges a deleted job completely', () => {
+test('the leader purges a deleted job completely', { slow: true }, () => {
   const server = setup();
   const uid = put(server, { schedule: '* * * * * *', tags: { role: 'gpu' }, startWithinMs: 60 * MINUTE_MS });
   server.advance(400 * SECOND_MS, ['n1']);
@@ -337,7 +339,7 @@ test('the leader purges a deleted job completely', () => {
   assert.equal(server.machine.state.meta.waits, 0);
 });
 
-test("no command exceeds Raft's entry size limit, however much is due", () => {
+test("no command exceeds Raft's entry size limit, however much is due", { slow: true }, () => {
   const server = new Server();
   server.lead();
   const nodes = Array.from({ length: 400 }, (_, number) => `node-with-a-long-name-${number}`);
@@ -378,7 +380,9 @@ test('a late rejection from an earlier term does not release a current slot rese
   assert.equal(server.machine.status(uid).openRuns, 0);
 });
 
-test('with thousands of nodes, a burst of due jobs is split across several commands and still fires on time', () => {
+test('with thousands of nodes, a burst of due jobs is split across several commands and still fires on time', {
+  slow: true,
+}, () => {
   const server = setup(100);
   const rows = Array.from({ length: 5_000 }, (_, number) => {
     const row = server.node('n1');
@@ -425,7 +429,7 @@ test('scheduled times that fall due while the only node shuts down are caught up
   assert.deepEqual(server.machine.fireHistory(uid).slice(2), caughtUp);
 });
 
-test('a burst of jobs for one node is deferred, and does not delay jobs for other nodes', () => {
+test('a burst of jobs for one node is deferred, and does not delay jobs for other nodes', { slow: true }, () => {
   const server = new Server();
   server.lead();
   server.hello('n1', { slots: 1, tags: { zone: 'near' } });
@@ -470,7 +474,9 @@ test('a paused job costs about one log entry a minute, and runs immediately when
   assert.match(history.at(-1) ?? '', /^open 1 /);
 });
 
-test('scheduled times skipped by a pause stay skipped, even if the job gets no slot before the next pause', () => {
+test('scheduled times skipped by a pause stay skipped, even if the job gets no slot before the next pause', {
+  slow: true,
+}, () => {
   const server = setup(1);
   const uid = put(server, { schedule: '*/2 * * * * *' });
   const pause = (requested: { untilMs: null; reason: string } | null) =>

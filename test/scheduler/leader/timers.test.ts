@@ -1,6 +1,6 @@
 /** The leader starts delayed runs on time, while keeping few of them in memory. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../helpers/slow.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from '../machine.ts';
 import { leadingServer, put, type Server } from '../server.ts';
 
@@ -111,7 +111,7 @@ test('a delayed run starts even if Raft rejects the first log entry that release
   assert.deepEqual([stateOf(server, run), server.commands('end-delays').length], ['running', 2]);
 });
 
-test("one job's 10,000 due timers do not delay another job's timer", () => {
+test("one job's 10,000 due timers do not delay another job's timer", { slow: true }, () => {
   const server = setup();
   const flood = put(server, { name: 'flood', executor: 'worker', executorConfig: null });
   const runs = Array(200).fill({ terms: { delayMs: SECOND_MS } });

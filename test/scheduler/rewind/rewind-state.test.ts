@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { rewindState } from '../../../src/scheduler/rewind/rewind-state.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { NEVER_MS } from '../../../src/scheduler/state/model/rows.ts';
+import { test } from '../../helpers/slow.ts';
 import { allRows, busyState } from '../invariants/busy-state.ts';
 import { checkRows } from '../invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, schedules } from '../machine.ts';
@@ -54,7 +54,9 @@ test('in rows of every kind, only IDs, versions and times that a user chose stay
   checkRows(allRows(machine));
 });
 
-test('a busy state stays consistent wherever the true time falls, also if the rewind is repeated', async () => {
+test('a busy state stays consistent wherever the true time falls, also if the rewind is repeated', {
+  slow: true,
+}, async () => {
   for (const backMs of [1, 90_000, DAY_MS]) {
     const machine = busyState();
     const { loggedMs } = machine.state.meta;

@@ -3,9 +3,9 @@
  * notification subscriptions, and a `happening` is an event type.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Command } from '../../../src/scheduler/state/model/command.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+import { test } from '../../helpers/slow.ts';
 import { assertBounded } from '../count-rows.ts';
 import { Machine, makeFinish, SECOND_MS } from '../machine.ts';
 
@@ -32,7 +32,9 @@ function setup(): { readonly machine: Machine; readonly run: string; readonly ui
   return { machine, run, uid };
 }
 
-test('finishing a run with thousands of attempts touches few rows, and reports the attempt that determined the outcome', () => {
+test('finishing a run with thousands of attempts touches few rows, and reports the attempt that determined the outcome', {
+  slow: true,
+}, () => {
   const { machine, run } = setup();
   for (let ordinal = 0; ordinal < TARGETS - 1; ordinal += 1)
     machine.finish(`${run}-${ordinal}-${ATTEMPTS}`, ordinal === 40 ? 'failed' : 'succeeded', { exitCode: 7 });
@@ -49,7 +51,7 @@ test('finishing a run with thousands of attempts touches few rows, and reports t
   assert.deepEqual([last?.run?.node, last?.run?.exitCode, last?.run?.attempts], ['n40', 7, ATTEMPTS]);
 });
 
-test('stopping a run with thousands of attempts touches a bounded number of rows', () => {
+test('stopping a run with thousands of attempts touches a bounded number of rows', { slow: true }, () => {
   const { machine, run } = setup();
   machine.finish(`${run}-0-${ATTEMPTS}`, 'succeeded');
 
@@ -60,7 +62,7 @@ test('stopping a run with thousands of attempts touches a bounded number of rows
 });
 
 for (const outcome of ['succeeded', 'failed'] as const)
-  test(`retention incrementally purges a run that ${outcome} after thousands of attempts`, () => {
+  test(`retention incrementally purges a run that ${outcome} after thousands of attempts`, { slow: true }, () => {
     const { machine, run, uid } = setup();
     const finishes = Array.from({ length: TARGETS }, (_, ordinal) =>
       makeFinish(`${run}-${ordinal}-${ATTEMPTS}`, outcome),
@@ -88,7 +90,7 @@ for (const outcome of ['succeeded', 'failed'] as const)
     );
   });
 
-test('deleting a job while a large run is being purged does not rescan runs removed long ago', () => {
+test('deleting a job while a large run is being purged does not rescan runs removed long ago', { slow: true }, () => {
   const machine = new Machine();
   const node = machine.node('n1');
   const uid = machine.put({ retries: 250, keepRuns: 1 });

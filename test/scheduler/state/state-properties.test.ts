@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../../src/base/random.ts';
 import type { ExecutionOutcome } from '../../../src/jobs/execution.ts';
 import { HAPPENINGS, type Happening } from '../../../src/jobs/happening.ts';
@@ -9,6 +8,7 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { idsIn, lanePrefix } from '../../../src/scheduler/state/model/run-index.ts';
 import { fc, pick, testRandom } from '../../helpers/seed.ts';
 import { casesBySize } from '../../helpers/size.ts';
+import { test } from '../../helpers/slow.ts';
 import { checkState } from '../invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NOON_MS, SECOND_MS, schedules } from '../machine.ts';
 import { waitsIn } from '../row-lists.ts';
@@ -144,7 +144,7 @@ function placeSome(machine: Machine, random: Random): void {
   }
 }
 
-test('the state invariants hold under random operations', () => {
+test('the state invariants hold under random operations', { slow: true }, () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
@@ -161,7 +161,7 @@ test('the state invariants hold under random operations', () => {
   );
 });
 
-test('a leader cache updated from events equals one loaded from the rows', () => {
+test('a leader cache updated from events equals one loaded from the rows', { slow: true }, () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
@@ -218,7 +218,7 @@ function timesOf(due: LeaderCache['due']): string[] {
   return times.sort();
 }
 
-test('the same log yields the same state, regardless of flushes, cache evictions and crashes', () => {
+test('the same log yields the same state, regardless of flushes, cache evictions and crashes', { slow: true }, () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
@@ -251,7 +251,7 @@ test('the same log yields the same state, regardless of flushes, cache evictions
   );
 });
 
-test('every scheduled time has exactly one outcome, across edits and toggles', () => {
+test('every scheduled time has exactly one outcome, across edits and toggles', { slow: true }, () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);

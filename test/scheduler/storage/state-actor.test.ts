@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Entry } from '../../../src/raft/model/raft-protocol.ts';
 import { encodeCommand } from '../../../src/scheduler/state/model/command.ts';
 import { ALL_CHANGED, CHANGED_JOBS_MAX, type Changes, joinChanges } from '../../../src/scheduler/storage/changes.ts';
 import type { StoredAnswer } from '../../../src/scheduler/storage/flusher.ts';
+import { test } from '../../helpers/slow.ts';
 import { makeJob, SECOND_MS } from '../machine.ts';
 import { leadingServer, put, Server } from '../server.ts';
 
@@ -146,7 +146,9 @@ test('a re-elected leader fires a scheduled time again if its uncommitted log en
   assert.equal(server.machine.openRuns(server.machine.uid('job') as string).length, 1);
 });
 
-test('a deposed leader stops granting leases immediately, even with a backlog of unapplied entries', () => {
+test('a deposed leader stops granting leases immediately, even with a backlog of unapplied entries', {
+  slow: true,
+}, () => {
   const server = new Server();
   server.lead();
   server.hello('agent');

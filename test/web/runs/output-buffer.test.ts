@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { OutputBuffer } from '../../../web/runs/output-buffer.ts';
+import { test } from '../../helpers/slow.ts';
 
 test('a progress bar that keeps overwriting its line evicts no other output', () => {
   const output = new OutputBuffer();
@@ -13,7 +13,7 @@ test('a progress bar that keeps overwriting its line evicts no other output', ()
   assert.deepEqual([lines[0]?.text, lines.at(-1)?.text, droppedCharacters], ['begun', 'done', 0]);
 });
 
-test('the output buffer stays bounded when a program never prints a newline', () => {
+test('the output buffer stays bounded when a program never prints a newline', { slow: true }, () => {
   const output = new OutputBuffer();
 
   for (let part = 0; part < 100; part += 1) output.add('x'.repeat(500_000));

@@ -4,12 +4,14 @@ import { once } from 'node:events';
 import { createServer, type OutgoingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { test } from 'node:test';
 import { HOUR_MS } from '../../../../src/base/time-units.ts';
 import { VirtualCluster } from '../../../api/virtual-cluster.ts';
+import { test } from '../../../helpers/slow.ts';
 import { carillon } from '../../cli.ts';
 
-test("the commands report, explain and backfill the times that a queue's schedules have missed", async (t) => {
+test("the commands report, explain and backfill the times that a queue's schedules have missed", {
+  slow: true,
+}, async (t) => {
   const cluster = new VirtualCluster(1);
   await cluster.start();
   const schedules = ['a', 'b', 'c'].map((key) => ({ key, schedule: '30 12 * * *', catch_up: 'none' }));

@@ -1,8 +1,8 @@
 /** `job backfill` runs a job for past scheduled times. `stretches` are ranges of consecutive missed times. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { CodedError } from '../../../../src/base/errors.ts';
 import { jobView, NOW_MS } from '../../../api/fake-backend.ts';
+import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 import { missedTimesAt } from './missed.ts';
 
@@ -159,7 +159,9 @@ test('`job backfill` starts no more runs once the job is paused', async () => {
   assert.match(error, /job a was paused meanwhile, with 2 times left/);
 });
 
-test('`job backfill` runs nothing if the range has too many scheduled times or --from is invalid', async () => {
+test('`job backfill` runs nothing if the range has too many scheduled times or --from is invalid', {
+  slow: true,
+}, async () => {
   const { cli, backend } = await setup();
   const view = jobView('a');
   backend.stored.set('a', { ...view, job: { ...view.job, schedule: '* * 21-23 * * *' } });

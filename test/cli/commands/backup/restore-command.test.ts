@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import type { BackupHead } from '../../../../src/backup/backup-file.ts';
 import type { BackupItem, BackupRow } from '../../../../src/backup/backup-format.ts';
 import { packBackup } from '../../../../src/backup/state-items.ts';
@@ -12,6 +12,7 @@ import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level
 import type { RecordRow } from '../../../../src/scheduler/state/model/record-rows.ts';
 import { NOW_MS } from '../../../api/views.ts';
 import { statusOf } from '../../../calls/membership-status.ts';
+import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 
 const HEAD: BackupHead = {
@@ -97,7 +98,9 @@ test('a restore retries twice a second for 15 seconds, and then reports the miss
 const FUTURE_ROW: BackupRow = { key: 'run/1', value: '[2,{"type":"future"}]' };
 const runRow = (field: string, key = 'run/1'): BackupRow => ({ key, value: `[2,{"type":"run","change":${field}}]` });
 
-test('backup verification detects each kind of row that a server would reject, and the restore does not start', async () => {
+test('backup verification detects each kind of row that a server would reject, and the restore does not start', {
+  slow: true,
+}, async () => {
   const { backend, cli, url } = await serve();
   const cases: readonly (readonly [BackupRow, RegExp])[] = [
     [FUTURE_ROW, /"run\/1" is not a row that this version supports/],
@@ -154,7 +157,9 @@ test('the backup command fails if the new backup could not be restored, but keep
   assert.match(error, /cannot be restored in full: the row "run\/1"/);
 });
 
-test('a run that exceeds a log entry is sent in parts, and the restore does not start on servers without them', async (context) => {
+test('a run that exceeds a log entry is sent in parts, and the restore does not start on servers without them', {
+  slow: true,
+}, async (context) => {
   const { backend, cli } = await serve();
   const file = await backupFile([runRow(JSON.stringify('\u0001'.repeat(100_000)))]);
   backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };

@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { after } from 'node:test';
 import { parseNatsAddress } from '../../../../src/api/transports/nats-address.ts';
 import { startNatsService } from '../../../../src/api/transports/nats-service.ts';
 import { SystemClock } from '../../../../src/base/system-clock.ts';
 import { FakeBackend, fakeContext } from '../../../api/fake-backend.ts';
 import { freePort } from '../../../helpers/free-port.ts';
 import { startNatsServer } from '../../../helpers/nats-server.ts';
+import { test } from '../../../helpers/slow.ts';
 import { carillon, serve } from '../../cli.ts';
 
 const TOKEN = 'a-token-that-nobody-guesses';
@@ -113,7 +114,7 @@ test('`health` reports a response that does not come from Carillon', async () =>
   assert.match(error, /is not a health report \(status 200\): does --url lead to Carillon/);
 });
 
-test('the NATS login comes from the URL, regardless of the HTTP token', async () => {
+test('the NATS login comes from the URL, regardless of the HTTP token', { slow: true }, async () => {
   const nats = await startNatsServer();
   after(() => nats.stop());
   const context = fakeContext(new FakeBackend(), { clock: new SystemClock() });

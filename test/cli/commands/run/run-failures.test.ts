@@ -1,10 +1,10 @@
 /** In the fixtures, `isLasting` means that the job is still failing, and `isCut` that the list is truncated. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { jobView, NOW_MS } from '../../../api/fake-backend.ts';
+import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 
-test('`run failures` prints a line for each job, with a human-readable failure reason', async () => {
+test('`run failures` prints a line for each job, with a human-readable failure reason', { slow: true }, async () => {
   const { cli, backend } = await serve();
   const missed = { failed: 2, missed: 3, isLasting: true, lastMs: NOW_MS, run: null, missReason: 'no-target' };
   const item = { ...missed, countedFromMs: null, intervalMs: 1, execution: null };

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 import { virtualCli } from '../../virtual-cli.ts';
 
@@ -24,7 +24,9 @@ for (const [server, rewrite] of [
 ] as const) {
   const cancelled = (...ids: readonly (string | undefined)[]) => ids.map((id) => `run ${id}: cancelled\n`).join('');
 
-  test(`on a server ${server}, \`run stop --key\` cancels the active runs with that key, or reports that there are none`, async () => {
+  test(`on a server ${server}, \`run stop --key\` cancels the active runs with that key, or reports that there are none`, {
+    slow: true,
+  }, async () => {
     const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' }, rewrite);
     const [id] = await enqueue({ key: 'customer-9', delay: '1h' }, { key: 'customer-8' });
 
@@ -37,7 +39,9 @@ for (const [server, rewrite] of [
     });
   });
 
-  test(`on a server ${server}, \`job stop\` reports the remaining delayed runs, and cancels them with --delayed`, async () => {
+  test(`on a server ${server}, \`job stop\` reports the remaining delayed runs, and cancels them with --delayed`, {
+    slow: true,
+  }, async () => {
     const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' }, rewrite);
     const [[older, delayed], [newer]] = [await enqueue({}, { delay: '1h' }), await enqueue({})];
 
@@ -50,7 +54,7 @@ for (const [server, rewrite] of [
   });
 }
 
-test('`job stop` exits with 125 if one of several runs could not be cancelled', async () => {
+test('`job stop` exits with 125 if one of several runs could not be cancelled', { slow: true }, async () => {
   const { cli, enqueue } = await virtualCli({ executor: 'worker' }, (url) => url.replace(`${ids[0]}/`, '0-2a-h1/'));
   const ids: readonly string[] = await enqueue({}, {});
 
@@ -60,7 +64,9 @@ test('`job stop` exits with 125 if one of several runs could not be cancelled', 
   assert.match(error, /there is no run '0-2a-h1'/);
 });
 
-test("`job stop --json` prints each job's cancelled runs, and spares those behind their concurrency key", async () => {
+test("`job stop --json` prints each job's cancelled runs, and spares those behind their concurrency key", {
+  slow: true,
+}, async () => {
   const { ok, enqueue } = await virtualCli({ executor: 'worker' });
   await ok('queue create other');
   const [first] = await enqueue({ concurrency_key: 'k' }, { concurrency_key: 'k' });

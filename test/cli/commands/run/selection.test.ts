@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { at } from '../../../api/http-transport.ts';
 import { makeRuns } from '../../../api/repairs/failing-queue.ts';
+import { test } from '../../../helpers/slow.ts';
 import { virtualCli } from '../../virtual-cli.ts';
 
 const ofTenant = (tenant: string, count: number, fields = {}) =>
@@ -29,7 +29,7 @@ test('the same flags count, list, search, preview and cancel the runs of one cus
   assert.equal(await ok('run count --phase active'), '2\n');
 });
 
-test('`run count --by node` shows the failing worker first, with its tags', async () => {
+test('`run count --by node` shows the failing worker first, with its tags', { slow: true }, async () => {
   const { ok, post, enqueue } = await virtualCli({ executor: 'worker' });
   await enqueue({}, {}, {}, {});
   const worker = { worker: 'a'.repeat(32), jobs: ['mail'], slots: 1, tags: { version: '2.1' }, wait: '1s' };
@@ -43,7 +43,7 @@ test('`run count --by node` shows the failing worker first, with its tags', asyn
   assert.match(await ok('run count --job mail --by node --limit 1'), /\nworker-\w+ +2 +1 +version=2\.1\n6 runs/);
 });
 
-test('a job alone can be previewed, and an empty selection gets a hint', async () => {
+test('a job alone can be previewed, and an empty selection gets a hint', { slow: true }, async () => {
   const { cli, ok, enqueue } = await virtualCli({ executor: 'worker' });
   await enqueue(...ofTenant('acme', 2));
 
@@ -63,7 +63,7 @@ test('`job list --paused` finds a paused queue', async () => {
   assert.match(await ok('job list --paused'), /\nmail /);
 });
 
-test('an incomplete or contradictory command changes nothing', async () => {
+test('an incomplete or contradictory command changes nothing', { slow: true }, async () => {
   const { cli, ok, enqueue } = await virtualCli({ metadata: { team: 'web' } });
   const [delayed, failed] = await enqueue({ delay: '1h' }, { payload: 'x' });
   const lines = [
@@ -92,7 +92,7 @@ for (const [line, count, done] of [
   ['queue discard mail --all', 4, /^discarded 4 failed runs/],
   ['queue purge mail --only delayed --no-wait', 4, /^cancell\w+ 4 runs/],
 ] as const)
-  test(`\`${line}\` changes as many runs as its dry run has counted`, async () => {
+  test(`\`${line}\` changes as many runs as its dry run has counted`, { slow: true }, async () => {
     const { ok, enqueue } = await virtualCli();
     const delayed = [{ key: 'k' }, ...ofTenant('k', 2), {}].map((run) => ({ ...run, delay: '1h' }));
     await enqueue(...ofTenant('acme', 3, { payload: 'x' }), ...ofTenant('bolt', 1, { payload: 'x' }), ...delayed);
@@ -115,7 +115,7 @@ test('`workflow retry --dry-run` lists the failed workflow runs without retrying
   assert.equal(started().length, 1);
 });
 
-test('`run list` follows a scan through any number of pages, and shows its progress', async () => {
+test('`run list` follows a scan through any number of pages, and shows its progress', { slow: true }, async () => {
   const { cli, enqueue } = await virtualCli({ executor: 'worker' }, (url) => url.replace(/limit=\d+/, 'limit=1'));
   await enqueue(...ofTenant('acme', 30));
 
@@ -125,7 +125,7 @@ test('`run list` follows a scan through any number of pages, and shows its progr
   assert.match(error, /^1 matched so far, 1 of about 30 scanned\n$/);
 });
 
-test('`plan`, `apply --prune` and `queue delete` say what goes with a job', async () => {
+test('`plan`, `apply --prune` and `queue delete` say what goes with a job', { slow: true }, async () => {
   const { cli, ok, enqueue } = await virtualCli({ metadata: { team: 'web' } });
   await enqueue({ payload: 'x' }, { delay: '1h' }, { delay: '1h' });
   await ok('queue schedule mail ada --schedule @daily');

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Cron } from '../../../../src/jobs/schedule/cron/cron.ts';
 import { checkCronLine } from '../../../../src/jobs/schedule/cron/cron-parser-check.ts';
 import { parseCron } from '../../../../src/jobs/schedule/cron/parse-cron.ts';
 import { fc, testRandom } from '../../../helpers/seed.ts';
+import { test } from '../../../helpers/slow.ts';
 import { randomCron } from './random-cron.ts';
 
 const random = testRandom();
@@ -133,7 +133,7 @@ test('an invalid cron expression is rejected with the field, value, allowed rang
   }
 });
 
-test('the cron-parser library agrees on the meaning of every normalised expression', () => {
+test('the cron-parser library agrees on the meaning of every normalised expression', { slow: true }, () => {
   for (let round = 0; round < 3_000; round += 1) {
     const text = randomCron(random);
     const line = parseExpression(text);
@@ -165,7 +165,7 @@ test('the cron-parser cross-check tolerates impossible dates, but reports a diff
   }
 });
 
-test('parsing arbitrary text as a cron expression never throws', () => {
+test('parsing arbitrary text as a cron expression never throws', { slow: true }, () => {
   const plausible = fc.stringMatching(/^([-0-9*?,/~#LWHa-z]{1,6}[ \t]){3,6}[-0-9*?,/LWH#]{0,6}$/);
   fc.assert(
     fc.property(fc.oneof(fc.string({ unit: 'binary', maxLength: 1_200 }), plausible), (text) => {

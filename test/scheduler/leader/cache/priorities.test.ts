@@ -3,12 +3,12 @@
  * (backfill).
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type Random, seededRandom } from '../../../../src/base/random.ts';
 import { causeOfRun, parseExecutionId, parseRunId, runIdOf } from '../../../../src/jobs/ids.ts';
 import { PriorityTurns, priorityOfCause } from '../../../../src/scheduler/leader/cache/priorities.ts';
 import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import { fc, pick, testRandom } from '../../../helpers/seed.ts';
+import { test } from '../../../helpers/slow.ts';
 import { hashedRunId } from '../../../jobs/hashed-run-id.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from '../../machine.ts';
 import { leadingServer, put } from '../../server.ts';
@@ -105,7 +105,7 @@ function startOrder(random: Random, changesLeader: boolean): readonly string[] {
   return started;
 }
 
-test('manual runs overtake a burst of scheduled runs, which start in scheduled order', () => {
+test('manual runs overtake a burst of scheduled runs, which start in scheduled order', { slow: true }, () => {
   for (const changesLeader of [false, true]) {
     const started = startOrder(testRandom(), changesLeader);
 

@@ -3,7 +3,6 @@
  * start the next. The outcome `open` means that a run was created and has no outcome yet.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { nextDue } from '../../../../src/jobs/schedule/catch-up.ts';
 import { previousInstant } from '../../../../src/jobs/schedule/next.ts';
@@ -13,6 +12,7 @@ import { isUnchanged } from '../../../../src/scheduler/state/jobs/apply-jobs.ts'
 import type { Closing } from '../../../../src/scheduler/state/model/command.ts';
 import { jobView } from '../../../../src/scheduler/state/model/reader.ts';
 import { fc } from '../../../helpers/seed.ts';
+import { test } from '../../../helpers/slow.ts';
 import { Machine, MINUTE_MS } from '../../machine.ts';
 import { leadingServer, put } from '../../server.ts';
 
@@ -238,7 +238,9 @@ test('a scheduled time has exactly one outcome, however its calendar changes', (
   }
 });
 
-test('a scheduled time has exactly one outcome after any sequence of changes to its calendar and job', () => {
+test('a scheduled time has exactly one outcome after any sequence of changes to its calendar and job', {
+  slow: true,
+}, () => {
   const step = fc.record({
     hours: fc.integer({ min: 1, max: 36 }),
     closed: fc.subarray(['01-02', '01-03', '01-04', '01-05', '01-06', '01-07']),

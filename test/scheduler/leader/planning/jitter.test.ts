@@ -1,6 +1,6 @@
 /** Jitter of scheduled runs. The outcome `open` means that a run was created and has no outcome yet. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../../helpers/slow.ts';
 import { Machine, MINUTE_MS, makeFinish, NOON_MS, SECOND_MS } from '../../machine.ts';
 import { leadingServer, put } from '../../server.ts';
 
@@ -39,7 +39,7 @@ test('a job disabled during its jitter delay skips that scheduled time', () => {
   assert.deepEqual([outcomesOf(delayed), outcomesOf(due)], [['skipped disabled'], ['open ']]);
 });
 
-test('a job edited during its jitter delay still runs when the delay ends', () => {
+test('a job edited during its jitter delay still runs when the delay ends', { slow: true }, () => {
   const server = leadingServer();
   const { machine } = server;
   const job = { name: 'job-0', schedule: '@hourly', jitterMs: 30 * MINUTE_MS };
@@ -58,7 +58,9 @@ test('a job edited during its jitter delay still runs when the delay ends', () =
   assert.ok(lateMs > MINUTE_MS && lateMs < 30 * MINUTE_MS, `${lateMs}`);
 });
 
-test('a run created by editing a job during its jitter delay can stay queued for hours while writing few log entries', () => {
+test('a run created by editing a job during its jitter delay can stay queued for hours while writing few log entries', {
+  slow: true,
+}, () => {
   const server = leadingServer();
   const { machine } = server;
   const job = { schedule: '@hourly', jitterMs: 30 * MINUTE_MS, concurrency: 'queue' } as const;

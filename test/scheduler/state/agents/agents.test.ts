@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import {
   type AgentChange,
   IDENTITIES_MAX,
@@ -10,6 +9,7 @@ import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level
 import type { RestoredRow } from '../../../../src/scheduler/state/model/meta-fields.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../../../../src/scheduler/state/model/rows.ts';
+import { test } from '../../../helpers/slow.ts';
 import { userKey } from '../../../helpers/user-key.ts';
 import { Machine, MINUTE_MS } from '../../machine.ts';
 
@@ -50,7 +50,9 @@ test('at the join token limit, the oldest expired or used token is evicted, but 
   assert.equal(create('third'), 'overloaded');
 });
 
-test('at the maximum number of agent identities, a new agent cannot join until an identity is revoked', () => {
+test('at the maximum number of agent identities, a new agent cannot join until an identity is revoked', {
+  slow: true,
+}, () => {
   const { change, create, join } = setup();
   create('t');
   for (let number = 0; number < IDENTITIES_MAX; number += 1) assert.equal(join('t', number), 'ok');

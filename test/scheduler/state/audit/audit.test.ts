@@ -1,6 +1,5 @@
 /** The audit log. A record's `about` is its subject. A caller's `door` is its transport. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import {
   AUDIT_LISTS,
   AUDIT_MAX,
@@ -9,6 +8,7 @@ import {
 } from '../../../../src/scheduler/state/model/audit-rows.ts';
 import { encodeRow } from '../../../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, makeJob, SECOND_MS } from '../../machine.ts';
 
@@ -170,7 +170,7 @@ test('expired audit records are removed oldest first, three per list and log ent
   checkState(machine);
 });
 
-test('an audit list stays within its size limit, however many records one log entry adds', () => {
+test('an audit list stays within its size limit, however many records one log entry adds', { slow: true }, () => {
   const machine = setup();
   const notes = Array.from({ length: AUDIT_MAX.change + 10 }, (_, offset) => ({
     operation: 'leave',

@@ -1,7 +1,7 @@
 /** An exception in `apply` is rolled back and quarantines one job, while the other jobs keep running. */
 
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
+import type { TestContext } from 'node:test';
 import { CodedError } from '../../../../src/base/errors.ts';
 import { seededRandom } from '../../../../src/base/random.ts';
 import { State } from '../../../../src/scheduler/state/core/state.ts';
@@ -11,6 +11,7 @@ import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { stateOf } from '../../../../src/scheduler/state/model/run-row.ts';
 import type { StateRow } from '../../../../src/scheduler/state/model/state-row.ts';
 import type { StatusRow } from '../../../../src/scheduler/state/model/status-row.ts';
+import { test } from '../../../helpers/slow.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, SECOND_MS } from '../../machine.ts';
 import { leadingServer, put, type Server } from '../../server.ts';
 
@@ -126,7 +127,9 @@ test('a quarantined job refuses runs until it is released, and the release is au
   assert.equal(audited.length, 1);
 });
 
-test('when firing one job throws, the other jobs in the log entry still fire, and the job loses no scheduled time once released', (context) => {
+test('when firing one job throws, the other jobs in the log entry still fire, and the job loses no scheduled time once released', {
+  slow: true,
+}, (context) => {
   const server = newServer(1_000);
   const faulty = put(server, { name: 'faulty', schedule: '* * * * * *' });
   const healthy = put(server, { name: 'healthy', schedule: '* * * * * *' });
@@ -144,7 +147,9 @@ test('when firing one job throws, the other jobs in the log entry still fire, an
   assert.deepEqual([count(faulty), count(healthy)], [122, 122]);
 });
 
-test("a quarantined job's waiting and delayed runs cause no log entries, and start once the job is released", (context) => {
+test("a quarantined job's waiting and delayed runs cause no log entries, and start once the job is released", {
+  slow: true,
+}, (context) => {
   const server = newServer(1);
   put(server, { name: 'faulty' });
   put(server, { name: 'healthy' });

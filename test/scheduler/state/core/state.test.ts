@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../../../src/base/random.ts';
 import { scanAll } from '../../../../src/scheduler/leader/cache/leader-cache.ts';
 import { hashRow } from '../../../../src/scheduler/state/core/row-hash.ts';
@@ -8,6 +7,7 @@ import { encodeRow } from '../../../../src/scheduler/state/model/row-bytes.ts';
 import type { StateRow } from '../../../../src/scheduler/state/model/state-row.ts';
 import { VirtualClock } from '../../../base/virtual-clock.ts';
 import { fc } from '../../../helpers/seed.ts';
+import { test } from '../../../helpers/slow.ts';
 import { MemoryDatabase } from '../../../store/memory-storage.ts';
 
 function setup(options: { readonly readDelayMs?: () => number; readonly writeDelayMs?: () => number } = {}) {
@@ -202,7 +202,7 @@ function applyRandomChange(state: State, model: Map<string, string>, random: Ran
   }
 }
 
-test('rows, scans and the row hash match a reference map, whenever flushes happen', () => {
+test('rows, scans and the row hash match a reference map, whenever flushes happen', { slow: true }, () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
@@ -238,7 +238,7 @@ test('rows, scans and the row hash match a reference map, whenever flushes happe
   );
 });
 
-test('rows evicted from the cache are read back from disk', () => {
+test('rows evicted from the cache are read back from disk', { slow: true }, () => {
   const { clock, state, database } = setup();
   for (let number = 0; number < 50_000; number += 1) state.put(`finished/${number}`, row(`${number}`));
   const before = state.rowHash();

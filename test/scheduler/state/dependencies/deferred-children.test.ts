@@ -3,7 +3,7 @@
  * `fireHistory` lines read "outcome count time"; `open` means that the run has no outcome yet.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../../helpers/slow.ts';
 import { assertBounded } from '../../count-rows.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, SECOND_MS } from '../../machine.ts';
@@ -31,7 +31,7 @@ function setup(runs: number) {
   return { machine, children, finishes, finish, startSome, startAll };
 }
 
-test('each child starts once per parent success, in log entries of bounded size', () => {
+test('each child starts once per parent success, in log entries of bounded size', { slow: true }, () => {
   const { machine, children, finish, startSome } = setup(2);
 
   assertBounded(machine, 'finishing the parent runs', finish);
@@ -42,7 +42,7 @@ test('each child starts once per parent success, in log entries of bounded size'
   checkState(machine);
 });
 
-test('children disabled or deleted before their deferred start do not run', () => {
+test('children disabled or deleted before their deferred start do not run', { slow: true }, () => {
   const { machine, children, finish, startAll } = setup(1);
   finish();
   machine.nowMs += SECOND_MS;
@@ -56,7 +56,7 @@ test('children disabled or deleted before their deferred start do not run', () =
   checkState(machine);
 });
 
-test('a new leader starts the remaining children', () => {
+test('a new leader starts the remaining children', { slow: true }, () => {
   const server = leadingServer();
   put(server, { name: 'parent' });
   const children = Array.from({ length: CHILDREN }, (_, index) =>
@@ -77,7 +77,7 @@ test('a new leader starts the remaining children', () => {
   assert.equal(started(), CHILDREN);
 });
 
-test('a run that was missed starts none of its children, and each gets an outcome', () => {
+test('a run that was missed starts none of its children, and each gets an outcome', { slow: true }, () => {
   const machine = new Machine();
   const parent = machine.put({ name: 'parent', schedule: '0 * * * * *', startWithinMs: SECOND_MS });
   for (let index = 0; index < CHILDREN; index += 1)
@@ -97,7 +97,7 @@ test('a run that was missed starts none of its children, and each gets an outcom
     ]);
 });
 
-test('children start in the order in which the runs of their parent ended', () => {
+test('children start in the order in which the runs of their parent ended', { slow: true }, () => {
   const { machine, children, finishes, startAll } = setup(3);
   const reversedFinishes = finishes.toReversed();
 
@@ -114,7 +114,7 @@ test('children start in the order in which the runs of their parent ended', () =
     );
 });
 
-test('the waiting children of one job do not delay those of another', () => {
+test('the waiting children of one job do not delay those of another', { slow: true }, () => {
   const { machine, finish } = setup(2);
   machine.put({ name: 'other' });
   const child = machine.put({ name: 'after-other', after: ['other'] });

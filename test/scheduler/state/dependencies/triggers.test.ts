@@ -3,10 +3,10 @@
  * outcome yet.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { jobView } from '../../../../src/scheduler/state/model/reader.ts';
 import { NEVER_MS } from '../../../../src/scheduler/state/model/rows.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, makeFinish, type RunWithState } from '../../machine.ts';
 
@@ -146,7 +146,9 @@ test('a trigger is not merged with a backfilled trigger of the same millisecond'
   checkState(machine);
 });
 
-test('a thousand skipped triggers are stored in one row, and evict no run from the `keep_runs` history', () => {
+test('a thousand skipped triggers are stored in one row, and evict no run from the `keep_runs` history', {
+  slow: true,
+}, () => {
   const { machine, child, succeed, assign } = setup({ concurrency: 'forbid', keepRuns: 1 });
   succeed();
   const [run] = machine.openRuns(child);

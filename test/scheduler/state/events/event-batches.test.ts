@@ -1,10 +1,10 @@
 /** Several events in one log entry behave as if each had its own. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { RESPONSE_RETENTION_MS } from '../../../../src/scheduler/state/core/response-expiry.ts';
 import { COMMAND_ITEMS_MAX } from '../../../../src/scheduler/state/model/command.ts';
 import type { EventRun, RunOutcome } from '../../../../src/scheduler/state/model/intent.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, makeSubmission, SECOND_MS } from '../../machine.ts';
 
@@ -115,7 +115,7 @@ test('a disabled job rejects a whole batch of events, even if it has no schedule
   assert.equal(result.type === 'refused' && result.code, 'not-found');
 });
 
-test('full event batches remove expired request ids faster than they add new ones', () => {
+test('full event batches remove expired request ids faster than they add new ones', { slow: true }, () => {
   const { machine, send } = setup({ concurrency: 'allow' });
   const fullBatch = (name: string) => Array.from({ length: COMMAND_ITEMS_MAX }, (_, index) => event(`${name}${index}`));
   for (const run of idsOf([...send(...fullBatch('a')), ...send(...fullBatch('b'))]))

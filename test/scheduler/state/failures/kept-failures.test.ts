@@ -3,13 +3,13 @@
  * concurrency key.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.ts';
 import { GROUPS_MAX, groupsOf } from '../../../../src/scheduler/state/failures/error-groups.ts';
 import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import type { FailureAction, SettleOutcome } from '../../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
+import { test } from '../../../helpers/slow.ts';
 import { FrozenMachine } from '../../frozen-machine.ts';
 import { checkState, rowsOf } from '../../invariants.ts';
 import { Machine, MINUTE_MS } from '../../machine.ts';
@@ -76,7 +76,9 @@ function retryOf([outcome]: readonly SettleOutcome[]): string {
   return outcome.run;
 }
 
-test('failed runs with a payload are kept for 14 days, and then expire even if no other run ends', () => {
+test('failed runs with a payload are kept for 14 days, and then expire even if no other run ends', {
+  slow: true,
+}, () => {
   const { finishMany, advance, countRetained, status } = setup();
   const failed = finishMany(900, 'failed');
   finishMany(150, 'succeeded');
@@ -101,7 +103,7 @@ test('neither a cancelled run nor a failed run without a payload or key is kept 
   assert.deepEqual([before, status().failedRuns], [0, 1]);
 });
 
-test('successful runs in excess of the default `keep_runs` are kept for an hour', () => {
+test('successful runs in excess of the default `keep_runs` are kept for an hour', { slow: true }, () => {
   const { finishMany, advance, countRetained, status } = setup();
   const runs = finishMany(300, 'succeeded');
 
@@ -112,7 +114,7 @@ test('successful runs in excess of the default `keep_runs` are kept for an hour'
   assert.deepEqual([before, countRetained(runs), status().droppedResults, status().retentionMs], [300, 100, 0, null]);
 });
 
-test('keep_results and keep_failures drop the oldest runs, and count the dropped runs', () => {
+test('keep_results and keep_failures drop the oldest runs, and count the dropped runs', { slow: true }, () => {
   const { machine, finishMany, advance, countRetained, status } = setup({ keepResults: 120, keepFailures: 230 });
 
   const succeeded = finishMany(130, 'succeeded');
@@ -150,7 +152,9 @@ test('keep_failures_for keeps failures beyond an explicit keep_runs and keep_run
   assert.deepEqual([before, countRetained(failed), status().expiredFailures], [10, 0, 10]);
 });
 
-test('an edit that shortens retention takes effect without another run, and raising keep_runs drops no failure', () => {
+test('an edit that shortens retention takes effect without another run, and raising keep_runs drops no failure', {
+  slow: true,
+}, () => {
   const { put, finishMany, advance, countRetained, status } = setup();
   const failed = finishMany(250, 'failed');
   advance(2 * HOUR_MS);
@@ -246,7 +250,9 @@ test("a bulk retry of failures stops at the job's backlog limit, and the remaini
   assert.equal(atLimit.type === 'refused' && atLimit.code, 'overloaded');
 });
 
-test('kept failures can be discarded in any order, which deletes the runs that are no longer in the run history', () => {
+test('kept failures can be discarded in any order, which deletes the runs that are no longer in the run history', {
+  slow: true,
+}, () => {
   const { machine, finishMany, resolveFailures, advance, countRetained, status } = setup();
   const failed = finishMany(260, 'failed');
   advance(2 * HOUR_MS);
@@ -269,7 +275,7 @@ test('the number of large payloads retried in one log entry is bounded', () => {
   assert.equal(resolveFailures('retry', failed).length, 9);
 });
 
-test('a discarded run with very many attempts is removed by later log entries', () => {
+test('a discarded run with very many attempts is removed by later log entries', { slow: true }, () => {
   const { machine, uid, node, put, enqueue, finishMany, resolveFailures, advance, status } = setup({ retries: 449 });
   const run = enqueue('a');
   for (let attempt = 1; attempt <= 450; attempt += 1) {
@@ -306,7 +312,9 @@ test('failures are counted by error, in a bounded number of groups', () => {
   advance(0);
 });
 
-test("clearing a job's history removes its kept failures, even while an earlier purge is in progress", () => {
+test("clearing a job's history removes its kept failures, even while an earlier purge is in progress", {
+  slow: true,
+}, () => {
   const { machine, finishMany, resolveFailures, advance, countRetained, status } = setup();
   const first = finishMany(500, 'failed');
   advance(2 * HOUR_MS);
@@ -325,7 +333,7 @@ test("clearing a job's history removes its kept failures, even while an earlier 
   );
 });
 
-test('a deleted job leaves no failure, error group or timer behind', () => {
+test('a deleted job leaves no failure, error group or timer behind', { slow: true }, () => {
   const { machine, uid, finishMany, purge, advance } = setup();
   finishMany(500, 'failed');
   advance(2 * HOUR_MS);

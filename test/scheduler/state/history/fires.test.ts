@@ -3,12 +3,12 @@
  * no outcome yet.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { seededRandom } from '../../../../src/base/random.ts';
 import type { ApplyContext } from '../../../../src/scheduler/state/core/apply-context.ts';
 import { appendFire, resolveFire } from '../../../../src/scheduler/state/history/fires.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { fc, pick } from '../../../helpers/seed.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from '../../machine.ts';
 
@@ -27,7 +27,9 @@ function applyContext(machine: Machine): ApplyContext {
   };
 }
 
-test('schedule outcomes appended and resolved in any order form a complete list of merged ranges', () => {
+test('schedule outcomes appended and resolved in any order form a complete list of merged ranges', {
+  slow: true,
+}, () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const random = seededRandom(seed);
@@ -122,7 +124,9 @@ test('schedule outcomes older than `keep-fires` are removed, along with old sche
   checkState(machine);
 });
 
-test('a job keeps at most 20,000 rows of schedule outcomes, including rows from an earlier feature level', () => {
+test('a job keeps at most 20,000 rows of schedule outcomes, including rows from an earlier feature level', {
+  slow: true,
+}, () => {
   const machine = new Machine();
   const uid = machine.put({ schedule: '* * * * * *' });
   let firstMs = NOON_MS;

@@ -3,7 +3,6 @@
  * applying it. `fireHistory` lines read "outcome count time"; `open` means that the run has no outcome yet.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { apply } from '../../../../src/scheduler/state/apply.ts';
 import { jobRow } from '../../../../src/scheduler/state/core/apply-context.ts';
 import { type Command, decodeCommand } from '../../../../src/scheduler/state/model/command.ts';
@@ -11,6 +10,7 @@ import { jobView } from '../../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow, NameRow } from '../../../../src/scheduler/state/model/rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../../../src/scheduler/state/model/settings.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, makeJob, NOON_MS, SECOND_MS } from '../../machine.ts';
 
@@ -275,7 +275,7 @@ test('a child job can be moved to another parent without being counted as a chil
   assert.deepEqual(machine.status(second).children, [child]);
 });
 
-test('a child can still be edited when its parent has the maximum number of children', () => {
+test('a child can still be edited when its parent has the maximum number of children', { slow: true }, () => {
   const machine = new Machine();
   machine.put({ name: 'parent' });
   for (let number = 0; number < 1_000; number += 1)

@@ -1,9 +1,9 @@
 /** Importing a job's results (`note-results`) and clearing its history (`forget-runs`). */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { statusRow } from '../../../../src/scheduler/state/core/apply-context.ts';
 import type { ImportedResults } from '../../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState, rowsOf } from '../../invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../../machine.ts';
 
@@ -58,7 +58,9 @@ test('imported results do not overwrite newer ones', () => {
   );
 });
 
-test("clearing a job's history deletes finished runs and counters, but keeps active runs and schedule outcomes", () => {
+test("clearing a job's history deletes finished runs and counters, but keeps active runs and schedule outcomes", {
+  slow: true,
+}, () => {
   const { machine, uid, node } = withRuns(400);
   machine.nowMs += MINUTE_MS;
   machine.fire(uid, [node]);
@@ -86,7 +88,7 @@ test("clearing a job's history deletes finished runs and counters, but keeps act
   checkState(machine);
 });
 
-test('clearing the history again during a purge leaves no runs or older failures behind', () => {
+test('clearing the history again during a purge leaves no runs or older failures behind', { slow: true }, () => {
   const { machine, uid } = withRuns(300, 250);
   machine.submit({ type: 'forget-runs', name: 'job' });
   assert.ok(machine.state.has(keys.failed(uid, 0)), 'the older failures are not purged yet');
@@ -101,7 +103,7 @@ test('clearing the history again during a purge leaves no runs or older failures
   checkState(machine);
 });
 
-test('a job that is deleted while its runs are being deleted leaves no rows', () => {
+test('a job that is deleted while its runs are being deleted leaves no rows', { slow: true }, () => {
   const { machine, uid } = withRuns(400);
   machine.submit({ type: 'forget-runs', name: 'job' });
   machine.submit({ type: 'forget-runs', name: 'job' });

@@ -3,8 +3,8 @@
  * means that the run has no outcome yet.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Job } from '../../../../src/jobs/job.ts';
+import { test } from '../../../helpers/slow.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from '../../machine.ts';
 import { leadingServer, put } from '../../server.ts';
 
@@ -33,7 +33,7 @@ function setup(changes: Partial<Job> = {}) {
   return { server, machine, uid, setBlackout, advance, run, finish };
 }
 
-test('a blackout kills running attempts, and their retries wait until it ends', () => {
+test('a blackout kills running attempts, and their retries wait until it ends', { slow: true }, () => {
   const { server, machine, run, advance, finish } = setup();
   const id = run();
   advance(9 * MINUTE_MS);
@@ -50,7 +50,7 @@ test('a blackout kills running attempts, and their retries wait until it ends', 
   assert.equal(machine.execution(id, 0, 2)?.state, 'assigned');
 });
 
-test('during a blackout, manual and event runs wait and scheduled times are skipped', () => {
+test('during a blackout, manual and event runs wait and scheduled times are skipped', { slow: true }, () => {
   const { server, machine, uid, run, advance } = setup({ schedule: '0 */15 * * * *' });
   advance(12 * MINUTE_MS);
   const manual = run();

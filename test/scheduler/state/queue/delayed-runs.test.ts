@@ -3,13 +3,13 @@
  * `change` its overrides, such as the payload.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { type Random, randomInteger, seededRandom } from '../../../../src/base/random.ts';
 import { type EnqueueOptions, ON_SAME_KEY } from '../../../../src/jobs/runs/enqueue-options.ts';
 import type { ManyRuns, Result } from '../../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { pick, SEED } from '../../../helpers/seed.ts';
 import { casesBySize } from '../../../helpers/size.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState, rowsOf } from '../../invariants.ts';
 import { Machine, MINUTE_MS, makeJob, SECOND_MS } from '../../machine.ts';
 
@@ -367,7 +367,7 @@ test('a batch is kept while it has active runs and for a week after, even if its
   assert.deepEqual(ended, [true, 'gone', 'gone']);
 });
 
-test('deleting a job purges its delayed runs over several log entries', () => {
+test('deleting a job purges its delayed runs over several log entries', { slow: true }, () => {
   const { machine, uid } = setup();
   for (let count = 0; count < 500; count += 1) run(machine, { delayMs: DAY_MS + count, key: `k${count}` });
   machine.nowMs += 11 * MINUTE_MS;
@@ -435,7 +435,7 @@ function randomOperation(machine: Machine, random: Random): void {
   }
 }
 
-test('the rows and counters of delayed runs and keys stay consistent under random operations', () => {
+test('the rows and counters of delayed runs and keys stay consistent under random operations', { slow: true }, () => {
   for (let round = 0; round < casesBySize(20); round += 1) {
     const random = seededRandom(SEED + round);
     const { machine } = setup();

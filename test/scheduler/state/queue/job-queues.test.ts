@@ -3,7 +3,6 @@
  * overrides, such as the payload.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { readBlocker } from '../../../../src/api/runs/run-blocker.ts';
 import type { ExecutionOutcome } from '../../../../src/jobs/execution.ts';
 import { partsOfRun } from '../../../../src/jobs/ids.ts';
@@ -13,6 +12,7 @@ import { DEFAULT_RETRY } from '../../../../src/jobs/runs/retry.ts';
 import type { ListedOutcome } from '../../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../../../src/scheduler/state/model/run-counts.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from '../../machine.ts';
 import { leadingServer, put, type Server } from '../../server.ts';
@@ -86,7 +86,7 @@ test('jobs are served round-robin, so a backlog does not delay another job', () 
   checkState(server.machine);
 });
 
-test('a run that can start is not starved by a thousand runs that are waiting for other nodes', () => {
+test('a run that can start is not starved by a thousand runs that are waiting for other nodes', { slow: true }, () => {
   const server = setup();
   put(server, { name: 'sync' });
   const onDevice = (device: string) => ({ change: { tags: { device } } });
@@ -296,7 +296,9 @@ test('a new leader reads only the first waiting run of each sub-queue (lane)', (
   assert.deepEqual(startedRuns(server), runs.slice(0, 2));
 });
 
-test('runs expire at their start deadline however deep in the queue they are, and leave nothing behind', () => {
+test('runs expire at their start deadline however deep in the queue they are, and leave nothing behind', {
+  slow: true,
+}, () => {
   const server = setup();
   const uid = put(server, { name: 'mail', startWithinMs: MINUTE_MS, keepRuns: 5_000 });
   const runs = enqueue(server, 'mail', 2_500);
@@ -345,7 +347,9 @@ test('blocked_by reports what each run is waiting for', () => {
   );
 });
 
-test('a request is deduplicated for as long as its run is waiting, without its stored response being rewritten repeatedly', () => {
+test('a request is deduplicated for as long as its run is waiting, without its stored response being rewritten repeatedly', {
+  slow: true,
+}, () => {
   const server = setup();
   put(server, { name: 'mail', executor: 'worker', executorConfig: null });
   const request = () => server.submit({ type: 'run-job', name: 'mail' }, 'once').at(0);

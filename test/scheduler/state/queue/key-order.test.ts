@@ -1,10 +1,12 @@
 /** Run ordering within a concurrency key, and the log writes that waiting runs cause. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../../helpers/slow.ts';
 import { keyQueue } from '../../key-queue.ts';
 import { MINUTE_MS, SECOND_MS } from '../../machine.ts';
 
-test('delayed runs with the same concurrency key that fall due together execute in the order of their requests', () => {
+test('delayed runs with the same concurrency key that fall due together execute in the order of their requests', {
+  slow: true,
+}, () => {
   const { enqueue, advance, running, finish } = keyQueue();
   const runs = Array.from({ length: 40 }, () => enqueue({ concurrencyKey: 'a', delayMs: SECOND_MS }));
 
@@ -16,7 +18,9 @@ test('delayed runs with the same concurrency key that fall due together execute 
   }
 });
 
-test('runs waiting for a worker or for their concurrency key cause no log entries in an idle cluster', () => {
+test('runs waiting for a worker or for their concurrency key cause no log entries in an idle cluster', {
+  slow: true,
+}, () => {
   const { server, machine, enqueueMany, advance } = keyQueue({ executor: 'worker', executorConfig: null });
   for (let key = 0; key < 20; key += 1) enqueueMany(`customer-${key}`, 1 + (key % 2));
   advance();

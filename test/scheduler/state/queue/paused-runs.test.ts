@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { PauseChange } from '../../../../src/scheduler/state/model/intent.ts';
+import { test } from '../../../helpers/slow.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from '../../machine.ts';
 import { leadingServer, put } from '../../server.ts';
 
@@ -28,7 +28,7 @@ function setup(slots = 1) {
   return { server, pause, resume, advance, run, finish, stateOf };
 }
 
-test('a pause by job, label or cluster holds waiting runs until it is lifted', () => {
+test('a pause by job, label or cluster holds waiting runs until it is lifted', { slow: true }, () => {
   for (const scope of PAUSE_SCOPES) {
     const { server, pause, resume, advance, run, finish, stateOf } = setup();
     put(server, { name: 'busy' });

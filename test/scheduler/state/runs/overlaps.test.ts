@@ -1,7 +1,7 @@
 /** Runs of a `forbid` job that were held for more than ten minutes, and are then released. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import type { Job } from '../../../../src/jobs/job.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
 import { MINUTE_MS, makeFinish, SECOND_MS } from '../../machine.ts';
 import { leadingServer, put } from '../../server.ts';
@@ -66,7 +66,9 @@ function setup(changes: Partial<Job> = {}) {
   return { server, machine, uid, blockers, advance, edit, sendEvent, end, executing, drain };
 }
 
-test("with `concurrency: forbid`, a second event is rejected however long the first event's run has been waiting", () => {
+test("with `concurrency: forbid`, a second event is rejected however long the first event's run has been waiting", {
+  slow: true,
+}, () => {
   for (const kind of ['pause', 'blackout', 'no node'] as const) {
     const { blockers, advance, sendEvent, executing } = setup();
     blockers[kind](true);
@@ -80,7 +82,9 @@ test("with `concurrency: forbid`, a second event is rejected however long the fi
   }
 });
 
-test('a run that combines events with `gather` does not overlap an earlier run that a pause has delayed', () => {
+test('a run that combines events with `gather` does not overlap an earlier run that a pause has delayed', {
+  slow: true,
+}, () => {
   const { blockers, advance, sendEvent, drain } = setup({ gatherMs: 10 * SECOND_MS });
   blockers.pause(true);
   sendEvent();
@@ -108,7 +112,9 @@ test('a retry delayed by a pause does not overlap a run triggered by a later eve
   assert.deepEqual(drain(), [1, 1]);
 });
 
-test('an event run delayed by a blackout does not overlap a later run triggered by the parent job', () => {
+test('an event run delayed by a blackout does not overlap a later run triggered by the parent job', {
+  slow: true,
+}, () => {
   for (const concurrency of ['forbid', 'queue'] as const) {
     const { server, blockers, advance, edit, sendEvent, end, drain } = setup({ concurrency, natsSubjects: null });
     put(server, { name: 'parent', targets: 1 });

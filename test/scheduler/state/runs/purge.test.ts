@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { ATTEMPTS_PER_ENTRY_MAX } from '../../../../src/scheduler/state/history/large-run.ts';
 import type { StateEvent } from '../../../../src/scheduler/state/model/event.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState, rowsOf } from '../../invariants.ts';
 import { Machine, MINUTE_MS, NOON_MS, SECOND_MS } from '../../machine.ts';
 
@@ -47,7 +47,7 @@ test('an attempt result that arrives after its job was deleted is counted as lat
   assert.equal(machine.state.meta.lateFinishes, 1);
 });
 
-test('a job with thousands of rows is purged over several log entries', () => {
+test('a job with thousands of rows is purged over several log entries', { slow: true }, () => {
   const machine = new Machine();
   const node = machine.node('n1');
   const uid = machine.put({ schedule: '* * * * * *', keepRuns: 10_000 });
@@ -67,7 +67,7 @@ test('a job with thousands of rows is purged over several log entries', () => {
   checkState(machine);
 });
 
-test("a deleted job's pending runs neither start nor expire while it is being purged", () => {
+test("a deleted job's pending runs neither start nor expire while it is being purged", { slow: true }, () => {
   const machine = new Machine();
   const node = machine.node('n1');
   const uid = machine.put({ schedule: '* * * * * *', startWithinMs: SECOND_MS });
@@ -121,7 +121,9 @@ test('the cost of purging a run depends on its actual attempts, not on its node 
   assert.ok(reads < 1_000, `${reads} reads for 150 executions`);
 });
 
-test('a run too large for one log entry is purged newest attempt first, leaving the rest intact', () => {
+test('a run too large for one log entry is purged newest attempt first, leaving the rest intact', {
+  slow: true,
+}, () => {
   const machine = new Machine();
   const node = machine.node('n1');
   const uid = machine.put({ retries: ATTEMPTS_PER_ENTRY_MAX });

@@ -1,6 +1,5 @@
 /** Purging a job's queue. A run's `on` field is what it is waiting for. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { executionIdOf } from '../../../../src/jobs/ids.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { EnqueueOptions } from '../../../../src/jobs/runs/enqueue-options.ts';
@@ -9,6 +8,7 @@ import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../../../src/scheduler/state/model/run-counts.ts';
 import { blockerOf } from '../../../../src/scheduler/state/queue/blocker.ts';
 import { CANCELLED_PER_ENTRY } from '../../../../src/scheduler/state/runs/apply-queue-purge.ts';
+import { test } from '../../../helpers/slow.ts';
 import { assertBounded } from '../../count-rows.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine, MINUTE_MS, SECOND_MS } from '../../machine.ts';
@@ -71,7 +71,9 @@ test('a purge cancels waiting, delayed or retrying runs as requested, and leaves
   }
 });
 
-test('a large purge is split into log entries of bounded size, and updates the batch and key of every cancelled run', () => {
+test('a large purge is split into log entries of bounded size, and updates the batch and key of every cancelled run', {
+  slow: true,
+}, () => {
   const { machine, uid, enqueue, enqueueOne, purge, continuePurge, completePurge, stateOf } = setup();
   const batches = [{}, DELAYED, { concurrencyKey: 'a' }].map((options) => enqueue(MANY, options).batch);
   const keyed = enqueueOne({ key: 'k' });
@@ -104,7 +106,7 @@ test('a run selected by a purge never starts, and a run enqueued later does not 
   assert.deepEqual([stateOf(newest), stateOf(later)], ['cancelled', 'running']);
 });
 
-test('a run enqueued with the key of a purged run is a new run, and is not cancelled', () => {
+test('a run enqueued with the key of a purged run is a new run, and is not cancelled', { slow: true }, () => {
   for (const onSameKey of ['keep', 'update', 'postpone', 'replace'] as const) {
     const { enqueue, enqueueOne, purge, completePurge, stateOf } = setup();
     enqueue(MANY, DELAYED);
@@ -257,7 +259,9 @@ test('the leader finishes a purge, also after a failover, and a client that wait
   assert.equal(responses[0]?.type === 'over' && responses[0].finished?.run.state, 'cancelled');
 });
 
-test("the leader has at most one log entry in flight while removing a deleted job's backlog, however slowly entries commit", () => {
+test("the leader has at most one log entry in flight while removing a deleted job's backlog, however slowly entries commit", {
+  slow: true,
+}, () => {
   const { server } = serverWithBacklog(2_000);
   server.isHolding = true;
   server.submit({ type: 'delete-job', name: 'job' });

@@ -1,6 +1,5 @@
 /** Attempts that a worker did not receive, snoozed or lost. `tries` counts the attempts that used up a retry. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { abandonedFinish } from '../../../../src/dispatcher/orders.ts';
 import type { ExecutionOutcome, Finish } from '../../../../src/jobs/execution.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
@@ -9,6 +8,7 @@ import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../../../../src/scheduler/state/model/rows.ts';
 import { runCounts } from '../../../../src/scheduler/state/model/run-counts.ts';
 import { headsOf, idsIn, SECTION } from '../../../../src/scheduler/state/model/run-index.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
 import { Machine } from '../../machine.ts';
 
@@ -117,7 +117,7 @@ test('a run that has started stays running when its retry is undelivered', () =>
   assert.deepEqual([machine.run(run)?.state, machine.wait(run, 0)?.tries], ['running', 1]);
 });
 
-test('a run fails once it has been snoozed more than the maximum number of times', () => {
+test('a run fails once it has been snoozed more than the maximum number of times', { slow: true }, () => {
   const { machine, run, assign, finish } = assignedRun();
 
   for (let attempt = 1; attempt <= FREE_ATTEMPTS_MAX + 1; attempt += 1) {

@@ -3,7 +3,6 @@
  * in UTC. `terms` holds a request's enqueue options, and `change` its overrides, such as the payload.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { readScheduledTime } from '../../../../src/api/fires/scheduled-time.ts';
 import { historyOfSchedule } from '../../../../src/api/queue-schedules/list-schedules.ts';
 import { DiskReader } from '../../../../src/api/state/disk-reader.ts';
@@ -11,6 +10,7 @@ import type { Zones } from '../../../../src/jobs/schedule/time/zone.ts';
 import { Schedules } from '../../../../src/scheduler/leader/planning/schedules.ts';
 import { RANGES_MAX } from '../../../../src/scheduler/state/stores/schedule-history.ts';
 import { dueTimeOf } from '../../../../src/scheduler/state/stores/schedule-store.ts';
+import { test } from '../../../helpers/slow.ts';
 import { checkState } from '../../invariants.ts';
 import { MINUTE_MS, NOON_MS, SECOND_MS, schedules } from '../../machine.ts';
 import { MINUTELY, scheduledQueue } from '../../scheduled-queue.ts';
@@ -87,7 +87,9 @@ test("a queue schedule is rejected if the cluster's feature level is too low or 
   assert.equal(row(), undefined);
 });
 
-test('many schedules that are due together each run once, despite a failover and a duplicate log entry', () => {
+test('many schedules that are due together each run once, despite a failover and a duplicate log entry', {
+  slow: true,
+}, () => {
   const { saveMany, server, machine, runs } = scheduledQueue();
   saveMany(450);
   server.advance(59 * SECOND_MS);
@@ -106,7 +108,9 @@ test('many schedules that are due together each run once, despite a failover and
   checkState(machine);
 });
 
-test("a burst of due schedules in one queue delays neither scheduled jobs nor other queues' schedules", () => {
+test("a burst of due schedules in one queue delays neither scheduled jobs nor other queues' schedules", {
+  slow: true,
+}, () => {
   const { saveMany, server, submit, uid } = scheduledQueue();
   saveMany(600);
   put(server, { name: 'tick', ...MINUTELY });
@@ -186,7 +190,9 @@ test('after downtime each schedule runs its latest overdue time, and the missed 
   assert.equal(server.deliveries.length, 1);
 });
 
-test('separate notifications about the same missed time of a job and its queue schedules have different IDs', () => {
+test('separate notifications about the same missed time of a job and its queue schedules have different IDs', {
+  slow: true,
+}, () => {
   const server = new Server();
   server.subscriptions = [{ happenings: ['missed'], labels: {}, readers: 'programs' }];
   const { saveMany, outageUntil } = scheduledQueue({ schedule: '0 0 8 * * *' }, server);
@@ -287,7 +293,7 @@ test('closing a calendar day applies even to a schedule that falls due before it
   assert.deepEqual(fireHistory(), ['skipped:calendar 1 02T07:00', 'ran 1 03T07:00']);
 });
 
-test('reopening a calendar day replans every schedule once', () => {
+test('reopening a calendar day replans every schedule once', { slow: true }, () => {
   const { saveMany, calendar, server, machine, outageUntil } = scheduledQueue();
   calendar('fri');
   saveMany(450, { ...AT_EIGHT, calendars: ['bank'] });
@@ -339,7 +345,9 @@ test('deleting a queue removes its schedules in several log entries, and release
   checkState(machine);
 });
 
-test("a schedule's older outcomes are merged into a range, and can still be looked up by time after an edit", async () => {
+test("a schedule's older outcomes are merged into a range, and can still be looked up by time after an edit", {
+  slow: true,
+}, async () => {
   const queue = scheduledQueue();
   const { machine, server, uid } = queue;
   queue.saveMany(1);

@@ -3,8 +3,8 @@
  * `DIAMOND` is a → (b, c) → d.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { STEP_HISTORY_MAX } from '../../../../src/jobs/workflows/workflow.ts';
+import { test } from '../../../helpers/slow.ts';
 import { DIAMOND, graph, HOUR_MS, parentRuns } from '../../workflow-graph.ts';
 
 type Jobs = Parameters<typeof graph>[0];
@@ -93,7 +93,7 @@ test('a workflow step with several runs fails if one run fails, and a retry repe
   );
 });
 
-test('repeated retries run an after_any job once per parent, and keep a bounded history', () => {
+test('repeated retries run an after_any job once per parent, and keep a bounded history', { slow: true }, () => {
   const { id, end, submit, step, view, machine } = startedTwice();
   for (const job of 'dd') end(job, 'failed');
 
