@@ -40,7 +40,12 @@ export class BuiltCopy {
   async run(test, { msMax, coverage = false }) {
     const startedMs = performance.now();
     const coverageFolder = join(this.#folder, 'coverage');
-    const env = { ...process.env, CARILLON_TEST_SIZE: 'quick', CARILLON_TEST_GROUP: String(this.#number) };
+    const env = {
+      ...process.env,
+      CARILLON_TEST_SIZE: 'quick',
+      CARILLON_TEST_SLOW: '1',
+      CARILLON_TEST_GROUP: String(this.#number),
+    };
     const file = join(this.#folder, 'dist', 'test', `${test}.test.js`);
     const child = spawn(process.execPath, ['--test-reporter=tap', file], {
       cwd: this.#folder,

@@ -130,7 +130,6 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       load.run(),
       manualRuns.run(),
       approvals.run(shouldStop),
-      queueSchedules.watch(shouldStop),
       teamLoad.run(shouldStop),
       ...plan.map((fault) =>
         at(fault.atMs, fault.kind, () => disturbances.during(fault.kind, () => faults.inject(fault))),
@@ -149,9 +148,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     for (const name of await injectAimedFaults({ cluster, teams, disturbances }, log)) coverage.add('aimed', name);
     const faultsEndMs = Date.now();
     log(`taking the remaining steps: ${teamLoad.uncoveredSteps().join(' ') || 'none'}`);
-    await alongside(Promise.all([teamLoad.complete(), approvals.run(() => true)]), (isOver) =>
-      queueSchedules.watch(isOver),
-    );
+    await Promise.all([teamLoad.complete(), approvals.run(() => true)]);
     log('reading outside the scopes');
     await Promise.all(teams.map((team, index) => readOutsideScope(team, teams.at(index - 1) ?? team)));
     await queueSchedules.end(faultsEndMs);
@@ -160,8 +157,13 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     if (rollbackBuild !== null) {
       log('rolling back under load');
       world.hasOldNodes = true;
-      const rollback = disturbances.during('restarts', () => restartWith(cluster.nodes.toReversed(), rollbackBuild));
-      await alongside(rollback, (isOver) => teamLoad.run(isOver));
+      let isOver = false;
+      const rollback = disturbances
+        .during('restarts', () => restartWith(cluster.nodes.toReversed(), rollbackBuild))
+        .finally(() => {
+          isOver = true;
+        });
+      await Promise.all([rollback, teamLoad.run(() => isOver)]);
       await cluster.untilComplete(STALL_MS_MAX);
       findings.push(...(await teamLoad.checkResumption()));
       coverage.add('checked', 'rollbacks');
@@ -258,13 +260,4 @@ function* coverageViolations(teamLoad: TeamLoad, coverage: Coverage): Iterable<s
   for (const name of teamLoad.uncoveredSteps()) yield `coverage: the step ${name} is not covered`;
   for (const [rule, gaps] of Object.entries(coverage.gaps()))
     if (gaps.length > 0) yield `coverage: the rule ${rule} was not exercised: no ${gaps.join(', ')}`;
-}
-
-/** Runs a loop for as long as the task takes. */
-async function alongside(task: Promise<unknown>, loop: (isOver: () => boolean) => Promise<void>): Promise<void> {
-  let isOver = false;
-  const ended = task.finally(() => {
-    isOver = true;
-  });
-  await Promise.all([ended, loop(() => isOver)]);
 }

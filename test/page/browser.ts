@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 
 export interface Locator {
   first(): Locator;
-  getByText(text: string): Locator;
+  getByText(text: string | RegExp): Locator;
   filter(options: { readonly hasText: string | RegExp }): Locator;
   getByRole(role: string, options?: { readonly name?: string | RegExp; readonly exact?: boolean }): Locator;
   click(): Promise<void>;
@@ -40,7 +40,8 @@ export interface Tab extends Omit<Locator, 'first' | 'filter' | 'waitFor' | 'tex
   goto(url: string): Promise<unknown>;
   reload(): Promise<unknown>;
   url(): string;
-  locator(selector: string): Locator;
+  setExtraHTTPHeaders(headers: Readonly<Record<string, string>>): Promise<void>;
+  locator(selector: string, options?: { readonly hasText: string }): Locator;
   getByLabel(text: string | RegExp, options?: { readonly exact?: boolean }): Locator;
   getByText(text: string | RegExp): Locator;
   /** Evaluates JavaScript in the page. */

@@ -17,7 +17,7 @@ function around(kind: Disturbance['kind'], fromMs = 0, toMs = 500): Disturbance[
 const CASES: Readonly<Record<string, readonly [string, Disturbance[], boolean]>> = {
   'a miss without a cause': ['missed:no-target', [], false],
   'a miss while all slots were in use': ['missed:no-target', around('slots'), true],
-  'a miss after a stall had ended': ['missed:no-target', around('stall', -900, -100), false],
+  'a miss after a stall had ended': ['missed:no-target', around('stall', -1_900, -1_000), false],
   'a miss during the recovery from a fault': ['missed:no-target', around('fault', -9_000, -5_000), true],
   'a miss before a fault': ['missed:no-target', around('fault', 2_000, 3_000), false],
   'load shedding on a low disk': ['missed:shed', around('disk'), true],
@@ -38,7 +38,7 @@ for (const [name, [decision, disturbances, isAccepted]] of Object.entries(CASES)
 
 test('a disturbance explains only its own part of a range of misses', () => {
   const history = historyOf('missed:no-target', 5);
-  const disturbances = around('stall', 0, 1_500);
+  const disturbances = around('stall', 0, 1_200);
 
   assert.equal([...checkMisses(history, disturbances)].length, 3);
   assert.equal(countUndisturbed(history, disturbances), 3);

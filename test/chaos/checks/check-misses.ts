@@ -19,8 +19,8 @@ export interface ScheduleHistory {
   readonly forbidsOverlap?: boolean;
 }
 
-/** For a restart, a reconnection, an election, or the next check of the free disk space. */
-const RECOVERY_MS = { fault: 15_000, disk: 15_000, slots: 0, stall: 0 };
+/** For a restart, a reconnection, an election, the next check of the free disk space, or the runs that have piled up. */
+const RECOVERY_MS = { fault: 15_000, disk: 15_000, slots: 500, stall: 500 };
 const CATCH_UP_MS = 60_000;
 const ANY = ['fault', 'disk', 'slots', 'stall'] as const;
 
@@ -65,14 +65,18 @@ function isExplained(
     disturbances.some(
       ({ kind, fromMs, toMs }) => kinds.includes(kind) && fromMs <= endMs && startMs <= toMs + RECOVERY_MS[kind],
     );
+  // A run that has no deadline may wait for as long as one disturbance follows another.
+  let waitedUntilMs = atMs + everyMs;
+  while (waitedUntilMs < atMs + CATCH_UP_MS && had(ANY, waitedUntilMs - everyMs, waitedUntilMs))
+    waitedUntilMs += everyMs;
   switch (fire.outcome === 'ran' ? 'lost' : fire.reason) {
     // A run waits for a slot until the next scheduled time.
     case 'no-target':
       return had(ANY, atMs, atMs + everyMs);
     case 'lost':
-      return had(['fault', 'disk', 'stall'], atMs, atMs + 2 * everyMs);
+      return had(['fault', 'disk', 'stall'], atMs, waitedUntilMs);
     case 'shed':
-      return had(['disk'], atMs, atMs + (had(ANY, atMs, atMs + everyMs) ? CATCH_UP_MS : everyMs));
+      return had(['disk'], atMs, waitedUntilMs);
     case 'window-passed':
       return [atMs, atMs + CATCH_UP_MS].every((edgeMs) => had(['fault', 'disk', 'stall'], edgeMs, edgeMs + everyMs));
     case 'overlap':

@@ -8,7 +8,7 @@ export interface Reading {
   readonly body: unknown;
 }
 
-/** The values that may differ, as `operation.field.field`, without list positions. See "After a restore" in the manual. */
+/** The values that may differ, as `operation.field.field`, without list positions. See "After a restore" in docs/reference/nodes.md. */
 const DIFFERENCES: readonly RegExp[] = [
   // The nodes and workers are those of the new cluster.
   /^members$/,

@@ -12,14 +12,14 @@ import { publish, submit, submitByLibrary } from '../workload/submit.ts';
 import type { Team } from '../workload/team.ts';
 import type { Disturbances } from './disturbances.ts';
 
-export interface Aim {
+export interface FaultContext {
   readonly cluster: ChaosCluster;
   readonly teams: readonly Team[];
   readonly disturbances: Disturbances;
 }
 
-const AIMED_FAULTS: Readonly<Record<string, (aim: Aim) => Promise<boolean>>> = {
-  'kill-before-commit': (aim) => aim.disturbances.during('kill-leader', () => killBeforeCommit(aim)),
+const AIMED_FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<boolean>>> = {
+  'kill-before-commit': (context) => context.disturbances.during('kill-leader', () => killBeforeCommit(context)),
   'refuse-some-calls': async ({ teams }) => (await Promise.all(teams.map(refuseSomeCalls))).every(Boolean),
   'lose-reply': loseReply,
 };
@@ -27,12 +27,12 @@ const TRIES_MAX = 4;
 const MOMENT_MS_MAX = 10_000;
 
 /** Returns the names of the faults that hit. Call this while the cluster has no other fault. */
-export async function injectAimedFaults(aim: Aim, log: (message: string) => void): Promise<string[]> {
+export async function injectAimedFaults(context: FaultContext, log: (message: string) => void): Promise<string[]> {
   const hits: string[] = [];
   for (const [name, inject] of Object.entries(AIMED_FAULTS))
     for (let tries = 0; tries < TRIES_MAX && !hits.includes(name); tries += 1) {
       log(name);
-      if (await inject(aim)) hits.push(name);
+      if (await inject(context)) hits.push(name);
     }
   return hits;
 }
@@ -41,13 +41,13 @@ export async function injectAimedFaults(aim: Aim, log: (message: string) => void
  * The leader receives stream messages and requests that it cannot commit, and dies. Attempts finish meanwhile, so that
  * its successor gets their results all at once.
  */
-async function killBeforeCommit({ cluster, teams }: Aim): Promise<boolean> {
+async function killBeforeCommit({ cluster, teams }: FaultContext): Promise<boolean> {
   const natsServers = [...cluster.nats.ports.keys()];
   const releases: (() => void)[] = [];
   let isReleased = false;
   const hold = (): Promise<void> => new Promise((resolve) => (isReleased ? resolve() : releases.push(resolve)));
   await Promise.all(teams.map((team) => submit(team, 'root', 'run', [{ failures: 0, region: 'us', hold }])));
-  const areRunning = await happens(async () => releases.length === teams.length);
+  const areRunning = await occursInTime(async () => releases.length === teams.length);
   const leader = await cluster.leader();
 
   await Promise.all(natsServers.map((number) => cluster.nats.kill(number)));
@@ -70,7 +70,7 @@ async function killBeforeCommit({ cluster, teams }: Aim): Promise<boolean> {
 
 async function publishUntilReceived(team: Team): Promise<boolean> {
   const sequence = await publish(team, {});
-  const isReceived = await happens(async () => ((await consumerOf(team))?.delivered.stream_seq ?? 0) >= sequence);
+  const isReceived = await occursInTime(async () => ((await consumerOf(team))?.delivered.stream_seq ?? 0) >= sequence);
   // Leaves time for an acknowledgement that must not come.
   await pause(500);
   return isReceived;
@@ -80,7 +80,8 @@ async function publishUntilReceived(team: Team): Promise<boolean> {
 async function refuseSomeCalls(team: Team): Promise<boolean> {
   const job = team.job('held');
   const key = `aimed-${team.nextSerial()}`;
-  const backlog = 3;
+  const { delayed: leftOver } = await team.options.operator.read<{ delayed: number }>(`/v1/queues/${job}`);
+  const backlog = leftOver + 3;
   // Four of these fill a request.
   const payload = { fill: 'x', bytes: 62_000, isEscaped: true };
   let calls: Promise<unknown> | undefined;
@@ -92,7 +93,13 @@ async function refuseSomeCalls(team: Team): Promise<boolean> {
       times(13, () => ({ payload, failures: 0 })),
       key,
     );
-    return happens(async () => (await countRuns(team, key)) > 0);
+    const isFull = async (): Promise<boolean> => {
+      const { waiting, delayed } = await team.options.operator.read<{ waiting: number; delayed: number }>(
+        `/v1/queues/${job}`,
+      );
+      return waiting + delayed >= backlog;
+    };
+    return occursInTime(isFull);
   });
   await calls;
   await team.require(`PUT /v1/queues/${job}`, edit(job), { max_backlog: team.options.jobs.held.max_backlog });
@@ -100,7 +107,7 @@ async function refuseSomeCalls(team: Team): Promise<boolean> {
 }
 
 /** The libraries' connections break after their runs are committed, and before any response has arrived. */
-async function loseReply({ cluster, teams }: Aim): Promise<boolean> {
+async function loseReply({ cluster, teams }: FaultContext): Promise<boolean> {
   const relays = [...cluster.clientRelays.values()];
   const key = `aimed-${teams[0]?.nextSerial()}-reply`;
   const enqueue = (concurrencyKey: string): Promise<unknown> =>
@@ -109,7 +116,7 @@ async function loseReply({ cluster, teams }: Aim): Promise<boolean> {
   await enqueue('');
   for (const relay of relays) relay.dropsResponses = true;
   const calls = enqueue(key);
-  const commits = await Promise.all(teams.map((team) => happens(async () => (await countRuns(team, key)) > 0)));
+  const commits = await Promise.all(teams.map((team) => occursInTime(async () => (await countRuns(team, key)) > 0)));
   for (const relay of relays) relay.reset();
   await calls;
   return commits.every(Boolean);
@@ -120,7 +127,7 @@ async function countRuns({ options }: Team, concurrencyKey: string): Promise<num
     .count;
 }
 
-async function happens(probe: () => Promise<boolean>): Promise<boolean> {
+async function occursInTime(probe: () => Promise<boolean>): Promise<boolean> {
   for (const endMs = performance.now() + MOMENT_MS_MAX; performance.now() < endMs; await pause(50))
     if (await probe()) return true;
   return false;

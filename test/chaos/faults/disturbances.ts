@@ -33,7 +33,7 @@ export class Disturbances {
         this.records.push({ kind: 'stall', fromMs, toMs });
       if (reply?.status !== 200) continue;
       const own = (reply.json as readonly Member[]).filter(({ Name }) => agents.some(({ name }) => name === Name));
-      if (own.every((agent) => agent.is_drained || agent.slots_used >= agent.slots))
+      if (own.length === agents.length && own.every((agent) => agent.is_drained || agent.slots_used >= agent.slots))
         this.records.push({ kind: 'slots', fromMs, toMs: toMs + PROBE_MS });
     }
   }

@@ -1,5 +1,5 @@
 /** Looks for other teams' data in what a team's scoped tokens are told. */
-import { LANGUAGES, type Language } from '../applications/application.ts';
+import { LANGUAGES } from '../applications/application.ts';
 import type { Ledger } from '../checks/ledger.ts';
 import type { ApiOptions } from './api.ts';
 import { JOB_ROLES } from './jobs.ts';
@@ -7,7 +7,7 @@ import { generalReads, jobReads, readAll } from './reads.ts';
 import type { Team } from './team.ts';
 
 /** Finds the other teams' job names and payloads in any response. A refusal may quote the request. */
-export function watchForLeaks(name: Language, ledger: Ledger): NonNullable<ApiOptions['onResponse']> {
+export function watchForLeaks(name: string, ledger: Ledger): NonNullable<ApiOptions['onResponse']> {
   const others = LANGUAGES.filter((other) => other !== name);
   const foreign = new RegExp(`\\b(${others.join('|')})(#\\d+|-(${JOB_ROLES.join('|')})\\b)`, 'g');
   return (route, text) => {
@@ -28,7 +28,7 @@ export async function readOutsideScope(team: Team, other: Team): Promise<void> {
   await readAll(options.operator, generalReads());
   const reads = await Promise.all(['shell', 'root', 'nightly'].map((role) => jobReads(world.admin, other.job(role))));
   for (const { path, status, body } of await readAll(options.operator, reads.flat())) {
-    const shown = status === 200 ? ((body as { items?: unknown }).items ?? body) : [];
+    const shown = status === 403 || status === 404 ? [] : ((body as { items?: unknown }).items ?? body);
     team.compare('isolation', `GET ${path} showed team ${options.name}`, shown, []);
   }
 }

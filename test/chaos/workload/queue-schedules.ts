@@ -16,7 +16,7 @@ const SCHEDULES = [
   { key: 'customer-1', schedule: '@every 3s', everyMs: 3_000, inherits: true },
 ];
 /** A schedule keeps only its last 50 ranges. */
-const POLL_MS = 3_000;
+const POLL_MS = 2_000;
 
 export class QueueSchedules {
   readonly #world: World;
@@ -27,6 +27,7 @@ export class QueueSchedules {
   /** The period in which the schedules were not edited. */
   #fromMs = 0;
   #untilMs = 0;
+  #polling = Promise.resolve();
 
   constructor(world: World) {
     this.#world = world;
@@ -50,11 +51,9 @@ export class QueueSchedules {
     await admin.require(`PUT ${QUEUE}/schedules`, { schedules: [inheriting] });
     await admin.require(`PUT ${QUEUE}`, { ...queue, concurrency: 'forbid', jitter: '1s' });
     this.#fromMs = Date.now();
-  }
-
-  /** Collects the outcomes. */
-  async watch(shouldStop: () => boolean): Promise<void> {
-    for (; !shouldStop(); await pause(POLL_MS)) await this.#readFires();
+    this.#polling = this.#poll();
+    // `end` reports an error.
+    this.#polling.catch(() => {});
   }
 
   /** Removes the schedules once all times up to now have an outcome, so that the cluster can become idle. */
@@ -75,6 +74,7 @@ export class QueueSchedules {
       return new Set(recent.map(({ key }) => key)).size === SCHEDULES.length;
     }).catch(() => {});
     this.#untilMs = Date.now();
+    await this.#polling;
     await until('the queue schedules have caught up', areDecided).catch(() => {});
     for (const { key } of SCHEDULES) await this.#world.admin.require(`DELETE ${QUEUE}/schedules?key=${key}`);
   }
@@ -108,6 +108,10 @@ export class QueueSchedules {
         faultsEndMs,
       };
     });
+  }
+
+  async #poll(): Promise<void> {
+    for (; this.#untilMs === 0; await pause(POLL_MS)) await this.#readFires();
   }
 
   async #readFires(): Promise<void> {

@@ -41,7 +41,10 @@ export async function createWorld(
   await untilNewestLevel(admin, cluster.servers[0]?.build ?? fields.build);
   const outsiders = [
     await createToken(admin, { role: 'viewer' }),
-    await createToken(admin, { role: 'operator', jobs: ['other-*'] }),
+    await createToken(new Api({ ...admin.options, onResponse: watchForLeaks('other', ledger) }), {
+      role: 'operator',
+      jobs: ['other-*'],
+    }),
   ];
   await admin.require(`PUT /v1/calendars/${LASTING}`, { closed: ['sat-sun'] });
   await admin.require(`PUT /v1/secrets/${LASTING}`, { value: randomUUID() });

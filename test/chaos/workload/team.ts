@@ -110,13 +110,13 @@ export class Team {
     // A PUT to a mistyped name would create a job.
     const mistyped = route.startsWith('PUT') ? route : route.replace(`${name}-`, `${name}_`);
     const outsider = pick(this.random, this.world.outsiders);
-    const slip = pick(this.random, ['typo', 'wrong-token', 'twice', 'lost-reply', 'none', 'none']);
+    const slip = pick(this.random, ['typo', 'wrong-token', 'twice', 'idempotent-retry', 'none', 'none']);
     if (emptied !== route) await this.#slip('empty', () => this.send(operator, emptied, [], body));
     if (slip === 'typo' && mistyped !== route) await this.#slip(slip, () => this.send(operator, mistyped, [], body));
     if (slip === 'wrong-token') await this.#slip(slip, () => this.send(outsider, route, [], body));
     const requestId = randomUUID();
     const response = await this.send<Body>(operator, route, targets, body, requestId);
-    if (slip === 'lost-reply' && response.outcome === 'accepted') {
+    if (slip === 'idempotent-retry' && response.outcome === 'accepted') {
       this.world.coverage.add('slips', slip);
       const { status } = await this.send(operator, route, targets, body, requestId);
       if (![429, 507].includes(status))

@@ -52,8 +52,9 @@ export class Witness {
     return `import { handlerFor } from "${handler}";\nexport default handlerFor("${this.url}");\n`;
   }
 
-  endFailures(): void {
-    for (const behaviour of this.behaviours.values()) behaviour.failures = 0;
+  /** Without tags, for all work. */
+  endFailures(tags?: readonly string[]): void {
+    for (const [tag, behaviour] of this.behaviours) if (tags?.includes(tag) ?? true) behaviour.failures = 0;
   }
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -1,5 +1,6 @@
 /** Steps that edit jobs and the cluster while work is under way. */
 
+import type { QueueSchedules } from '../../../../src/api/queue-schedules/schemas.ts';
 import { pick } from '../../../sim/draw.ts';
 import type { Target } from '../../checks/ledger.ts';
 import { type JobRole, QUEUES, SHELL_TAGS } from '../jobs.ts';
@@ -27,6 +28,13 @@ export const ADMINISTRATION_STEPS: Steps = {
         tags: null,
         max_backlog: team.options.jobs[role].max_backlog,
       });
+      const saved = await team.options.operator.read<{ max_backlog: number; tags: object | null }>(`/v1/jobs/${job}`);
+      team.compare(
+        'effect',
+        `the corrected ${job}`,
+        [saved.max_backlog, saved.tags ?? {}],
+        [team.options.jobs[role].max_backlog, {}],
+      );
     },
   },
   schedules: {
@@ -37,11 +45,18 @@ export const ADMINISTRATION_STEPS: Steps = {
       const targets = keys.map((key): Target => ({ effect: 'schedule', job, key }));
       // Half a year away, so that none falls due.
       const yearly = `0 ${team.nextSerial() % 24} 1 ${((new Date().getMonth() + 6) % 12) + 1} *`;
+      const saved = async (): Promise<{ key: string; schedule: string }[]> => {
+        const { items } = await team.options.operator.read<QueueSchedules>(`/v1/queues/${job}/schedules`);
+        return items.map(({ key, schedule }) => ({ key, schedule }));
+      };
       for (const last of ['0 25 * * *', yearly]) {
         const schedules = keys.map((key, index) => ({ key, schedule: index === 0 ? yearly : last }));
-        await team.write(`PUT /v1/queues/${job}/schedules`, targets, { schedules });
+        const { outcome } = await team.write(`PUT /v1/queues/${job}/schedules`, targets, { schedules });
+        if (outcome === 'accepted') team.compare('effect', `the saved schedules of ${job}`, await saved(), schedules);
       }
-      await team.write(`DELETE /v1/queues/${job}/schedules?key=customer-1`, targets.slice(0, 1));
+      const { outcome } = await team.write(`DELETE /v1/queues/${job}/schedules?key=customer-1`, targets.slice(0, 1));
+      const left = (await saved()).filter(({ key }) => key === 'customer-1');
+      if (outcome === 'accepted') team.compare('effect', `the deleted schedule of ${job}`, left, []);
     },
   },
   'schedule-backfill': {
