@@ -13,7 +13,8 @@ async function acceptedOrder(refused: number): Promise<readonly number[]> {
   const [remaining, accepted] = [[...CALLS], [] as number[]];
   let hasRefused = false;
   const callMore = (): void => {
-    for (const payload of remaining.splice(0, CALLS_PER_REQUEST)) void gatherer.add('mail', JSON.stringify({ payload }));
+    for (const payload of remaining.splice(0, CALLS_PER_REQUEST))
+      void gatherer.add('mail', JSON.stringify({ payload }));
   };
   const gatherer = new Gatherer({
     async send({ body = '' }) {

@@ -28,7 +28,12 @@ test('attempts that finish in one log entry each keep their own result', () => {
   server.advance(SECOND_MS, ['n1']);
 
   const { state } = server.machine;
-  const attempts = runs.flatMap((id) => finishedRun(state, partsOfRun(id)[0], findRun(state, id) ?? assert.fail()).executions);
+  const attempts = runs.flatMap(
+    (id) => finishedRun(state, partsOfRun(id)[0], findRun(state, id) ?? assert.fail()).executions,
+  );
   assert.equal(server.commands('finish').length, 1);
-  assert.deepEqual(attempts.map(({ state: outcome, exitCode, result }) => ({ outcome, exitCode, result })), ENDINGS);
+  assert.deepEqual(
+    attempts.map(({ state: outcome, exitCode, result }) => ({ outcome, exitCode, result })),
+    ENDINGS,
+  );
 });

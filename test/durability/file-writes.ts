@@ -29,7 +29,9 @@ export function fileWrites(calls: readonly SystemCall[], directory: string): rea
 
   function toFileWrite(write: SystemCall): FileWrite {
     const { descriptor, startUs } = write;
-    const open = opens.findLast((call) => call.descriptor === descriptor && call.path === write.path && call.endUs <= startUs);
+    const open = opens.findLast(
+      (call) => call.descriptor === descriptor && call.path === write.path && call.endUs <= startUs,
+    );
     const dataUs = open?.flags.some((flag) => /^O_D?SYNC$/.test(flag)) ? write.endUs : syncedUs(write.path, write);
     const rename = renames.find((call) => String(call.strings[0]) === write.path && call.startUs > startUs);
     const path = String(rename?.strings[1] ?? write.path);
@@ -37,5 +39,7 @@ export function fileWrites(calls: readonly SystemCall[], directory: string): rea
     return { path, bytes: writtenBytes(write), startUs, durableUs };
   }
 
-  return named('write').filter(({ path }) => path.startsWith(`${directory}/`)).map(toFileWrite);
+  return named('write')
+    .filter(({ path }) => path.startsWith(`${directory}/`))
+    .map(toFileWrite);
 }

@@ -32,7 +32,7 @@ export interface History {
   readonly deletedSegments: readonly { readonly segment: number; readonly startUs: number }[];
   readonly messages: readonly (Message & Sent)[];
   /** Successful HTTP responses. */
-  readonly responses: readonly (Sent & { readonly text: string })[];
+  readonly responses: readonly (Sent & { readonly bytes: Buffer })[];
 }
 
 const SEGMENT = /\/log\.journal\/(\d+)\.segment$/;
@@ -44,7 +44,7 @@ export function historyOf(name: string, calls: readonly SystemCall[], directory:
   const writes = fileWrites(calls, directory);
   const sent = calls
     .filter((call) => call.name === 'write' && call.path.startsWith('socket:'))
-    .map((call) => ({ startUs: call.startUs, text: writtenBytes(call).toString('latin1') }));
+    .map((call) => ({ startUs: call.startUs, bytes: writtenBytes(call) }));
   const stateLogs = new Set(writes.map(({ path }) => path).filter((path) => STATE_LOG.test(path)));
   return {
     name,
@@ -57,8 +57,8 @@ export function historyOf(name: string, calls: readonly SystemCall[], directory:
       const match = call.name === 'unlink' ? SEGMENT.exec(String(call.strings[0])) : null;
       return match === null ? [] : { segment: Number(match[1]), startUs: call.startUs };
     }),
-    messages: sent.flatMap(({ text, startUs }) => raftMessages(text).map((message) => ({ ...message, startUs }))),
-    responses: sent.filter(({ text }) => text.startsWith('HTTP/1.1 2')),
+    messages: sent.flatMap(({ bytes, startUs }) => raftMessages(bytes).map((message) => ({ ...message, startUs }))),
+    responses: sent.filter(({ bytes }) => bytes.indexOf('HTTP/1.1 2') === 0),
   };
 }
 
@@ -97,16 +97,22 @@ function stateBatches(writes: readonly FileWrite[]): StateBatch[] {
 }
 
 /** Finds the Raft messages in a write to NATS. */
-function raftMessages(text: string): Message[] {
-  return [...text.matchAll(/PUB \S+ (?:\S+ )?(\d+)\r\n/g)].flatMap((match) => {
+function raftMessages(bytes: Buffer): Message[] {
+  return [...bytes.toString('latin1').matchAll(/PUB \S+ (?:\S+ )?(\d+)\r\n/g)].flatMap((match) => {
     const start = match.index + match[0].length;
-    const frame = Buffer.from(text.slice(start, start + Number(match[1])), 'latin1');
+    const frame = bytes.subarray(start, start + Number(match[1]));
     if (frame.length < ENVELOPE_BYTES) return [];
     // Read the frame as its addressee would, but without a key.
-    const addressee = { cluster: frame.toString('hex', 6, 22), nodeId: frame.toString('hex', 42, 58), boot: frame.readUInt32BE(58) };
+    const addressee = {
+      cluster: frame.toString('hex', 6, 22),
+      nodeId: frame.toString('hex', 42, 58),
+      boot: frame.readUInt32BE(58),
+    };
     const decoded = decodeEnvelope(frame, 'raft', { ...addressee, key: Buffer.alloc(0), hasIdentity: true });
     if (decoded.type === 'refused') return [];
     const { body, from, to, cluster } = decoded.envelope;
-    return decodeMessage(body, from, to, new BlockEncoder(clusterHash(cluster))) ?? assert.fail('malformed Raft message');
+    return (
+      decodeMessage(body, from, to, new BlockEncoder(clusterHash(cluster))) ?? assert.fail('malformed Raft message')
+    );
   });
 }

@@ -1,5 +1,6 @@
 /** Drives real servers under strace. Syncs are delayed, so that anything that does not wait for one overtakes it. */
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { callWithRetry } from '../helpers/call-with-retry.ts';
@@ -9,10 +10,15 @@ import { buildMutant } from '../helpers/mutant-build.ts';
 import { type History, historyOf } from './history.ts';
 import { parseTrace, straceCommand } from './strace.ts';
 
+interface AcknowledgedWrite {
+  /** A unique text in its log entry. */
+  readonly marker: string;
+  readonly responseBody: string;
+}
+
 export interface Recording {
   readonly servers: readonly History[];
-  /** For each acknowledged write, a unique text that is in both its log entry and its response. */
-  readonly markers: readonly string[];
+  readonly writes: readonly AcknowledgedWrite[];
 }
 
 /** By server and system call. The log is written with `pwrite64`, the ballot synced with `fsync`, and the state with `fdatasync`. */
@@ -55,12 +61,17 @@ export async function recordCompaction(): Promise<Recording> {
 async function record(main: string, delaysMs: DelaysMs, workload: Workload): Promise<Recording> {
   const names = Object.keys(delaysMs);
   const [traces, cluster] = [await temporaryDirectory(), await Cluster.create({ expect: names.length })];
-  const markers: string[] = [];
-  const post = async (server: string, path: string, status: number, bodyWith: (marker: string) => object): Promise<string> => {
-    const marker = `write-${markers.length}-marker`;
-    markers.push(marker);
+  const writes: AcknowledgedWrite[] = [];
+  const post = async (
+    server: string,
+    path: string,
+    status: number,
+    bodyWith: (marker: string) => object,
+  ): Promise<string> => {
+    const marker = randomUUID();
     const node = cluster.servers.get(server) ?? assert.fail(`${server} is down`);
-    await callWithRetry(() => [node], 'POST', path, { status, body: bodyWith(marker) });
+    const { text } = await callWithRetry(() => [node], 'POST', path, { status, body: bodyWith(marker) });
+    writes.push({ marker, responseBody: text });
     return marker;
   };
   try {
@@ -83,7 +94,7 @@ async function record(main: string, delaysMs: DelaysMs, workload: Workload): Pro
   }
   const read = async (name: string): Promise<History> =>
     historyOf(name, parseTrace(await readFile(join(traces, name), 'latin1')), await cluster.directoryOf(name));
-  return { servers: await Promise.all(names.map(read)), markers };
+  return { servers: await Promise.all(names.map(read)), writes };
 }
 
 async function transferTo(cluster: Cluster, leader: string): Promise<void> {

@@ -53,7 +53,10 @@ function parseCall(text: string, startUs: number): SystemCall[] {
   if (name === undefined) return [];
   const [, descriptor, path = ''] = /^(\d+)<([^>]*)>/.exec(opened === undefined ? args : result + opened) ?? [];
   const call: SystemCall = {
-    name: name.replace(/at2?$/, '').replace(/^(writev|pwrite64)$/, 'write').replace('fdatasync', 'fsync'),
+    name: name
+      .replace(/at2?$/, '')
+      .replace(/^(writev|pwrite64)$/, 'write')
+      .replace('fdatasync', 'fsync'),
     startUs,
     endUs: startUs + Number(`${seconds}${micros}`),
     descriptor: Number(descriptor),

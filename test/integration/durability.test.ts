@@ -13,33 +13,55 @@ function once(record: () => Promise<Recording>): () => Promise<Recording> {
   return () => (recording ??= record());
 }
 
-function durableBefore<Write extends { readonly durableUs: number }>(writes: readonly Write[], { startUs }: Sent): Write[] {
+function durableBefore<Write extends { readonly durableUs: number }>(
+  writes: readonly Write[],
+  { startUs }: Sent,
+): Write[] {
   return writes.filter(({ durableUs }) => durableUs <= startUs);
 }
 
 /** Pairs each selected event with its server. Fails if there are too few to prove anything. */
-function eventsOf<Event>({ servers }: Recording, countMin: number, select: (server: History) => readonly Event[]): (readonly [History, Event])[] {
+function eventsOf<Event>(
+  { servers }: Recording,
+  countMin: number,
+  select: (server: History) => readonly Event[],
+): (readonly [History, Event])[] {
   const events = servers.flatMap((server) => select(server).map((event) => [server, event] as const));
   assert.ok(events.length >= countMin, `the trace has ${events.length} events to check, expected at least ${countMin}`);
   return events;
 }
 
 function assertWritesSynced(recording: Recording): void {
-  const { servers, markers } = recording;
-  assert.notEqual(markers.length, 0);
-  for (const marker of markers) {
-    for (const [, response] of eventsOf(recording, 1, ({ responses }) => responses.filter(({ text }) => text.includes(marker)))) {
-      const synced = servers.filter(({ records }) => durableBefore(records, response).some(({ bytes }) => bytes.includes(marker)));
-      assert.ok(synced.length > servers.length / 2, `${marker} was acknowledged when ${synced.length} of ${servers.length} servers had synced it`);
+  const { servers, writes } = recording;
+  assert.notEqual(writes.length, 0);
+  for (const { marker, responseBody } of writes) {
+    const sent = eventsOf(recording, 1, ({ responses }) =>
+      responses.filter(({ bytes }) => bytes.includes(responseBody)),
+    );
+    for (const [, response] of sent) {
+      const synced = servers.filter(({ records }) =>
+        durableBefore(records, response).some(({ bytes }) => bytes.includes(marker)),
+      );
+      assert.ok(
+        synced.length > servers.length / 2,
+        `a write was acknowledged when ${synced.length} of ${servers.length} servers had synced it`,
+      );
     }
   }
 }
 
-function assertVoteSynced({ name, records, ballots }: History, message: Sent & { readonly term: number }, candidate: string): void {
+function assertVoteSynced(
+  { name, records, ballots }: History,
+  message: Sent & { readonly term: number },
+  candidate: string,
+): void {
   // A later term also prevents a second vote in this one.
   const binds = ({ term, vote }: Vote): boolean => term > message.term || (term === message.term && vote === candidate);
   const problem = `${name} used its vote of term ${message.term} before syncing`;
-  assert.ok(durableBefore(records, message).some(({ head }) => binds(head)), `${problem} the log`);
+  assert.ok(
+    durableBefore(records, message).some(({ head }) => binds(head)),
+    `${problem} the log`,
+  );
   assert.ok(durableBefore(ballots, message).some(binds), `${problem} the ballot file`);
 }
 
@@ -53,7 +75,9 @@ test('a follower acknowledges only entries that it has synced', async () => {
   );
 
   for (const [{ name, records }, answer] of answers) {
-    const isSynced = durableBefore(records, answer).some(({ head }) => head.term >= answer.term && head.durable.index >= answer.index);
+    const isSynced = durableBefore(records, answer).some(
+      ({ head }) => head.term >= answer.term && head.durable.index >= answer.index,
+    );
     assert.ok(isSynced, `${name} acknowledged entry ${answer.index} before syncing it`);
   }
 });
@@ -68,7 +92,9 @@ test('a vote is synced before it is sent', async () => {
 
 // Its vote requests may overtake the write: they promise nothing.
 test('a candidate leads only after it has synced its term and its own vote', async () => {
-  const orders = eventsOf(await cluster(), 16, ({ messages }) => messages.filter(({ type }) => type === 'append' || type === 'heartbeat'));
+  const orders = eventsOf(await cluster(), 16, ({ messages }) =>
+    messages.filter(({ type }) => type === 'append' || type === 'heartbeat'),
+  );
 
   for (const [server, message] of orders) assertVoteSynced(server, message, message.from);
 });
@@ -97,7 +123,9 @@ test('a log segment is deleted only after the record that replaces it is synced'
 
   for (const [{ records }, deletion] of deletions) {
     const operations = durableBefore(records, deletion).flatMap((record) => record.operations);
-    const isReplaced = operations.some((operation) => operation.type === 'first' && operation.segment > deletion.segment);
+    const isReplaced = operations.some(
+      (operation) => operation.type === 'first' && operation.segment > deletion.segment,
+    );
     assert.ok(isReplaced, `segment ${deletion.segment} was deleted before its remaining rows were synced elsewhere`);
   }
 });

@@ -22,7 +22,10 @@ test('every planted bug has a directed test that CI runs', async () => {
   for (const bug of ALL_BUGS) {
     const { file, title } = bug.test;
     const titles = read(`test/${file}.test.ts`).split(/\btest\(\s*['"`]/);
-    assert.ok(titles.some((text) => text.startsWith(title)), `${bug.name}: ${file} has no test "${title}"`);
+    assert.ok(
+      titles.some((text) => text.startsWith(title)),
+      `${bug.name}: ${file} has no test "${title}"`,
+    );
     assert.ok(SELECTIONS.quick(file) || SELECTIONS.ci(file), `${bug.name}: CI does not run ${file}`);
   }
 });
@@ -36,8 +39,14 @@ test('a skipped or missing test has not passed, and only a failed assertion catc
   ].join('\n');
   const titles = ['passes', 'skipped', 'crashes', 'notices', 'missing'];
 
-  assert.deepEqual(titles.filter((title) => hasPassed(output, title)), ['passes']);
-  assert.deepEqual(titles.flatMap((title) => failedAssertion(output, title) ?? []), ['wrong order']);
+  assert.deepEqual(
+    titles.filter((title) => hasPassed(output, title)),
+    ['passes'],
+  );
+  assert.deepEqual(
+    titles.flatMap((title) => failedAssertion(output, title) ?? []),
+    ['wrong order'],
+  );
 });
 
 test('an incomplete chaos run catches no bug', () => {

@@ -29,7 +29,10 @@ const UNSYNCED_STATE: SourceChange = {
 export const BUGS: readonly Bug[] = [
   {
     name: 'bulk-cancel-skips-delayed',
-test: { file: 'api/selection/agreement', title: 'for any selector and token, the lists, the count, the preview and' },
+    test: {
+      file: 'api/selection/cancelled-phases',
+      title: 'a bulk cancellation ends a run in each active phase, and none of them starts later',
+    },
     changes: [
       {
         file: 'scheduler/state/runs/act-on-runs.js',
@@ -40,12 +43,18 @@ test: { file: 'api/selection/agreement', title: 'for any selector and token, the
   },
   {
     name: 'client-requeues-at-back',
-test: { file: 'client/gatherer-order', title: 'runs are accepted in call order, whichever request is refused for backpressure' },
+    test: {
+      file: 'client/gatherer-order',
+      title: 'runs are accepted in call order, whichever request is refused for backpressure',
+    },
     changes: [{ file: 'client/gatherer.js', from: 'unsent.unshift(...again)', to: 'unsent.push(...again)' }],
   },
   {
     name: 'jetstream-ack-before-commit',
-test: { file: 'api/streams/stream-feed', title: 'the payload of a large stream message that cannot start its run yet' },
+    test: {
+      file: 'api/streams/stream-feed',
+      title: 'the payload of a large stream message that cannot start its run yet',
+    },
     changes: [
       {
         file: 'api/streams/stream-feed.js',
@@ -56,7 +65,10 @@ test: { file: 'api/streams/stream-feed', title: 'the payload of a large stream m
   },
   {
     name: 'late-schedule-time-dropped',
-test: { file: 'scheduler/state/schedules/queue-schedules', title: 'after downtime each schedule runs its latest overdue time' },
+    test: {
+      file: 'scheduler/state/schedules/late-times',
+      title: 'however late a scheduled time is handled, `ran` means that its run exists',
+    },
     changes: [
       {
         file: 'scheduler/state/schedules/fire-schedules.js',
@@ -66,12 +78,16 @@ test: { file: 'scheduler/state/schedules/queue-schedules', title: 'after downtim
     ],
   },
   {
-    name: 'no-fsync', test: QUORUM_TEST,
+    name: 'no-fsync',
+    test: QUORUM_TEST,
     changes: [UNSYNCED_LOG, UNSYNCED_STATE],
   },
   {
     name: 'restore-skips-schedules',
-test: { file: 'scheduler/state/schedules/restored-misses', title: 'a restore keeps the missed times of queue schedules' },
+    test: {
+      file: 'scheduler/state/schedules/restored-misses',
+      title: 'a restore keeps the missed times of queue schedules',
+    },
     changes: [
       {
         file: 'scheduler/state/cluster/restore.js',
@@ -82,7 +98,10 @@ test: { file: 'scheduler/state/schedules/restored-misses', title: 'a restore kee
   },
   {
     name: 'result-of-neighbour',
-test: { file: 'dispatcher/batched-results', title: 'attempts that finish in one log entry each keep their own result' },
+    test: {
+      file: 'dispatcher/batched-results',
+      title: 'attempts that finish in one log entry each keep their own result',
+    },
     changes: [
       {
         file: 'dispatcher/batches.js',
@@ -93,7 +112,10 @@ test: { file: 'dispatcher/batched-results', title: 'attempts that finish in one 
   },
   {
     name: 'search-ignores-token-scope',
-test: { file: 'api/selection/agreement', title: 'for any selector and token, the lists, the count, the preview and' },
+    test: {
+      file: 'api/selection/agreement',
+      title: 'for any selector and token, the lists, the count, the preview and',
+    },
     changes: [
       {
         file: 'api/access/scoped-backend.js',
@@ -104,28 +126,78 @@ test: { file: 'api/selection/agreement', title: 'for any selector and token, the
   },
   {
     name: 'selector-ignores-key',
-test: { file: 'api/selection/agreement', title: 'for any selector and token, the lists, the count, the preview and' },
+    test: {
+      file: 'api/selection/agreement',
+      title: 'for any selector and token, the lists, the count, the preview and',
+    },
     changes: [{ file: 'api/selection/run-fields.js', from: 'matchesKey(key, row.key)', to: 'true' }],
   },
   {
     name: 'stream-read-during-restore',
-test: { file: 'api/streams/restoring-streams', title: 'no stream is read until a restore has ended' },
+    test: { file: 'api/streams/restoring-streams', title: 'no stream is read until a restore has ended' },
     changes: [{ file: 'api/streams/nats-streams.js', from: 'isRestoring = index < 0', to: 'isRestoring = false' }],
   },
 ];
 
 /** Only a power loss would expose these, so they do not count for the chaos run. */
 const DURABILITY_BUGS: readonly Bug[] = [
-{ name: 'log-not-synced', test: QUORUM_TEST, changes: [UNSYNCED_LOG] },
-{ name: 'state-not-synced', test: TRUNCATION_TEST, changes: [UNSYNCED_STATE] },
-{ name: 'reply-before-sync', test: QUORUM_TEST, changes: [{ file: 'raft/log/log-store.js', from: 'this.#journal.write(batch, (error) => this.#finish(write, error))', to: 'this.#journal.write(batch, () => {}), setImmediate(() => this.#finish(write, null))' }] },
-{ name: 'vote-before-sync', test: VOTE_TEST, changes: [{ file: 'raft/core/election.js', from: 'state.sendAfterAppend(reply)', to: 'state.send(reply)' }] },
-{ name: 'truncation-before-sync', test: TRUNCATION_TEST, changes: [{ file: 'scheduler/storage/flusher.js', from: 'state.beginFlush((error) => onFlushed(index, error, changes))', to: 'state.beginFlush(() => {}); onFlushed(index, null, changes)' }] },
-{ name: 'follower-ack-before-sync', test: durabilityTest('a follower acknowledges only entries that it has synced'), changes: [{ file: 'raft/core/follower.js', from: 'state.sendAfterAppend(', to: 'state.send(' }] },
-{ name: 'leader-before-sync', test: durabilityTest('a candidate leads only after it has synced its term and its own vote'), changes: [{ file: 'raft/core/election.js', from: ' || state.votes.get(state.id) !== true', to: '' }] },
-{ name: 'ballot-not-synced', test: VOTE_TEST, changes: [{ file: 'store/system-disk.js', from: 'await file.sync();', to: '' }] },
-{ name: 'segment-directory-not-synced', test: durabilityTest('a write to a new log segment is acknowledged only after the directory is synced'), changes: [{ file: 'store/system-journal.js', from: 'await syncDirectory(this.label);', to: '' }] },
-{ name: 'segment-deleted-before-sync', test: durabilityTest('a log segment is deleted only after the record that replaces it is synced'), changes: [{ file: 'store/system-journal.js', from: 'await dropped.unlink();', to: '' }, { file: 'store/system-journal.js', from: 'await target.append(bytes);', to: 'await dropped?.unlink(); $&' }] },
+  { name: 'log-not-synced', test: QUORUM_TEST, changes: [UNSYNCED_LOG] },
+  { name: 'state-not-synced', test: TRUNCATION_TEST, changes: [UNSYNCED_STATE] },
+  {
+    name: 'reply-before-sync',
+    test: QUORUM_TEST,
+    changes: [
+      {
+        file: 'raft/log/log-store.js',
+        from: 'this.#journal.write(batch, (error) => this.#finish(write, error))',
+        to: 'this.#journal.write(batch, () => {}), setImmediate(() => this.#finish(write, null))',
+      },
+    ],
+  },
+  {
+    name: 'vote-before-sync',
+    test: VOTE_TEST,
+    changes: [{ file: 'raft/core/election.js', from: 'state.sendAfterAppend(reply)', to: 'state.send(reply)' }],
+  },
+  {
+    name: 'truncation-before-sync',
+    test: TRUNCATION_TEST,
+    changes: [
+      {
+        file: 'scheduler/storage/flusher.js',
+        from: 'state.beginFlush((error) => onFlushed(index, error, changes))',
+        to: 'state.beginFlush(() => {}); onFlushed(index, null, changes)',
+      },
+    ],
+  },
+  {
+    name: 'follower-ack-before-sync',
+    test: durabilityTest('a follower acknowledges only entries that it has synced'),
+    changes: [{ file: 'raft/core/follower.js', from: 'state.sendAfterAppend(', to: 'state.send(' }],
+  },
+  {
+    name: 'leader-before-sync',
+    test: durabilityTest('a candidate leads only after it has synced its term and its own vote'),
+    changes: [{ file: 'raft/core/election.js', from: ' || state.votes.get(state.id) !== true', to: '' }],
+  },
+  {
+    name: 'ballot-not-synced',
+    test: VOTE_TEST,
+    changes: [{ file: 'store/system-disk.js', from: 'await file.sync();', to: '' }],
+  },
+  {
+    name: 'segment-directory-not-synced',
+    test: durabilityTest('a write to a new log segment is acknowledged only after the directory is synced'),
+    changes: [{ file: 'store/system-journal.js', from: 'await syncDirectory(this.label);', to: '' }],
+  },
+  {
+    name: 'segment-deleted-before-sync',
+    test: durabilityTest('a log segment is deleted only after the record that replaces it is synced'),
+    changes: [
+      { file: 'store/system-journal.js', from: 'await dropped.unlink();', to: '' },
+      { file: 'store/system-journal.js', from: 'await target.append(bytes);', to: 'await dropped?.unlink(); $&' },
+    ],
+  },
 ];
 
 export const ALL_BUGS: readonly Bug[] = [...BUGS, ...DURABILITY_BUGS];

@@ -19,7 +19,10 @@ const CHAOS_CATCHES_MIN = 7;
 const TEST_MS_MAX = 10 * 60_000;
 const OUTPUT = join(projectRoot(), '.build/planted-output');
 
-const { values, positionals: names } = readArguments('planted', USAGE, { options: { chaos: { type: 'boolean' } }, allowPositionals: true });
+const { values, positionals: names } = readArguments('planted', USAGE, {
+  options: { chaos: { type: 'boolean' } },
+  allowPositionals: true,
+});
 const candidates = values.chaos ? BUGS : ALL_BUGS;
 const unknown = names.find((name) => !candidates.some((bug) => bug.name === name));
 if (unknown !== undefined) exitWithUsageError('planted', USAGE, `unknown bug ${unknown}`);
@@ -66,14 +69,18 @@ function judgeByTest({ name, test: { file, title } }: Bug, checkout: string): Ve
 /** Returns the TAP output, and saves it under `label`. Without titles, runs the whole file. */
 function runTests(label: string, checkout: string, file: string, titles: readonly string[]): string {
   const patterns = titles.map((title) => `--test-name-pattern=^${title.replace(/[^\w ]/g, '\\$&')}`);
-  const { stdout, stderr } = spawnSync(process.execPath, ['--test-reporter=tap', ...patterns, `dist/test/${file}.test.js`], {
-    cwd: checkout,
-    // An inherited test bundle would not contain the bug. CI runs unit tests at the size `quick`.
-    env: { ...process.env, CARILLON_TEST_MAIN: undefined, CARILLON_TEST_SIZE: values.chaos ? 'all' : 'quick' },
-    encoding: 'utf8',
-    maxBuffer: 2 ** 28,
-    timeout: TEST_MS_MAX,
-  });
+  const { stdout, stderr } = spawnSync(
+    process.execPath,
+    ['--test-reporter=tap', ...patterns, `dist/test/${file}.test.js`],
+    {
+      cwd: checkout,
+      // An inherited test bundle would not contain the bug. CI runs unit tests at the size `quick`.
+      env: { ...process.env, CARILLON_TEST_MAIN: undefined, CARILLON_TEST_SIZE: values.chaos ? 'all' : 'quick' },
+      encoding: 'utf8',
+      maxBuffer: 2 ** 28,
+      timeout: TEST_MS_MAX,
+    },
+  );
   mkdirSync(OUTPUT, { recursive: true });
   writeFileSync(join(OUTPUT, `${label}.tap`), stdout + stderr);
   return stdout;

@@ -10,7 +10,9 @@ export function hasPassed(output: string, title: string): boolean {
 
 /** Returns the first line of the message. Other errors do not count: a busy machine or a broken patch can cause them. */
 export function failedAssertion(output: string, title: string): string | undefined {
-  const failure = resultsOf(output, title).find((result) => result.startsWith('not ok') && result.includes("code: 'ERR_ASSERTION'"));
+  const failure = resultsOf(output, title).find(
+    (result) => result.startsWith('not ok') && result.includes("code: 'ERR_ASSERTION'"),
+  );
   return /^ {2}error: (?:\|-\s+)?(.*)/m.exec(failure ?? '')?.[1];
 }
 
@@ -20,5 +22,7 @@ export function violatedRules(output: string): readonly string[] {
 }
 
 function resultsOf(output: string, title: string): readonly string[] {
-  return [...output.matchAll(/^(?:not )?ok \d+ - (.*)(?:\n .*)*/gm)].filter((match) => match[1]?.startsWith(title)).map(([result]) => result);
+  return [...output.matchAll(/^(?:not )?ok \d+ - (.*)(?:\n .*)*/gm)]
+    .filter((match) => match[1]?.startsWith(title))
+    .map(([result]) => result);
 }
