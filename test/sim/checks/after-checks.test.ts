@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { executionIdOf, runIdOf } from '../../../src/jobs/ids.ts';
 import type { Job } from '../../../src/jobs/job.ts';
+import { CAUSE } from '../../../src/jobs/run.ts';
+import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
+import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../../src/scheduler/state/model/run-lookup.ts';
+import { findWorkflow } from '../../../src/scheduler/state/model/workflow-views.ts';
 import { healthyWorld } from '../runtime/quiet-world.ts';
 import { PLAIN_JOB } from '../workload/job-draws.ts';
 import { Workload } from '../workload/workload.ts';
+import { AfterChecks } from './after-checks.ts';
 
 test('a scheduled job may start after a miss that its parent recorded later in the request that saved both', async () => {
   const world = await healthyWorld(1, { voters: 1, agents: 0 });
@@ -34,6 +40,32 @@ test('a scheduled job may start after a miss that its parent recorded later in t
 });
 
 test('a scheduled job may start after its missed parent was marked as succeeded', async () => {
+  const { succeededJobs } = await markMissedParent({ type: 'run-job', name: 'root' });
+
+  assert.ok(succeededJobs.has('child'));
+});
+
+test("a mark in the backfill of an earlier date does not excuse the start of today's run", async () => {
+  const backfill = { name: 'root', times: [Date.UTC(2020, 0, 1)], parallel: 1, waitsForWorkflows: false };
+  const { world, mark, succeededJobs } = await markMissedParent({ type: 'start-backfill', ...backfill });
+  const state = world.steadyLeader.running?.consensus?.state as State;
+  assert.equal(findWorkflow(state, mark.workflow)?.marks, 1);
+  const uid = state.get(keys.name('child'))?.uid ?? '';
+  const second = Math.floor(state.meta.loggedMs / 1_000);
+  const waiting = Array.from({ length: 45 }, (_, ago) => runIdOf(uid, CAUSE.schedule, (second - ago) * 1_000)).find(
+    (run) => findRun(state, run) !== undefined,
+  );
+  assert.ok(waiting !== undefined);
+  const checks = new AfterChecks(world.invariants.ledger);
+
+  checks.recordMark(mark, state);
+
+  const start = { type: 'assigned', execution: executionIdOf(waiting, 0, 1), node: '', session: 1, term: 1 } as const;
+  assert.throws(() => checks.record(state, start), /child is still waiting for parent/);
+  assert.ok(!succeededJobs.has('child'));
+});
+
+async function markMissedParent(start: Intent) {
   const world = await healthyWorld(1, { voters: 1, agents: 0 });
   const workload = new Workload(world);
   const submit = async (intent: Intent, forMs: number) => {
@@ -56,10 +88,9 @@ test('a scheduled job may start after its missed parent was marked as succeeded'
   };
   await world.levels.untilRaised();
   await submit({ type: 'put-jobs', jobs: jobs.map((job) => ({ job, runOnCreate: false })) }, 1_000);
-  await submit({ type: 'run-job', name: 'root' }, 30_000);
+  await submit(start, 30_000);
   assert.deepEqual([...succeededJobs], ['root']);
-
-  await submit({ type: 'mark-step', workflow, step: 'parent', as: 'succeeded', reason: '' }, 10_000);
-
-  assert.ok(succeededJobs.has('child'));
-});
+  const mark = { type: 'mark-step', workflow, step: 'parent', as: 'succeeded', reason: '' } as const;
+  await submit(mark, 10_000);
+  return { world, mark, succeededJobs };
+}

@@ -14,6 +14,7 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
 import type { TriggerRow } from '../../../src/scheduler/state/model/workflow-rows.ts';
+import { findWorkflow } from '../../../src/scheduler/state/model/workflow-views.ts';
 import { linkedStep } from '../../../src/scheduler/state/workflows/steps.ts';
 import { fits, parentsOf } from './job-graph.ts';
 import type { Ledger } from './ledger.ts';
@@ -22,7 +23,16 @@ import { check } from './violation.ts';
 type RunEnded = Extract<StateEvent, { readonly type: 'run-ended' }>;
 type ParentOutcome = Pick<RunEnded, 'job' | 'state'>;
 /** By parent name: its latest outcome that satisfies the child's condition. */
-type ParentOutcomes = ReadonlyMap<string, RunState>;
+type ParentOutcomes = ReadonlyMap<string, Arrival>;
+
+interface Arrival {
+  readonly state: RunState;
+  /** A mark does not count after the day of this time. Infinite for other outcomes. */
+  readonly forMs: number;
+}
+
+/** The longest day, at the end of daylight saving time. */
+const DAY_MS_MAX = 25 * 3_600_000;
 
 export class AfterChecks {
   readonly #ledger: Ledger;
@@ -40,7 +50,10 @@ export class AfterChecks {
   restored(state: State, uids: readonly string[]): void {
     for (const uid of uids) {
       const { arrived } = state.get(keys.status(uid)) as StatusRow;
-      this.#parentOutcomes.set(uid, new Map(arrived.map(({ job, state: outcome }) => [job, outcome])));
+      this.#parentOutcomes.set(
+        uid,
+        new Map(arrived.map(({ job, state: outcome }) => [job, { state: outcome, forMs: Infinity }])),
+      );
     }
     // Runs that ended before or during the restore, and whose children have not been notified yet.
     for (const { ended, children } of [CONVERTED_LIST, ...uids].flatMap((uid) => pendingTriggers(state, uid))) {
@@ -54,11 +67,15 @@ export class AfterChecks {
     }
   }
 
-  /** A step that was marked as succeeded or skipped counts as a parent that succeeded. */
-  recordMark({ step, as }: Extract<Intent, { type: 'mark-step' }>): void {
+  /** A step marked as succeeded or skipped counts as a parent that succeeded that day or, in a backfill, on its date. */
+  recordMark({ workflow, step, as }: Extract<Intent, { type: 'mark-step' }>, state: State): void {
     if (as === 'approved' || as === 'rejected') return;
+    const { loggedMs } = state.meta;
+    const { isBackfill, logicalMs = loggedMs } = findWorkflow(state, workflow) ?? {};
+    // `after_match: date` uses the logical time, which may be later.
+    const forMs = isBackfill ? logicalMs : Math.max(logicalMs, loggedMs);
     for (const uid of this.#ledger.uids)
-      this.#recordParentOutcome(uid, this.#ledger.jobOf(uid) as Job, { job: step, state: 'succeeded' });
+      this.#recordParentOutcome(uid, this.#ledger.jobOf(uid) as Job, { job: step, state: 'succeeded' }, forMs);
   }
 
   record(state: State, event: StateEvent): void {
@@ -102,14 +119,16 @@ export class AfterChecks {
     return !isStopped && change?.executorConfig?.['command'] === undefined;
   }
 
-  #recordParentOutcome(uid: string, job: Job, { job: parent, state: outcome }: ParentOutcome): void {
+  #recordParentOutcome(uid: string, job: Job, { job: parent, state: outcome }: ParentOutcome, forMs = Infinity): void {
     if (!isRequired(job, parent, outcome)) return;
     const { isScheduled, isOneEnough } = triggersOf(job);
     if (isOneEnough && !isScheduled) return;
-    const stillRequired = [...(this.#parentOutcomes.get(uid) ?? [])].filter(([name, state]) =>
+    const stillRequired = [...(this.#parentOutcomes.get(uid) ?? [])].filter(([name, { state }]) =>
       isRequired(job, name, state),
     );
-    const outcomes = new Map(stillRequired).set(parent, outcome);
+    const outcomes = new Map(stillRequired);
+    const earlier = outcomes.get(parent);
+    outcomes.set(parent, { state: outcome, forMs: Math.max(forMs, earlier?.forMs ?? forMs) });
     const isTriggered = !isScheduled && isSatisfied(job, outcomes);
     this.#parentOutcomes.set(uid, isTriggered ? new Map() : outcomes);
   }
@@ -120,9 +139,11 @@ export class AfterChecks {
     const [uid, key] = partsOfRun(run);
     const row = state.get(keys.job(uid));
     if (row?.job.after == null || attempt !== 1 || causeOfRun(run) !== CAUSE.schedule) return;
-    const { createdMs = 0 } = state.get(keys.run(uid, key)) ?? {};
+    const { createdMs = 0, scheduledAtMs } = state.get(keys.run(uid, key)) ?? {};
+    const sinceMs = (scheduledAtMs ?? 0) - DAY_MS_MAX - (row.job.afterWindowMs ?? 0);
+    const outcomes = [...(this.#parentOutcomes.get(uid) ?? [])].filter(([, { forMs }]) => forMs >= sinceMs);
     check(
-      createdMs <= row.openedMs || isSatisfied(row.job, this.#parentOutcomes.get(uid) ?? new Map()),
+      createdMs <= row.openedMs || isSatisfied(row.job, new Map(outcomes)),
       () => `${execution} was assigned while ${row.job.name} is still waiting for ${row.job.after?.join(', ')}`,
     );
   }
@@ -141,6 +162,6 @@ function isRequired(job: Job, parent: string, outcome: RunState): boolean {
 }
 
 function isSatisfied(job: Job, outcomes: ParentOutcomes): boolean {
-  const arrived = [...outcomes].filter(([parent, outcome]) => isRequired(job, parent, outcome));
+  const arrived = [...outcomes].filter(([parent, { state }]) => isRequired(job, parent, state));
   return arrived.length >= (job.afterAny ? 1 : (job.after?.length ?? 0));
 }

@@ -332,7 +332,7 @@ export class Invariants {
     const isDone = response?.isStale === false && response.result.type !== 'refused';
     const isNew = isDone && this.#retainedEffect(state, response.scope) === undefined;
     this.#counters.applied(state, command, events, isNew);
-    if (isNew && command.type === 'mark-step') this.#after.recordMark(command);
+    if (isNew && command.type === 'mark-step') this.#after.recordMark(command, state);
   }
 
   #checkRequestedRuns(state: State, command: Command, events: readonly StateEvent[]): void {
