@@ -3,13 +3,13 @@
 // at full length. If the environment variable CI is set, an unexpected skip fails the run.
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { changedFiles, Imports } from './affected.mjs';
-import { runInLanes } from './testing/lanes.mjs';
+import { laneOf, slowestFirst } from './testing/file-lanes.mjs';
+import { runInLanes, WIDTH } from './testing/lanes.mjs';
 import { Report } from './testing/report.mjs';
-import { isListed, isUnit, SELECTIONS } from './testing/selection.mjs';
+import { isUnit, SELECTIONS } from './testing/selection.mjs';
 import { buildTestBundle } from './testing/test-bundle.mjs';
 
 const OPTIONS = ['--unit', '--changed', '--ci', '--all'];
@@ -17,32 +17,6 @@ const OPTIONS = ['--unit', '--changed', '--ci', '--all'];
 const OUTPUT = '.build/test-output';
 const MINUTES_MAX = 8;
 const LONG_MINUTES_MAX = 45;
-/** The slowest files start first, so that no core is idle at the end. */
-const FIRST = ['sim/sim', 'integration/docs-commands', 'integration/upgrade-from', 'released/data'];
-/** These tests measure latency, use fixed ports or need both cores, so they run exclusively. */
-const ALONE = [
-  'integration/misbehaving-jobs',
-  'deploy/compose-faults',
-  'deploy/compose-manual',
-  'deploy/compose-secure',
-  'kubernetes/chart',
-  'kubernetes/chart-secure',
-];
-/** These tests mostly wait for real nodes, so an extra one may run while the CPUs are idle. */
-const WAITING = ['integration/', 'released/'];
-/** These tests never read the real clock, so they may run at the lowest priority, on CPU time that the others leave idle. */
-const COMPUTING = [
-  'sim/',
-  'scheduler/',
-  'raft/',
-  'jobs/',
-  'linearizability/',
-  'api/backlog-reads',
-  'api/jobs/field-sources',
-  'api/webhooks/webhook-payloads',
-  'cluster/formation/formation-faults',
-  'released/log',
-];
 /** The unit tests of a top-level folder share a process, because most take less time than loading and compiling their code. */
 const FILES_PER_PROCESS = 40;
 /** Two processes run this many unit tests within a minute. */
@@ -60,7 +34,7 @@ const size = args.length === 0 ? 'quick' : args.includes('--long') ? 'long' : 'a
 const names = selectedTests()
   .filter((name) => patterns.length === 0 || patterns.some((pattern) => `${name}.test`.includes(pattern)))
   .sort()
-  .sort((left, right) => rankOf(left) - rankOf(right));
+  .sort(slowestFirst);
 if (names.length === 0) fail(`no test file matches ${patterns.join(' ')}`);
 
 const startedMs = performance.now();
@@ -71,11 +45,11 @@ process.env.NODE_COMPILE_CACHE ??= resolve('.build/compile-cache');
 const groups = groupsOf(names);
 const report = new Report({ groupCount: groups.length, isStrict: Boolean(process.env.CI) });
 const run = async (group, options) => report.add(await runGroup(group, options));
-const width = Math.min(2, availableParallelism());
-const mostlyWaits = ([name]) => width > 1 && isListed(name, WAITING);
-const onlyComputes = (group) => size !== 'long' && group.every((name) => isListed(name, COMPUTING));
+const isAlone = ([name]) => laneOf(name, size) === 'alone';
+const mostlyWaits = ([name]) => WIDTH > 1 && laneOf(name, size) === 'waiting';
+const onlyComputes = (group) => group.every((name) => laneOf(name, size) === 'computing');
 const parallel = groups.filter((group) => !isAlone(group));
-await runInLanes(parallel, { width, run, mostlyWaits, onlyComputes });
+await runInLanes(parallel, { width: WIDTH, run, mostlyWaits, onlyComputes });
 await runInLanes(groups.filter(isAlone), { width: 1, run });
 console.log(`\n${names.length} files in ${((performance.now() - startedMs) / 1000).toFixed(1)} s`);
 process.exitCode = report.finish() ? 0 : 1;
@@ -99,10 +73,6 @@ function nearestTests() {
   return affectedTests.slice(0, CHANGED_MAX);
 }
 
-function rankOf(name) {
-  return (isListed(name, WAITING) ? 2 : 0) + (FIRST.includes(name) ? 0 : 1);
-}
-
 function groupsOf(sorted) {
   const groups = [];
   const currentGroups = new Map();
@@ -117,11 +87,6 @@ function groupsOf(sorted) {
     if (isUnit(name)) currentGroups.set(folder, groups.at(-1));
   }
   return groups;
-}
-
-/** At full length, integration tests measure latency too. */
-function isAlone([name]) {
-  return ALONE.includes(name) || (size === 'long' && name.startsWith('integration/'));
 }
 
 /** Does not use `node --test`, so that the output is complete even if the process dies. */

@@ -12,7 +12,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
     container:
       image: node:20-bookworm
       # Tests create namespaces and mounts, and need an init process that reaps orphans.

@@ -13,7 +13,7 @@ jobs:
 
   long:
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 180
     container:
       image: node:20-bookworm
       options: --privileged --init

@@ -1,8 +1,9 @@
 // A task pool with a fixed number of slots ("lanes"). Tests with real nodes mostly wait, so an extra slot runs them while
 // the CPUs are idle, and a background slot gives the remaining idle time to tests that only compute.
-import { cpus } from 'node:os';
+import { availableParallelism, cpus } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 
+export const WIDTH = Math.min(2, availableParallelism());
 const SAMPLE_MS = 3_000;
 /** More than half of two cores must be free: a cluster that is short of CPU time loses its leader. */
 const BUSY_CORES_MAX = 0.8;

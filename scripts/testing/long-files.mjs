@@ -1,4 +1,6 @@
-/** Files that only the long suites run, by suite (`long-suites.mjs`). Those in `SMOKE` also run in `npm test`, at the size `quick`. */
+import { PROMISES } from './promises.mjs';
+
+/** Files that CI leaves to the long suites, by suite (`long-suites.mjs`). Those in `SMOKE` also run in `npm test`, at the size `quick`. */
 export const LONG = {
   cluster: [
     'integration/clock-was-ahead',
@@ -45,19 +47,12 @@ export const LONG = {
     'integration/threats/network',
   ],
   system: [
-    'bench/bench',
-    'differential/planted',
-    'integration/bench-raft',
     'integration/example-nats',
     'integration/example-workers',
     'integration/follow-output',
-    'integration/package',
     'integration/proxy-node',
-    'integration/stream-ranges',
-    'integration/study-job',
     'integration/first-run',
     'integration/import',
-    'integration/kill-nine',
     'integration/kubernetes-restart',
     'integration/maintenance',
     'integration/notifications',
@@ -68,8 +63,6 @@ export const LONG = {
     'integration/resources-in-git',
     'integration/restore-jobs',
     'integration/capacity-page',
-    'integration/node-lifecycle',
-    'linearizability/checker',
   ],
   upgrade: [
     'integration/format-conversion',
@@ -86,17 +79,13 @@ export const LONG = {
   proxies: ['proxies/'],
   brokers: ['brokers/'],
   keycloak: ['keycloak/'],
-  package: ['deploy/package'],
-  deploy: [
-    'deploy/compose',
-    'deploy/compose-faults',
-    'deploy/compose-manual',
-    'deploy/compose-secure',
-    'deploy/container',
-    'deploy/helm',
-  ],
+  benchmarks: ['bench/bench', 'integration/bench-raft', 'integration/study-job'],
+  planted: ['differential/planted', 'linearizability/checker'],
+  package: ['deploy/package', 'integration/package'],
+  compose: ['deploy/compose', 'deploy/compose-manual'],
+  deploy: ['deploy/compose-faults', 'deploy/compose-secure', 'deploy/container', 'deploy/helm'],
   systemd: ['systemd/'],
   kubernetes: ['kubernetes/'],
 };
-/** Exceptions to the folders in `LONG`. */
-export const NOT_LONG = ['page/main-pages'];
+/** Exceptions: CI runs these too. */
+export const NOT_LONG = ['page/main-pages', ...Object.values(PROMISES).flat()];

@@ -29,6 +29,8 @@ import { prepareEarlierImage } from './earlier-image.ts';
 
 /** The release to upgrade from. */
 const PREVIOUS_RELEASE = process.env['CARILLON_UPGRADE_FROM'] ?? '9c52d5a6';
+/** The long suites choose an untracked file. */
+const MEASUREMENTS = process.env['CARILLON_MEASUREMENTS'] ?? 'bench/study/containers.json';
 const UP = ['up', '--no-build', '--detach'] as const;
 const START_MS_MAX = 240_000;
 const OUTAGE_MS = 10_000;
@@ -187,7 +189,7 @@ describe('a cluster in containers', { skip: skipReason !== undefined }, () => {
   test('the fault test results are written to a file if all scenarios have run', async () => {
     assert.equal(rows.length, injected);
     const result = { date: new Date().toISOString(), commit, machine: MACHINE, ...start, faults: rows };
-    await writeFile(join(projectRoot(), 'bench/study/containers.json'), `${JSON.stringify(result, null, 2)}\n`);
+    await writeFile(join(projectRoot(), MEASUREMENTS), `${JSON.stringify(result, null, 2)}\n`);
   });
 });
 

@@ -13,11 +13,8 @@ const names = readdirSync(join(projectRoot(), 'test'), { recursive: true, encodi
 );
 
 test('every test file runs in CI or in a long suite', () => {
-  const words = Object.keys(SUITES).flatMap((suite) => SUITES[suite].command.split(' '));
-  const isInLongSuite = (name: string) => {
-    const [folder] = name.split('/');
-    return [`${name}.test`, `${folder}/`, `scripts/${folder}.mjs`].some((word) => words.includes(word));
-  };
+  const items = Object.keys(SUITES).flatMap((suite) => SUITES[suite].items);
+  const isInLongSuite = (name: string) => items.some(({ file }) => file === name);
 
   const omitted = names.filter((name) => !SELECTIONS.quick(name) && !SELECTIONS.ci(name) && !isInLongSuite(name));
 

@@ -1,0 +1,56 @@
+name: Extended tests
+
+on:
+  schedule:
+    - cron: "17 2 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    strategy:
+      fail-fast: false
+      # A job may take six hours at most, so the tier is split.
+      matrix:
+        include:
+          - suites: runtimes old-releases benchmarks
+          - suites: clients apps proxies brokers keycloak
+          - suites: year fuzzer
+          - suites: deploy
+          - suites: systemd kubernetes
+          - suites: full-length
+          - suites: more-seeds
+          - suites: planted
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+      # The tests' Docker daemon cannot keep its images on the container's overlay file system.
+      volumes: [/tmp]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # The runner's user owns the checkout, but the container runs as root.
+      - run: git config --system --add safe.directory '*'
+      - run: npm ci --no-audit --no-fund
+      - run: npm run test:long -- ${{ matrix.suites }}
+        # Leaves time to upload the logs.
+        timeout-minutes: 340
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: long-suite-logs-${{ strategy.job-index }}
+          path: .build/long
+          include-hidden-files: true
