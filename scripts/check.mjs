@@ -41,7 +41,7 @@ const steps = [
   ['unit tests', () => ['scripts/test.mjs', checksAllFiles ? '--unit' : '--changed']],
   // Must follow the build, from which the affected files are determined.
   ['ten simulated clusters', () => isSimulated() && ['dist/test/sim/main.js', ...SIMULATION]],
-].slice(0, option === '--static' ? 5 : undefined);
+].slice(0, option === '--static' ? 6 : undefined);
 
 const startedMs = performance.now();
 for (const [index, [name, commandOf]] of steps.entries()) {

@@ -1,6 +1,6 @@
 /** The real-process tests of each guarantee in `docs/architecture.md`, and of recovery. CI runs them all, whatever they cost. */
 export const PROMISES = {
-  P1: ['integration/kill-nine', 'integration/cluster-failover'],
+  P1: ['integration/durability', 'integration/kill-nine', 'integration/cluster-failover'],
   P2: ['integration/kill-nine', 'integration/cluster-failover'],
   P3: ['integration/cluster-agents', 'integration/cluster-failover'],
   P4: ['integration/cluster-outbox', 'integration/cluster-restart'],
