@@ -15,10 +15,10 @@ import { buildTestBundle } from './testing/test-bundle.mjs';
 const OPTIONS = ['--unit', '--changed', '--ci', '--all'];
 /** Keeps the full output of each process, with the time of each test. */
 const OUTPUT = '.build/test-output';
-const MINUTES_MAX = 8;
+const MINUTES_MAX = 10;
 const LONG_MINUTES_MAX = 45;
 /** The unit tests of a top-level folder share a process, because most take less time than loading and compiling their code. */
-const FILES_PER_PROCESS = 40;
+const FILES_PER_PROCESS = { quick: 85, all: 20, long: 20 };
 /** Two processes run this many unit tests within a minute. */
 const CHANGED_MAX = 60;
 
@@ -79,7 +79,7 @@ function groupsOf(sorted) {
   for (const name of sorted) {
     const folder = name.slice(0, name.indexOf('/') + 1);
     const group = isUnit(name) ? currentGroups.get(folder) : undefined;
-    if (group !== undefined && group.length < FILES_PER_PROCESS) {
+    if (group !== undefined && group.length < FILES_PER_PROCESS[size]) {
       group.push(name);
       continue;
     }

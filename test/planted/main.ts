@@ -74,8 +74,13 @@ function runTests(label: string, checkout: string, file: string, titles: readonl
     ['--test-reporter=tap', ...patterns, `dist/test/${file}.test.js`],
     {
       cwd: checkout,
-      // An inherited test bundle would not contain the bug. CI runs unit tests at the size `quick`.
-      env: { ...process.env, CARILLON_TEST_MAIN: undefined, CARILLON_TEST_SIZE: values.chaos ? 'all' : 'quick' },
+      // An inherited test bundle would not contain the bug. CI runs unit tests at least at the size `quick`.
+      env: {
+        ...process.env,
+        CARILLON_TEST_MAIN: undefined,
+        CARILLON_TEST_SLOW: '1',
+        CARILLON_TEST_SIZE: values.chaos ? 'all' : 'quick',
+      },
       encoding: 'utf8',
       maxBuffer: 2 ** 28,
       timeout: TEST_MS_MAX,

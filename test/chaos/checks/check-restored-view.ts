@@ -17,8 +17,9 @@ const DIFFERENCES: readonly RegExp[] = [
   /^(queue|queues\.items)\.(in_per_minute|out_per_minute|history)$/,
   // The restore adds audit records.
   /^audit\.newest$/,
-  // Two requests to one cluster differ too: a cursor contains the time, and a search stops after a fixed time.
+  // Two requests to one cluster differ too: these depend on the current time, and a search stops after a fixed time.
   /^run-find\.next$/,
+  /^failures\.items\.interval_ms$/,
   /^run-search$/,
 ];
 
