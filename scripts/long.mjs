@@ -30,7 +30,7 @@ if (args.includes('--help')) {
 const items = selectedItems();
 installDebian(['libatomic1']);
 process.env.PATH = `${installPackagedNode()}/bin:${process.env.PATH}:/usr/local/go/bin`;
-const keys = new ResultKeys('.', environment());
+const keys = new ResultKeys('.', await environment());
 const forTestFiles = {
   CARILLON_TEST_MAIN: await buildTestBundle(),
   NODE_COMPILE_CACHE: `${process.cwd()}/.build/compile-cache`,
@@ -62,8 +62,9 @@ function selectedItems() {
   return all.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
 }
 
-function environment() {
-  const versions = ['node', process.execPath, process.env.NATS_SERVER || 'nats-server'].map(
+async function environment() {
+  const { findNatsServer } = await import('../dist/test/helpers/nats-server.js');
+  const versions = ['node', process.execPath, await findNatsServer()].map(
     (program) => spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout,
   );
   const variables = Object.entries(process.env).filter(([name]) => VARIABLES.test(name));

@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { laneOf, slowestFirst } from './file-lanes.mjs';
 import { LONG } from './long-files.mjs';
-import { isListed, isUnit, SELECTIONS } from './selection.mjs';
+import { isListed, isUnit, leavesTestsToCi, SELECTIONS } from './selection.mjs';
 
 const ROOT = new URL('../../', import.meta.url);
 const FILES = readdirSync(new URL('test', ROOT), { recursive: true })
@@ -25,7 +25,14 @@ const IN_PACKAGES = [...IN_IMAGES, ...JSON.parse(readFileSync(new URL('package.j
 const CLIENT_SCRIPTS = ['scripts/pack-client.mjs', 'scripts/bundled-ws.mjs'];
 const EVERYTHING = readdirSync(ROOT);
 const CLONING = ['deploy/compose-manual', 'deploy/compose-secure'];
-const ON_OLDEST_NODE = ['executors/', 'client/', 'clients/conformance', 'clients/typescript-command'];
+const ON_OLDEST_NODE = [
+  'executors/',
+  'cli/',
+  'client/',
+  'cluster/',
+  'clients/conformance',
+  'clients/typescript-command',
+];
 
 const RELEASE = {
   cluster: {
@@ -73,11 +80,11 @@ const EXTENDED = {
   runtimes: {
     about: 'unit tests, executors and client libraries, on the Node version that CI does not use for them',
     items: [
-      ...FILES.filter((file) => file.includes('/') && isUnit(file) && !SELECTIONS.ci(file)).map((file) => test(file)),
-      ...FILES.filter((file) => isListed(file, ON_OLDEST_NODE) && !isUnit(file)).map((file) =>
+      ...FILES.filter((file) => isUnit(file) && !SELECTIONS.ci(file)).map((file) => test(file)),
+      ...FILES.filter((file) => (isUnit(file) ? leavesTestsToCi(file) : isListed(file, ON_OLDEST_NODE))).map((file) =>
         test(file, { node: `'${process.execPath}'` }),
       ),
-    ].map((item) => (item.file.startsWith('runner/') ? { ...item, reads: EVERYTHING } : item)),
+    ].map((item) => (/^(runner\/|planted\/|[^/]+$)/.test(item.file) ? { ...item, reads: EVERYTHING } : item)),
     debian: SYSTEM_TOOLS,
   },
   'old-releases': {

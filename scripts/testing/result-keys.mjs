@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 /** These files count only for the tests that refer to them. All others are the product. */
-const NOT_PRODUCT = /^((test|bench|docs|examples|deploy|scripts(?!\/build)|\.ci|\.github)\/|[^/]+\.md$)/;
+const NOT_PRODUCT = /^((test|bench|docs|examples|deploy|scripts(?!\/build)|\.ci|\.github)\/|[^/]+\.(md|out|txt)$)/;
 const BUILT_PRODUCT = ['dist/src', 'dist/format-1', 'web/dist'];
 /** The runners list many tests without depending on them. */
 const RUNNER = /^scripts\/(test\.mjs|testing\/(?!test-bundle))/;

@@ -57,7 +57,6 @@ const REPEATED = [
   'store/level-storage',
   'api/transports/socket-routes',
   'api/workers/worker-stream',
-  'executors/http/system-http-body',
   'startup/memory-settings',
   'startup/pid-one',
 ];
@@ -76,19 +75,14 @@ export function isUnit(name) {
   return !isListed(name, SYSTEM) && !isLong(name);
 }
 
-/** The files of a long suite, as arguments for `scripts/test.mjs`. */
-export function patternsOf(suite) {
-  return LONG[suite].map((entry) => (entry.endsWith('/') ? entry : `${entry}.test`));
-}
-
 export function isListed(name, entries) {
   return entries.some((entry) => (entry.endsWith('/') ? name.startsWith(entry) : name === entry));
 }
 
-/** Whether `npm test` runs the file without its slow tests. */
-function leavesTestsToCi(name) {
+/** Whether `npm test` runs the file without its slow tests, or at a smaller size. */
+export function leavesTestsToCi(name) {
   const source = new URL(`../../test/${name}.test.ts`, import.meta.url);
-  return SELECTIONS.quick(name) && readFileSync(source, 'utf8').includes("/slow.ts';");
+  return SELECTIONS.quick(name) && /^import .*\/(slow|size)\.ts';/m.test(readFileSync(source, 'utf8'));
 }
 
 function isLong(name) {

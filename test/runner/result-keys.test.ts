@@ -27,7 +27,14 @@ const USED = [
   'examples/used/job.py',
   'scripts/part.mjs',
 ];
-const UNUSED = ['CHANGELOG.md', 'docs/other.md', 'deploy/file', 'test/a/two.test.ts', 'test/chaos/main.ts'];
+const UNUSED = [
+  'CHANGELOG.md',
+  'nohup.out',
+  'docs/other.md',
+  'deploy/file',
+  'test/a/two.test.ts',
+  'test/chaos/main.ts',
+];
 
 test('a key changes with the product and the sources of its test, and with no other file', async () => {
   const { append, keyOf } = await setup();
