@@ -29,7 +29,7 @@ const WAIT_MS_MAX = 120_000;
 
 /** Three unmodified servers. The one with a slow log both leads and follows, first with all servers up, then with a bare quorum. */
 export function recordCluster(): Promise<Recording> {
-  return record(MAIN, { s1: { pwrite64: 120 }, s2: { fsync: 20 }, s3: {} }, async (cluster, write) => {
+  return record(MAIN, { s1: { pwrite64: 120, fsync: 140 }, s2: {}, s3: {} }, async (cluster, write) => {
     const writeUnder = async (...leaders: string[]): Promise<void> => {
       for (const leader of leaders) {
         await transferTo(cluster, leader);
