@@ -102,7 +102,7 @@ async function create(
   const prefix = team.job(`selection-${team.nextSerial()}`);
   const options = orders.map((_, index) => ({
     key: `${prefix}-${index}`,
-    concurrency_key: `${prefix}-${index % 3}`,
+    concurrency_key: `${prefix}-account-${index % 3}`,
     headers: { tenant: `${prefix}-${Math.floor(index / 4)}` },
     ...(isDelayed(index) && { delay: LONG_DELAY }),
   }));
