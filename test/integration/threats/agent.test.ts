@@ -262,7 +262,9 @@ test("an agent's machine cannot make a server run a command, or stop another nod
 
 test("an agent's machine cannot crash a server or break its API with malformed reports", async () => {
   const malformedValues = [null, -1, 1e300, 'x'.repeat(100_000), [], [null], { toString: 1 }, true];
-  const { execution } = await startRun('on-web');
+  // A node that has been silent for a few seconds gets no work.
+  const heartbeatTimer = setInterval(() => send('report', hello()), 200);
+  const { execution } = await startRun('on-web').finally(() => clearInterval(heartbeatTimer));
   const finish = { ...UNKNOWN_FINISH, execution, outcome: 'failed', finishedAtMs: 1, retryInMs: 1, excuse: '' };
   const messages = [
     hello({ machine: {}, shortage: {}, outlivedMs: 1 }),
