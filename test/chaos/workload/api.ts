@@ -19,12 +19,14 @@ export interface Response<Body = unknown> {
   readonly status: number;
   readonly text: string;
   readonly body: Body;
+  /** Only over HTTP. */
+  readonly warning?: string;
   readonly outcome: Outcome;
   /** False if an earlier copy of the request had an unknown outcome. */
   readonly isCertain: boolean;
 }
 
-type Reply = Omit<HttpReply, 'headers'>;
+type Reply = Omit<HttpReply, 'headers'> & Partial<HttpReply>;
 
 const FIRST_TIMEOUT_MS = 6_000;
 
@@ -55,11 +57,12 @@ export class Api {
       return `(status ${reply?.status})`;
     });
     const { status, text, json } = reply as Reply;
+    const warning = reply?.headers?.get('Carillon-Warning') ?? '';
     const isCertain = unanswered === 0;
     const refusal = isCertain ? 'refused' : 'unknown';
     this.options.coverage.addRequest(route, status);
     this.options.onResponse?.(route, text);
-    return { status, text, body: json as Body, isCertain, outcome: status < 300 ? 'accepted' : refusal };
+    return { status, text, body: json as Body, warning, isCertain, outcome: status < 300 ? 'accepted' : refusal };
   }
 
   /** Sends a request that must succeed, once any backpressure has ended. */

@@ -121,7 +121,7 @@ export async function submit(team: Team, role: JobRole, via: Route, orders: read
     if (id !== undefined && !isDuplicate) settle(item, 'accepted', id);
     else settle(item, response.isCertain && problem?.status !== 504 ? 'refused' : 'unknown', undefined, detail);
   }
-  if (followUp !== undefined) settle(followUp.item, response.outcome);
+  if (followUp !== undefined) settleFollowUp(followUp.item, response);
   const submission = { token: api.options.token, route, body, requestId, items };
   const isRepeated = chance(random, 0.25);
   if (items.every(({ outcome }) => outcome === 'accepted')) {
@@ -177,6 +177,12 @@ export async function publish(team: Team, order: Order): Promise<number> {
   team.published.set(seq, item);
   settle(item, 'accepted');
   return seq;
+}
+
+/** If a later part of the request is refused, the response warns that the follow-up is refused with it. */
+function settleFollowUp(item: Item, { outcome, isCertain, warning = '' }: Response): void {
+  if (!warning.includes(`'${item.job}' will not start`)) settle(item, outcome);
+  else settle(item, isCertain ? 'refused' : 'unknown', undefined, warning);
 }
 
 function outcomesOf({ outcome, body }: Response): readonly RunOutcome[] {
