@@ -1,4 +1,5 @@
 /** Brings the work of the original or a restored cluster to its end, and reads the cluster's account of it. */
+import type { WholeWorkflowRun } from '../../../src/api/workflows/schemas.ts';
 import type { FinalState, JobRecord, Ledger, RunRecord } from '../checks/ledger.ts';
 import { until } from '../cluster/wait.ts';
 import type { Api } from './api.ts';
@@ -41,8 +42,12 @@ export async function untilIdle(admin: Api, teams: readonly Team[]): Promise<rea
   return queues;
 }
 
-/** Starts all delayed runs and retries all kept failures. Whatever an operator cannot bring back this way is lost. */
+/** Starts all delayed runs and retries all kept failures and shed steps. Whatever an operator cannot bring back this way is lost. */
 export async function runRemainingWork(admin: Api, teams: readonly Team[], ledger: Ledger): Promise<void> {
+  await retryShedSteps(
+    admin,
+    teams.map((team) => team.job('root')),
+  );
   for (let round = 0; round < REPAIR_ROUNDS_MAX; round += 1) {
     const queues = (await untilIdle(admin, teams)).filter(({ delayed, failed }) => delayed + failed > 0);
     if (queues.length === 0) return;
@@ -62,6 +67,17 @@ export async function runRemainingWork(admin: Api, teams: readonly Team[], ledge
       await admin.require(`POST /v1/queues/${job}/run-now?all=true`);
     });
     await Promise.all(repairs);
+  }
+}
+
+/** A child that is triggered while disk space is low is recorded as missed in its workflow run, and has no run to keep. */
+async function retryShedSteps(admin: Api, roots: readonly string[]): Promise<void> {
+  for (const root of roots) {
+    const pages = await admin.pages<{ items: readonly WholeWorkflowRun[] }>(
+      `GET /v1/workflows?job=${root}&state=failed&steps=true&consistent=true`,
+    );
+    for (const { id, steps } of pages.flatMap(({ items }) => items))
+      if (steps.some(({ reason }) => reason === 'shed')) await admin.require(`POST /v1/workflows/${id}/retry`);
   }
 }
 
