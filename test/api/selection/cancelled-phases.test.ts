@@ -9,7 +9,7 @@ const PHASES = ['delayed', 'retrying', 'running', 'waiting'];
 test('a bulk cancellation ends a run in each active phase, and none of them starts later', async () => {
   const { fixture, attempts } = new HeldAttempts();
   const enqueue = (...runs: object[]) => fixture.call('POST', '/v1/jobs/mail/runs', { runs });
-  const phases = async (): Promise<string[]> =>
+  const phases = async (): Promise<unknown[]> =>
     ((await fixture.call('GET', '/v1/runs/find?job=mail')) as FoundRuns).items.map(({ phase }) => phase).sort();
   await fixture.cluster.start();
   await fixture.call('POST', '/v1/jobs', {
