@@ -27,7 +27,7 @@ export interface Backup {
   readonly file: string;
   readonly fromMs: number;
   readonly toMs: number;
-  /** What the API showed, if the cluster was idle. */
+  /** The API responses at backup time. Only recorded for an idle cluster. */
   readonly view?: readonly Reading[];
 }
 
@@ -40,7 +40,7 @@ export async function takeIdleBackup(world: World): Promise<Backup> {
   const { admin, coverage } = world;
   const jobs = await admin.read<{ name: string }[]>('/v1/jobs');
   const reads = await Promise.all(jobs.map(({ name }) => jobReads(admin, name)));
-  // Of the lists with a job filter, only that of the runs needs more than one page for all jobs.
+  // Only the run list exceeds one page, so it alone is also read with a job filter.
   const own = reads.flat().filter(({ operation, path }) => operation === 'run-find' || !path.includes('&job='));
   // `stats` counts back from today, which may end before the restore.
   const isDayEnding = new Date(Date.now() + RESTORE_WITHIN_MS).getUTCDate() !== new Date().getUTCDate();
