@@ -8,6 +8,7 @@ import type { LocalParticipant } from '../../cluster/discovery/discovery.ts';
 import { type LinkReport, readLinkReport } from '../../cluster/discovery/link-report.ts';
 import type { Presence } from '../../cluster/discovery/presence.ts';
 import { AgentLinks } from '../../cluster/links/agent-links.ts';
+import { LinkLog } from '../../cluster/links/link-log.ts';
 import { identifyNats, type ScanOptions, scanNats } from '../../cluster/links/nats-scan.ts';
 import { Rendezvous } from '../../cluster/links/rendezvous.ts';
 import { type LinkPeer, ServerLinks } from '../../cluster/links/server-links.ts';
@@ -47,6 +48,7 @@ export class NatsMesh {
   readonly #options: NatsMeshOptions;
   readonly #subjects: Subjects;
   readonly #rendezvous: Rendezvous;
+  readonly #linkLog: LinkLog;
   readonly #closing = new AbortController();
   #beacons: NatsConnection | undefined;
   #serverLinks: ServerLinks | undefined;
@@ -59,6 +61,7 @@ export class NatsMesh {
   constructor(options: NatsMeshOptions) {
     const { speaker, connection, clock, log } = options;
     this.#options = options;
+    this.#linkLog = new LinkLog(log);
     this.#subjects = new Subjects(options.clusterName);
     this.#rendezvous = new Rendezvous({
       serverId: speaker.isServer ? speaker.nodeId : null,
@@ -169,12 +172,8 @@ export class NatsMesh {
   }
 
   #announce(presence: Presence, report: LinkReport): void {
-    const { log } = this.#options;
-    const before = presence.links?.problems.map(({ detail }) => detail) ?? [];
     presence.links = readLinkReport(report);
-    const now = presence.links?.problems.map(({ detail }) => detail) ?? [];
-    for (const detail of now) if (!before.includes(detail)) log.warn(detail);
-    if (now.length === 0 && before.length > 0) log.info('the links of this node work again');
+    this.#linkLog.update(presence.links?.problems ?? [], this.#options.clock.monotonic());
   }
 
   /**

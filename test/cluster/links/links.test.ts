@@ -4,6 +4,7 @@ import { setImmediate as settle } from 'node:timers/promises';
 import type { Msg } from 'nats';
 import { linkWarning, readLinkReport, summarizeLinks } from '../../../src/cluster/discovery/link-report.ts';
 import { AgentLinks } from '../../../src/cluster/links/agent-links.ts';
+import { LinkLog } from '../../../src/cluster/links/link-log.ts';
 import { chooseNatsServer, type Scan } from '../../../src/cluster/links/rendezvous.ts';
 import { type LinkPeer, ServerLinks } from '../../../src/cluster/links/server-links.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
@@ -53,6 +54,21 @@ test('a server reports its link to a peer as broken after seven seconds without 
 
   assert.deepEqual(problems, [{ ...PROBLEM, detail: 's1 cannot reach s2 directly at s2:6280: blocked' }]);
   assert.deepEqual(await check(S2, 1_000), HEALTHY);
+});
+
+test('the log warns of a closed port only if it outlasts a restart, and of a bad certificate at once', () => {
+  const warnings: string[] = [];
+  const log = new LinkLog({ info: () => {}, warn: (text) => void warnings.push(text) });
+
+  log.update([PROBLEM], 0);
+  log.update([], 60_000);
+  log.update([PROBLEM], 100_000);
+  log.update([PROBLEM, { ...PROBLEM, to: 's3', cause: 'certificate', detail: 'expired' }], 219_000);
+  assert.deepEqual(warnings, ['expired']);
+  log.update([PROBLEM], 220_000);
+  log.update([PROBLEM], 221_000);
+
+  assert.deepEqual(warnings, ['expired', 'blocked']);
 });
 
 test('a server that waits with an empty data directory is not reported as a network fault', async () => {
