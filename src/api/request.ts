@@ -107,6 +107,8 @@ export interface Access {
   readonly apiToken: (() => string) | null;
   /** The role of NATS requests without a token; null denies them. */
   readonly natsRole: Role | null;
+  /** Carillon runs the NATS itself, so it has no logins or subjects of other systems. */
+  readonly ownsNats?: boolean;
   /** Absent without `--sso-file`. */
   readonly sso?: SingleSignOn;
 }

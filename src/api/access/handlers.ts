@@ -125,11 +125,11 @@ function writeRights({ role, limits = {}, expiresMs }: Records['token']) {
 }
 
 /** Warns about transports that require no token, which the token's creator may assume are protected. */
-function unprotectedTransportWarnings({ apiToken, natsRole }: Access): readonly string[] {
+function unprotectedTransportWarnings({ apiToken, natsRole, ownsNats }: Access): readonly string[] {
   const http =
     'HTTP requests without a token still have full access on this server: to require a token, start each server with --api-token-file';
   const nats = `NATS requests without a token, from clients with another NATS login, still have the role ${natsRole} on this server: to change that, start each server with --nats-role`;
-  return [...(apiToken === null ? [http] : []), ...(natsRole === null ? [] : [nats])];
+  return [...(apiToken === null ? [http] : []), ...(natsRole === null || ownsNats ? [] : [nats])];
 }
 
 /** A scope of job names or labels looks like isolation, but does not restrict where those jobs run. */

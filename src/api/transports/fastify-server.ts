@@ -207,7 +207,9 @@ async function authenticateRequest(
   const header = (name: string): readonly string[] => request.raw.headersDistinct[name] ?? [];
   const found = await guard({ authorization, peer: { address: unmapped(request.socket.remoteAddress ?? ''), header } });
   if ('advice' in found) {
-    const answer = problem('unauthorized', found.advice, { reason: found.code });
+    const isScrape = request.routeOptions.url === '/metrics' && found.code === 'token-missing';
+    const remedy = isScrape ? '; to create one for metrics: carillon token create prometheus --role metrics' : '';
+    const answer = problem('unauthorized', found.advice + remedy, { reason: found.code });
     return { ...answer, headers: { ...answer.headers, 'WWW-Authenticate': 'Bearer' } };
   }
   request.rights = found;

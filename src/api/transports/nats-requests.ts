@@ -68,6 +68,17 @@ export class NatsRequests {
     }
   }
 
+  /** Answers on the subjects that new users guess, where NATS would only report "no responders". */
+  adviseOnGuesses(connection: NatsConnection, cluster: string, queue: string): void {
+    const advice = `to run a job: nats req carillon.${cluster}.api.job.run '{"name": "NAME"}'`;
+    const answer = problem('not-found', `this subject is not part of the API; ${advice}`);
+    for (const word of ['job', 'jobs'].filter((guess) => guess !== cluster))
+      connection.subscribe(`carillon.${word}.>`, {
+        queue,
+        callback: (error, message) => void (error === null && this.#refuse(message, answer)),
+      });
+  }
+
   /** Ends event streams, then waits up to `graceMs` for in-flight requests. */
   untilIdle(graceMs: number): Promise<void> {
     for (const message of this.#events.close()) {

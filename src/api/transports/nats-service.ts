@@ -35,6 +35,8 @@ interface TransportOptions {
   readonly nodeName: string;
   readonly version: string;
   readonly door: NatsEndpoint;
+  /** An external NATS may deny subjects outside the cluster's own, or have another cluster on them. */
+  readonly ownsNats?: boolean;
   /** Released once this service has subscribed, so that there is always a subscriber. */
   readonly held?: HeldService | undefined;
 }
@@ -67,7 +69,7 @@ export function startNatsService(options: NatsServiceOptions): NatsService {
   const log = rateLimited(context.log, context.clock, LINES_PER_MINUTE);
   const gateway = logins && new TokenGateway({ context, cluster, nodeName, server: logins, messages: subjects, log });
   const dispatch: Dispatch = (operation, call) => dispatchRequest(context, 'nats', operation, call);
-  return new NatsApiService(options, dispatch, subjects, gateway);
+  return new NatsApiService({ ...options, ownsNats: context.access.ownsNats === true }, dispatch, subjects, gateway);
 }
 
 /** For a server that has no cluster yet: answers every request with what the server is waiting for. */
@@ -183,13 +185,14 @@ class NatsApiService implements NatsService {
   }
 
   async #connect(): Promise<void> {
-    const { door, nodeName, context } = this.#options;
+    const { door, nodeName, context, cluster, ownsNats } = this.#options;
     try {
       const connection = await dialNats(door, `${nodeName}/api`, this.#stopping.signal, this.#busy);
       if (this.#isStopped) return void (await connection.close());
       this.#connection = connection;
       this.#gauge(1);
       this.#gateway?.forwardEvents(connection);
+      if (ownsNats) this.#requests.adviseOnGuesses(connection, cluster, queueOf(cluster));
       // Watch immediately: the connection may drop before the service has started.
       const ended = this.#watch(connection);
       this.#change();

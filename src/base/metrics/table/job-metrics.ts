@@ -53,7 +53,7 @@ export const JOB_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'status',
   ),
   carillon_job_last_success_timestamp_seconds: gauge(
-    "Unix time of the job's last successful run.",
+    "Unix time of the job's last successful run. Needs the setting job-metrics.",
     'absent until the first success. [Alert on it](../monitoring.md#metrics) for important jobs',
     'job_name',
   ),
