@@ -1,6 +1,6 @@
 // A worker for the job resize-go; it runs until SIGTERM. Create the job first:
 //
-//	carillon job put --name resize-go --schedule @manually --executor worker
+//	carillon job add resize-go --executor worker
 //	go build resize.go
 //	CARILLON_URL=http://127.0.0.1:8080 ./resize
 package main

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A worker for the job resize-py; it runs until SIGTERM. Create the job first:
 
-carillon job put --name resize-py --schedule @manually --executor worker
+carillon job add resize-py --executor worker
 CARILLON_URL=http://127.0.0.1:8080 python3 resize.py
 """
 

@@ -1,7 +1,7 @@
 /**
  * A worker for the job resize-ts; it runs until SIGTERM. Create the job first. Needs Node.js 22.18 or later:
  *
- *   carillon job put --name resize-ts --schedule @manually --executor worker
+ *   carillon job add resize-ts --executor worker
  *   CARILLON_URL=http://127.0.0.1:8080 node resize.ts
  */
 import { connect } from 'carillon';

@@ -56,6 +56,8 @@ export interface ClientCall {
   readonly body?: string;
   /** For `put`: the version that the job must still have, such as `"7"`. An empty string matches any version. */
   readonly ifMatch?: string | undefined;
+  /** Saves the job only if it does not exist. */
+  readonly ifNoneMatch?: '*';
   /** Idempotency key: a retry with the same id has no further effect. Default: a random id. */
   readonly requestId?: string;
   /** Default: 30 s. */

@@ -213,6 +213,7 @@ function requestOf(call: ClientCall, accept: string): HttpRequest {
   const headers: Record<string, string> = { Accept: accept };
   if (method !== 'GET') headers['Idempotency-Key'] = call.requestId ?? crypto.randomUUID();
   if (call.ifMatch) headers['If-Match'] = call.ifMatch;
+  if (call.ifNoneMatch) headers['If-None-Match'] = call.ifNoneMatch;
   if (body !== undefined) {
     headers['Content-Type'] = 'application/json';
     headers['Content-Length'] = String(Buffer.byteLength(body));

@@ -83,6 +83,7 @@ export async function openNatsClient(options: ClientOptions): Promise<Client> {
     if (options.userAgent === undefined || !isRead(call.operation)) headers.set('Nats-Msg-Id', requestId);
     headers.set(UNTIL_HEADER, String(Date.now() + timeout + CLOCK_SKEW_MS));
     if (call.ifMatch) headers.set('If-Match', call.ifMatch);
+    if (call.ifNoneMatch) headers.set('If-None-Match', call.ifNoneMatch);
     const reply = replyOf(await wire.connection.request(subjectOf(call), bodyOf(call), { timeout, headers }));
     reportStaleness(options, reply.header);
     return reply;

@@ -84,7 +84,7 @@ function firstSteps(settings: Shown, here: string, caPin: string | undefined): r
     ...(here === URL_DEFAULT ? [] : [`  export CARILLON_URL=${here}${pin}`]),
     ...(file === '' ? [] : [`  export CARILLON_TOKEN=$(${command} ${shellQuote(file)})     # also for the web UI`]),
     '  carillon cluster status',
-    "  carillon job put --name first --schedule '@every 5s' --command date",
+    "  carillon job add first --schedule '@every 5s' --command date",
     '',
     ...(isOnOneMachine(settings) ? [] : ['To add a machine that runs jobs:', `  ${agentStep(settings)}`, '']),
   ];

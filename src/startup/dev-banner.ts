@@ -56,7 +56,7 @@ export function describeStart(
       `    ${command} workflow list ${DEMO_WORKFLOW}       the runs of a workflow`,
     );
   }
-  lines.push(`    ${command} job put --name first --schedule '@every 5s' --command 'date' && ${command} job run first`);
+  lines.push(`    ${command} job add first --schedule '@every 5s' --command 'date' && ${command} job run first`);
   if (node.natsUrl !== null) {
     lines.push(
       `    nats req --server '${node.natsUrl}' carillon.${settings.cluster}.api.job.list '{}'      with the nats CLI`,

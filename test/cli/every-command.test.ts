@@ -69,9 +69,12 @@ function clientCommands(parent: Command, prefix = ''): (readonly [string, Comman
 }
 
 const READS =
-  /(^| )(list|search|count|failures|logs|attempts|fires|why|versions|missed|history|schedules|preview|audit|plan|rehearse)$/;
+  /(^| )(list|export|search|count|failures|logs|attempts|fires|why|versions|missed|history|schedules|preview|audit|plan|rehearse)$/;
 /** Flags and arguments that look like selectors, but are data or are required. */
 const OTHERS: Readonly<Record<string, string>> = {
+  'job add': '--limit --label --su',
+  'job update': '--limit --label --su',
+  'job copy': '--limit --label --su',
   'job put': '--limit --label --su',
   'queue create': '--limit --label --su',
   'job run': '--node',

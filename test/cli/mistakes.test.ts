@@ -50,7 +50,7 @@ for (const [what, args, input, expected] of [
     'a name without its flag',
     ['job', 'put', 'backup', '--schedule', '@daily', '--command', 'date'],
     '',
-    /job file backup: there is no such file; to set the job name, use --name backup\n$/,
+    /job file backup: there is no such file; to create a job of that name, .*: carillon job add backup\n$/,
   ],
   [
     'a schedule without quotes',
@@ -68,13 +68,13 @@ for (const [what, args, input, expected] of [
     'a change of one field by flags alone',
     ['job', 'put', '--name', 'a', '--schedule', '@daily'],
     '',
-    /^carillon: job a: --command or --executor is missing, and put replaces a job as a whole; .* job get a --json \| /,
+    /^carillon: job a: --command or --executor is missing, and put replaces a job as a whole; .* job update a --schedule /,
   ],
   [
     'a change of the timeout by flags alone',
     ['job', 'put', '--name', 'a', '--timeout', '5m'],
     '',
-    /job get a --json \| carillon job put - --timeout VALUE\n/,
+    /job update a --timeout VALUE\n/,
   ],
   [
     'a whole crontab line as the schedule',

@@ -41,7 +41,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'cp deploy/roll.sh', skipped: NEEDS_DOCKER },
   ],
   'docs/monitoring.md': [{ prefix: 'carillon token create', before: 'carillon dev; until_up' }],
-  'docs/nats-triggers.md': [{ prefix: 'carillon job put', before: 'carillon dev; until_up' }],
+  'docs/nats-triggers.md': [{ prefix: 'carillon job add', before: 'carillon dev; until_up' }],
   'docs/first-job.md': [
     { prefix: 'carillon job fires hello', before: 'carillon dev --demo; until_up' },
     { prefix: 'PATH=$PATH:/usr/sbin nats-server', before: 'stop_all' },
@@ -56,22 +56,20 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     },
     { prefix: 'backfill=', before: "carillon job put --name extract --schedule '0 3 * * *' --command date" },
   ],
-  'docs/jobs.md': [
-    { prefix: 'carillon job put --name report', before: 'carillon dev --functions-dir functions; until_up' },
-  ],
+  'docs/jobs.md': [{ prefix: 'carillon job add report', before: 'carillon dev --functions-dir functions; until_up' }],
   'docs/schedules.md': [{ prefix: 'carillon schedule preview', before: 'carillon dev; until_up' }],
   'docs/executors.md': [
-    { prefix: 'carillon job put --name report', skipped: 'needs Docker and an image: test/deploy runs containers' },
-    { prefix: 'carillon job put --name vacuum', skipped: 'needs a cluster: kubernetes-client.test.ts has a stand-in' },
-    { prefix: 'carillon job put --name resize', before: 'carillon dev; until_up' },
-    { prefix: 'carillon job put --name greet', before: 'carillon dev --executors-dir executors; until_up' },
+    { prefix: 'carillon job add report', skipped: 'needs Docker and an image: test/deploy runs containers' },
+    { prefix: 'carillon job add vacuum', skipped: 'needs a cluster: kubernetes-client.test.ts has a stand-in' },
+    { prefix: 'carillon job add resize', before: 'carillon dev; until_up' },
+    { prefix: 'carillon job add greet', before: 'carillon dev --executors-dir executors; until_up' },
   ],
   'docs/queue.md': [{ prefix: 'carillon queue create mail', before: 'carillon dev; until_up' }],
   'docs/recipes.md': [
-    { prefix: 'carillon job put --name dump', before: 'carillon dev --tag my_role=web --tag db=main; until_up' },
-    { prefix: 'carillon job put --name migrate', before: "echo '#!/bin/sh' >migrate; chmod +x migrate" },
+    { prefix: 'carillon job add dump', before: 'carillon dev --tag my_role=web --tag db=main; until_up' },
+    { prefix: 'carillon job add migrate', before: "echo '#!/bin/sh' >migrate; chmod +x migrate" },
   ],
-  'docs/workflows.md': [{ prefix: 'carillon job put --name extract', before: 'carillon dev; until_up' }],
+  'docs/workflows.md': [{ prefix: 'carillon job add extract', before: 'carillon dev; until_up' }],
   'docs/jobs-in-git.md': [
     {
       prefix: 'carillon plan -f jobs     #',

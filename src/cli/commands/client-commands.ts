@@ -69,6 +69,8 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   queues: 'carillon queue list lists queues',
   failures: 'carillon run failures lists recent failures',
   why: 'carillon job why NAME explains the outcome of a scheduled run',
+  add: 'carillon job add NAME creates a job',
+  export: 'carillon job export prints jobs as YAML',
   put: 'carillon job put creates or replaces a job',
   get: 'carillon job get NAME shows a job',
   stop: 'carillon job stop NAME cancels the runs of a job; Ctrl-C stops a node',

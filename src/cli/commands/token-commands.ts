@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { TokenAnswer, Whoami } from '../../api/access/schemas.ts';
+import { CodedError } from '../../base/errors.ts';
 import { TOKEN_ROLES } from '../../jobs/role.ts';
 import { pairs } from './common/name-values.ts';
 import { relativeTime, table } from './common/output.ts';
@@ -71,6 +72,11 @@ export function tokenCommands(): Command {
     );
   sessionAction<CreateFlags>(create, async ({ ask, print, note, isJson }, flags, name = '') => {
     const { role, jobs, label, nodes, su, secrets, limits, subjects, maxWaiting, expires } = flags;
+    if (/^read(?:-?only|er)?$/.test(role))
+      throw new CodedError(
+        'invalid',
+        `there is no role ${role}; for a read-only token: carillon token create ${name} --role viewer`,
+      );
     const maps = { labels: label && pairs('--label', label), nodes: nodes && pairs('--nodes', nodes) };
     const reply = await ask({
       operation: 'token-create',

@@ -1,6 +1,7 @@
 /** Groups the help of a command and its subcommands by task, and adds a usage hint to their errors. */
 import { type Command, Option } from 'commander';
 import { EXAMPLES } from './examples.ts';
+import { withAdvice } from './guesses.ts';
 import { COMMAND_HEADINGS, CONNECTION_HEADINGS, OPTION_HEADINGS, underHeadings } from './headings.ts';
 import { shortHelp } from './short-help.ts';
 
@@ -15,6 +16,7 @@ export function arrangeHelp(command: Command, isShort: boolean, path = command.n
       ? `usage: ${path} ${command.usage()}`
       : `commands: ${commands.map((one) => one.name()).join(', ')}`;
   command.showHelpAfterError(`(${form}; see ${path} --help)`);
+  command.configureOutput({ outputError: (text, write) => write(withAdvice(path, text)) });
   command.helpOption('-h, --help', 'show a summary (-h) or the full help');
   command.configureHelp({
     // The longest flags leave less room for descriptions than commander's default minimum for wrapping.

@@ -1,6 +1,8 @@
 /** Example arguments for command groups, and for commands whose own help text has no examples. */
 export const EXAMPLES: Readonly<Record<string, readonly [string, string]>> = {
-  'carillon job': ["put --name report --schedule '0 3 * * *' --command ./report.sh", 'run report'],
+  'carillon job': ["add report --schedule '0 3 * * *' --command ./report.sh", 'run report'],
+  'carillon job copy': ['backup backup-eu', 'backup backup-weekly --schedule @weekly'],
+  'carillon job export': ['> jobs.yaml', 'backup > jobs/backup.yaml'],
   'carillon job get': ['backup', 'backup --json'],
   'carillon job delete': ['backup', 'backup report --yes'],
   'carillon job enable': ['backup', 'backup report'],

@@ -13,7 +13,7 @@ export const COMMAND_HEADINGS: Readonly<Record<string, Headings>> = {
     'Control access': ['token', 'join-token', 'session', 'audit'],
   },
   job: {
-    Define: ['put', 'get', 'list', 'delete', 'versions', 'restore-version'],
+    Define: ['add', 'update', 'copy', 'export', 'put', 'get', 'list', 'delete', 'versions', 'restore-version'],
     Run: ['run', 'run-many', 'backfill*', 'stop'],
     Inspect: ['why', 'logs', 'attempts', 'fires', 'missed', 'ranges'],
     Suspend: ['pause', 'resume', 'disable', 'enable', 'toggle', 'unquarantine', 'acknowledge'],
@@ -38,6 +38,7 @@ export const CONNECTION_HEADINGS: Headings = {
 const JOB: Headings = {
   Job: ['name', 'displayname', 'owner*', 'metadata', 'disabled', 'ephemeral', 'run-on-create'],
   'What runs': ['command', 'executor*', 'env', 'inputs', 'pipefail', 'background'],
+  'HTTP request': ['http-url', 'method', 'header', 'body', 'expect-*'],
   Schedule: ['schedule', 'timezone', 'clock-change', 'jitter', 'starts-at', 'expires-at', 'max-runs'],
   Calendars: ['calendars', 'on-closed', 'blackout'],
   'Late runs': ['start-within', 'catch-up*'],
@@ -107,6 +108,8 @@ export const OPTION_HEADINGS: Readonly<Record<string, Headings>> = {
   'carillon dev': NODE,
   'carillon server': NODE,
   'carillon agent': NODE,
+  'carillon job add': JOB,
+  'carillon job update': { Update: ['all', 'dry-run', 'reset'], ...JOB },
   'carillon job put': JOB,
   'carillon job run': RUN,
   'carillon queue schedule': QUEUE_SCHEDULE,

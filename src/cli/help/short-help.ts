@@ -10,6 +10,8 @@ const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'carillon dev': ['demo', 'http-addr', 'data-dir', 'tag', 'slots', 'config'],
   'carillon server': ['join', 'cluster-key-file', 'encryption', 'data-dir', 'http-addr', 'config'],
   'carillon agent': ['join', 'join-token-file', 'tag', 'slots', 'data-dir', 'config'],
+  'carillon job add': ['schedule', 'command', 'http-url', 'timezone', 'tag', 'retries', 'timeout'],
+  'carillon job update': ['schedule', 'command', 'retries', 'timeout', 'reset', 'all', 'dry-run'],
   'carillon job put': ['name', 'schedule', 'command', 'timezone', 'targets', 'retries', 'timeout'],
   'carillon job run': ['no-wait', 'follow', 'payload', 'input', 'delay', 'key'],
   'carillon queue create': ['command', 'retries', 'timeout', 'limit', 'max-backlog'],

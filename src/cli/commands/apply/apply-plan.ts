@@ -22,8 +22,13 @@ export interface Applied {
   readonly resources: readonly ResourceChange[];
 }
 
-/** `printed` has the warnings that the user has just seen with the plan. */
-export async function applyPlan(session: Session, plan: JobPlan, printed: readonly WarnedJob[]): Promise<Applied> {
+/** `printed` has the warnings that the user has just seen with the plan. `retry` tells the user how to try again. */
+export async function applyPlan(
+  session: Session,
+  plan: JobPlan,
+  printed: readonly WarnedJob[],
+  retry = 'plan and apply again',
+): Promise<Applied> {
   const { removals, resources: { changes = [] } = {} } = plan;
   const applied = { stored: 0, removed: 0, failed: 0, resources: [] as ResourceChange[] };
   /** Why a job must not be saved, by its name. */
@@ -60,7 +65,7 @@ export async function applyPlan(session: Session, plan: JobPlan, printed: readon
         if (outcome === undefined) applied.stored += 1;
         else {
           applied.failed += 1;
-          session.fail(withJobName(outcome, part[place]));
+          session.fail(withJobName(outcome, part[place], retry));
         }
       }
       if (documents.length > part.length) session.note(`${applied.stored} of ${documents.length} jobs are stored`);
@@ -71,13 +76,13 @@ export async function applyPlan(session: Session, plan: JobPlan, printed: readon
       if (failure === undefined) applied.removed += 1;
       else {
         applied.failed += 1;
-        session.fail(withJobName(failure, job));
+        session.fail(withJobName(failure, job, retry));
       }
     }
     if (applied.failed === 0) await changeResources(changes.filter(({ after }) => after === null));
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
-    const done = `${summaryText(applied)}; plan and apply again to continue`;
+    const done = `${summaryText(applied)}; ${retry} to continue`;
     throw new CodedError(error.code, `${error.message}\n${done}`, { cause: error });
   } finally {
     warnAboutJobs(session, [...warned.values()], printed);
@@ -141,8 +146,8 @@ async function remove({ ask }: Session, job: RemovedJob): Promise<CodedError | u
   return undefined;
 }
 
-function withJobName({ code, message }: CodedError, job: Document | undefined): CodedError {
+function withJobName({ code, message }: CodedError, job: Document | undefined, retry: string): CodedError {
   const name = cellText(job?.['name']);
-  const advice = code === 'changed' ? ': it was left as it is; plan and apply again' : '';
+  const advice = code === 'changed' ? `: it was left as it is; ${retry}` : '';
   return new CodedError(code, `${message.includes(name) ? '' : `job ${name}: `}${message}${advice}`);
 }

@@ -109,7 +109,7 @@ function closureRows({ field, before, after }: Change): readonly Row[] {
   return lines.map((line, place) => [place === 0 ? field : '', line]);
 }
 
-function putText({ found: { file }, planned }: PlannedPut): string {
+export function putText({ found: { file }, planned }: PlannedPut): string {
   const { name, outcome, changes = [], next_before: before = [], next_after: after = [], zone } = planned;
   const isNew = outcome === 'created';
   const rows = changes.flatMap((change) => changeRows(change, isNew));

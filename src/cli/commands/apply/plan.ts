@@ -93,7 +93,7 @@ async function planJobs(
   const byDocument = new Map(jobs.map((found) => [found.document, found]));
   const planned: LocatedPut[] = [];
   for (const part of batchesOf(sortParentsFirst(jobs.map(({ document }) => document)))) {
-    for (const [place, item] of (await ask(session, part, resources)).entries())
+    for (const [place, item] of (await planBatch(session, part, resources)).entries())
       planned.push({ found: byDocument.get(part[place] as Document) as LoadedJob, planned: item });
   }
   const names = new Set(jobs.map(({ document }) => document['name']));
@@ -113,7 +113,7 @@ const OLD_SERVER =
   'this server cannot plan jobs together with changes to their calendars or limits: upgrade it, or first apply only the files with the calendars and limits';
 
 /** Asks the server to validate and diff a batch of jobs. Splits the batch if the request or response is too large. */
-async function ask(
+export async function planBatch(
   session: Session,
   part: readonly Document[],
   resources: readonly ResourceChange[],
@@ -134,8 +134,8 @@ async function ask(
     if (!(error instanceof CodedError && error.code === 'too-large') || part.length === 1) throw error;
     const half = Math.ceil(part.length / 2);
     return [
-      ...(await ask(session, part.slice(0, half), resources)),
-      ...(await ask(session, part.slice(half), resources)),
+      ...(await planBatch(session, part.slice(0, half), resources)),
+      ...(await planBatch(session, part.slice(half), resources)),
     ];
   }
 }

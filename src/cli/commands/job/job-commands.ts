@@ -8,6 +8,7 @@ export function jobCommands(typed?: string): Promise<Command> {
   );
 }
 
+const copy = async () => (await import('./add.ts')).addCopy;
 const put = async () => (await import('./put-command.ts')).addPut;
 const switches = async () => (await import('./pause.ts')).addEnableCommands;
 const pauses = async () => (await import('./pause.ts')).addPauseCommands;
@@ -15,6 +16,11 @@ const history = async () => (await import('./history.ts')).addHistoryCommands;
 const versions = async () => (await import('./versions.ts')).addVersions;
 
 const LOADERS: CommandLoaders = {
+  add: async () => (await import('./add.ts')).addAdd,
+  update: async () => (await import('./update.ts')).addUpdate,
+  copy,
+  clone: copy,
+  export: async () => (await import('./export.ts')).addExport,
   put,
   create: put,
   get: async () => (await import('./list.ts')).addGet,
@@ -48,7 +54,9 @@ const SILENCE = 'carillon job acknowledge NAME silences its current problems';
 const OUTPUT = 'carillon job logs NAME shows the output of its latest run';
 const ROLLBACK =
   "carillon job versions NAME lists a job's versions, and carillon job restore-version NAME VERSION restores one";
-const CHANGE = 'carillon job get NAME --json | carillon job put - --schedule @daily changes one field';
+const CHANGE = 'carillon job update NAME --schedule @daily changes one field';
+const RENAME =
+  'carillon job copy NAME NEW && carillon job delete NAME renames a job, but deletes its history, waiting runs and queue schedules';
 
 /** Suggestions for commonly guessed subcommands. They are not run, because a wrong guess could do harm. */
 const SUGGESTIONS: Readonly<Record<string, string>> = {
@@ -58,7 +66,7 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   take: SILENCE,
   cancel: STOP,
   output: OUTPUT,
-  update: CHANGE,
+  set: CHANGE,
   edit: CHANGE,
   history: "carillon job attempts NAME lists a job's attempts, and carillon job versions NAME lists its changes",
   unpause: 'carillon job resume NAME resumes a paused job',
@@ -71,7 +79,9 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   revert: ROLLBACK,
   rollback: ROLLBACK,
   restore: ROLLBACK,
-  add: 'carillon job put creates a job',
+  new: 'carillon job add NAME creates a job',
+  rename: RENAME,
+  mv: RENAME,
   show: 'carillon job get NAME shows a job',
   rm: 'carillon job delete NAME deletes a job',
   remove: 'carillon job delete NAME deletes a job',

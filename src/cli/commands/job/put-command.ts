@@ -15,16 +15,13 @@ export function addPut(job: Command): void {
   put.option('--run-on-create', 'also run the job once immediately').addHelpText(
     'after',
     `
+To create or change one job with options, use carillon job add or carillon job update.
+
 Examples:
-  carillon job put --name report --schedule '0 3 * * *' --command ./report.sh
   carillon job put backup.yaml
-  carillon job get report --json | carillon job put - --schedule @daily
+  carillon job put --name report --schedule '0 3 * * *' --command ./report.sh
   carillon job list --json > all.json; carillon job put all.json
-  echo '{"name":"a","schedule":"@hourly","command":"date"}' | carillon job put -
-  carillon job put --name report --schedule '0 3 * * *' --command ./report.sh --tag my_role=web:1 \\
-    --executor-config timeout=10m
-  carillon job put --name rows --schedule @hourly --executor function --executor-config module=rows.mjs \\
-    --executor-config 'input={"rows": 4}'`,
+  echo '{"name":"a","schedule":"@hourly","command":"date"}' | carillon job put -`,
   );
   withClientFlags(put.allowExcessArguments()).action(
     async (file: string | undefined, flags: ClientFlags & JobFlags & { runOnCreate?: boolean }, { args }: Command) => {

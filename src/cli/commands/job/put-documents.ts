@@ -2,6 +2,7 @@
  * Builds the job documents for `job put` from a file, flags, or both; flags take precedence. A file may hold several
  * jobs, as a list or as consecutive documents, and flags then apply to each.
  */
+import { existsSync } from 'node:fs';
 import { unknownFieldsError, withFieldNames } from '../../../api/jobs/unknown-fields.ts';
 import { mergeFields, QUEUE_DEFAULTS } from '../../../api/queues/queue-document.ts';
 import { CodedError } from '../../../base/errors.ts';
@@ -76,7 +77,7 @@ function requireCompleteJob(fields: Document): Document {
     throw new CodedError('invalid', `job ${name}: schedule ${JSON.stringify(value)}: ${message}; allowed: ${allowed}`);
   }
   const flags = flagsFor(Object.keys(fields).filter((field) => field !== 'name')) || '--FIELD VALUE';
-  const change = `carillon job get ${name} --json | carillon job put - ${flags}`;
+  const change = `carillon job update ${name} ${flags}`;
   throw new CodedError(
     'invalid',
     `job ${name}: --command or --executor is missing, and put replaces a job as a whole; to change one field: ${change}`,
@@ -90,8 +91,12 @@ async function readValues(file: string, { name, schedule, json = false }: PutFla
     for (const warning of parsed.flatMap(({ warnings = [] }) => warnings)) createReporter(json).warn(warning);
     return parsed.map(({ value }) => value);
   } catch (cause) {
-    if (!(cause instanceof CodedError) || schedule === undefined) throw cause;
-    const hint = name === undefined ? `to set the job name, use --name ${file}` : QUOTE_SCHEDULE;
+    if (!(cause instanceof CodedError)) throw cause;
+    const isName = name === undefined && /^\w[\w-]*$/.test(file) && !existsSync(file);
+    if (!isName && (name === undefined || schedule === undefined)) throw cause;
+    const hint = isName
+      ? `to create a job of that name, pass the options to: carillon job add ${file}`
+      : QUOTE_SCHEDULE;
     throw new CodedError(cause.code, `${cause.message}; ${hint}`, { cause });
   }
 }
@@ -158,7 +163,12 @@ function withoutRemoved({ document, fields }: FlagChanges): FlagChanges {
   return { document: left, fields: toSet };
 }
 
-function missingEntryError(document: Document, field: string, name: string, known: readonly string[]): CodedError {
+export function missingEntryError(
+  document: Document,
+  field: string,
+  name: string,
+  known: readonly string[],
+): CodedError {
   const has = known.length === 0 ? 'none' : known.join(', ');
   const job = typeof document['name'] === 'string' ? `job ${document['name']}: ` : '';
   return new CodedError('invalid', `${job}${field} has no ${withNearestName(name, known)} to remove; it has ${has}`);

@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
 import { isJson } from '../../../base/text/decode.ts';
+import { withNearestName } from '../../../base/text/nearest-name.ts';
 import type { Json } from '../../../jobs/job.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
 import { pairs } from '../common/name-values.ts';
@@ -93,11 +94,27 @@ export function flagsFor(fields: readonly string[]): string {
     .join(' ');
 }
 
+/** Returns the field for `--reset`, which takes its name or that of its flag. */
+export function fieldNamed(word: string): string {
+  const option = OPTIONS.find(({ json, name }) => word === json || word === name);
+  if (option !== undefined) return option.json;
+  const names = OPTIONS.map(({ name }) => name);
+  throw new CodedError('invalid', `--reset: a job has no field ${withNearestName(word, names)}`);
+}
+
 /** The value that marks a map entry for removal, as in `--tag zone-`. It cannot occur in JSON. */
 export const REMOVED = undefined;
 
+export function removedAsNull(_key: string, value: unknown): unknown {
+  return value === REMOVED ? null : value;
+}
+
+const NOTIFY_SYNTAX =
+  "--notify takes no URL: define it as a receiver in the servers' --notifications-file, and run: carillon job update NAME --notify to=RECEIVER";
+
 /** Parses `name=value` pairs. For `--processors`, a value is JSON (`files={"log_dir": "/logs"}`) or empty (`log=`). */
 function valuesOf(flag: string, set: readonly string[]): Readonly<Record<string, Json>> {
+  if (flag === '--notify' && set.some((text) => /^https?:/.test(text))) throw new CodedError('invalid', NOTIFY_SYNTAX);
   const values = pairs(flag, set);
   if (flag !== '--processors') return values;
   const read = ([name, value]: readonly [string, Json]) => {

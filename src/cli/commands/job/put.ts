@@ -226,7 +226,7 @@ function readItem({ outcome, job, warnings, problem }: PutOutcome, where: string
   return Array.isArray(warnings) ? { ...stored, warnings: warnings.join('; ') } : stored;
 }
 
-function reportStored(
+export function reportStored(
   { isJson, print, warn, where }: Session,
   { job, text, isReplaced, warnings, lost = [] }: Stored,
 ): void {

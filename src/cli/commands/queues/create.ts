@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { SavedQueue } from '../../../api/queues/schemas.ts';
 import { answerOf, type ClientFlags, isOtherSite, sessionAction } from '../common/session.ts';
 import { lacksUrl, misplacedUrlError } from '../job/misplaced-url.ts';
-import { addJobOptions, fieldsOf, type JobFlags, REMOVED } from '../job/put-options.ts';
+import { addJobOptions, fieldsOf, type JobFlags, removedAsNull } from '../job/put-options.ts';
 
 /** The flags that the help lists. All other job fields are accepted too. */
 const LISTED_FLAGS: ReadonlySet<string> = new Set([
@@ -36,10 +36,6 @@ Examples:
     print(isJson ? `${reply.text}\n` : savedText(answerOf(reply)));
     return 0;
   });
-}
-
-function removedAsNull(_key: string, value: unknown): unknown {
-  return value === REMOVED ? null : value;
 }
 
 function savedText({ name, outcome, changed }: SavedQueue): string {

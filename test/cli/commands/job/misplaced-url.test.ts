@@ -54,3 +54,15 @@ test('`queue create --url SITE` sends no token, while a stored queue need not re
   assert.match(refused.error, HINT);
   assert.equal(updated.out, 'queue ping is updated: retries\n');
 });
+
+test('`job add`, `update` and `copy` send no token to a site in `--url`', async (t) => {
+  const [{ cli }, site] = [await serve(), await startSite(t)];
+  const adds = ['add a', 'add a --method POST', 'add a --command date'];
+
+  for (const line of [...adds, 'update a', 'update a --retries 1', 'copy a b']) {
+    const { code, error } = await cli(['job', ...line.split(' '), '--url', site.url], '', TOKEN);
+
+    assert.deepEqual([code, site.received.filter(Boolean)], [125, []]);
+    assert.match(error, /--url is the address of a Carillon server, and --http-url/);
+  }
+});

@@ -1,0 +1,80 @@
+/** `carillon job add` and `job copy`, which never overwrite a job. */
+import type { Command } from 'commander';
+import { CodedError } from '../../../base/errors.ts';
+import { LATEST_DEFAULTS } from '../../../jobs/defaults.ts';
+import type { JsonMap } from '../../../jobs/values/field-types.ts';
+import { answerOf, type Session, sessionAction } from '../common/session.ts';
+import { definitionOf, forServer, readJobs, readServerDefaults, type ServerDefaults } from './definitions.ts';
+import { addEditOptions, applyEdit, checkRemovals, type EditFlags, RESET_OPTION, readEdit } from './edit-options.ts';
+import { lacksUrl, refuseOtherSite, URL_ADVICE } from './misplaced-url.ts';
+import { reportStored } from './put.ts';
+
+export function addAdd(job: Command): void {
+  const add = job
+    .command('add')
+    .description(`create a job with the ${LATEST_DEFAULTS} defaults; without a trigger, it runs only on request`)
+    .argument('<name>', 'job name');
+  addEditOptions(add)
+    .option('--run-on-create', 'also run the job once immediately')
+    .addHelpText(
+      'after',
+      `
+Examples:
+  carillon job add report --schedule '0 3 * * *' --command ./report.sh
+  carillon job add ping --schedule @hourly --http-url https://example.org/ping
+  carillon job add upload --after report --command ./upload.sh --tag role=batch
+  carillon job add sync --http-url https://example.org/sync --method POST \\
+    --header 'Authorization: Bearer \${secret:sync-token}'
+  carillon job add rows --schedule @hourly --executor function --executor-config module=rows.mjs`,
+    );
+  sessionAction<EditFlags>(add, async (session, flags, name = '') => {
+    const edit = readEdit(flags);
+    checkRemovals([{ name }], edit);
+    const document = applyEdit({ name, defaults: LATEST_DEFAULTS }, edit);
+    const advice = flags.url === undefined ? '' : `; ${URL_ADVICE}`;
+    if (document['executor'] === undefined) {
+      const file = /\.(?:ya?ml|json)$|^-$/.test(name) ? `; to save a job file: carillon apply -f ${name}` : '';
+      throw new CodedError('invalid', `job ${name} needs --command, --http-url or --executor${file || advice}`);
+    }
+    if (lacksUrl(document)) {
+      const flag = document['executor'] === 'http' ? '--http-url' : '--executor-config url=URL';
+      throw new CodedError('invalid', `job ${name} needs ${flag}${advice}`);
+    }
+    await refuseOtherSite(flags);
+    return create(session, document, await readServerDefaults(session), flags);
+  });
+}
+
+export function addCopy(job: Command): void {
+  const copy = job
+    .command('copy')
+    .alias('clone')
+    .description('copy a job, without its history, pause or queue schedules; the options of job update change the copy')
+    .argument('<name>', 'job name')
+    .argument('<new>', 'name of the copy');
+  for (const option of addEditOptions(copy).option(...RESET_OPTION).options) option.hideHelp();
+  sessionAction<EditFlags>(copy, async (session, flags, source = '', name = '') => {
+    const edit = readEdit(flags);
+    await refuseOtherSite(flags);
+    const [stored = {}] = await readJobs(session, [source]);
+    checkRemovals([stored], edit);
+    const server = await readServerDefaults(session);
+    return create(session, applyEdit({ ...definitionOf(stored), name }, edit), server, flags);
+  });
+}
+
+async function create(session: Session, wanted: JsonMap, server: ServerDefaults, flags: EditFlags): Promise<number> {
+  const { document, warnings } = forServer(wanted, server);
+  const { name } = document;
+  const query = flags['runOnCreate'] === true ? { runoncreate: 'true' } : {};
+  const reply = await session
+    .ask({ operation: 'put', body: JSON.stringify(document), ifNoneMatch: '*', query }, `job ${name}`)
+    .catch((cause: unknown) => {
+      if (!(cause instanceof CodedError && cause.code === 'changed')) throw cause;
+      const advice = `to change it: carillon job update ${name}${session.where}`;
+      throw new CodedError('conflict', `job ${name} already exists, so nothing was stored; ${advice}`, { cause });
+    });
+  for (const warning of warnings) session.warn(`job ${name}: ${warning}`);
+  reportStored(session, { job: answerOf(reply), text: reply.text, isReplaced: false });
+  return 0;
+}

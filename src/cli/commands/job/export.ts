@@ -1,0 +1,81 @@
+/** `carillon job export`: prints jobs as a file for `apply`. */
+import type { Command } from 'commander';
+import type { ScalarTag } from 'yaml';
+import { RawJson, writeJson } from '../../../api/json.ts';
+import { writeOptions } from '../../../api/raw-options.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { maskedSecrets, plainSecrets } from '../../../jobs/secrets/plain-secrets.ts';
+import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
+import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
+import { parseYamlTexts } from '../../formats/yaml-jobs.ts';
+import { type WarnedJob, warnAboutJobs } from '../apply/job-warnings.ts';
+import { metadataQuery } from '../common/name-values.ts';
+import { type ClientFlags, collect, sessionAction } from '../common/session.ts';
+import { definitionOf, readJobs } from './definitions.ts';
+
+interface ExportFlags extends ClientFlags {
+  readonly label?: readonly string[];
+}
+
+export function addExport(job: Command): void {
+  const command = job
+    .command('export')
+    .description('print job definitions as YAML, for git and carillon apply')
+    .argument('[name...]', 'job names (default: all jobs and queues)')
+    .option('--label <name=value>', 'only jobs with this label (repeatable)', collect);
+  sessionAction<ExportFlags>(command, async (session, { label }, ...names) => {
+    if (label !== undefined && names.length > 0) throw new CodedError('invalid', 'specify either job names or --label');
+    const jobs = await readJobs(session, names, metadataQuery(label));
+    const documents = jobs.map((stored) => withCommand(definitionOf(stored)));
+    if (session.isJson || jobs.length === 0) session.print(`${writeJson(documents.map(withRawInput))}\n`);
+    else session.print((await Promise.all(documents.map(yamlOf))).join('---\n'));
+    warnAboutJobs(session, jobs.map(secretWarnings));
+    return 0;
+  });
+}
+
+/** Uses the `command` shorthand where it means the same. */
+function withCommand(document: JsonMap): JsonMap {
+  const { name = '', schedule, executor, executor_config: config, ...fields } = document;
+  const { command, shell, ...options } = isJsonMap(config) ? config : ({} as JsonMap);
+  if (executor !== 'shell' || shell !== 'true' || !command) return document;
+  const others = Object.keys(options).length === 0 ? {} : { executor_config: options };
+  return { name, ...(schedule === undefined ? {} : { schedule }), command, ...others, ...fields };
+}
+
+function withRawInput(document: JsonMap): ReturnType<typeof writeOptions> {
+  const { executor_config: config } = document;
+  return isJsonMap(config) ? { ...document, executor_config: writeOptions(config) } : document;
+}
+
+const RAW_JSON: ScalarTag = {
+  tag: '!json',
+  default: true,
+  identify: (value) => value instanceof RawJson,
+  resolve: (text) => text,
+  stringify: ({ value }) => writeJson(value as RawJson),
+};
+
+async function yamlOf(document: JsonMap): Promise<string> {
+  const { stringify } = await import('yaml');
+  const written = (document['executor_config'] as JsonMap | undefined)?.[WRITTEN_INPUT];
+  // YAML keeps the digits of a function's input, but not duplicate keys or the order of numeric ones.
+  const [parsed] = written === undefined ? [] : await parseYamlTexts(`input: ${written}`, 'input').catch(() => []);
+  const shown = parsed?.text === `{"input":${written}}` ? withRawInput(document) : document;
+  // YAML 1.1 parsers read an unquoted `no` as false.
+  return stringify(shown, { compat: 'yaml-1.1', lineWidth: 0, customTags: [RAW_JSON] });
+}
+
+function secretWarnings(job: JsonMap): WarnedJob {
+  const warnings = Object.entries(job).flatMap(([field, value]) => {
+    const masked = maskedSecrets(field, value);
+    const plain = plainSecrets(field, value).filter((path) => !masked.includes(path));
+    return [
+      ...masked.map((path) => `${path} is masked: export with the role operator to get its value`),
+      ...plain.map(
+        (path) => `${path} looks like a secret in plain text: replace it with secret:NAME before you commit`,
+      ),
+    ];
+  });
+  return { name: String(job['name']), warnings };
+}

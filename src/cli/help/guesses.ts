@@ -1,0 +1,37 @@
+/** Advice for commonly guessed options and arguments, which follows the parser's error. */
+type Guess = readonly [error: RegExp, advice: string];
+
+const NODE_NAME = /option '--(?:name|nats)\b/;
+const HTTP_OPTION = /option '--(?:http-url|method|header|body|expect-)/;
+
+const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
+  'carillon server': [
+    [/option '--dev'/, 'to start a single node: carillon dev'],
+    [
+      NODE_NAME,
+      'to start each of three servers on your NATS: carillon server --node-name NAME --nats-url URL --bootstrap-expect 3',
+    ],
+  ],
+  'carillon apply': [[/option '--dry-run'/, 'to see what would change: carillon plan -f FILE']],
+  'carillon job add': [
+    [/missing required argument/, 'the name comes first: carillon job add NAME --command COMMAND'],
+    [/too many arguments/, "quote a value with spaces, as in --schedule '0 3 * * *'"],
+  ],
+  'carillon job put': [
+    [HTTP_OPTION, "to create an HTTP job: carillon job add NAME --http-url URL --method POST --header 'Name: value'"],
+  ],
+  'carillon queue enqueue': [[/too many arguments/, 'to pass a payload: carillon queue enqueue NAME --payload TEXT']],
+  'carillon queue retry': [[/option '--failed'/, 'to retry all failed runs: carillon queue retry NAME --all']],
+  'carillon run list': [[/option '--stat(?:us|e)\b/, 'to list failed runs: carillon run list --job NAME --failed']],
+  'carillon secret set': [
+    [
+      /too many arguments/,
+      'other users can see arguments, so type or pipe the value into this command: carillon secret set NAME',
+    ],
+  ],
+};
+
+export function withAdvice(path: string, error: string): string {
+  const [, advice] = GUESSES[path]?.find(([pattern]) => pattern.test(error)) ?? [];
+  return advice === undefined ? error : `${error.split('\n', 1)[0]}; ${advice}\n`;
+}
