@@ -1,6 +1,7 @@
 /** Serialises jobs for clients: Dkron's fields, with Go's zero values, plus Carillon's own. */
 
 import { formatCaller } from '../jobs/caller.ts';
+import { hasPipefailOff } from '../jobs/defaults.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { fullJob } from '../jobs/job.ts';
 import { FIRST_RELEASE_FIELDS, fieldsUpTo, JOB_FIELDS } from '../jobs/job-fields.ts';
@@ -100,6 +101,7 @@ export function writeJob(view: JobView, nowMs: number): JobJson {
       shown[field.json] = field.kind.write(value);
   }
   if (job.executorConfig !== null) shown['executor_config'] = writeOptions(job.executorConfig);
+  if (hasPipefailOff(job)) shown['pipefail'] = false;
   shown['processors'] = job.processors ?? {};
   shown['success_count'] = view.successCount;
   shown['error_count'] = view.errorCount;
@@ -147,7 +149,7 @@ function writeQuarantine({ sinceMs, index, commands }: Quarantine): JobJson {
 
 /** Fields added after the first release, with their default values. */
 const NEWER_FIELD_DEFAULTS: ReadonlyMap<string, JsonOut> = new Map([
-  ...FIELDS.filter(([key]) => !FIRST_RELEASE_FIELDS.has(key)).map(
+  ...FIELDS.filter(([key]) => ALWAYS_SHOWN.has(key) && !FIRST_RELEASE_FIELDS.has(key)).map(
     ([, { json, kind, standard }]) => [json, standard === null ? null : kind.write(standard)] as const,
   ),
   ['paused', null] as const,

@@ -18,6 +18,7 @@ import type { WallClock } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
 import type { NotificationSubscription } from '../messages/subscriptions.ts';
 import type { DesiredJob } from '../scheduler/state/model/intent.ts';
+import type { ClusterSettings } from '../scheduler/state/model/settings.ts';
 import type { JobView } from '../scheduler/state/model/views.ts';
 import type { Changes } from '../scheduler/storage/changes.ts';
 import type { AuthPolicy } from './access/authenticate.ts';
@@ -73,7 +74,9 @@ export interface ApiContext {
   readonly unlessRevoked?: <Value>(waiting: Promise<Value>) => Promise<Value>;
   /** Absent if this server has no encryption key. */
   readonly secrets?: SecretKey;
-  /** The setting `literal-payloads`, and the jobs for which a secret reference in a payload has been logged. */
+  /** The settings with which this server would form a cluster. */
+  readonly firstSettings: Pick<ClusterSettings, 'defaults' | 'defaultTargets' | 'isAllExplicit'>;
+  /** Whether payloads are literal at present, and the jobs for which a secret reference in a payload has been logged. */
   readonly payloads: { readonly isLiteral: boolean; readonly loggedJobs: Set<string> };
   /** Absent on a single-node cluster. */
   readonly discovered?: DiscoveredFacts;

@@ -91,9 +91,13 @@ export function serverBackend(options: ServerBackendOptions) {
     takeSnapshot: (starts) => reader.snapshot(starts),
     readOutput: (execution) => readOutput(execution, BACKUP_SEARCH_MS),
   });
+  const isLeading = (): boolean => {
+    const { role, isReady } = progressNow();
+    return role === 'leader' && isReady;
+  };
   /** Everything that `agents` and `attention` build on. */
   const base = {
-    jobs: jobReads(state, readable, waiting),
+    jobs: jobReads(state, readable, waiting, { clock, isLeading }),
     runs: runReads(state, { calls, schedules, clock, waiting, liveNodes: () => facts.newest.nodes }),
     executions,
     fires: fireReads(state, schedules),
@@ -120,10 +124,7 @@ export function serverBackend(options: ServerBackendOptions) {
         return answer.code === 'no-leader' ? withoutLeader(answer, options.checks()) : answer;
       return answer.finished === undefined ? answer.result : { ...answer.result, finished: answer.finished };
     },
-    isLeading(): boolean {
-      const { role, isReady } = progressNow();
-      return role === 'leader' && isReady;
-    },
+    isLeading,
     async catchUp(): Promise<void> {
       await readable.stored(true);
     },

@@ -20,6 +20,7 @@ export const FEATURES = {
   'freeing-space': [13, 'A purge can delete payloads, and on low disk space `keep_runs_for` needs no further run'],
   'interrupted-runs': [13, "Runs that a restore ends are kept failures, whatever their job's limits"],
   'job-contents': [13, 'A deletion reports all runs and schedules that went with the job'],
+  'job-defaults': [14, 'Jobs and clusters store their set of `defaults`, and `expectCode` accepts `2xx`'],
   'list-order': [13, 'No run overtakes an earlier run of its list that was refused for backpressure'],
   'held-responses': [13, 'An idempotency key holds until all its runs have ended, and survives a restore'],
   'kept-decisions': [13, 'An approval of a busy job stays open, and a retry keeps rejections'],

@@ -168,6 +168,7 @@ export const FIELD_SOURCES: { readonly [Key in keyof Job]: FieldScope } = {
   natsStream: { appliesTo: ['stream'], isTrigger: true },
   approveWithinMs: { appliesTo: ['parent'], refuses: allBut('parent') },
   natsEncoding: { appliesTo: ['nats', 'stream'] },
+  defaults: ALL,
 };
 
 export function scopeOf(job: Job, key: keyof Job): Scope {

@@ -177,7 +177,7 @@ function checkExecutor(job: Job, { executors, programs }: JobCheckContext): Opti
 
 function placementWarnings(
   job: Job,
-  { conditions }: ParsedTags,
+  { conditions, count }: ParsedTags,
   schedule: Schedule | null,
   { nodes, defaultTargets }: JobCheckContext,
 ): string[] {
@@ -193,8 +193,14 @@ function placementWarnings(
     const requirement = matching.length === 0 ? tagged : `${able}${describeRequirements(job.executor)}`;
     return [`no live node ${requirement}: ${fate}`];
   }
-  // No warning is needed with a single node, or if the job sets tags or `targets` explicitly.
-  if (eligible.length < 2 || wanted.length > 0 || job.targets !== null || defaultTargets !== 'all') return [];
+  if (count !== null && count > 1 && job.targets === 1)
+    return [`runs on one node, although its tags ask for ${count}: remove targets`];
+  if (eligible.length < 2 || count !== null || job.targets !== null || defaultTargets !== 'all') return [];
+  if (wanted.length > 0 && triggersOf(job).isOnBoot) return [];
+  if (wanted.length > 0)
+    return [
+      `runs on all ${eligible.length} nodes with the tags ${shown(wanted)}; set targets to 1 for one of them, or to all`,
+    ];
   const servers = eligible.filter(({ isServer }) => isServer).length;
   const known = servers === 0 ? '' : `, ${servers} of them servers`;
   return [`no tags: runs on all ${eligible.length} nodes${known}; set targets to 1 for one of them`];

@@ -6,6 +6,7 @@
  * Field order and defaults are part of the format of rows, commands and frames, because default values are omitted.
  * Always put a new field last in `JOB_FIELDS`, and never change an existing default.
  */
+import { DEFAULTS_FIELD } from './fields/defaults-field.ts';
 import { DKRON_FIELDS } from './fields/dkron-fields.ts';
 import { EVENT_FIELDS } from './fields/event-fields.ts';
 import { type Field, field } from './fields/field.ts';
@@ -27,6 +28,7 @@ export const JOB_FIELDS = {
   ...EARLIER_EVENT_FIELDS,
   approveWithinMs,
   natsEncoding,
+  defaults: DEFAULTS_FIELD,
 } as const;
 
 /** A shorthand that is expanded to `executor` and `executor_config`, and not stored itself. */

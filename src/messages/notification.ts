@@ -35,6 +35,8 @@ export interface JobNotification {
     readonly nextMs: number | null;
     /** The job's `notify` field, if any. It applies in addition to the servers' rules. */
     readonly notify: Notify | null;
+    /** Absent for the 2026 defaults. */
+    readonly defaults?: number;
   };
   /** The scheduled time that the notification concerns (the last, if several), or null. */
   readonly nominalMs: number | null;

@@ -3,6 +3,7 @@
  * machine calls this code, so all servers must get the same results: any change needs a new feature level.
  */
 
+import { LATEST_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import { findEmailAddresses, type Notify } from '../jobs/fields/notify.ts';
 import type { Happening } from '../jobs/happening.ts';
 import { matchesSelector } from '../jobs/placement/placement.ts';
@@ -16,7 +17,7 @@ export interface NotificationSubscription {
   readonly readers: Audience;
   /** A receiver name, an email address, or `owner`. The replicated state keeps this field only if it is `owner`. */
   readonly to?: string;
-  /** Applies only to jobs without a `notify` field. */
+  /** Applies only to jobs without a `notify` field. With the 2027 defaults, it covers problems instead of `happenings`. */
   readonly isDefault?: true;
   /** Applies only to jobs whose `notify` field lists this receiver. */
   readonly receiver?: string;
@@ -44,6 +45,7 @@ interface NotifiedJob {
   readonly labels: Readonly<Record<string, string>>;
   readonly ownerEmail: string;
   readonly notify: Notify | null;
+  readonly defaults?: number;
 }
 
 /** A notification's event type, plus the type that a summary covers (`summed`) or that a recovery ends (`endOf`). */
@@ -67,12 +69,16 @@ export function matchingSubscriptions(
 ): readonly Match[] {
   const { notify, labels } = job;
   const { happening, summed = happening, endOf = summed } = subject;
-  const fromRules = subscriptions.filter(
+  const applicable = subscriptions.filter(
     (subscription) =>
       subscription.receiver === undefined &&
       !(subscription.isDefault && notify !== null) &&
       hasLabels(labels, subscription.labels),
   );
+  const fromRules =
+    job.defaults === LATEST_DEFAULTS
+      ? applicable.map((one) => (one.isDefault ? { ...one, ...EMAIL_DEFAULTS } : one))
+      : applicable;
   const hasOwner = findEmailAddresses(job.ownerEmail).length > 0;
   return [...fromRules, ...jobSubscriptions(subscriptions, notify)].filter(
     ({ to, happenings }) => wants(happenings, summed) && wants(happenings, endOf) && (to !== OWNER || hasOwner),

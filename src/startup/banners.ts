@@ -1,7 +1,9 @@
 /** The text that `server` and `agent` print at start-up: addresses, and the commands to run next. */
+
 import { isLoopbackHost } from '../api/transports/http-guard.ts';
 import { URL_DEFAULT } from '../client/addresses.ts';
 import { redactUrl } from '../client/client.ts';
+import { LATEST_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import { shellQuote } from '../jobs/options/split-words.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import { splitHostPort } from './nats/managed-nats-config.ts';
@@ -22,6 +24,7 @@ type Shown = Pick<
   | 'insecureNoAuth'
   | 'encryption'
   | 'literalPayloads'
+  | 'defaults'
 >;
 
 export function describeUp(
@@ -101,6 +104,7 @@ function commandFor(kind: 'server' | 'agent', settings: Shown): string {
   const hosts = join.map((address) => address.replace(new RegExp(`:${JOIN_PORT}$`), ''));
   const words = ['carillon', kind, '--join', hosts.join(), '--cluster-key-file', shellQuote(clusterKeyFile)];
   if (encryption !== 'off') words.push('--encryption', encryption);
+  if (kind === 'server' && settings.defaults === LATEST_DEFAULTS) words.push('--defaults', String(LATEST_DEFAULTS));
   if (kind === 'server' && settings.literalPayloads) words.push('--literal-payloads');
   if (cluster !== 'carillon') words.push('--cluster', cluster);
   if (kind === 'server' && bootstrapExpect !== 3) words.push('--bootstrap-expect', String(bootstrapExpect));

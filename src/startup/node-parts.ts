@@ -1,4 +1,5 @@
 /** Start-up helpers for all node commands: configuration, HTTP address, fatal errors and encryption keys. */
+
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -13,6 +14,7 @@ import { SystemClock } from '../base/system-clock.ts';
 import type { Log } from '../base/telemetry.ts';
 import { SecretBox } from '../cluster/secret-box.ts';
 import type { Disk } from '../store/disk.ts';
+import { firstSettings } from './cluster-settings.ts';
 import { NODE_EXIT_CODES } from './exit-codes.ts';
 import type { Secrets } from './secrets.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
@@ -46,7 +48,7 @@ function machineBoot(): string {
 }
 
 export function nodeConfig(settings: Omit<ServerSettings, 'http'>, version: string) {
-  const { nodeName, cluster, tags, slots, defaultZone, defaultTargets, keepFiresMs, otelEndpoint } = settings;
+  const { nodeName, cluster, tags, slots, otelEndpoint } = settings;
   const minFreeBytes = settings.minFreeMib * 2 ** 20;
   return {
     nodeName,
@@ -54,7 +56,7 @@ export function nodeConfig(settings: Omit<ServerSettings, 'http'>, version: stri
     tags,
     slots,
     minFreeBytes,
-    settings: { defaultZone, defaultTargets, keepFiresMs },
+    settings: firstSettings(settings),
     ...(settings.surviveRestarts ? { outlivedMs: settings.restartMs } : {}),
     isTraced: otelEndpoint !== '' && process.env['OTEL_SDK_DISABLED']?.toLowerCase() !== 'true',
     version,

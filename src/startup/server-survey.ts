@@ -21,6 +21,7 @@ interface ServerSurveyOptions {
   readonly member: SurveyMember | undefined;
   readonly requiresToken: boolean;
   readonly notifications: () => NotificationConfig;
+  readonly isLiteral: () => boolean;
   readonly outlook: () => Promise<Outlook>;
   readonly log: Log;
 }
@@ -30,7 +31,7 @@ const PROBE_MS = 2_000;
 
 export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
   const { settings, nodeId, directory, member, requiresToken, notifications, log } = options;
-  const { backupDir, backupEveryMs: everyMs, literalPayloads } = settings;
+  const { backupDir, backupEveryMs: everyMs } = settings;
   const logged =
     <const Value>(what: string, value: Value) =>
     (error: unknown): Value => {
@@ -54,6 +55,7 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
       options.outlook(),
     ]);
     const backups = ageMs === null ? null : { location: sha256Hex(backupDir.replace(/\/+$/, '')), everyMs, ageMs };
+    const literalPayloads = options.isLiteral();
     const server = { requiresToken, literalPayloads, syncMs, backups, notifications: fingerprint(notifications()) };
     // Even a server without slots runs the output processors of jobs.
     return { ...basicReport(settings), ...outlook, sharesUser: settings.jobUser === '', server };

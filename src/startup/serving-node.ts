@@ -40,7 +40,7 @@ import { keys } from '../scheduler/state/model/row-keys.ts';
 import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
 import { markFormat } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
-import { clusterSettingWarnings } from './cluster-setting-warnings.ts';
+import { clusterSettingWarnings, firstSettings, hasLiteralPayloads } from './cluster-settings.ts';
 import type { ConfigReloader } from './config-reload.ts';
 import type { Predecessor } from './frozen-node.ts';
 import { MainMetrics } from './main-metrics.ts';
@@ -204,6 +204,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       nodeId: node.self.node,
       requiresToken: renewal.apiToken !== null,
       notifications: () => sender.post,
+      isLiteral: () => context.payloads.isLiteral,
     }),
     access,
     diskUsage: outlook.diskUsage,
@@ -215,7 +216,13 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     ...(secretKey === undefined ? {} : { secrets: secretKey }),
     ...(options.discovered === undefined ? {} : { discovered: options.discovered }),
     ...(options.joinTerms === undefined ? {} : { joinTerms: options.joinTerms }),
-    payloads: { isLiteral: settings.literalPayloads, loggedJobs: new Set() },
+    firstSettings: firstSettings(settings),
+    payloads: {
+      get isLiteral(): boolean {
+        return hasLiteralPayloads(settings, backend.cluster.facts(0).defaults);
+      },
+      loggedJobs: new Set(),
+    },
     leave: () => void process.kill(process.pid, 'SIGTERM'),
     makeRequestId: randomUUID,
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },

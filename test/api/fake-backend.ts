@@ -236,6 +236,10 @@ export class FakeBackend implements Backend {
       return (await this.jobs.get(name))?.job;
     },
     cached: () => undefined,
+    lookup: () => async (name) => ({
+      job: this.stored.get(name)?.job ?? null,
+      cluster: { settings: await this.cluster.settings(), featureLevel: this.cluster.facts().level },
+    }),
     list: async (filter) => {
       this.filter = filter;
       const items = [...this.stored.values()].filter(({ job }) => filter.fits?.(job) !== false);
@@ -467,6 +471,7 @@ export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> =
     access: { tokens: new TokenCache(backend), apiToken: null, natsRole: 'admin' },
     refused: () => {},
     deliveries: { add: () => {} },
+    firstSettings: { defaultTargets: 'all' },
     payloads: { isLiteral: false, loggedJobs: new Set() },
     leave: () => {},
     makeRequestId: () => `made-${++requests}`,

@@ -68,6 +68,8 @@ export function scopedBackend(
         return found && { ...found, job: await view(found.job) };
       },
       contents: scopedRead(unscoped.jobs.contents),
+      // Only selects the defaults of a save, which is checked itself.
+      lookup: unscoped.jobs.lookup,
       async toRun(name, isNewest) {
         requireNameInScope(name);
         const found = await unscoped.jobs.toRun(name, isNewest);

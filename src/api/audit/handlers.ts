@@ -100,6 +100,7 @@ const NAMES: ReadonlyMap<string, string> = new Map([
   ['expiresMs', 'expires_at'],
   ['defaultZone', 'default_zone'],
   ['defaultTargets', 'default_targets'],
+  ['isAllExplicit', 'default_targets_explicit'],
   ['keepFiresMs', 'keep_fires'],
   ['keepAuditMs', 'keep_audit'],
   ['pendingRunsMax', 'pending_runs'],
@@ -137,7 +138,8 @@ async function restoreVersion(context: ApiContext, request: ApiRequest): Promise
   await context.backend.catchUp();
   const { versions } = await versionsOf(context, request);
   const { job } = find(versions, request.id, request.name);
-  return putJob(context, { ...request, query: {}, body: Buffer.from(writeJson(writeDocument(job))) });
+  const document = { ...writeDocument(job), defaults: job.defaults };
+  return putJob(context, { ...request, query: {}, body: Buffer.from(writeJson(document)) });
 }
 
 async function versionsOf({ backend }: ApiContext, { name }: ApiRequest) {

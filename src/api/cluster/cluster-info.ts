@@ -4,13 +4,14 @@ import { tagsOfNode } from '../../jobs/placement/placement.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { DEFAULT_CLUSTER_SETTINGS } from '../../scheduler/state/model/settings.ts';
+import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../scheduler/state/model/settings.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
 export interface ClusterInfo {
   readonly cluster: string;
   readonly defaultZone: string;
   readonly defaultTargets: number | 'all';
+  readonly defaults?: number | undefined;
   /** Live nodes with slots; null until first loaded. */
   readonly nodes: readonly LiveNode[] | null;
   /** Executors of all known nodes, including offline ones. */
@@ -26,6 +27,7 @@ const NODES_PER_SKIP = 400;
 export class ClusterInfoCache {
   readonly #reader: DiskReader;
   #index = 0;
+  #isFormed = false;
   /** How many refreshes keep the nodes that were read last. */
   #skips = 0;
   #info: ClusterInfo;
@@ -42,20 +44,25 @@ export class ClusterInfoCache {
 
   /** The feature level limits what may be stored, so it is re-read while it is lower than the caller needs. */
   forLevel(neededLevel: number): ClusterInfo {
-    if (this.#info.level < neededLevel) {
-      const { featureLevel: level } = this.#reader.get(keys.meta) ?? EMPTY_META;
-      this.#info = { ...this.#info, level };
-    }
+    if (this.#info.level < neededLevel || !this.#isFormed) this.readSettings();
     return this.#info;
+  }
+
+  /** Also updates the cached settings and level. */
+  readSettings(
+    { cluster, settings, featureLevel: level } = this.#reader.get(keys.meta) ?? EMPTY_META,
+  ): ClusterSettings {
+    const { defaultZone, defaultTargets, defaults } = settings;
+    this.#info = { ...this.#info, defaultZone, defaultTargets, defaults, level };
+    this.#isFormed = cluster !== '';
+    return settings;
   }
 
   /** Cheap if nothing has been stored since the last refresh. */
   async refresh(): Promise<void> {
     const meta = this.#reader.get(keys.meta);
     if (meta !== undefined && meta.appliedIndex === this.#index) return;
-    const { settings, featureLevel: level } = meta ?? EMPTY_META;
-    const { defaultZone, defaultTargets } = settings;
-    this.#info = { ...this.#info, defaultZone, defaultTargets, level };
+    this.readSettings(meta);
     if (this.#skips-- > 0) return;
     let rows = 0;
     const nodes: LiveNode[] = [];

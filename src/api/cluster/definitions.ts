@@ -1,4 +1,5 @@
 import { anything, listOf, text } from '../../base/json/shape.ts';
+import { DEFAULTS_SYNTAX, parseDefaults } from '../../jobs/fields/defaults-field.ts';
 import { UNITS_MAX } from '../../jobs/fields/run-fields.ts';
 import { ZONE_SYNTAX } from '../../jobs/schedule/time/zone-names.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
@@ -108,6 +109,10 @@ export const CLUSTER_OPERATIONS = {
     query: {
       default_zone: param({ allowed: ZONE_SYNTAX, read: (text: string) => text }, 'the default time zone of jobs'),
       default_targets: param(targetsOrAll, 'the default number of nodes that a job runs on'),
+      defaults: param(
+        { allowed: DEFAULTS_SYNTAX, read: parseDefaults },
+        'the set of defaults for new jobs and for payloads',
+      ),
       keep_fires: param(longDuration, 'retention period for schedule outcomes'),
       keep_audit: param(longDuration, 'retention period for the audit log; default: 90 days'),
     },

@@ -1,6 +1,8 @@
 /** Handlers for nodes, the leader, health, shared limits and cluster settings. */
 
 import { CodedError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
+import { LATEST_DEFAULTS, RELEASED_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import type { LimitChange, SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { writeRate } from '../../jobs/placement/rate-limit.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
@@ -11,7 +13,15 @@ import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { problem } from '../problem.ts';
 import { invalidField, readFields, readLimitChange } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, pageHeaders } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  pageHeaders,
+  requireFeatureLevel,
+  warningHeader,
+} from '../request.ts';
 import { tailOf } from '../runs/read-output.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeExecution, writeLeader, writeMember } from '../view-json.ts';
@@ -45,20 +55,36 @@ async function setSettings(context: ApiContext, request: ApiRequest): Promise<Ap
     default_targets: defaultTargets,
     keep_fires: keepFiresMs,
     keep_audit: keepAuditMs,
+    defaults,
   } = given;
   const zoneProblem = defaultZone === undefined ? undefined : zoneError(context.zones, defaultZone);
   if (zoneProblem !== undefined) throw invalidField('default_zone', defaultZone, ZONE_SYNTAX, zoneProblem);
+  if (defaults !== undefined) await requireFeatureLevel(context, 'defaults', levelOf('job-defaults'));
+  const before = await context.backend.cluster.settings();
+  const wasLiteral = context.payloads.isLiteral;
   const settings = {
     ...(defaultZone === undefined ? {} : { defaultZone }),
     ...(defaultTargets === undefined ? {} : { defaultTargets }),
     ...(keepFiresMs === undefined ? {} : { keepFiresMs }),
     ...(keepAuditMs === undefined ? {} : { keepAuditMs }),
+    ...(defaults === undefined ? {} : { defaults }),
+    ...(defaultTargets === 'all' &&
+      (defaults ?? before.defaults) === LATEST_DEFAULTS && { isAllExplicit: true as const }),
   };
   if (Object.keys(settings).length === 0)
     throw invalidField('settings', null, `one or more of ${Object.keys(FIELDS).join(', ')}`, 'are missing');
   const result = await submit(context, request, { type: 'set-settings', settings }, { body: JSON.stringify(settings) });
-  return settingsResponse(context, expectResult(result, 'settings').settings);
+  const response = settingsResponse(context, expectResult(result, 'settings').settings);
+  // The next request to this server must see the change. If this read fails, the periodic refresh makes up for it.
+  await context.backend.cluster.settings().catch(() => {});
+  if (context.payloads.isLiteral === wasLiteral) return response;
+  return { ...response, headers: warningHeader([wasLiteral ? NO_LONGER_LITERAL : NOW_LITERAL]) };
 }
+
+const NOW_LITERAL =
+  'payloads are now literal, also for existing jobs: secret:NAME in a new payload or input stays text';
+const NO_LONGER_LITERAL =
+  'text in a payload can now read secrets: to prevent that, set literal-payloads on all servers';
 
 function settingsResponse({ backend }: ApiContext, settings: ClusterSettings): ApiResponse {
   const { defaultZone, defaultTargets, keepFiresMs, keepAuditMs = DEFAULT_KEEP_AUDIT_MS } = settings;
@@ -69,6 +95,7 @@ function settingsResponse({ backend }: ApiContext, settings: ClusterSettings): A
     default_targets: defaultTargets,
     keep_fires: formatDuration(keepFiresMs),
     keep_audit: formatDuration(keepAuditMs),
+    defaults: settings.defaults ?? RELEASED_DEFAULTS,
   };
   return { status: 200, headers: {}, body };
 }

@@ -48,7 +48,7 @@ export function clusterReads(
 ) {
   const storedLimits = () => meta()?.limits ?? [];
   return {
-    settings: () => stored().then(() => (meta() ?? EMPTY_META).settings),
+    settings: () => stored().then(() => info.readSettings()),
     limits: () => indexed(() => ({ limits: storedLimits() })),
     /** May be slightly stale; for warnings only. */
     storedLimits,

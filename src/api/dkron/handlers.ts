@@ -3,6 +3,7 @@
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { DAY_MS } from '../../base/time-units.ts';
 import { sortParentsFirst } from '../../jobs/dependencies.ts';
+import { RELEASED_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import type { Json } from '../../jobs/job.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { choice, count, time } from '../../jobs/values/field-types.ts';
@@ -46,7 +47,9 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
   try {
     for (let start = 0; start < jobs.length; start += IMPORT_BATCH_SIZE) {
       const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
-      const body = Buffer.from(JSON.stringify(some.map(({ document }) => document)));
+      const body = Buffer.from(
+        JSON.stringify(some.map(({ document }) => ({ defaults: RELEASED_DEFAULTS, ...document }))),
+      );
       const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });
       const outcomes = list.body as readonly {
         readonly problem?: { readonly detail: string };

@@ -1,6 +1,7 @@
 /** Compares two versions of a job field by field, for the audit log and `plan`. Secret values are redacted. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { hasPipefailOff } from '../../jobs/defaults.ts';
 import { readOptions } from '../../jobs/executor-kinds/read-options.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import { type Job, shortJob } from '../../jobs/job.ts';
@@ -54,7 +55,8 @@ export function nameOfField(field: string): string {
 
 /** The job as a document that can be put again, without default values. */
 export function writeDocument(job: Job): Readonly<Record<string, JsonOut>> {
-  return Object.fromEntries(Object.keys(shortJob(job)).map((field) => [nameOfField(field), writeField(job, field)]));
+  const fields = [...Object.keys(shortJob(job)), ...(hasPipefailOff(job) ? ['pipefail'] : [])];
+  return Object.fromEntries(fields.map((field) => [nameOfField(field), writeField(job, field)]));
 }
 
 const OPTIONS = 'executorConfig.';

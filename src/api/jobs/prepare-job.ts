@@ -24,6 +24,7 @@ import { invalid, RefusalError } from '../problem.ts';
 import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
+import { withJobDefaults } from './choose-defaults.ts';
 import { hasLocalTimes } from './document-times.ts';
 import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
@@ -53,7 +54,12 @@ export async function prepareJob(
   const known = programs === undefined ? {} : { programs };
   const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
-  const { job, warnings } = readJobDocument(document, checking, request.name === '' ? undefined : request.name);
+  const resolved = await withJobDefaults(context, request, document);
+  const { job, warnings } = readJobDocument(
+    resolved.document,
+    checking,
+    request.name === '' ? undefined : request.name,
+  );
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
   if (level < levelOf('anchored-intervals') && isAnchored(job.schedule))
     await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
@@ -64,6 +70,8 @@ export async function prepareJob(
     await requireFeatureLevel(context, "'always' in after", levelOf('always-steps'));
   if (job.notify?.on?.includes('attention'))
     await requireFeatureLevel(context, "'attention' in notify.on", levelOf('attention-notifications'));
+  if (job.executor === 'http' && /\dxx/i.test(String(job.executorConfig?.['expectCode'])))
+    await requireFeatureLevel(context, 'a status class in expectCode', levelOf('job-defaults'));
   const isRunAsked = isPresent(request.query, 'runoncreate');
   const whyNot = isRunAsked ? whyNotRun(job) : undefined;
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];
@@ -79,6 +87,7 @@ export async function prepareJob(
       ...channelWarnings(job, messages),
       ...secretWarnings(context, job),
       ...(job.approveWithinMs === null ? [] : await newGateWarnings(context, job)),
+      ...resolved.warnings,
       ...notRun,
     ],
   };

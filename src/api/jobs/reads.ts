@@ -11,6 +11,7 @@ import type { WaitingRuns } from '../runs/waiting-runs.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import type { JobToRun, ReadableState } from '../state/readable-state.ts';
 import type { StoredState } from '../state/stored-state.ts';
+import { jobLookup, type LookupOptions } from './job-lookup.ts';
 import { type FailureFilter, listFailures } from './list-failures.ts';
 import { type JobFilter, listJobs, SparseNameIndex } from './list-jobs.ts';
 
@@ -20,6 +21,7 @@ export function jobReads(
   { reader, jobIndex, stored, meta, indexed, ofJob }: StoredState,
   readable: ReadableState,
   waiting: WaitingRuns,
+  options: LookupOptions,
 ) {
   const marks = new SparseNameIndex();
   const cache = new Map<string, JobToRun>();
@@ -40,11 +42,12 @@ export function jobReads(
       }),
     /** Fast path for starting runs, which waits for no flush. `isNewest` makes the read linearizable. */
     async toRun(name: string, isNewest: boolean): Promise<JobToRun | undefined> {
-      const row = await readable.job(name, isNewest);
+      const row = (await readable.job(name, isNewest)).job ?? undefined;
       if (row === undefined) cache.delete(name);
       else lruSet(cache, name, row, CACHED_JOBS_MAX);
       return row;
     },
+    lookup: () => jobLookup({ reader, meta }, readable, options),
     /** The job as `toRun` last returned it. It may be outdated, so submit its version as `checkedIndex`. */
     cached: (name: string) => cache.get(name),
     list: (filter: JobFilter) =>

@@ -51,7 +51,7 @@ async function listSchedules(context: ApiContext, request: ApiRequest): Promise<
   return {
     status: 200,
     headers: pageHeaders(reads),
-    body: { items: items.map(writeSchedule), next, total: reads.total },
+    body: { items: items.map((row) => writeSchedule(row, reads.queue.job)), next, total: reads.total },
   };
 }
 

@@ -1,7 +1,9 @@
 /** Validates the schedules of a request: their timing like a job's, and the rest like an enqueue request. */
+
 import { CodedError } from '../../base/errors.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
+import { LATEST_DEFAULTS, withDstRule } from '../../jobs/defaults.ts';
 import { queueScheduleWarnings } from '../../jobs/field-warnings.ts';
 import { fullJob, type Job, shortJob } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
@@ -68,7 +70,7 @@ export function readSchedules(
       const key = readKey(item);
       if (keys.has(key)) throw invalidField('key', key, 'each key once in a request', 'occurs twice');
       keys.add(key);
-      const timing = timingOf(key, pick(item, [...Object.keys(TIMING), 'inherit']));
+      const timing = timingOf(key, pick(withInherit(queue, item), [...Object.keys(TIMING), 'inherit']));
       const change = readPayload(queue.job, item, texts[at] ?? '{}');
       const terms = readEnqueueOptions(
         rawEnqueueOptions(pick(item, Object.keys(RUN_TERMS))),
@@ -88,7 +90,11 @@ export function readSchedules(
     }
   });
   const more = warnings.length > WARNINGS_MAX ? [`and ${warnings.length - WARNINGS_MAX} more`] : [];
-  const ignored = queueScheduleWarnings(fullJob(queue.job), items as readonly JsonMap[], Object.keys(TIMING));
+  const ignored = queueScheduleWarnings(
+    fullJob(queue.job),
+    (items as readonly JsonMap[]).map((item) => withInherit(queue, item)),
+    Object.keys(TIMING),
+  );
   return { schedules, warnings: [...ignored, ...warnings.slice(0, WARNINGS_MAX), ...more] };
 }
 
@@ -125,13 +131,19 @@ function rejectMaskedSecrets(item: JsonMap): void {
     throw invalidField(field, null, 'the real value, which operators can read', 'contains a masked secret');
 }
 
+function withInherit({ job }: JobView, item: JsonMap): JsonMap {
+  return job.defaults === LATEST_DEFAULTS ? { ...item, inherit: item['inherit'] ?? true } : item;
+}
+
 function readTiming(
   { backend, zones, clock }: ApiContext,
   queue: JobView,
-  { inherit = null, ...fields }: JsonMap,
+  { inherit = null, ...given }: JsonMap,
 ): { readonly timing: Timing; readonly warnings: readonly string[] } {
   if (inherit !== null && typeof inherit !== 'boolean')
     throw invalidField('inherit', inherit, 'true or false', 'is not a boolean');
+  const needsDstRule = inherit === true && queue.job.defaults === LATEST_DEFAULTS && queue.job.clockChange === null;
+  const fields = needsDstRule ? withDstRule(given) : given;
   const schedule = fields['schedule'] ?? '';
   if (typeof schedule === 'string' && /^\s*$|@(?:manually|reboot)/i.test(schedule))
     throw invalidField(

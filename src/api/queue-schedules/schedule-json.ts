@@ -1,12 +1,15 @@
+import { LATEST_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
+import type { Job } from '../../jobs/job.ts';
 import type { ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
 import { type JsonOut, RawJson } from '../json.ts';
 import { writeInstantOrNull, writeRunOptions } from '../view-json.ts';
 import { writeTiming } from './write-timing.ts';
 
-export function writeSchedule(row: ScheduleRow): JsonOut {
+export function writeSchedule(row: ScheduleRow, queue: Pick<Job, 'defaults'>): JsonOut {
   const { key, change, terms = {}, nextMs } = row;
   return {
     key,
+    ...(queue.defaults === LATEST_DEFAULTS && { inherit: false }),
     ...writeTiming(row),
     ...(change?.payload !== undefined && { payload: new RawJson(change.payload) }),
     priority: terms.priority,

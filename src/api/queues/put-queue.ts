@@ -2,12 +2,14 @@
  * Creates a queue, or changes the given fields of an existing one. Producers and workers call this each time they start,
  * so a request that changes nothing writes nothing, and needs no permission to edit jobs.
  */
+
 import { CodedError } from '../../base/errors.ts';
 import { decodeText } from '../../base/text/decode.ts';
+import { withoutImplied } from '../../jobs/defaults.ts';
 import { fullJob, isQueue, type Job } from '../../jobs/job.ts';
 import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { isAtLeast } from '../../jobs/role.ts';
-import { isJsonMap, type Json } from '../../jobs/values/field-types.ts';
+import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import { insufficientRole } from '../access/authorize.ts';
 import type { CallerPermissions } from '../access/credentials.ts';
 import { plannedChanges, writeDocument } from '../jobs/job-diff.ts';
@@ -61,7 +63,7 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   const before = stored && fullJob(stored.job);
   if (before !== undefined && Object.keys(given).length === 0) return unchanged(before);
   const body = writeJson({
-    ...mergeFields(before === undefined ? QUEUE_DEFAULTS : writeDocument(before), given),
+    ...mergeFields(before === undefined ? QUEUE_DEFAULTS : ownFields(before), given),
     name,
   });
   const mayEdit = rights === undefined || isAtLeast(rights.role, 'operator');
@@ -88,6 +90,11 @@ async function saveQueue(context: ApiContext, request: ApiRequest, given: Fields
   // Workers connect only after this request.
   const warnings = warningsOf(context, prepared, job).filter((warning) => !warning.startsWith(NO_WORKER_WARNING));
   return saved({ name, outcome: before === undefined ? 'created' : 'updated', changed }, warnings);
+}
+
+/** A queue has one target whatever its defaults. */
+function ownFields(queue: Job): Fields {
+  return { ...withoutImplied(writeDocument(queue) as JsonMap), targets: queue.targets };
 }
 
 function denial(context: ApiContext, { by, name }: ApiRequest, rights: CallerPermissions, what: string): CodedError {

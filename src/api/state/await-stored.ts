@@ -5,8 +5,7 @@ import { askPromise } from '../../actors/ask.ts';
 import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import type { StoredAnswer } from '../../scheduler/storage/flusher.ts';
+import type { JobAnswer, StoredAnswer } from '../../scheduler/storage/flusher.ts';
 import type { StateMessage } from '../../scheduler/storage/state-actor.ts';
 import type { DiskReader } from './disk-reader.ts';
 
@@ -32,10 +31,10 @@ export async function readJob(
   state: ActorRef<StateMessage, StoredAnswer>,
   name: string,
   isLinearizable: boolean,
-): Promise<JobRow | undefined> {
+): Promise<JobAnswer> {
   const outcome = await askPromise(state, { type: 'read-job', name, isLinearizable }, READ_MS);
   if (outcome.type !== 'answer') throw new CodedError(outcome.code, `could not read job ${name}: try again`);
-  return outcome.answer.type === 'job' ? (outcome.answer.job ?? undefined) : refuse(outcome.answer);
+  return outcome.answer.type === 'job' ? outcome.answer : refuse(outcome.answer);
 }
 
 /**

@@ -6,7 +6,7 @@ import type { ActorRef } from '../../actors/actor.ts';
 import { type Clock, pauseOn } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
-import type { StoredAnswer } from '../../scheduler/storage/flusher.ts';
+import type { JobAnswer, StoredAnswer } from '../../scheduler/storage/flusher.ts';
 import type { StateMessage } from '../../scheduler/storage/state-actor.ts';
 import { awaitStored, readJob } from './await-stored.ts';
 import type { DiskReader } from './disk-reader.ts';
@@ -60,7 +60,7 @@ export class ReadableState {
   }
 
   /** Reads a job from the state machine, without waiting for a flush. */
-  job(name: string, isLinearizable: boolean): Promise<JobToRun | undefined> {
+  async job(name: string, isLinearizable: boolean): Promise<JobAnswer> {
     this.mustBeMember();
     return readJob(this.#options.state, name, isLinearizable);
   }

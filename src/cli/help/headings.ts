@@ -36,7 +36,7 @@ export const CONNECTION_HEADINGS: Headings = {
 };
 
 const JOB: Headings = {
-  Job: ['name', 'displayname', 'owner*', 'metadata', 'disabled', 'ephemeral', 'run-on-create'],
+  Job: ['name', 'displayname', 'owner*', 'metadata', 'disabled', 'ephemeral', 'defaults', 'run-on-create'],
   'What runs': ['command', 'executor*', 'env', 'inputs', 'pipefail', 'background'],
   Schedule: ['schedule', 'timezone', 'clock-change', 'jitter', 'starts-at', 'expires-at', 'max-runs'],
   Calendars: ['calendars', 'on-closed', 'blackout'],
@@ -61,7 +61,17 @@ const RUN: Headings = {
 };
 
 const QUEUE_SCHEDULE: Headings = {
-  Schedule: ['schedule', 'inherit', 'timezone', 'clock-change', 'jitter', 'starts-at', 'expires-at', 'catch-up*'],
+  Schedule: [
+    'schedule',
+    'inherit',
+    'no-inherit',
+    'timezone',
+    'clock-change',
+    'jitter',
+    'starts-at',
+    'expires-at',
+    'catch-up*',
+  ],
   Calendars: ['calendars', 'on-closed'],
   Runs: ['payload*', 'header', 'priority', 'concurrency-key', 'retries', 'attempt-timeout'],
   'Many schedules': ['file'],
@@ -84,7 +94,7 @@ const NODE: Headings = {
   Cluster: ['cluster', 'join*', 'bootstrap-expect', 'lease*', 'remove-gone-after', 'hold-feature-level'],
   Encryption: ['encryption', 'cluster-key-file', 'other-cluster-key-file', 'tls-names', 'http-tls-*'],
   Access: ['api-token-file', 'sso-file', 'literal-payloads', 'insecure-no-auth'],
-  Jobs: ['tag', 'slots', 'functions-dir', 'executors-dir', 'default-*', 'keep-fires'],
+  Jobs: ['tag', 'slots', 'functions-dir', 'executors-dir', 'default*', 'keep-fires'],
   'Job isolation': ['job-user', 'su-users', 'job-dir', 'job-nice', 'inherit-env'],
   Restarts: ['drain-timeout', 'survive-restarts', 'restart-timeout'],
   NATS: ['nats-*', 'jetstream-*'],

@@ -239,7 +239,8 @@ export class ChildRun implements LaunchListener {
   }
 
   exited(exitCode: number | null, signalName: string | null): void {
-    this.#exit ??= { exitCode, signal: signalName };
+    const hasReadEnough = exitCode === SIGPIPE_STATUS && this.#options.command.allowsSigpipe === true;
+    this.#exit ??= { exitCode: hasReadEnough ? 0 : exitCode, signal: signalName };
     this.#processes.hasLeaderEnded = true;
     this.#late ??= new LateOutput();
     if (this.#exitTimer !== null) clearTimeout(this.#exitTimer);
@@ -386,6 +387,8 @@ function namesOf(processes: readonly ProcessInfo[]): string {
   const others = processes.length - names.length;
   return [...names, ...(others > 0 ? [`${others} more`] : [])].join(', ');
 }
+
+const SIGPIPE_STATUS = 141;
 
 function describeExit(exitCode: number | null, signalName: string | null): string {
   return signalName === null ? `exit status ${exitCode}` : `signal ${signalName}`;

@@ -1,5 +1,7 @@
 /** Validates the job fields `env`, `pipefail`, `processes` and `inputs`, and merges them into the executor options. */
+
 import type { ValidationError } from '../../base/errors.ts';
+import { LATEST_DEFAULTS } from '../fields/defaults-field.ts';
 import type { Job } from '../job.ts';
 import { JOB_DEFAULTS } from '../job-fields.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
@@ -9,7 +11,8 @@ import { joinVariables, VARIABLE_NAME, VARIABLE_NAME_SYNTAX, writeVariables } fr
 import { kindOf } from './executor-kinds.ts';
 
 /** The job's `env` takes precedence over the executor's `env` option. */
-export function configWithFields({ executor, executorConfig, env, pipefail, processes, inputs }: Job): ExecutorConfig {
+export function configWithFields(job: Job): ExecutorConfig {
+  const { executor, executorConfig, env, pipefail, processes, inputs } = job;
   const config = executorConfig ?? {};
   const defaults = defaultInputs(inputs);
   if (executor === 'function' && inputs !== null) return withInputFields(config, { before: defaults });
@@ -19,6 +22,7 @@ export function configWithFields({ executor, executorConfig, env, pipefail, proc
     ...config,
     ...(env === null && inputs === null ? {} : { env: joinVariables(...variables) }),
     ...(pipefail ? { pipefail: 'true' } : {}),
+    ...(pipefail && job.defaults >= LATEST_DEFAULTS && { allow_sigpipe: config['allow_sigpipe'] ?? 'true' }),
     ...(processes === JOB_DEFAULTS.processes ? {} : { processes: String(processes) }),
   };
 }

@@ -24,6 +24,10 @@ export const SHELL = executorKind({
     mem_limit: size({ meaning: 'how much memory all its processes may use together' }),
     memory_limit: size({ meaning: "alias of `mem_limit`, as used in Dkron's manual" }),
     pipefail: booleanOption({ meaning: 'same as the job field `pipefail`' }),
+    allow_sigpipe: booleanOption({
+      meaning:
+        'with `pipefail`, a last pipeline such as `producer | head` succeeds although SIGPIPE ends the producer; on with the [2027 defaults](../defaults.md#pipelines)',
+    }),
     processes: text({ meaning: 'same as the job field `processes`', standard: '1024' }),
     su: text({
       meaning:

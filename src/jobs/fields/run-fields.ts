@@ -68,7 +68,7 @@ export const RUN_FIELDS = {
     json: 'targets',
     kind: countOr('all', 1, TARGETS_MAX),
     standard: null,
-    standardText: 'the cluster default, `all`; 1 for `worker` jobs',
+    standardText: 'the cluster default, `all`; 1 for `worker` jobs and with the 2027 `defaults`',
     meaning:
       'how many of the matching nodes run the job. If `all` matches more than 5,000 nodes, the job does not run and its times are `missed: no-target`',
   }),
@@ -184,7 +184,7 @@ export const RUN_FIELDS = {
     kind: flag,
     standard: false,
     meaning:
-      'fail a `shell` job if any command in a pipeline fails, not only the last one. This includes SIGPIPE, as in `yes | head -1`',
+      'fail a `shell` job if any command in a pipeline fails, not only the last one. With the 2026 defaults, this includes SIGPIPE, as in `yes | head -1`',
   }),
   processes: field({
     json: 'processes',

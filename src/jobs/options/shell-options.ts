@@ -1,4 +1,5 @@
 /** Parses the options of the `shell` executor, which are compatible with Dkron's. */
+
 import { JOB_DEFAULTS } from '../job-fields.ts';
 import { parseWholeNumber } from '../values/scalars.ts';
 import { parseSize } from '../values/size.ts';
@@ -14,6 +15,7 @@ import {
   parseTimeLimit,
   SIZE_SYNTAX,
 } from './option-reader.ts';
+import { endsWithEarlyReader, suitsPipefail } from './pipelines.ts';
 import { findMaskedPipeFailure, isShell, readShebang } from './shell-syntax.ts';
 import { splitWords } from './split-words.ts';
 
@@ -22,6 +24,8 @@ export interface ShellOptions {
   /** The interpreter from the command's shebang line, or null. Even with one, `words` passes the script to a shell. */
   readonly interpreter: readonly string[] | null;
   readonly isPipefail: boolean;
+  /** Exit status 141 counts as 0. */
+  readonly allowsSigpipe?: true;
   readonly environment: Variables;
   /** Empty for the node's working directory. */
   readonly directory: string;
@@ -39,6 +43,7 @@ export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptio
   const reader = new OptionReader('shell', config);
   const isPipefail = reader.parsed('pipefail', parseGoBool, BOOLEAN_SYNTAX) ?? false;
   const { words, interpreter } = readCommand(reader, isPipefail);
+  const allowsSigpipe = reader.parsed('allow_sigpipe', parseGoBool, BOOLEAN_SYNTAX) ?? false;
   const environment = readEnvironment(reader);
   const directory = reader.parsed('cwd', withoutNul, 'a directory') ?? '';
   const timeoutMs = reader.parsed('timeout', parseTimeLimit, DURATION_SYNTAX);
@@ -53,6 +58,7 @@ export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptio
     words,
     interpreter,
     isPipefail,
+    ...(allowsSigpipe && isPipefail && endsWithEarlyReader(words[2] ?? '') && { allowsSigpipe }),
     environment,
     directory,
     timeoutMs,
@@ -81,7 +87,7 @@ function readCommand(reader: OptionReader, isPipefail: boolean): Command {
   if (isShellScript && /\r(?:\n|$)/.test(line)) reader.warn(WINDOWS_LINES);
   if (isPipefail && !isShellScript) reader.warn(`pipefail has no effect: ${interpreter.join(' ')} reads the command`);
   const part = isPipefail || !isShellScript ? undefined : findMaskedPipeFailure(line);
-  if (part !== undefined) reader.warn(pipefailWarning(part));
+  if (part !== undefined) reader.warn(pipefailWarning(part, line));
   return { words: ['/bin/sh', '-c', line], interpreter };
 }
 
@@ -101,9 +107,12 @@ function readWords(reader: OptionReader, line: string, isPipefail: boolean): She
   return [program, ...rest];
 }
 
-function pipefailWarning(part: string): string {
+function pipefailWarning(part: string, line: string): string {
   const shown = part.length > PAIR_CHARACTERS_MAX ? `${part.slice(0, PAIR_CHARACTERS_MAX)}…` : part;
-  return `pipefail is off: the run succeeds even if ${JSON.stringify(shown)} fails, since only the last part of a pipe counts; set pipefail to true`;
+  const caveat = suitsPipefail(line)
+    ? ''
+    : ', once no condition depends on a pipe into head, grep -q or the like, which can fail with SIGPIPE';
+  return `pipefail is off: the run succeeds even if ${JSON.stringify(shown)} fails, since only the last part of a pipe counts; set pipefail to true${caveat}`;
 }
 
 /** A longer argument would make every run fail with E2BIG. */

@@ -122,7 +122,7 @@ export function shellWarnings({ executor, executorConfig, env, background }: Job
 }
 
 /** Returns '' if the command is not run by a shell. */
-function lineForShell(command: unknown, shell: unknown): string {
+export function lineForShell(command: unknown, shell: unknown): string {
   if (typeof command !== 'string') return '';
   const interpreter = readShebang(command);
   const isForShell = interpreter === null ? parseGoBool(String(shell ?? '')) === true : isShell(interpreter);

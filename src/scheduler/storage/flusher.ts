@@ -1,14 +1,22 @@
 /** Writes changed rows to disk in the background, one synced batch at a time. Readers wait for their log index. */
+
 import type { Reply } from '../../actors/actor.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { State } from '../state/core/state.ts';
 import type { JobRow, MetaRow } from '../state/model/rows.ts';
+import type { FormedCluster } from '../state/model/settings.ts';
 import { type Changes, unflushedChanges } from './changes.ts';
+
+/** The reply to `read-job`. */
+export interface JobAnswer {
+  readonly type: 'job';
+  readonly job: JobRow | null;
+  readonly cluster: FormedCluster | null;
+}
 
 export type StoredAnswer =
   | { readonly type: 'stored'; readonly index: number }
-  /** The reply to `read-job`; null if the job does not exist. */
-  | { readonly type: 'job'; readonly job: JobRow | null }
+  | JobAnswer
   /** `no-leader` occurs only for linearizable reads. */
   | { readonly type: 'unreadable'; readonly code: 'no-leader' | 'overloaded' };
 

@@ -13,6 +13,7 @@ import { jobNamed } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
+import { formedCluster } from '../state/model/settings.ts';
 import { ALL_CHANGED, type Changes } from './changes.ts';
 import { isHashPoint, type StateHash } from './comparison.ts';
 import { commandOf } from './entry-command.ts';
@@ -302,7 +303,8 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     const { job, reply } = reader;
     const { state } = this.#options;
     if (job === null) return this.#storing.whenStored(index, reply);
-    if (index <= state.meta.appliedIndex) return reply({ type: 'job', job: jobNamed(state, job) ?? null });
+    if (index <= state.meta.appliedIndex)
+      return reply({ type: 'job', job: jobNamed(state, job) ?? null, cluster: formedCluster(state.meta) });
     if (this.#behind.length >= READERS_MAX) return reply({ type: 'unreadable', code: 'overloaded' });
     this.#behind.push({ index, reader });
   }

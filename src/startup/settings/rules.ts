@@ -2,10 +2,13 @@
  * Rules for combinations of settings. Nodes are secure by default: any interface reachable from other machines requires
  * authentication, unless the operator explicitly opts out.
  */
+
 import { isLoopbackHost } from '../../api/transports/http-guard.ts';
 import { parseNatsAddress } from '../../api/transports/nats-address.ts';
 import type { ValidationError } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import type { NatsEndpoint } from '../../cluster/nats/nats-endpoint.ts';
+import { LATEST_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import type { NodeCommand } from './definition.ts';
 import { type NodeSettings, SETTINGS } from './table.ts';
 
@@ -22,7 +25,15 @@ export function checkRules(node: NodeCommand, settings: Partial<NodeSettings>): 
     ...checkReservedTags(settings),
     ...checkOtherKey(settings),
     ...checkJoinToken(settings),
+    ...checkDefaults(settings),
   ];
+}
+
+function checkDefaults({ defaults, heldLevel }: Partial<NodeSettings>): ValidationError[] {
+  const level = levelOf('job-defaults');
+  if (defaults !== LATEST_DEFAULTS || (heldLevel ?? level) >= level) return [];
+  const message = `needs feature level ${level}, which hold-feature-level prevents`;
+  return [{ field: 'defaults', value: defaults, allowed: 'literal-payloads instead, until the hold ends', message }];
 }
 
 function checkOtherKey({ clusterKeyFile, otherClusterKeyFile = '' }: Partial<NodeSettings>): ValidationError[] {

@@ -4,6 +4,7 @@
  */
 
 import { LOG_FORMATS, LOG_LEVELS } from '../../base/log/pino-log.ts';
+import { DEFAULTS_SYNTAX, parseDefaults } from '../../jobs/fields/defaults-field.ts';
 import { unknownZone } from '../../jobs/schedule/time/zone-names.ts';
 import { BACKUP_SETTINGS } from './backup.ts';
 import {
@@ -269,6 +270,16 @@ export const SETTINGS = {
     meaning: 'log format. `auto` is text on a terminal, and JSON lines elsewhere, including the systemd journal',
     read: oneOf(LOG_FORMATS),
   },
+  defaults: {
+    key: 'defaults',
+    placeholder: 'YEAR',
+    standards: forServers('2026'),
+    allowed: DEFAULTS_SYNTAX,
+    help: 'set of defaults for jobs and payloads; use 2027 for a new cluster',
+    meaning:
+      'the [set of defaults](../defaults.md) for new jobs, stored when the cluster is created. 2027 is recommended, and implies `literal-payloads`',
+    read: parseDefaults,
+  },
   'default-zone': {
     key: 'defaultZone',
     placeholder: 'ZONE',
@@ -319,9 +330,9 @@ export const SETTINGS = {
     read: duration(1_000, 86_400_000),
   },
   'literal-payloads': flag('literalPayloads', forServers('false'), {
-    help: 'pass payloads and inputs unchanged, without resolving secret references (recommended)',
+    help: 'pass payloads and inputs unchanged, without resolving secret references; implied by --defaults 2027',
     meaning:
-      'pass the payloads and inputs that this server accepts unchanged, without resolving secret references. Recommended; use the same value on all servers. See [literal payloads](../secrets.md#literal-payloads)',
+      'pass the payloads and inputs that this server accepts unchanged, without resolving secret references. If it is not set, it is on with the 2027 `defaults`. Use the same value on all servers. See [literal payloads](../secrets.md#literal-payloads)',
   }),
   'insecure-no-auth': flag('insecureNoAuth', forAllNodes('false'), {
     help: 'allow non-loopback HTTP and NATS addresses without a token, credentials or cluster key',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clusterSettingWarnings } from '../../../src/startup/cluster-setting-warnings.ts';
+import { clusterSettingWarnings } from '../../../src/startup/cluster-settings.ts';
 import { readKey } from '../../../src/startup/secret-bytes.ts';
 import { cleanEnvironment, environmentWarnings } from '../../../src/startup/settings/environment.ts';
 

@@ -7,6 +7,7 @@ import type { Backup } from '../../../backup/backup-file.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { sortParentsFirst } from '../../../jobs/dependencies.ts';
+import { RELEASED_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { writeRate } from '../../../jobs/placement/rate-limit.ts';
 import { calendarsOf } from '../../../scheduler/state/cluster/records.ts';
 import { jobView, type RowSource } from '../../../scheduler/state/model/reader.ts';
@@ -50,6 +51,7 @@ export async function restoreJobs(
   await restoreLimits(session, limits, isReplacing);
   const stored = itemsOf(await fetchList(session, { operation: 'list' }, {}));
   const streams = new Map(stored.map((job) => [job.name, job.nats_stream]));
+  const withDefaults = new Set(stored.filter((job) => job.defaults !== undefined).map((job) => job.name));
   const documents: Document[] = [];
   const calendars = new Set(hasSchedules ? summaries.flatMap(({ calendarUses }) => Object.keys(calendarUses)) : []);
   let kept = 0;
@@ -66,7 +68,8 @@ export async function restoreJobs(
       session.warn(
         `--jobs-only omits the position of job ${job} in stream ${natsStream}, so stored messages run again from the oldest: set starts_at to skip them`,
       );
-    documents.push(documentOf(source, row));
+    // Without the field, a replaced job would keep its current defaults.
+    documents.push({ ...(withDefaults.has(job) && { defaults: RELEASED_DEFAULTS }), ...documentOf(source, row) });
     for (const name of calendarsOf(row.job)) calendars.add(name);
   }
   if (documents.length === 0)

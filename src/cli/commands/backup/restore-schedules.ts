@@ -91,7 +91,7 @@ class QueueRestore {
 
   async add(row: ScheduleRow): Promise<void> {
     if (this.#isRefused) return;
-    const json = writeJson(writeSchedule(row));
+    const json = writeJson(writeSchedule(row, this.queue.job));
     this.#bytes += Buffer.byteLength(json);
     if (this.#batch.push({ key: row.key, json }) === SCHEDULES_MAX || this.#bytes >= BATCH_BYTES) await this.flush();
   }

@@ -216,6 +216,7 @@ function runningText(reply: Reply<'node-drain'>): string {
 }
 
 interface SetFlags extends ClientFlags {
+  readonly defaults?: string;
   readonly defaultZone?: string;
   readonly defaultTargets?: string;
   readonly keepFires?: string;
@@ -226,18 +227,20 @@ function addSetCommand(cluster: Command): void {
   const set = cluster
     .command('set')
     .description('change cluster settings, or show them if no flag is given')
+    .option('--defaults <year>', 'set of defaults for new jobs and for payloads: 2026, or 2027 (recommended)')
     .option('--default-zone <zone>', 'default time zone for jobs; existing jobs keep theirs until they are saved again')
     .option('--default-targets <n>', 'default number of nodes that a job runs on, or all')
     .option('--keep-fires <duration>', 'retention of schedule outcomes, such as 400d')
     .option('--keep-audit <duration>', 'retention of the audit log, such as 90d')
     .addHelpText(
       'after',
-      '\nExamples:\n  carillon cluster set --default-zone Europe/Berlin\n  carillon cluster set --default-targets 1',
+      '\nExamples:\n  carillon cluster set --default-zone Europe/Berlin\n  carillon cluster set --defaults 2027',
     );
   requestAction(
     set,
-    ({ defaultZone, defaultTargets, keepFires, keepAudit }: SetFlags): Call<'settings' | 'settings-set'> => {
+    ({ defaults, defaultZone, defaultTargets, keepFires, keepAudit }: SetFlags): Call<'settings' | 'settings-set'> => {
       const query = definedFields({
+        defaults,
         default_zone: defaultZone,
         default_targets: defaultTargets,
         keep_fires: keepFires,

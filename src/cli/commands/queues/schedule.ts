@@ -23,7 +23,7 @@ import { addJobOptions, fieldsOf, type JobFlags } from '../job/put-options.ts';
 type ScheduleFlags = ClientFlags &
   JobFlags &
   EnqueueFlags &
-  PayloadFlags & { readonly file?: string; readonly inherit?: true };
+  PayloadFlags & { readonly file?: string; readonly inherit?: boolean };
 type Saved = SavedSchedules['schedules'];
 
 /** Replaces the descriptions that apply only to jobs. */
@@ -45,6 +45,7 @@ export function addQueueSchedule(queue: Command): void {
     .argument('[key]', 'any text that identifies the schedule')
     .option('-f, --file <file>', 'read schedules as JSON, one per line, from a file, or from standard input with -')
     .option('--inherit', INHERIT_MEANING)
+    .option('--no-inherit', "ignore the queue's schedule settings")
     .option('--payload <text>', 'payload of each run')
     .option('--payload-file <file>', 'read the payload from a file, or from standard input with -');
   addJobOptions(schedule, Object.keys(TIMING));

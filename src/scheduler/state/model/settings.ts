@@ -10,6 +10,20 @@ export interface ClusterSettings {
   readonly pendingRunsMax: number;
   /** Audit log retention in ms. Default 90 days. */
   readonly keepAuditMs?: number;
+  /** The set of defaults for new jobs and for payloads (`jobs/defaults.ts`). Default 2026. */
+  readonly defaults?: number;
+  /** An operator set `defaultTargets` to `all` despite the 2027 defaults. */
+  readonly isAllExplicit?: true;
+}
+
+export interface FormedCluster {
+  readonly settings: ClusterSettings;
+  readonly featureLevel: number;
+}
+
+/** Returns null before `genesis`. */
+export function formedCluster(meta: (FormedCluster & { readonly cluster: string }) | undefined): FormedCluster | null {
+  return meta?.cluster ? { settings: meta.settings, featureLevel: meta.featureLevel } : null;
 }
 
 export const DEFAULT_KEEP_AUDIT_MS = 90 * 24 * 3_600_000;

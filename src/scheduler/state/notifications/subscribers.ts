@@ -4,6 +4,7 @@
  */
 
 import { HOUR_MS } from '../../../base/time-units.ts';
+import { LATEST_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import type { Happening } from '../../../jobs/happening.ts';
 import type { Job } from '../../../jobs/job.ts';
 import {
@@ -39,10 +40,15 @@ export function hasSubscribers(state: Pick<State, 'meta'>, job: Job, happening: 
 
 function audiencesOf(
   { meta }: Pick<State, 'meta'>,
-  { notify, metadata, ownerEmail }: Job,
+  { notify, metadata, ownerEmail, defaults }: Job,
   subject: Subject,
 ): ReadonlySet<Audience> {
-  const wishes = matchingSubscriptions(meta.wishes ?? [], subject, { labels: metadata ?? {}, ownerEmail, notify });
+  const wishes = matchingSubscriptions(meta.wishes ?? [], subject, {
+    labels: metadata ?? {},
+    ownerEmail,
+    notify,
+    defaults,
+  });
   return new Set(wishes.map(({ readers }) => readers));
 }
 
@@ -88,8 +94,17 @@ function queueEvent(
 }
 
 export function summarizeJob({ job, zone }: Pick<JobRow, 'job' | 'zone'>): NotifiedEvent['job'] {
-  const { name, displayName, owner, ownerEmail, metadata, notify } = job;
-  return { name, displayName, owner, ownerEmail, labels: metadata ?? {}, zone, notify };
+  const { name, displayName, owner, ownerEmail, metadata, notify, defaults } = job;
+  return {
+    name,
+    displayName,
+    owner,
+    ownerEmail,
+    labels: metadata ?? {},
+    zone,
+    notify,
+    ...(defaults === LATEST_DEFAULTS && { defaults }),
+  };
 }
 
 /** Counts a notification against the hourly limit; false if it is over. The first excess schedules the summary. */
