@@ -48,6 +48,7 @@ export const FEATURES = {
   'sequenced-requests': [12, 'One stored response per producer'],
   'slot-offers': [12, 'The entry that enqueues or finishes a run also fills free worker slots'],
   'slot-sharing': [12, 'A worker sets how its queues share its slots'],
+  'status-classes': [14, 'Nodes accept classes such as `2xx` in `expectCode`'],
   'step-repairs': [12, 'Step marks, reruns of one step, and retries of many workflow runs'],
   'stream-identities': [14, 'Jobs record their last JetStream message, and the settings of its stream and consumer'],
   'stream-ranges': [13, 'Jobs record the JetStream messages that started no run, and have `nats_encoding`'],

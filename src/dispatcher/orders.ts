@@ -1,5 +1,6 @@
 /** Builds and tracks the leader's orders. An "order" is an `execute` item: it starts one attempt. */
 
+import { levelOf } from '../base/features.ts';
 import type { ParentRun, TaskWorkflow } from '../executors/executor.ts';
 import { orderedPayload } from '../executors/ordered-payload.ts';
 import type { ExecuteItem } from '../executors/protocol.ts';
@@ -8,6 +9,8 @@ import { type Finish, isResultOmitted } from '../jobs/execution.ts';
 import { configWithLimits } from '../jobs/executor-kinds/job-limits.ts';
 import { partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
+import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
+import { expandStatusClasses } from '../jobs/options/status-codes.ts';
 import { withRunOverrides } from '../jobs/runs/payload-options.ts';
 import { isLastAttempt, isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
 import { withRunOptions } from '../jobs/runs/run-options.ts';
@@ -36,7 +39,8 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const { change } = run;
   const wanted = withRunOptions(withRunOverrides(job.job, change), run.options);
   const stored = change && orderedPayload(wanted, change);
-  const config = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
+  const options = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
+  const config = wanted.executor === 'http' ? httpConfigFor(knownLevelOf(state, row.node), options) : options;
   const isTooOld = stored !== undefined && knownLevelOf(state, row.node) < 10;
   const readsSecrets = job.readsSecrets === true || (change !== undefined && overridesMentionSecrets(change));
   const named = readsSecrets ? secretNames(wanted.executor, config) : [];
@@ -80,6 +84,13 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     notBeforeMs: 0,
     startByMs: startByMsOf(row),
   };
+}
+
+/** An older node would reject a status class. It ignores `redirectToGet`, like every unknown option. */
+function httpConfigFor(knownLevel: number, config: ExecutorConfig): ExecutorConfig {
+  const { expectCode } = config;
+  if (knownLevel >= levelOf('status-classes') || typeof expectCode !== 'string') return config;
+  return { ...config, expectCode: expandStatusClasses(expectCode) };
 }
 
 export function startByMsOf({ startByMs, assignedMs }: ExecutionRow): number {

@@ -54,7 +54,7 @@ const INVALID_OPTIONS: readonly (readonly [
   ['http', 'timeout', 'soon', /cannot be read/, /seconds, such as 30/],
   ['http', 'timeout', '-1', /cannot be read/, /seconds, such as 30/],
   ['http', 'timeout', '3000000', /cannot be read/, /at most 24 days/],
-  ['http', 'expectCode', '2xx', /cannot be read/, /such as 200,206/],
+  ['http', 'expectCode', '200-299', /cannot be read/, /such as 200,206/],
   ['http', 'expectCode', '200,20', /cannot be read/, /such as 200,206/],
   ['http', 'expectBody', '(', /not a regular expression/, /a regular expression of at most 1000 characters/],
   ['http', 'expectBody', '\\Aok', /JavaScript has no \\A/, /a regular expression/],

@@ -80,6 +80,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'schedule-bursts',
   'sequenced-requests',
   'slot-offers',
+  'status-classes',
   'stream-identities',
   'worker-stalls',
   'worker-streams',

@@ -43,7 +43,7 @@ const CASES: readonly Case[] = [
   { title: 'an unclosed quote', job: shellJob({ command: "echo 'open" }), field: 'executor_config.command' },
   { title: 'a payload that is not base64', job: shellJob({ payload: '?' }), field: 'executor_config.payload' },
   { title: 'a Go-only regular expression', job: httpJob({ expectBody: '\\Aok' }), field: 'executor_config.expectBody' },
-  { title: 'a class of status codes', job: httpJob({ expectCode: '2xx' }), field: 'executor_config.expectCode' },
+  { title: 'a range of status codes', job: httpJob({ expectCode: '200-299' }), field: 'executor_config.expectCode' },
   { title: 'a parent that is the job itself', job: { schedule: undefined, parent_job: 'bad' }, field: 'parent_job' },
   { title: 'a negative keep_runs', job: { keep_runs: -5 }, field: 'keep_runs' },
   { title: 'an invalid expires_at', job: { expires_at: 'tomorrow' }, field: 'expires_at' },

@@ -5,13 +5,14 @@ import { KEEP_ALIVE_PROBE_MS } from '../../base/net/system-outgoing.ts';
 import { Mask } from '../../base/text/mask.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { type HttpOptions, readHttpOptions } from '../../jobs/options/http-options.ts';
+import { includesStatus, uncheckedStatusNote } from '../../jobs/options/status-codes.ts';
 import { outgoingTrace, withOutgoingTrace } from '../../jobs/runs/trace-context.ts';
 import { endingOf, failedEnding } from '../endings.ts';
 import type { Ending, Executor, OutputPart, OutputRange, Task } from '../executor.ts';
 import { type KeptResult, keepRawResult, NO_RESULT, omittedResult } from '../result-limits.ts';
 import { TailReaders } from '../system-tail-readers.ts';
 import { Tail } from '../tail.ts';
-import { type Hop, isSafeMethod, nextHop } from './http-redirect.ts';
+import { type Hop, isSafeMethod, nextHop, redirectNote, refusedRedirectReason } from './http-redirect.ts';
 import { HttpAgents, type HttpAgentsOptions, type TlsFiles } from './system-http-agents.ts';
 import { BODY_START_BYTES, BodyStart, matchesBody, readBody } from './system-http-body.ts';
 import { retryOfResponse } from './system-retry-headers.ts';
@@ -163,6 +164,12 @@ class Exchange {
       response.destroy();
       return;
     }
+    // A 303 confirms that the request was processed, and points to its result.
+    if (!this.#options.redirectsToGet && status !== 303 && next.ask.method !== this.#hop.method) {
+      this.#end('failed', refusedRedirectReason(this.#hop, status, next.ask.url, this.#options.url));
+      response.destroy();
+      return;
+    }
     if (Number(headers['content-length']) <= REDIRECT_BYTES_MAX) response.resume();
     else response.destroy();
     this.#send(next.ask);
@@ -192,16 +199,26 @@ class Exchange {
     const { codesExpected, bodyPattern } = this.#options;
     const retryInMs = retryOfResponse(status, this.#response?.headers ?? {});
     const extra = retryInMs === undefined ? {} : { retryInMs };
-    if (codesExpected.size > 0 && !codesExpected.has(status))
-      return this.#end('failed', `status ${status}, expected ${[...codesExpected].join(' or ')}`, extra);
+    if (codesExpected.length > 0 && !includesStatus(codesExpected, status))
+      return this.#end('failed', this.#reason(`status ${status}, expected ${codesExpected.join(' or ')}`), extra);
     if (bodyPattern !== null) {
       const match = matchesBody(bodyPattern, this.#bodyStart.text());
       if (match === 'too-slow') return this.#end('failed', 'expectBody takes too long');
-      if (!match) return this.#end('failed', 'body does not match expectBody', extra);
+      const limit =
+        this.#bodyBytes > BODY_START_BYTES ? `, which checks only the first ${BODY_START_BYTES / 1024} KiB` : '';
+      if (!match) return this.#end('failed', this.#reason(`body does not match expectBody${limit}`), extra);
     }
     const { note, reason, result } = this.#result();
     if (note !== '') this.#write(`\n${note}`);
-    this.#end('succeeded', reason, { result });
+    const unchecked = codesExpected.length === 0 && status >= 400 ? uncheckedStatusNote(status) : '';
+    // The result's reason comes first, where `isResultOmitted` looks for it.
+    this.#end('succeeded', this.#reason(reason, unchecked), { result });
+  }
+
+  /** Joins the notes on the final response, and adds the redirects that led to it. */
+  #reason(...notes: readonly string[]): string {
+    const redirects = this.#hops > 1 ? redirectNote(this.#options, this.#hop, this.#hops - 1) : '';
+    return [...notes, redirects].filter((note) => note !== '').join('; ');
   }
 
   #result(): KeptResult {

@@ -1,4 +1,5 @@
 /** Redirect handling. It matches Go's HTTP client, because jobs migrated from Dkron rely on that. */
+import { MASK, MASKED_CHARACTERS_MIN } from '../../base/text/mask.ts';
 import type { HttpOptions } from '../../jobs/options/http-options.ts';
 
 export type Hop = Pick<HttpOptions, 'method' | 'url' | 'headers' | 'body'>;
@@ -35,6 +36,35 @@ export function nextHop(hop: Hop, first: URL, hops: number, status: number, loca
   return { type: 'ask', ask: { method, url, headers, body: keepsBody ? hop.body : '' } };
 }
 
+/** Explains why a redirect from `hop` to `url` is not followed. `first` is the job's URL. */
+export function refusedRedirectReason({ method }: Hop, status: number, url: URL, first: URL): string {
+  return (
+    `a ${status} redirect to ${locationText(url, first)} would turn ${method} into GET; ` +
+    'set url to the new location, have the server respond with 307 or 308, or set redirectToGet to true'
+  );
+}
+
+/** Includes only the origin, because the rest of a URL may be secret. */
+export function redirectNote(first: Hop, last: Hop, redirects: number): string {
+  const change = first.method === last.method ? '' : `, which turned ${first.method} into ${last.method}`;
+  return `followed ${redirects === 1 ? 'a redirect' : `${redirects} redirects`} to ${last.url.origin}${change}`;
+}
+
+/**
+ * Omits the credentials and the query, and masks path segments that repeat a part of the job's URL. That URL may be a
+ * secret as a whole, which the attempt's mask no longer recognises once a redirect has changed it.
+ */
+function locationText({ origin, pathname }: URL, first: URL): string {
+  if (pathname.length > PATH_CHARACTERS_MAX) return `${origin}/…`;
+  // The server may have changed the letter case or the encoding.
+  const normalise = (text: string): string => text.toLowerCase().replace(/%..|[^a-z0-9]/g, '');
+  const parts = [first.username, first.password, ...(first.pathname + first.search).split(/[/?&=]/)]
+    .filter((part) => part.length >= MASKED_CHARACTERS_MIN)
+    .map(normalise);
+  const isRepeated = (segment: string): boolean => parts.some((part) => normalise(segment).includes(part));
+  return origin + pathname.replace(/[^/]+/g, (segment) => (isRepeated(segment) ? MASK : segment));
+}
+
 /** True for read-only methods, which are safe to resend when delivery is uncertain. */
 export function isSafeMethod({ method }: Hop): boolean {
   return SAFE_METHODS.has(method.toUpperCase());
@@ -45,6 +75,7 @@ function isWithin(host: string, parent: string): boolean {
   return host === parent || host.endsWith(`.${parent}`);
 }
 
+const PATH_CHARACTERS_MAX = 200;
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 const REDIRECTS_WITH_BODY: ReadonlySet<number> = new Set([307, 308]);
 const SAFE_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);

@@ -1,5 +1,6 @@
 /** Describes the `http` executor and its options, for the reference and the web UI. */
-import { booleanOption, requiredOption, text } from '../options/option.ts';
+import { booleanOption, parsed, requiredOption, text } from '../options/option.ts';
+import { BOOLEAN_SYNTAX, parseGoBool } from '../options/option-reader.ts';
 import { executorKind } from './executor-kind.ts';
 
 export const HTTP = executorKind({
@@ -23,7 +24,7 @@ export const HTTP = executorKind({
     }),
     body: text({ meaning: 'the request body', form: { label: 'Body', lines: 2 } }),
     expectCode: text({
-      meaning: 'status codes that count as success, such as `200,206`',
+      meaning: 'status codes or classes that count as success, such as `200,206` or `2xx,404`',
       standard: 'any',
       form: { label: 'Statuses that are a success', placeholder: 'any' },
     }),
@@ -31,6 +32,14 @@ export const HTTP = executorKind({
       meaning:
         'a JavaScript regular expression that the first 64 KiB of the response must match; it may start with `(?i)`, `(?m)` or `(?s)`',
     }),
+    redirectToGet: parsed(
+      {
+        meaning:
+          'follow a 301 or 302 that turns another method into `GET` and drops the body; if `false`, the attempt fails instead. A 303 is always followed',
+        standard: '`true`',
+      },
+      { type: 'boolean', parse: parseGoBool, allowed: BOOLEAN_SYNTAX, otherwise: true },
+    ),
     timeout: {
       ...text({
         meaning: 'time limit for the whole request; a number without a unit means seconds, and 0 means no limit',

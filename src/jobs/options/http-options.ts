@@ -9,6 +9,7 @@ import {
   parseGoBool,
   secondsOrDuration,
 } from './option-reader.ts';
+import { parseStatusCodes } from './status-codes.ts';
 
 export interface TlsOptions {
   readonly verifyPeer: boolean;
@@ -26,8 +27,10 @@ export interface HttpOptions {
   readonly body: string;
   /** At most `TIMEOUT_MS_MAX`. */
   readonly timeoutMs: number;
-  /** If empty, every status counts as success, as in Dkron. */
-  readonly codesExpected: ReadonlySet<number>;
+  /** Codes and classes. If empty, every status counts as success, as in Dkron. */
+  readonly codesExpected: readonly string[];
+  /** Whether a 301 or 302 may turn another method into GET. */
+  readonly redirectsToGet: boolean;
   /** Only the syntax is checked here. Matching can take arbitrarily long, so it happens elsewhere. */
   readonly bodyPattern: Pattern | null;
   readonly isDebug: boolean;
@@ -49,9 +52,10 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
   const headers = reader.parsed('headers', parseHeaders, HEADERS_SYNTAX) ?? [];
   const body = reader.text('body');
   const timeoutMs = reader.parsed('timeout', parseTimeout, TIMEOUT) ?? TIMEOUT_MS;
-  const codesExpected = reader.parsed('expectCode', parseCodes, CODES) ?? new Set();
+  const codesExpected = reader.parsed('expectCode', parseStatusCodes, CODES) ?? [];
+  const redirectsToGet = reader.parsed('redirectToGet', parseGoBool, BOOLEAN_SYNTAX) ?? true;
   const bodyPattern = readPattern(reader);
-  if (codesExpected.size === 0 && bodyPattern === null) reader.warn(ANY_STATUS);
+  if (codesExpected.length === 0 && bodyPattern === null) reader.warn(ANY_STATUS);
   // As in Dkron, any non-empty value enables it, even `false`.
   const isDebug = reader.text('debug') !== '';
   const isResult = reader.parsed('result', parseGoBool, BOOLEAN_SYNTAX) ?? false;
@@ -61,7 +65,8 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
     certificateFile: reader.text('tlsCertificateFile'),
     keyFile: reader.text('tlsCertificateKeyFile'),
   };
-  return reader.result({ method, url, headers, body, timeoutMs, codesExpected, bodyPattern, isDebug, isResult, tls });
+  const checks = { codesExpected, redirectsToGet, bodyPattern };
+  return reader.result({ method, url, headers, body, timeoutMs, ...checks, isDebug, isResult, tls });
 }
 
 function parseMethod(text: string): string | undefined {
@@ -112,14 +117,6 @@ function parseTimeout(text: string): number | undefined {
   return timeoutMs === 0 ? TIMEOUT_MS_MAX : Math.max(1, Math.round(timeoutMs));
 }
 
-/** Dkron searches the text for `200,`, so some lists have a trailing comma. */
-function parseCodes(text: string): ReadonlySet<number> | undefined {
-  const codes = text.match(/[^\s,;]+/g) ?? [];
-  return codes.length > 0 && codes.every((code) => /^[1-5][0-9]{2}$/.test(code))
-    ? new Set(codes.map(Number))
-    : undefined;
-}
-
 function readPattern(reader: OptionReader): Pattern | null {
   const text = reader.text('expectBody');
   if (text === '') return null;
@@ -138,4 +135,4 @@ export const HEADERS_SYNTAX = 'lines of "Name: value", or a JSON list of them, s
 const TIMEOUT = 'seconds, such as 30, or a duration such as 90s; at most 24 days; 0 for no limit';
 const ANY_STATUS =
   'expectCode is missing: the run succeeds whatever the status, 503 too; set it to the codes of a success, such as 200';
-const CODES = 'comma-separated status codes, such as 200,206';
+const CODES = 'comma-separated status codes or classes, such as 200,206 or 2xx';

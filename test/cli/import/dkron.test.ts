@@ -172,7 +172,11 @@ test('the import prints a note if a dependent job lacks `parent_job`, or if a sc
 
 test('a job that Dkron cannot run is skipped with the reason, and a plugin job gets a note', () => {
   const { jobs, notes } = read([
-    dkronJob({ name: 'bad', executor: 'http', executor_config: { method: 'GET', url: 'http://x', expectCode: '2xx' } }),
+    dkronJob({
+      name: 'bad',
+      executor: 'http',
+      executor_config: { method: 'GET', url: 'http://x', expectCode: '200-299' },
+    }),
     dkronJob({ name: 'own', executor: 'my-plugin' }),
   ]);
 
@@ -181,7 +185,7 @@ test('a job that Dkron cannot run is skipped with the reason, and a plugin job g
     ['own'],
   );
   assert.match(jobs[0]?.notes.join() ?? '', /my-plugin .* --executors-dir/);
-  assert.match(notes.find(({ place }) => place === 'bad')?.text ?? '', /^executor_config\.expectCode "2xx"/);
+  assert.match(notes.find(({ place }) => place === 'bad')?.text ?? '', /^executor_config\.expectCode "200-299"/);
 });
 
 test('a job whose name has no letter is omitted', () => {

@@ -72,6 +72,9 @@ test('method, headers (even with colons in values) and body are sent, and the re
   assert.equal(textOf(result), 'POST 12:30:00 hello');
 });
 
+const UNCHECKED = 'counted as success because expectCode is not set';
+const REDIRECTED = 'followed a redirect to ORIGIN';
+
 const cases: readonly {
   readonly path: string;
   readonly config: Readonly<Record<string, string>>;
@@ -79,7 +82,24 @@ const cases: readonly {
   readonly reason: string;
 }[] = [
   { path: '/status/200', config: {}, outcome: 'succeeded', reason: '' },
-  { path: '/status/500', config: {}, outcome: 'succeeded', reason: '' },
+  { path: '/status/500', config: {}, outcome: 'succeeded', reason: `status 500 ${UNCHECKED}` },
+  { path: '/status/400', config: {}, outcome: 'succeeded', reason: `status 400 ${UNCHECKED}` },
+  { path: '/status/299', config: { expectCode: '2xx' }, outcome: 'succeeded', reason: '' },
+  { path: '/status/404', config: { expectCode: '2xx,404' }, outcome: 'succeeded', reason: '' },
+  {
+    path: '/status/300',
+    config: { expectCode: '2XX,404' },
+    outcome: 'failed',
+    reason: 'status 300, expected 2xx or 404',
+  },
+  { path: '/big/65536', config: { expectBody: 'y' }, outcome: 'failed', reason: 'body does not match expectBody' },
+  {
+    path: '/big/65537',
+    config: { expectBody: 'y' },
+    outcome: 'failed',
+    reason: 'body does not match expectBody, which checks only the first 64 KiB',
+  },
+  { path: '/to/301/', config: { result: 'true' }, outcome: 'succeeded', reason: `result not JSON; ${REDIRECTED}` },
   { path: '/status/206', config: { expectCode: '200,206' }, outcome: 'succeeded', reason: '' },
   {
     path: '/status/500',
@@ -90,12 +110,22 @@ const cases: readonly {
   { path: '/', config: { expectBody: '^GET' }, outcome: 'succeeded', reason: '' },
   { path: '/', config: { expectBody: 'POST' }, outcome: 'failed', reason: 'body does not match expectBody' },
   { path: '/', config: { expectBody: '(?i)^get' }, outcome: 'succeeded', reason: '' },
-  { path: '/to/301/status/500', config: { expectCode: '200' }, outcome: 'failed', reason: 'status 500, expected 200' },
-  { path: '/to/302/to/307/status/200', config: { expectCode: '200' }, outcome: 'succeeded', reason: '' },
+  {
+    path: '/to/301/status/500',
+    config: { expectCode: '200' },
+    outcome: 'failed',
+    reason: `status 500, expected 200; ${REDIRECTED}`,
+  },
+  {
+    path: '/to/302/to/307/status/200',
+    config: { expectCode: '200' },
+    outcome: 'succeeded',
+    reason: 'followed 2 redirects to ORIGIN',
+  },
   { path: '/to/302/cut', config: {}, outcome: 'failed', reason: 'request failed' },
   { path: '/loop', config: {}, outcome: 'failed', reason: 'request failed' },
   { path: '/to/302/hang', config: { timeout: '0.1' }, outcome: 'timed-out', reason: 'time limit of 100 ms' },
-  { path: '/long/302', config: {}, outcome: 'succeeded', reason: '' },
+  { path: '/long/302', config: {}, outcome: 'succeeded', reason: REDIRECTED },
   { path: '/cut', config: {}, outcome: 'failed', reason: 'request failed' },
   { path: '/hang', config: { timeout: '0.1' }, outcome: 'timed-out', reason: 'time limit of 100 ms' },
   { path: '/big/40', config: { expectBody: '(x+x+)+y' }, outcome: 'failed', reason: 'expectBody takes too long' },
@@ -104,7 +134,7 @@ for (const { path, config, ...expected } of cases) {
   test(`GET ${path} with ${JSON.stringify(config)} has the outcome: ${expected.outcome} ${expected.reason}`, async () => {
     const { outcome, reason } = await call(path, config);
 
-    assert.deepEqual({ outcome, reason }, expected);
+    assert.deepEqual({ outcome, reason: reason.replace(base, 'ORIGIN') }, expected);
   });
 }
 
@@ -123,6 +153,33 @@ test('a redirect is followed, and the final response becomes the output', async 
 
   assert.equal(textOf(seeOther), 'GET now ');
   assert.equal(textOf(permanentRedirect), 'POST now hello');
+});
+
+for (const [method, status, redirectToGet, outcome, reason] of [
+  ['POST', 301, '', 'succeeded', /^followed a redirect to [^ ]+, which turned POST into GET$/],
+  ['POST', 302, 'true', 'succeeded', /turned POST into GET$/],
+  ['POST', 301, 'false', 'failed', /^a 301 redirect to http:.*\/new would turn POST into GET; set url .*redirectToGet/],
+  ['DELETE', 302, 'false', 'failed', /would turn DELETE into GET/],
+  ['POST', 303, 'false', 'succeeded', /turned POST into GET$/],
+  ['POST', 308, 'false', 'succeeded', /^followed a redirect to [^ ]+$/],
+  ['HEAD', 301, 'false', 'succeeded', /^followed a redirect to [^ ]+$/],
+] as const) {
+  test(`a ${method} that gets a ${status} with redirectToGet "${redirectToGet}" has ${outcome}`, async () => {
+    const result = await call(`/to/${status}/new`, { method, redirectToGet });
+
+    assert.equal(result.outcome, outcome);
+    assert.match(result.reason, reason);
+  });
+}
+
+test('the reason of a redirected attempt reveals no credentials from the URL', async () => {
+  const url = `${base.replace('//', '//ada:hunter22@')}/to/301/hooks/T0ps3cret/?key=swordfish`;
+
+  const refused = await call('', { url, method: 'POST', redirectToGet: 'false' });
+  const followed = await call('', { url, method: 'POST' });
+
+  assert.ok(refused.reason.includes(` ${base}/hooks/***/ `), refused.reason);
+  assert.doesNotMatch(refused.reason + followed.reason, /hunter22|T0ps3cret|swordfish/);
 });
 
 test('a redirect loop fails after ten requests, with an explanation', async () => {

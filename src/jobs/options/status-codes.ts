@@ -1,0 +1,26 @@
+/** The `expectCode` option of HTTP jobs: status codes such as `204`, and classes such as `2xx`. */
+
+const CLASSES = /(?<![^\s,;])([1-5])xx(?![^\s,;])/gi;
+
+/** Returns distinct entries in lower case. Dkron searches the text for `200,`, so some lists have a trailing comma. */
+export function parseStatusCodes(text: string): readonly string[] | undefined {
+  const codes = text.toLowerCase().match(/[^\s,;]+/g) ?? [];
+  const isValid = codes.length > 0 && codes.every((code) => /^[1-5](?:[0-9]{2}|xx)$/.test(code));
+  return isValid ? [...new Set(codes)] : undefined;
+}
+
+export function includesStatus(codes: readonly string[], status: number): boolean {
+  return codes.includes(String(status)) || codes.includes(`${Math.floor(status / 100)}xx`);
+}
+
+/** Replaces each class with its hundred codes, for builds that know no classes. */
+export function expandStatusClasses(text: string): string {
+  return text.replace(CLASSES, (_, digit: string) =>
+    Array.from({ length: 100 }, (__, offset) => Number(digit) * 100 + offset).join(),
+  );
+}
+
+/** The part of a successful attempt's `reason` that records an error status. */
+export function uncheckedStatusNote(status: number): string {
+  return `status ${status} counted as success because expectCode is not set`;
+}

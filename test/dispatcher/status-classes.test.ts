@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { executeItem } from '../../src/dispatcher/orders.ts';
+import { executionIdOf } from '../../src/jobs/ids.ts';
+import { Machine } from '../scheduler/machine.ts';
+
+function orderedCodes(knownLevel: number, expectCode: string): unknown {
+  const machine = new Machine();
+  machine.node('n1', { knownLevel });
+  machine.put({ targets: 1, executor: 'http', executorConfig: { method: 'GET', url: 'http://shop/', expectCode } });
+  const result = machine.submit({ type: 'run-job', name: 'job' });
+  assert.ok(result.type === 'run');
+  return executeItem(machine.state, executionIdOf(result.run.id, 0, 1))?.config['expectCode'];
+}
+
+test('a status class is sent as a list of codes only to a node that cannot parse it', () => {
+  const successes = Array.from({ length: 100 }, (_, offset) => 200 + offset);
+
+  assert.equal(orderedCodes(13, '404, 2XX'), `404, ${successes.join()}`);
+  assert.equal(orderedCodes(14, '404, 2XX'), '404, 2XX');
+});
