@@ -4,11 +4,10 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
-import { jobNamed } from '../../scheduler/state/model/reader.ts';
 import { type FormedCluster, formedCluster } from '../../scheduler/state/model/settings.ts';
 import type { JobAnswer } from '../../scheduler/storage/flusher.ts';
 import type { ReadableState } from '../state/readable-state.ts';
-import type { StoredState } from '../state/stored-state.ts';
+import { jobNamed, type StoredState } from '../state/stored-state.ts';
 
 export type JobLookup = (name: string) => Promise<{ readonly job: Job | null; readonly cluster: FormedCluster | null }>;
 
