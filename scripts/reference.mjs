@@ -25,6 +25,7 @@ const { RECEIVERS } = await load('messages/receivers/receivers');
 const { PROCESSORS: PROCESSOR_KINDS } = await load('jobs/options/processor-kinds');
 const { VARIABLES } = await load('jobs/options/templates');
 const { effectOn, FIELD_SOURCES, RUN_SOURCES, SOURCE_NAMES } = await load('jobs/field-sources');
+const { DEFAULTS } = await load('jobs/defaults');
 const { DOCUMENT_FIELDS, JOB_FIELDS } = await load('jobs/job-fields');
 const { REQUIRED } = await load('startup/settings/definition');
 const { DATA_DIRECTORY, PROCESSORS, HOST_NAME, SETTINGS, variableOf } = await load('startup/settings/table');
@@ -58,6 +59,12 @@ export function referencePages(operations = API) {
           standardText ?? formatDefault(standard, kind),
           meaning,
         ]),
+      ),
+      '## Sets of defaults',
+      '[Defaults](../defaults.md) explains how to select a set.',
+      table(
+        ['Overridden by', '2026', '2027'],
+        Object.values(DEFAULTS).map(({ option, released, latest }) => [code(option), released, latest]),
       ),
       ...sourceTexts(),
     ),

@@ -221,7 +221,7 @@ export class RequestDraws {
         1,
         () => ({
           method: 'PATCH',
-          url: `/v1/settings?${this.#one('default_targets=1', 'keep_fires=1h', 'keep_audit=1h', 'default_zone=Asia/Tokyo')}`,
+          url: `/v1/settings?${this.#one('default_targets=1', 'defaults=2027', 'keep_fires=1h', 'keep_audit=1h', 'default_zone=Asia/Tokyo')}`,
         }),
       ],
     ];

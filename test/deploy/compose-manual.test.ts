@@ -90,6 +90,8 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     await shell(`echo '- {name: report, schedule: "@daily", command: date, targets: 1}' >jobs.yaml`);
 
     const token = await runBlock('Docker Compose');
+    // The release has no sets of defaults, and an upgrade selects none.
+    await shell('rm .env');
     await cluster.compose('up', '--detach', '--scale', 'agent=3');
     await cluster.signIn();
     await runBlock('Docker Compose', 1);

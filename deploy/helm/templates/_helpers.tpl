@@ -137,6 +137,13 @@ cannot be looked up.
 {{- if include "carillon.hasLiteralPayloads" . }}
 - name: CARILLON_LITERAL_PAYLOADS
   value: "true"
+{{- else if kindIs "bool" .Values.literalPayloads }}
+- name: CARILLON_LITERAL_PAYLOADS
+  value: "false"
+{{- end }}
+{{- with .Values.defaults }}
+- name: CARILLON_DEFAULTS
+  value: {{ quote . }}
 {{- end }}
 {{- end }}
 

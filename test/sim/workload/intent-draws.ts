@@ -362,6 +362,8 @@ const SETTINGS: {
   // The checks remember the fires of a whole seed.
   keepFiresMs: { draw: (random) => randomInteger(random, 30, 400) * DAY_MS },
   pendingRunsMax: { draw: (random) => pick(random, [5, 50, DEFAULT_CLUSTER_SETTINGS.pendingRunsMax]) },
+  defaults: { draw: (random) => pick(random, [2026, 2027]) },
+  isAllExplicit: { draw: () => true },
   keepAuditMs: { draw: (random) => randomInteger(random, 30, 400) * DAY_MS },
 };
 

@@ -76,6 +76,7 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
   natsSubjects: { share: 0.3, draw: ({ random }) => pick(random, SUBJECT_LISTS) },
   natsStream: { share: 0.15, draw: () => 'ORDERS' },
   natsEncoding: { share: 0.05, draw: () => 'base64' },
+  defaults: { share: 0.3, draw: () => 2027 },
   gatherMs: { share: 0.35, draw: ({ random }) => drawWaitMs(random) },
   delayMs: { share: 0.2, draw: ({ random }) => drawWaitMs(random) },
   key: { share: 0.2, draw: ({ random }) => pick(random, RUN_KEYS) },

@@ -82,6 +82,24 @@ export const ADMINISTRATION_STEPS: Steps = {
       await team.write(`DELETE ${path}`, targets);
     },
   },
+  defaults: {
+    async run(team) {
+      const job = { ...temporaryJob(team), targets: null };
+      const save = (fields: object) =>
+        team.write<{ defaults?: number; targets?: number }>('POST /v1/jobs', edit(job.name), { ...job, ...fields });
+      const created = await save({ defaults: 2027 });
+      const { outcome, body } = await save({ displayname: 'saved again' });
+      // Below feature level 14, the field is not stored.
+      if (outcome === 'accepted' && created.body.defaults === 2027)
+        team.compare(
+          'effect',
+          `the defaults of ${job.name}`,
+          [body.defaults, body.targets],
+          [2027, created.body.targets],
+        );
+      await team.write(`DELETE /v1/jobs/${job.name}`, edit(job.name));
+    },
+  },
   import: {
     operations: ['restore-jobs', 'note-results'],
     async run(team) {
