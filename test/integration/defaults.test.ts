@@ -105,7 +105,7 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
     for (const [command, state, output] of [
       ['yes | head -1', 'succeeded', 'y\n'],
       ['false | head -1', 'failed', 'exit status 1\n'],
-      ['yes | head -1; false | cat', 'failed', 'y\n'],
+      ['yes | head -1; false | cat', 'failed', 'y\nexit status 1\n'],
       ['yes | head -1 && echo next', 'succeeded', 'y\nnext\n'],
       ['set -e; yes | head -1; echo next', 'succeeded', 'y\nnext\n'],
       ['if yes | grep -q y; then echo found; fi', 'succeeded', 'found\n'],

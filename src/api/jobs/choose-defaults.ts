@@ -1,32 +1,36 @@
 /** Decides which set of defaults a job that is being saved gets, and adds their values to its document. */
+
 import { levelOf } from '../../base/features.ts';
 import { LATEST_DEFAULTS, RELEASED_DEFAULTS, resolveDefaults } from '../../jobs/defaults.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
+import type { DesiredJob } from '../../scheduler/state/model/intent.ts';
 import { type ApiContext, type ApiRequest, untilLevel } from '../request.ts';
 import type { JobLookup } from './job-lookup.ts';
 import { withFieldNames } from './unknown-fields.ts';
 
+interface Chosen extends Pick<DesiredJob, 'assumesDefaults'> {
+  readonly document: Json;
+  readonly warnings: readonly string[];
+}
+
 /** The jobs of a list share one lookup. */
 const lookups = new WeakMap<ApiRequest, JobLookup>();
 
-export async function withJobDefaults(
-  context: ApiContext,
-  request: ApiRequest,
-  given: Json,
-): Promise<{ readonly document: Json; readonly warnings: readonly string[] }> {
+export async function withJobDefaults(context: ApiContext, request: ApiRequest, given: Json): Promise<Chosen> {
   const fields = isJsonMap(given) ? withFieldNames(given) : undefined;
   const name = fields?.['name'] ?? request.name;
   if (fields === undefined || typeof name !== 'string') return { document: given, warnings: [] };
   const lookup = lookups.get(request) ?? context.backend.jobs.lookup();
   lookups.set(request, lookup);
-  const { job: stored, cluster } = await lookup(name);
+  const { job: stored, cluster, mayBeStale } = await lookup(name);
+  const assumed = mayBeStale && (fields['defaults'] ?? null) === null ? { assumesDefaults: true as const } : {};
   // A request can arrive while the cluster is being formed from this server's settings.
   const { settings, featureLevel } = cluster ?? {
     settings: context.firstSettings,
     featureLevel: levelOf('job-defaults'),
   };
   const defaults = fields['defaults'] ?? stored?.defaults ?? (isExported(fields) ? null : settings.defaults);
-  if (Number(defaults) !== LATEST_DEFAULTS) return { document: given, warnings: [] };
+  if (Number(defaults) !== LATEST_DEFAULTS) return { document: given, warnings: [], ...assumed };
 
   const isSupported = featureLevel >= levelOf('job-defaults');
   const keepsOneTarget = stored?.defaults === LATEST_DEFAULTS && stored.targets === 1;
@@ -35,7 +39,7 @@ export async function withJobDefaults(
     { ...fields, defaults: defaults ?? null },
     { isSupported, hasDefaultTargets },
   );
-  if (isSupported) return { document, warnings: [] };
+  if (isSupported) return { document, warnings: [], ...assumed };
   const until = untilLevel(context, levelOf('job-defaults'));
   return {
     document: { ...document, defaults: RELEASED_DEFAULTS },

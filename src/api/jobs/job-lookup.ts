@@ -1,6 +1,6 @@
 /**
  * Reads what a save depends on: the existing job and the cluster's settings, including changes that another server has
- * just acknowledged. Without a leader it reads the local disk, so that the save itself waits for the failover.
+ * just acknowledged. Without a leader it reads the local state, so that the save itself waits for the failover.
  */
 import type { Clock } from '../../base/clock.ts';
 import { fullJob, type Job } from '../../jobs/job.ts';
@@ -9,7 +9,9 @@ import type { JobAnswer } from '../../scheduler/storage/flusher.ts';
 import type { ReadableState } from '../state/readable-state.ts';
 import { jobNamed, type StoredState } from '../state/stored-state.ts';
 
-export type JobLookup = (name: string) => Promise<{ readonly job: Job | null; readonly cluster: FormedCluster | null }>;
+export type JobLookup = (
+  name: string,
+) => Promise<{ readonly job: Job | null; readonly cluster: FormedCluster | null; readonly mayBeStale?: boolean }>;
 
 export interface LookupOptions {
   readonly clock: Clock;
@@ -26,6 +28,7 @@ export function jobLookup(
   { clock, isLeading }: LookupOptions,
 ): JobLookup {
   let source: 'leader' | 'memory' | 'disk' = isLeading() ? 'memory' : 'leader';
+  let mayBeStale = false;
   const ask = (name: string): Promise<JobAnswer | undefined> =>
     new Promise((resolve) => {
       const timer = clock.after(WAIT_MS, () => resolve(undefined));
@@ -38,9 +41,10 @@ export function jobLookup(
     let answer: JobAnswer | undefined;
     while (answer === undefined && source !== 'disk') {
       answer = await ask(name);
+      mayBeStale ||= answer === undefined;
       source = answer !== undefined || source === 'leader' ? 'memory' : 'disk';
     }
     const { job: row, cluster } = answer ?? { job: jobNamed(reader, name), cluster: formedCluster(meta()) };
-    return { job: row ? fullJob(row.job) : null, cluster };
+    return { job: row ? fullJob(row.job) : null, cluster, mayBeStale };
   };
 }

@@ -1,5 +1,6 @@
 /** Prepares a job document for saving: validates it against the cluster's settings and collects warnings. */
 
+import { definedFields } from '../../base/defined-fields.ts';
 import type { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { decodeText } from '../../base/text/decode.ts';
@@ -35,6 +36,10 @@ export interface PreparedJob extends DesiredJob {
   readonly full: Job;
   readonly warnings: readonly string[];
   readonly unknownFieldCount: number;
+}
+
+export function desiredJob({ job, runOnCreate, expectedIndex, assumesDefaults }: PreparedJob): DesiredJob {
+  return { job, runOnCreate, ...definedFields({ expectedIndex, assumesDefaults }) };
 }
 
 export async function readPreparedJob(context: ApiContext, request: ApiRequest): Promise<PreparedJob> {
@@ -78,6 +83,7 @@ export async function prepareJob(
   return {
     job: shortJob(job),
     full: job,
+    ...(resolved.assumesDefaults && { assumesDefaults: true }),
     unknownFieldCount: isJsonMap(document) ? unknownFields(withFieldNames(document)).length : 0,
     runOnCreate: isRunAsked && whyNot === undefined,
     warnings: [

@@ -8,7 +8,15 @@ import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warning
 import { expectResult, submit } from '../submit.ts';
 import { isDroppedFieldWarning } from './dropped-fields.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
-import { jobError, type PreparedJob, plannedWarnings, putError, readPreparedJob, warningsOf } from './prepare-job.ts';
+import {
+  desiredJob,
+  jobError,
+  type PreparedJob,
+  plannedWarnings,
+  putError,
+  readPreparedJob,
+  warningsOf,
+} from './prepare-job.ts';
 import { writePreview } from './preview-schedule.ts';
 
 export async function putJob(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -46,9 +54,7 @@ export async function putSingle(
   prepared: PreparedJob,
   body: Uint8Array | string,
 ) {
-  const { job, runOnCreate, expectedIndex } = prepared;
-  const expected = expectedIndex === undefined ? {} : { expectedIndex };
-  const result = await submit(context, request, { type: 'put-job', job, runOnCreate, ...expected }, { body });
+  const result = await submit(context, request, { type: 'put-job', ...desiredJob(prepared) }, { body });
   if (result.type === 'refused') throw await putError(context, prepared, result);
   return expectResult(result, 'job');
 }

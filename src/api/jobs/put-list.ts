@@ -7,7 +7,7 @@ import { sha256Hex } from '../../base/hash.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import type { Json } from '../../jobs/job.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
-import type { DesiredJob, JobChange, JobResult, VersionCondition } from '../../scheduler/state/model/intent.ts';
+import type { JobChange, JobResult, VersionCondition } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { writeJob } from '../job-json.ts';
 import { checkJson, JOBS_PER_ENTRY_MAX, type JsonOut, LIST_JOBS_MAX, parseBody, shorten } from '../json.ts';
@@ -17,7 +17,7 @@ import { withRawTexts } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow } from '../request.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { JoinChecker } from './join-warnings.ts';
-import { jobError, type PreparedJob, prepareJob, putError, warningsOf } from './prepare-job.ts';
+import { desiredJob, jobError, type PreparedJob, prepareJob, putError, warningsOf } from './prepare-job.ts';
 import { putSingle } from './put-job.ts';
 
 /** The size limit of a log entry. */
@@ -108,11 +108,11 @@ async function putBatch(
   answers: JsonOut[],
 ): Promise<ReadonlyMap<number, PreparedJob>> {
   if (preparedJobs.size === 0) return preparedJobs;
-  const jobs = [...preparedJobs.values()].map(wantedOf);
+  const jobs = [...preparedJobs.values()].map(desiredJob);
   let results: readonly JobResult[];
   try {
     // Hash the parsed jobs rather than the body, since a retry gets the remembered results in the order of these jobs.
-    const body = JSON.stringify(jobs);
+    const body = JSON.stringify(jobs.map(({ assumesDefaults: _varies, ...desired }) => desired));
     results = expectResult(await submit(context, request, { type: 'put-jobs', jobs }, { body }), 'jobs').jobs;
   } catch (error) {
     // The batch is too large, but individual jobs may fit.
@@ -131,10 +131,6 @@ async function putBatch(
     else left.set(index, prepared);
   }
   return left;
-}
-
-function wantedOf({ job, runOnCreate, expectedIndex }: PreparedJob): DesiredJob {
-  return { job, runOnCreate, ...(expectedIndex === undefined ? {} : { expectedIndex }) };
 }
 
 /** Throws on an error that is not specific to one job: the rest would fail too, and a retry is idempotent. */

@@ -58,8 +58,9 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     return command({ type: 'refuse', nowMs, request, name: '', uid: null, message: RESTORING_MESSAGE });
   switch (intent.type) {
     case 'put-job':
-      return completePut(completing, request, intent);
+      return hasStaleDefaults(completing, intent) ? STALE_DEFAULTS : completePut(completing, request, intent);
     case 'put-jobs': {
+      if (intent.jobs.some((wanted) => hasStaleDefaults(completing, wanted))) return STALE_DEFAULTS;
       // A job listed twice runs only once, since both runs would get the same id.
       const names = new Set<string>();
       const puts = intent.jobs.map((wanted) => {
@@ -131,6 +132,21 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
       return unreachable(intent);
   }
 }
+
+function hasStaleDefaults({ state }: CompletionContext, { job, assumesDefaults }: DesiredJob): boolean {
+  const stored = assumesDefaults && jobNamed(state, job.name);
+  return stored !== undefined && stored.job.defaults !== fullJob(job).defaults;
+}
+
+/** Not logged, so that a retry with the same request ID can succeed. */
+const STALE_DEFAULTS: Completed = {
+  type: 'result',
+  result: {
+    type: 'refused',
+    code: 'overloaded',
+    message: "this server has not seen the job's latest version yet: try again",
+  },
+};
 
 function completePut(
   completing: CompletionContext,

@@ -45,6 +45,8 @@ export interface CheckedVersion {
 export interface DesiredJob extends VersionCondition {
   readonly job: ShortJob;
   readonly runOnCreate: boolean;
+  /** The job must keep its `defaults`, but the server could not confirm them with the leader. */
+  readonly assumesDefaults?: true;
 }
 
 export type Intent =
