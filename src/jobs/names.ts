@@ -4,6 +4,9 @@
  * Raft log is valid.
  */
 
+/** The built-in job that owns the runs of `exec`. */
+export const EXEC_JOB_NAME = '_exec';
+
 /** Whether the text consists only of those letters, ASCII digits, `_` and `-`. */
 export function isNameText(text: string): boolean {
   if (ASCII.test(text)) return true;

@@ -137,7 +137,7 @@ for (const [what, args, input, expected] of [
     'an unknown command',
     ['job', 'paint'],
     '',
-    /unknown command 'paint'\n\(commands: put, get, list, .*; see carillon job --help/,
+    /unknown command 'paint'\n\(commands: add, update, copy, export, put, get, list, .*; see carillon job --help/,
   ],
   [
     'a command that has another name',

@@ -26,6 +26,7 @@ test('each task of a first week succeeds with the guess, or with the command tha
     environment: { PATH: `${join(await findNatsServer(), '..')}:/usr/bin:/bin` },
   });
   t.after(() => node.stop().finally(() => site.close()));
+  await until('the node is ready', async () => (await node.call('GET', '/readyz')).status === 200 || undefined);
   const env = { CARILLON_URL: node.url, CARILLON_TOKEN: (await carillon(['cluster', 'token', key])).out.trim() };
   const cli = (line: string, input = '') => carillon(shellWords(line), { env, input });
   const works = async (line: string, input = ''): Promise<string> => {

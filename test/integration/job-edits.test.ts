@@ -129,7 +129,8 @@ test('a copy and an export keep the defaults and values of a job, whatever the c
 
 test('`job update --all --defaults 2027` shows and adopts the defaults of more jobs than fit in a request', async () => {
   const { ok, fields } = await start();
-  const jobs = Array.from({ length: 1_100 }, (_, n) => ({ name: `j${n}`, schedule: '@manually', command: 'true' }));
+  const command = `echo ${'x'.repeat(10_000)}`;
+  const jobs = Array.from({ length: 60 }, (_, n) => ({ name: `j${n}`, schedule: '@manually', command }));
   await ok('job put -', JSON.stringify(jobs));
   await ok('exec -- true');
   await ok('job update j1 j2 --defaults 2027');
@@ -137,9 +138,9 @@ test('`job update --all --defaults 2027` shows and adopts the defaults of more j
   const shown = await ok('job update --all --defaults 2027 --dry-run');
   const adopted = await ok('job update --all --defaults 2027');
 
-  assert.match(shown, /^~ j0\n +targets +- -> 1\n +defaults +2026 -> 2027\n.*\n1098 jobs would be updated, 2 unch/s);
-  assert.match(adopted, /\n1098 jobs updated, 2 unchanged\n$/);
-  assert.deepEqual(await fields('j999', 'defaults targets'), [2027, 1]);
+  assert.match(shown, /^~ j0\n +targets +- -> 1\n +defaults +2026 -> 2027\n.*\n58 jobs would be updated, 2 unch/s);
+  assert.match(adopted, /\n58 jobs updated, 2 unchanged\n$/);
+  assert.deepEqual(await fields('j9', 'defaults targets'), [2027, 1]);
 });
 
 for (const [where, options] of [

@@ -69,13 +69,13 @@ async function planJob(context: ApiContext, request: ApiRequest, planning: Plann
   const kept = staysDisabled ? { disabled: true } : {};
   const parents = triggersOf(job).parents.length === 0 ? {} : { parents: await storedAncestors(context, job) };
   if (stored !== undefined && changes.length === 0) {
-    const unknown = unknownFieldWarnings(fields);
+    const ignored = [...unknownFieldWarnings(fields), ...prepared.unsetDefaults];
     return {
       ...version,
       outcome: 'unchanged',
       ...kept,
       ...parents,
-      ...(unknown.length === 0 ? {} : { warnings: unknown }),
+      ...(ignored.length === 0 ? {} : { warnings: ignored }),
     };
   }
   const after = nextTimes(context, schedules, job, stored);

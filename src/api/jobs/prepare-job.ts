@@ -35,6 +35,8 @@ import { unknownFields, withFieldNames } from './unknown-fields.ts';
 export interface PreparedJob extends DesiredJob {
   readonly full: Job;
   readonly warnings: readonly string[];
+  /** The warnings about defaults that the cluster cannot provide. */
+  readonly unsetDefaults: readonly string[];
   readonly unknownFieldCount: number;
 }
 
@@ -83,6 +85,7 @@ export async function prepareJob(
   return {
     job: shortJob(job),
     full: job,
+    unsetDefaults: resolved.warnings,
     ...(resolved.assumesDefaults && { assumesDefaults: true }),
     unknownFieldCount: isJsonMap(document) ? unknownFields(withFieldNames(document)).length : 0,
     runOnCreate: isRunAsked && whyNot === undefined,

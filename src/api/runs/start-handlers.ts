@@ -5,6 +5,7 @@ import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { compactJson } from '../../base/json/json-parts.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
+import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
 import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -221,7 +222,7 @@ async function runResponse(
 
 /** The built-in job that owns and retains the runs of `exec`. */
 export const EXEC_JOB = fullJob({
-  name: '_exec',
+  name: EXEC_JOB_NAME,
   displayName: 'lines run by carillon exec',
   schedule: '@manually',
   executor: 'shell',

@@ -3,19 +3,20 @@ import { withRawTexts } from '../../../api/raw-options.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { LATEST_DEFAULTS, RELEASED_DEFAULTS, resolveDefaults, withoutImplied } from '../../../jobs/defaults.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
+import { EXEC_JOB_NAME } from '../../../jobs/names.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { fetchList } from '../common/pages.ts';
 import { answerOf, type Document, itemsOf, type Session } from '../common/session.ts';
 
-/** Without names, returns all jobs that match the query. Throws if a named job does not exist. */
+/** Without names, returns all jobs that match the query, except the built-in one. Throws if a named job does not exist. */
 export async function readJobs(
   session: Session,
   names: readonly string[],
   query: Readonly<Record<string, string>> = {},
 ): Promise<readonly JsonMap[]> {
   const parse = (text: string): unknown => withRawTexts({ value: JSON.parse(text), text });
-  const jobs: Document[] =
-    names.length > 0 ? [] : [...itemsOf(await fetchList(session, { operation: 'list', query }, {}), parse)];
+  const listed = names.length > 0 ? [] : itemsOf(await fetchList(session, { operation: 'list', query }, {}), parse);
+  const jobs: Document[] = listed.filter(({ name }) => name !== EXEC_JOB_NAME);
   for (const name of new Set(names)) jobs.push(answerOf(await session.ask({ operation: 'get', name }), parse));
   return jobs as readonly JsonMap[];
 }
@@ -62,6 +63,6 @@ export function forServer(
     { isSupported: false, hasDefaultTargets },
   );
   const { defaults: _defaults, ...known } = resolved;
-  const warning = `these ${LATEST_DEFAULTS} defaults are not set, because they need a newer server: ${unset.join(', ')}`;
-  return { document: known, warnings: unset.length === 0 ? [] : [warning] };
+  const warnings = unset.map((what) => `cannot set the default "${what}" until the servers are upgraded`);
+  return { document: known, warnings };
 }
