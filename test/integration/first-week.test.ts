@@ -26,7 +26,6 @@ test('each task of a first week succeeds with the guess, or with the command tha
     environment: { PATH: `${join(await findNatsServer(), '..')}:/usr/bin:/bin` },
   });
   t.after(() => node.stop().finally(() => site.close()));
-  await until('the node is ready', async () => (await node.call('GET', '/readyz')).status === 200 || undefined);
   const env = { CARILLON_URL: node.url, CARILLON_TOKEN: (await carillon(['cluster', 'token', key])).out.trim() };
   const cli = (line: string, input = '') => carillon(shellWords(line), { env, input });
   const works = async (line: string, input = ''): Promise<string> => {
@@ -42,6 +41,9 @@ test('each task of a first week succeeds with the guess, or with the command tha
     return advice.replace(/\b[A-Z]+\b/g, (word) => values[word] ?? word);
   };
   const NAME = 'nightly';
+  // Warnings about placement use a cached list of nodes.
+  const probe = JSON.stringify({ name: 'probe', schedule: '@daily', command: 'true', tags: { role: 'batch' } });
+  await until('the server knows its node', async () => (await cli('plan -f -', probe)).error === '' || undefined);
 
   const script = "--schedule '0 2 1 6 *' --command 'echo done' --tag role=batch";
   await works(`${await advised(`job create nightly ${script}`, 'job add nightly')} ${script}`);

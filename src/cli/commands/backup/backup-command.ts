@@ -174,7 +174,7 @@ function showCommand(): Command {
     const { head } = contents;
     if (head !== undefined && !canCheckRows(head))
       createReporter(flags.json === true).warn(`only the checksum was verified: use carillon ${head.version} or newer`);
-    const text = `${contentsText(contents)}${jobsText(contents)}${report?.text ?? ''}`;
+    const text = `${contentsText(contents, { showsLevel: true })}${jobsText(contents)}${report?.text ?? ''}`;
     return { json: { ...contentsJson(contents), ...report?.json }, text, check };
   });
 }

@@ -4,7 +4,10 @@ import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { relativeTime, table } from '../common/output.ts';
 import { printProgress } from '../common/terminal.ts';
 
-export function contentsText({ head, counts, missing, scheduledQueues }: BackupContents): string {
+export function contentsText(
+  { head, counts, missing, scheduledQueues }: BackupContents,
+  { showsLevel = false } = {},
+): string {
   if (head === undefined) return '';
   const { jobs, runs, limits, pauses, tokens, secrets, outputs, missingOutputs } = counts;
   const rest = { 'shared limit': limits, pause: pauses, token: tokens, secret: secrets };
@@ -17,7 +20,7 @@ export function contentsText({ head, counts, missing, scheduledQueues }: BackupC
   const rows = [
     ['cluster', `${head.cluster} (${head.uuid})`],
     ['time', relativeTime(writeInstant(head.loggedMs), Date.now())],
-    ['entry', `${head.index}, at feature level ${head.featureLevel}`],
+    ['entry', `${head.index}${showsLevel ? `, at feature level ${head.featureLevel}` : ''}`],
     ['written by', `carillon ${head.version}`],
     ['holds', `${contained.join(', ')}${head.isJobsOnly ? '; jobs only' : ''}`],
     ...(head.isJobsOnly ? [] : [['outputs', head.hasOutputs ? plural(outputs, 'long output') : OUTPUTS_OMITTED]]),
