@@ -1,7 +1,6 @@
 /** Validates the job fields `env`, `pipefail`, `processes` and `inputs`, and merges them into the executor options. */
 
 import type { ValidationError } from '../../base/errors.ts';
-import { LATEST_DEFAULTS } from '../fields/defaults-field.ts';
 import type { Job } from '../job.ts';
 import { JOB_DEFAULTS } from '../job-fields.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
@@ -22,7 +21,7 @@ export function configWithFields(job: Job): ExecutorConfig {
     ...config,
     ...(env === null && inputs === null ? {} : { env: joinVariables(...variables) }),
     ...(pipefail ? { pipefail: 'true' } : {}),
-    ...(pipefail && job.defaults >= LATEST_DEFAULTS && { allow_sigpipe: config['allow_sigpipe'] ?? 'true' }),
+    ...(pipefail && job.defaults > JOB_DEFAULTS.defaults && { allow_sigpipe: config['allow_sigpipe'] ?? 'true' }),
     ...(processes === JOB_DEFAULTS.processes ? {} : { processes: String(processes) }),
   };
 }
