@@ -41,6 +41,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'cp deploy/roll.sh', skipped: NEEDS_DOCKER },
   ],
   'docs/monitoring.md': [{ prefix: 'carillon token create', before: 'carillon dev; until_up' }],
+  'docs/defaults.md': [{ prefix: 'carillon job update', before: 'carillon dev; until_up' }],
   'docs/nats-triggers.md': [{ prefix: 'carillon job add', before: 'carillon dev; until_up' }],
   'docs/first-job.md': [
     { prefix: 'carillon job fires hello', before: 'carillon dev --demo; until_up' },
