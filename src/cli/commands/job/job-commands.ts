@@ -17,10 +17,10 @@ const versions = async () => (await import('./versions.ts')).addVersions;
 
 const LOADERS: CommandLoaders = {
   add: async () => (await import('./add.ts')).addAdd,
-  update: async () => (await import('./update.ts')).addUpdate,
+  update: async () => (await import('../apply/job-update.ts')).addUpdate,
   copy,
   clone: copy,
-  export: async () => (await import('./export.ts')).addExport,
+  export: async () => (await import('../apply/job-export.ts')).addExport,
   put,
   create: put,
   get: async () => (await import('./list.ts')).addGet,

@@ -7,12 +7,8 @@ import { failureOf, type Problem } from '../../../client/client.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
 import type { JsonMap } from '../../../jobs/values/field-types.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
-import { applyPlan } from '../apply/apply-plan.ts';
-import { warnAboutJobs } from '../apply/job-warnings.ts';
-import { type PlannedPut, planBatch } from '../apply/plan.ts';
-import { planJson, putText } from '../apply/plan-text.ts';
 import { type Document, type Session, sessionAction } from '../common/session.ts';
-import { definitionOf, forServer, readJobs, readServerDefaults } from './definitions.ts';
+import { definitionOf, forServer, readJobs, readServerDefaults } from '../job/definitions.ts';
 import {
   addEditOptions,
   applyEdit,
@@ -21,9 +17,13 @@ import {
   type EditFlags,
   RESET_OPTION,
   readEdit,
-} from './edit-options.ts';
-import { refuseOtherSite, URL_ADVICE } from './misplaced-url.ts';
-import { batchesOf } from './put.ts';
+} from '../job/edit-options.ts';
+import { refuseOtherSite, URL_ADVICE } from '../job/misplaced-url.ts';
+import { batchesOf } from '../job/put.ts';
+import { applyPlan } from './apply-plan.ts';
+import { warnAboutJobs } from './job-warnings.ts';
+import { type PlannedPut, planBatch } from './plan.ts';
+import { planJson, putText } from './plan-text.ts';
 
 interface UpdateFlags extends EditFlags {
   readonly all?: boolean;

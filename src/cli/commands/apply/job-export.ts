@@ -8,10 +8,10 @@ import { maskedSecrets, plainSecrets } from '../../../jobs/secrets/plain-secrets
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
 import { parseYamlTexts } from '../../formats/yaml-jobs.ts';
-import { type WarnedJob, warnAboutJobs } from '../apply/job-warnings.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { type ClientFlags, collect, sessionAction } from '../common/session.ts';
-import { definitionOf, readJobs } from './definitions.ts';
+import { definitionOf, readJobs } from '../job/definitions.ts';
+import { type WarnedJob, warnAboutJobs } from './job-warnings.ts';
 
 interface ExportFlags extends ClientFlags {
   readonly label?: readonly string[];
