@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 
 /** The top-level client commands. Each is loaded on demand. */
 const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> = {
-  job: async (typed) => (await import('./job/job-commands.ts')).jobCommands(typed),
+  job: async (typed) => (await import('./job-commands.ts')).jobCommands(typed),
   plan: async () => (await import('./apply/plan-commands.ts')).planCommand(),
   apply: async () => (await import('./apply/plan-commands.ts')).applyCommand(),
   rehearse: async () => (await import('./rehearse/rehearse-command.ts')).rehearseCommand(),

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { type CommandLoaders, commandGroup } from '../common/command-group.ts';
+import { type CommandLoaders, commandGroup } from './common/command-group.ts';
 
 export function jobCommands(typed?: string): Promise<Command> {
   return commandGroup(
@@ -8,44 +8,44 @@ export function jobCommands(typed?: string): Promise<Command> {
   );
 }
 
-const copy = async () => (await import('./add.ts')).addCopy;
-const put = async () => (await import('./put-command.ts')).addPut;
-const switches = async () => (await import('./pause.ts')).addEnableCommands;
-const pauses = async () => (await import('./pause.ts')).addPauseCommands;
-const history = async () => (await import('./history.ts')).addHistoryCommands;
-const versions = async () => (await import('./versions.ts')).addVersions;
+const copy = async () => (await import('./job/add.ts')).addCopy;
+const put = async () => (await import('./job/put-command.ts')).addPut;
+const switches = async () => (await import('./job/pause.ts')).addEnableCommands;
+const pauses = async () => (await import('./job/pause.ts')).addPauseCommands;
+const history = async () => (await import('./job/history.ts')).addHistoryCommands;
+const versions = async () => (await import('./job/versions.ts')).addVersions;
 
 const LOADERS: CommandLoaders = {
-  add: async () => (await import('./add.ts')).addAdd,
-  update: async () => (await import('../apply/job-update.ts')).addUpdate,
+  add: async () => (await import('./job/add.ts')).addAdd,
+  update: async () => (await import('./apply/job-update.ts')).addUpdate,
   copy,
   clone: copy,
-  export: async () => (await import('../apply/job-export.ts')).addExport,
+  export: async () => (await import('./apply/job-export.ts')).addExport,
   put,
   create: put,
-  get: async () => (await import('./list.ts')).addGet,
-  list: async () => (await import('./list.ts')).addListCommand,
-  delete: async () => (await import('./delete.ts')).addDelete,
+  get: async () => (await import('./job/list.ts')).addGet,
+  list: async () => (await import('./job/list.ts')).addListCommand,
+  delete: async () => (await import('./job/delete.ts')).addDelete,
   enable: switches,
   disable: switches,
   toggle: switches,
   pause: pauses,
   resume: pauses,
   unquarantine: switches,
-  acknowledge: async () => (await import('./acknowledge.ts')).addAcknowledge,
-  run: async () => (await import('./run.ts')).addRunCommand,
-  'run-many': async () => (await import('./run-many.ts')).addRunMany,
-  stop: async () => (await import('../run/stop.ts')).addJobStop,
-  logs: async () => (await import('../run/logs.ts')).addJobLogs,
+  acknowledge: async () => (await import('./job/acknowledge.ts')).addAcknowledge,
+  run: async () => (await import('./job/run.ts')).addRunCommand,
+  'run-many': async () => (await import('./job/run-many.ts')).addRunMany,
+  stop: async () => (await import('./run/stop.ts')).addJobStop,
+  logs: async () => (await import('./run/logs.ts')).addJobLogs,
   attempts: history,
   executions: history,
   fires: history,
-  why: async () => (await import('./why.ts')).addWhy,
-  ranges: async () => (await import('./ranges.ts')).addRanges,
+  why: async () => (await import('./job/why.ts')).addWhy,
+  ranges: async () => (await import('./job/ranges.ts')).addRanges,
   versions,
   'restore-version': versions,
-  missed: async () => (await import('../backfill/missed-times.ts')).addMissed,
-  backfill: async () => (await import('../backfill/backfill.ts')).addBackfill,
+  missed: async () => (await import('./backfill/missed-times.ts')).addMissed,
+  backfill: async () => (await import('./backfill/backfill.ts')).addBackfill,
 };
 
 const START = 'carillon job run NAME runs a job now';
