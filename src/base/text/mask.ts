@@ -1,7 +1,10 @@
 /**
  * Redacts secrets from an attempt's output and result. It also matches common encodings: base64 (even inside a longer
- * value such as `user:password`), URL encoding, JSON escapes, and the single lines of a multi-line secret.
+ * value such as `user:password`), URL encoding, JSON escapes, the quoting of `set -x`, and the single lines of a
+ * multi-line secret.
  */
+import { shellTraceForms } from './shell-trace.ts';
+
 export const MASK = '***';
 
 /** Shorter secrets are not masked: they occur in ordinary text, and the position of each `***` would reveal them. */
@@ -16,11 +19,16 @@ export class Mask {
   readonly #isFirst = new Uint8Array(256);
 
   constructor(secrets: readonly string[]) {
-    const forms = secrets.filter(isLong).flatMap((secret) => [...formsOf(secret), ...linesOf(secret)]);
+    const forms = secrets
+      .filter(isLong)
+      .flatMap((secret) => [
+        ...[...formsOf(secret), ...linesOf(secret)].map((form) => Buffer.from(form)),
+        ...[secret, ...linesOf(secret)].flatMap(shellTraceForms).filter(isLong),
+      ]);
     // Longest first, so that the whole secret is masked.
-    this.#needles = [...new Set(forms)]
-      .map((form) => Buffer.from(form))
-      .toSorted((left, right) => right.length - left.length);
+    this.#needles = [...new Map(forms.map((form) => [form.toString('latin1'), form])).values()].toSorted(
+      (left, right) => right.length - left.length,
+    );
     this.#isStart = new Uint8Array(this.#needles.length === 0 ? 0 : 65_536);
     for (const needle of this.#needles) {
       const start = startAt(needle, 0);
@@ -157,7 +165,7 @@ function base64Inside(bytes: Buffer, before: number): string {
   return digits.slice(Math.ceil((before * 8) / 6), Math.floor(((before + bytes.length) * 8) / 6));
 }
 
-function isLong(text: string): boolean {
+function isLong(text: string | Buffer): boolean {
   return text.length >= MASKED_CHARACTERS_MIN;
 }
 
