@@ -1,5 +1,6 @@
 /** Everything that the rules of `carillon doctor` know about a cluster. `gather-facts.ts` collects it. */
 
+import type { DefaultRisk } from '../../jobs/default-risks.ts';
 import type { Job } from '../../jobs/job.ts';
 import type { NodeView } from '../../scheduler/state/model/views.ts';
 import type { ServerLevel } from '../cluster/level-issues.ts';
@@ -53,6 +54,7 @@ export interface Reply {
 export interface JobFacts extends Pick<Job, 'name' | 'tags' | 'executor'> {
   readonly isQueue: boolean;
   readonly hasQueueSchedules?: boolean;
+  readonly defaultRisks?: readonly DefaultRisk[];
   readonly hasTimeLimit: boolean;
   /** Whether a failure causes a notification. `chosen`: the job's `notify` opts out. */
   readonly onFailure: 'notified' | 'chosen' | 'nobody' | 'unknown-channel';

@@ -77,8 +77,9 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
   for (let start = 0; start < Math.min(total, JOBS_MAX); start += PAGE) {
     const page = await context.backend.jobs.list({ ...ALL_JOBS, start, end: start + PAGE });
     total = page.total;
-    for (const { job, queueSchedules } of page.items) {
-      if (job.disabled) continue;
+    const enabled = page.items.filter(({ job }) => !job.disabled);
+    const risks = await context.backend.jobs.defaultRisks(enabled);
+    for (const { job, queueSchedules } of enabled) {
       const { name, tags, executor } = job;
       const onFailure =
         channelWarnings(job, context.messages).length > 0 ? 'unknown-channel' : whoHears(job, subscriptions);
@@ -89,6 +90,7 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
         isQueue: isQueue(job),
         hasTimeLimit: hasTimeLimit(job),
         onFailure,
+        defaultRisks: risks.get(name) ?? [],
         hasQueueSchedules: queueSchedules !== undefined,
       });
     }

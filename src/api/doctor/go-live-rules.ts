@@ -3,6 +3,7 @@
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { describeTimeAhead, TIME_AHEAD_REMEDY } from '../../scheduler/leader/time-ahead.ts';
+import { checkDefaults } from './defaults-rule.ts';
 import { type Facts, reportingNodes, serverReports, silentNodes, silentServers, unreadJobs } from './facts.ts';
 import { about, failed, namesOf, type Result, unknown, unlessAny, warning } from './findings.ts';
 import { levelProblems } from './level-rule.ts';
@@ -22,6 +23,7 @@ export const GO_LIVE_RULES = {
   space: checkSpace,
   expiry: checkExpiry,
   schedules: checkSchedules,
+  defaults: checkDefaults,
 };
 
 /** NTP keeps clocks far closer than this. */

@@ -25,6 +25,7 @@ export const CHECKS = {
   space: 'go-live',
   expiry: 'go-live',
   schedules: 'go-live',
+  defaults: 'go-live',
 } as const satisfies Record<string, (typeof GROUPS)[number]>;
 
 export type CheckName = keyof typeof CHECKS;

@@ -13,6 +13,7 @@ import type { JobToRun, ReadableState } from '../state/readable-state.ts';
 import type { StoredState } from '../state/stored-state.ts';
 import { type FailureFilter, listFailures } from './list-failures.ts';
 import { type JobFilter, listJobs, SparseNameIndex } from './list-jobs.ts';
+import { readDefaultRisks } from './read-default-risks.ts';
 
 const CACHED_JOBS_MAX = 1_000;
 
@@ -55,6 +56,8 @@ export function jobReads(
           items: await waiting.withJobs(meta()?.scheduledQueues ? page.items.map(withSchedules) : page.items),
         };
       }),
+    /** For jobs that have just been read. */
+    defaultRisks: (jobs: readonly JobView[]) => readDefaultRisks(reader, jobs),
     failures: (filter: FailureFilter) =>
       indexed(async (index) => listFailures(reader, await jobIndex.entries(index), filter)),
     /**

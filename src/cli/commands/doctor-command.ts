@@ -22,7 +22,7 @@ export function doctorCommand(): Command {
         'Exit status: 0 all checks passed, 1 a check failed, 2 none failed but some are unknown, 125 no response.',
     );
   return sessionAction<DoctorFlags>(doctor, async (session, flags) => {
-    const diagnosis = await fetchDiagnosis(session, readSkip(flags.skip?.join()));
+    const diagnosis = await fetchDiagnosis(session, flags.skip?.join());
     session.print(session.isJson ? `${JSON.stringify(diagnosis)}\n` : diagnosisText(diagnosis));
     return EXIT_CODES[diagnosis.status];
   });
@@ -34,9 +34,11 @@ function readSkip(text: string | undefined): readonly CheckName[] {
   return skip;
 }
 
-async function fetchDiagnosis({ ask }: Session, skip: readonly CheckName[]): Promise<Diagnosis> {
+async function fetchDiagnosis({ ask }: Session, names: string | undefined): Promise<Diagnosis> {
+  const skip = readSkip(names);
   try {
-    const query = skip.length === 0 ? {} : { skip: skip.join() };
+    // The server expands groups itself, since an older one rejects the names of newer checks.
+    const query = names === undefined ? {} : { skip: names };
     return answerOf(await ask({ operation: 'doctor', query, timeoutMs: TIMEOUT_MS }));
   } catch (error) {
     // An older server has no such route or subject, but it does report its cluster.

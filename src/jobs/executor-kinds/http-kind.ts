@@ -25,7 +25,7 @@ export const HTTP = executorKind({
     body: text({ meaning: 'the request body', form: { label: 'Body', lines: 2 } }),
     expectCode: text({
       meaning: 'status codes or classes that count as success, such as `200,206` or `2xx,404`',
-      standard: 'any',
+      standard: 'any; `2xx` with the 2027 `defaults`',
       form: { label: 'Statuses that are a success', placeholder: 'any' },
     }),
     expectBody: text({
@@ -36,7 +36,8 @@ export const HTTP = executorKind({
       {
         meaning:
           'follow a 301 or 302 that turns another method into `GET` and drops the body; if `false`, the attempt fails instead. A 303 is always followed',
-        standard: '`true`',
+        standard: '`true`; `false` with the 2027 `defaults`',
+        form: { label: 'A redirect may change the method to GET', placeholder: 'true', known: ['true', 'false'] },
       },
       { type: 'boolean', parse: parseGoBool, allowed: BOOLEAN_SYNTAX, otherwise: true },
     ),

@@ -1,5 +1,6 @@
 /** The `expectCode` option of HTTP jobs: status codes such as `204`, and classes such as `2xx`. */
 
+const UNCHECKED = 'counted as success because expectCode is not set';
 const CLASSES = /(?<![^\s,;])([1-5])xx(?![^\s,;])/gi;
 
 /** Returns distinct entries in lower case. Dkron searches the text for `200,`, so some lists have a trailing comma. */
@@ -22,5 +23,10 @@ export function expandStatusClasses(text: string): string {
 
 /** The part of a successful attempt's `reason` that records an error status. */
 export function uncheckedStatusNote(status: number): string {
-  return `status ${status} counted as success because expectCode is not set`;
+  return `status ${status} ${UNCHECKED}`;
+}
+
+/** Stored reasons are matched, so the note's wording must stay. */
+export function hasUncheckedStatus(reason: string): boolean {
+  return reason.includes(UNCHECKED);
 }

@@ -20,7 +20,7 @@ const WORDS = 'true "$one" "--password=$one" "a b $one c" "é$one"; copy=$one';
 const PATTERN = '[[ $one == "$one" ]]';
 
 for (const [shell, flags, commands] of [
-  ['bash', [], `${WORDS}; ${PATTERN}`],
+  ['bash', ['--norc'], `${WORDS}; ${PATTERN}`],
   ['dash', [], WORDS],
   ['busybox', ['sh'], WORDS],
   ['zsh', ['-f'], `${WORDS}; ${PATTERN}`],
