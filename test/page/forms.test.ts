@@ -422,7 +422,7 @@ test('a job that changes while its delete confirmation is open is not deleted', 
   assert.match(tab.url(), /\/jobs$/);
 });
 
-test('a new job replaces one of the same name only after confirmation', async () => {
+test('a new job never replaces one of the same name, and can be saved under another name', async () => {
   await saveJob({ name: 'taken', owner: 'Dana' });
   const tab = await openTab('new');
   await tab.getByLabel('Name', { exact: true }).fill('taken');
@@ -430,13 +430,11 @@ test('a new job replaces one of the same name only after confirmation', async ()
   await tab.getByLabel('Command', { exact: true }).fill('echo new');
 
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
-  const panel = tab.getByRole('alertdialog');
-  await panel.filter({ hasText: 'A job named taken already exists' }).waitFor();
-  assert.equal((await fetchJob('taken'))['owner'], 'Dana');
-  await panel.getByRole('button', { name: 'Replace taken' }).click();
-  await tab.getByRole('link', { name: 'Edit', exact: true }).waitFor();
+  await tab.getByText('A job named taken already exists').waitFor();
+  await tab.getByLabel('Name', { exact: true }).fill('vacant');
+  await save(tab, 'vacant');
 
-  assert.equal((await fetchJob('taken'))['owner'], '');
+  assert.equal((await fetchJob('taken'))['owner'], 'Dana');
 });
 
 test('behind a proxy that hides the original host, each page shows which setting to change and disables its buttons', async (context) => {

@@ -6,25 +6,21 @@ import { type Difference, differencesOf, mergeOf } from './merge.ts';
 
 interface ConflictProps {
   readonly versions: { readonly base: Document; readonly mine: Document; readonly theirs: Document };
-  /** The user is creating a job whose name is already taken. */
-  readonly isNew: boolean;
   readonly isGone: boolean;
   readonly onSave: (merged: Document) => void;
   readonly onBack: () => void;
 }
 
-export function Conflict({ versions, isNew, isGone, onSave, onBack }: ConflictProps) {
+export function Conflict({ versions, isGone, onSave, onBack }: ConflictProps) {
   const name = String(versions.mine['name']);
   const differences = differencesOf(versions);
   const [picked, setPicked] = useState<ReadonlyMap<string, boolean>>(new Map());
-  const isMine = ({ paths, changedBy }: Difference) => picked.get(paths.join()) ?? (isNew || changedBy !== 'them');
+  const isMine = ({ paths, changedBy }: Difference) => picked.get(paths.join()) ?? changedBy !== 'them';
   const box = useRef<HTMLElement>(null);
   useEffect(() => box.current?.focus(), []);
   const title = isGone
     ? `${name} was deleted while you were editing it`
-    : isNew
-      ? `A job named ${name} already exists`
-      : `${name} was changed while you were editing it`;
+    : `${name} was changed while you were editing it`;
   return (
     <section className="card conflict" role="alertdialog" aria-label={title} tabIndex={-1} ref={box}>
       <h2>{title}</h2>
@@ -84,7 +80,7 @@ export function Conflict({ versions, isNew, isGone, onSave, onBack }: ConflictPr
           className="main"
           onClick={() => onSave(isGone ? versions.mine : mergeOf(versions, differences.filter(isMine)))}
         >
-          {isGone ? 'Recreate job' : isNew ? `Replace ${name}` : 'Save selection'}
+          {isGone ? 'Recreate job' : 'Save selection'}
         </button>
       </div>
     </section>

@@ -12,6 +12,8 @@ export interface FormState {
   readonly faults: readonly FieldError[];
   /** The schedule preview, or undefined if it is not available. */
   readonly timing: Check | undefined;
+  /** Returns the value that the job's `defaults` give to an empty field, if any. */
+  readonly implied?: (path: string) => unknown;
   readonly change: (path: string, value: unknown) => void;
 }
 
@@ -37,7 +39,8 @@ interface TextFieldProps extends FieldProps {
 }
 
 export function TextField({ path, format = LINE, known, placeholder, ...rest }: TextFieldProps) {
-  const { document, change } = useContext(FormContext);
+  const { document, change, implied } = useContext(FormContext);
+  const standard = implied?.(path);
   const list = useId();
   const value = valueAt(document, path);
   // Show the text as typed (`1 day`) until blur, then the normalised value (`24h`).
@@ -56,7 +59,7 @@ export function TextField({ path, format = LINE, known, placeholder, ...rest }: 
         const common = {
           ...attributes,
           value: text,
-          placeholder,
+          placeholder: standard === undefined ? placeholder : format.write(standard),
           spellCheck: false,
           onBlur: () => setTyped(undefined),
         };
@@ -110,7 +113,8 @@ export function ChoiceField({ label, path, values, defaultValue, hint }: ChoiceF
 }
 
 export function CheckField({ label, path, hint }: FieldProps) {
-  const { document, change } = useContext(FormContext);
+  const { document, change, implied } = useContext(FormContext);
+  const standard = implied?.(path) === true;
   const id = useId();
   return (
     <div className="field">
@@ -118,8 +122,8 @@ export function CheckField({ label, path, hint }: FieldProps) {
         <input
           type="checkbox"
           aria-describedby={id}
-          checked={valueAt(document, path) === true}
-          onChange={({ target }) => change(path, target.checked || undefined)}
+          checked={(valueAt(document, path) ?? standard) === true}
+          onChange={({ target }) => change(path, target.checked === standard ? undefined : target.checked)}
         />
         {label}
       </label>

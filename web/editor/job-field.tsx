@@ -2,8 +2,11 @@
 import { type ReactNode, useContext } from 'react';
 import { Link } from 'wouter';
 import type { CalendarAnswer } from '../../src/api/calendars/schemas.ts';
+import { DEFAULTS } from '../../src/jobs/defaults.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
+import type { JsonMap } from '../../src/jobs/values/field-types.ts';
 import { useApi } from '../api/queries.ts';
+import { useSettings } from '../api/settings.ts';
 import { NAMES, NUMBER, VARIABLES } from '../format/field-formats.ts';
 import { capitalize } from '../format/text.ts';
 import { CheckField, ChoiceField, FormContext, TextField } from './fields.tsx';
@@ -51,7 +54,7 @@ export function JobField({ json }: { readonly json: string }): ReactNode {
     case 'env':
       return <TextField {...common} format={VARIABLES} placeholder="LEVEL=full" hint="One per line." />;
     case 'targets':
-      return <TextField {...common} format={NUMBER} known={['1', 'all']} placeholder="cluster default" />;
+      return <TargetsField />;
     default:
       return <DerivedField json={json} />;
   }
@@ -84,6 +87,22 @@ function DerivedField({ json }: { readonly json: string }): ReactNode {
       hint={field.kind.type === 'RFC 3339' ? `${hint}; time zone: ${zone ?? 'same as the job'}` : hint}
       format={formatOf(field, zone)}
       placeholder={EXAMPLES[json] ?? defaultTextOf(field)}
+    />
+  );
+}
+
+function TargetsField(): ReactNode {
+  const { document } = useContext(FormContext);
+  const ofCluster = useSettings()?.default_targets ?? 'cluster default';
+  const standard = executorOf(document) === 'worker' ? 1 : ofCluster;
+  const placeholder = DEFAULTS.targets.appliesTo?.(document as JsonMap) ? String(standard) : 'the count in the tags';
+  return (
+    <TextField
+      path="targets"
+      label={labelOf('targets')}
+      format={NUMBER}
+      known={['1', 'all']}
+      placeholder={placeholder}
     />
   );
 }

@@ -1,13 +1,15 @@
 /** The job form: the fields that every job needs, followed by collapsible sections with the rest. */
 
 import { type ReactNode, useContext } from 'react';
+import { DEFAULTS, LATEST_DEFAULTS, RELEASED_DEFAULTS } from '../../src/jobs/defaults.ts';
 import { parentsIn } from '../../src/jobs/dependencies.ts';
 import type { ExecutorKind } from '../../src/jobs/executor-kinds/executor-kind.ts';
 import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
+import type { JsonMap } from '../../src/jobs/values/field-types.ts';
 import { Choice } from '../components/choice.tsx';
 import { skippedTimes, triggersText } from '../format/text.ts';
 import { formatTime, precisionOf } from '../format/time.ts';
-import { FormContext, TextField } from './fields.tsx';
+import { FieldMessages, FormContext, TextField } from './fields.tsx';
 import { optionFields } from './form-fields.ts';
 import { FormSections } from './form-sections.tsx';
 import { executorOf } from './job-draft.ts';
@@ -71,9 +73,36 @@ export function JobForm({ isNew, isDisabled, onExecutor }: JobFormProps): ReactN
         {optionFields(document).map((option) => (
           <TextField key={option.path} {...option} />
         ))}
+        <DefaultsField />
       </fieldset>
       <FormSections isDisabled={isDisabled} />
     </fieldset>
+  );
+}
+
+const YEARS = [LATEST_DEFAULTS, RELEASED_DEFAULTS].map((year) => [String(year), String(year)] as const);
+
+/** Selects the job's set of defaults, and describes those that concern this job. */
+function DefaultsField(): ReactNode {
+  const { document, change, implied } = useContext(FormContext);
+  const year = Number(implied?.('defaults'));
+  const rules = Object.values(DEFAULTS)
+    .filter(({ appliesTo }) => appliesTo?.(document as JsonMap))
+    .map(({ latest, released }) => (year === LATEST_DEFAULTS ? latest : released));
+  return (
+    <div className="field">
+      <span className="label">Defaults</span>
+      <Choice
+        label="Defaults"
+        values={YEARS}
+        value={String(year)}
+        onChange={(next) => change('defaults', Number(next))}
+      />
+      <FieldMessages
+        path="defaults"
+        hint={rules.length === 0 ? undefined : `Where the job and the cluster set nothing else: ${rules.join('; ')}.`}
+      />
+    </div>
   );
 }
 

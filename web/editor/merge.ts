@@ -59,7 +59,11 @@ function normalised(document: Document): Document {
     const read = value === null ? undefined : kind.read(value as Parameters<typeof kind.read>[0], json, faults);
     return [json, read === undefined || faults.length > 0 ? value : kind.write(read)];
   });
-  return definitionOf(Object.fromEntries(entries));
+  // These stay as written: what an omitted value or part means depends on the job's defaults.
+  return ['defaults', 'clock_change'].reduce(
+    (rest, json) => withValue(rest, json, document[names.get(json) ?? json] ?? undefined),
+    definitionOf(Object.fromEntries(entries)),
+  );
 }
 
 /** Objects are compared key by key. */

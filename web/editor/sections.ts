@@ -13,7 +13,7 @@ export interface Section {
 }
 
 /** Shown above the sections. */
-const BASIC_FIELDS = ['name', 'schedule', 'command', 'executor', 'executor_config'];
+const BASIC_FIELDS = ['name', 'schedule', 'command', 'executor', 'executor_config', 'defaults'];
 
 const NAMED: readonly Section[] = [
   {

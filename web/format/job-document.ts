@@ -1,4 +1,5 @@
 /** Parses and edits the JSON document of a job, which the form and the JSON editor share. */
+import { LATEST_DEFAULTS } from '../../src/jobs/fields/defaults-field.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
 import { parseExactly } from './exact-json.ts';
 
@@ -60,8 +61,11 @@ const DEFAULTS: Document = Object.fromEntries(
 /** Returns the job's definition without default values and server-generated fields. */
 export function definitionOf(job: object): Document {
   const document = job as Document;
+  // With the 2027 defaults, omitting `pipefail: false` would turn it on.
+  const defaults: Document =
+    Number(document['defaults']) === LATEST_DEFAULTS ? { ...DEFAULTS, pipefail: null } : DEFAULTS;
   const explicit = Object.keys(DEFAULTS)
-    .filter((name) => Object.hasOwn(document, name) && !isDefault(document[name], DEFAULTS[name]))
+    .filter((name) => Object.hasOwn(document, name) && !isDefault(document[name], defaults[name]))
     .map((name) => [name, document[name]]);
   return toShorthand(Object.fromEntries(explicit));
 }

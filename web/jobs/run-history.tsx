@@ -146,7 +146,11 @@ function rowOfRun(run: ListedRun, attempts: readonly Execution[], zone: string):
 }
 
 function why(kind: Status, attempts: readonly Execution[]): string {
-  if (kind !== 'bad') return attempts.length > 1 && attempts.some(({ attempt }) => attempt > 1) ? 'after a retry' : '';
+  if (kind !== 'bad') {
+    const isRetried = attempts.length > 1 && attempts.some(({ attempt }) => attempt > 1);
+    const note = attempts.find(({ success, reason }) => success && reason !== '')?.reason;
+    return [isRetried && 'after a retry', note].filter(Boolean).join(', ');
+  }
   const failed = attempts.find(({ outcome }) => outcome !== null && outcome !== 'succeeded');
   if (failed === undefined) return '';
   return `${describeEnding(failed)} on ${failed.node_name}${failed.attempt > 1 ? `, attempt ${failed.attempt}` : ''}`;

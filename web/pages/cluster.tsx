@@ -103,8 +103,8 @@ export function ClusterPage() {
         {/* Metrics cover all jobs, so scoped tokens cannot read them. */}
         {!isLimited && <ThisServer />}
         {!isLimited && <DiskCard />}
-        <UndeliveredCard />
       </div>
+      <UndeliveredCard />
     </>
   );
 }
@@ -221,7 +221,7 @@ function UndeliveredCard() {
   if (late.length === 0) return null;
   return (
     <Card title="Undelivered notifications" note={givenUp === 0 ? '' : `${count(givenUp, 'notification')} abandoned`}>
-      <table className="servers">
+      <table className="servers undelivered">
         <thead>
           <tr>
             <th>Job</th>
@@ -252,7 +252,7 @@ function Row({ message }: { readonly message: WaitingMessage }) {
         {what}
       </td>
       <td className="soft">{undelivered.map(({ receiver, error }) => `${receiver}: ${error}`).join('; ')}</td>
-      <td className="soft">{next === null ? 'abandoned' : fromNow(next, nowMs)}</td>
+      <td className="soft time">{next === null ? 'abandoned' : fromNow(next, nowMs)}</td>
     </tr>
   );
 }

@@ -3,25 +3,31 @@ import { keepPreviousData, useMutation, useQuery } from '@tanstack/react-query';
 import { type FormEvent, useEffect, useRef, useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
 import type { Check, Job } from '../../src/api/job-schemas.ts';
+import { LATEST_DEFAULTS } from '../../src/jobs/defaults.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
 import { ApiError, encodeSegment, type FieldError, fetchJson, fetchResponse } from '../api/client.ts';
 import { useOriginError } from '../api/origin-check.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
 import { client } from '../api/queries.ts';
+import { type Settings, useSettings } from '../api/settings.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { showToast } from '../components/toast.ts';
 import { Conflict } from '../editor/conflict.tsx';
 import { type BaseVersion, loadDraft } from '../editor/draft-store.ts';
 import { FieldErrorText, FormContext } from '../editor/fields.tsx';
 import { descriptionOf, isShown } from '../editor/form-fields.ts';
+import { editableDefinition, impliedValue } from '../editor/implied-values.ts';
 import { type JobDraft, useJobDraft } from '../editor/job-draft.ts';
 import { JobForm } from '../editor/job-form.tsx';
 import { parseExactly } from '../format/exact-json.ts';
-import { type Document, definitionOf, valueAt, writeDraft } from '../format/job-document.ts';
+import { type Document, valueAt, writeDraft } from '../format/job-document.ts';
 import { useDebounced } from '../format/time.ts';
 import { NoSuchJob } from '../jobs/no-jobs.tsx';
 
-const BLANK: BaseVersion = { document: { name: '', schedule: '', command: '', targets: 1 }, index: null };
+const BLANK: BaseVersion = {
+  document: { name: '', schedule: '', command: '', defaults: LATEST_DEFAULTS },
+  index: null,
+};
 
 /** Edits an existing job, a copy of one, or a new job. */
 export function EditorPage({ name }: { readonly name?: string }) {
@@ -59,14 +65,20 @@ function Editor({ page, first, name }: EditorProps) {
   const job = useJobDraft(page, first);
   const { draft, document, base } = job;
   const [isSubmitted, setIsSubmitted] = useState(false);
-  const [stored, setStored] = useState<BaseVersion>();
+  const isNew = isNewJob(document, base);
+  const [conflicting, setStored] = useState<BaseVersion>();
+  // Another name ends a conflict.
+  const stored = isNew ? undefined : conflicting;
+  const settings = useSettings();
+  const defaults = document['defaults'] ?? (isNew ? settings?.defaults : base.document['defaults']);
+  const implied = (path: string): unknown => impliedValue({ ...document, defaults }, path, settings);
   const [discarded, setDiscarded] = useState<Pick<JobDraft, 'base' | 'document'>>();
   const saving = useSaveJob();
   const isCrossOrigin = useOriginError() !== undefined;
   const { caller, may } = usePermissions();
   const isReadOnly = caller !== undefined && !may('put');
   const check = useCheck(draft.type === 'document' ? draft.document : null);
-  const timing = useTiming(document, check, name);
+  const timing = useTiming({ ...document, defaults }, check, name);
   const refused = saving.error instanceof ApiError ? saving.error : check.refusal;
   // Do not flag empty fields until the user tries to save.
   const faults = (refused?.faults ?? []).filter(({ field }) => isSubmitted || !isEmpty(valueAt(document, field)));
@@ -105,7 +117,6 @@ function Editor({ page, first, name }: EditorProps) {
     setDiscarded({ base, document });
     job.begin(first, first.document);
   };
-  const isNew = isNewJob(document, base);
   return (
     <form ref={form} className="editor" onSubmit={submit} noValidate>
       <PageHeader
@@ -142,7 +153,7 @@ function Editor({ page, first, name }: EditorProps) {
         {isReadOnly && <p>Editing jobs requires the operator role. You are signed in as a {caller.role}.</p>}
         {job.isFromBefore && <p>Your unsaved draft was restored.</p>}
         {isNew && check.answer?.exists === true && (
-          <p className="fault">A job with this name already exists. Save to compare the two.</p>
+          <p className="fault">A job with this name already exists. Choose another name.</p>
         )}
         {isNew && name !== undefined && document['name'] !== '' && (
           <p>Changing the name creates a new job and leaves {name} unchanged.</p>
@@ -151,7 +162,6 @@ function Editor({ page, first, name }: EditorProps) {
       {stored !== undefined && (
         <Conflict
           versions={{ base: base.document, mine: document, theirs: stored.document }}
-          isNew={isNew}
           isGone={stored.index === null}
           onBack={() => setStored(undefined)}
           onSave={(merged) => {
@@ -161,7 +171,7 @@ function Editor({ page, first, name }: EditorProps) {
         />
       )}
       <div className="cols even">
-        <FormContext value={{ document, faults, timing, change: edit(job.change) }}>
+        <FormContext value={{ document, faults, timing, implied, change: edit(job.change) }}>
           <JobForm
             isNew={name === undefined}
             isDisabled={draft.type === 'broken' || isReadOnly}
@@ -234,7 +244,7 @@ const SCHEDULE_FIELDS = [
 function useTiming(document: Document, check: CheckResult, name: string | undefined): Check | undefined {
   const hasSchedule = SCHEDULE_FIELDS.some((field) => document[field]);
   const own = Object.fromEntries(SCHEDULE_FIELDS.map((field) => [field, document[field]]));
-  const minimalJob = { ...own, name: name ?? 'new', command: 'true', targets: 1 };
+  const minimalJob = { ...own, defaults: document['defaults'], name: name ?? 'new', command: 'true', targets: 1 };
   const other = useCheck(check.refusal !== undefined && hasSchedule ? minimalJob : null);
   return check.answer ?? other.answer;
 }
@@ -309,11 +319,17 @@ function useSaveJob() {
         } as const;
       } catch (error) {
         if (!(error instanceof ApiError) || error.status !== 412) throw error;
+        if (isNewJob(document, base)) throw nameTakenError(String(document['name']));
         return { type: 'changed', stored: await readJob(String(document['name'])) } as const;
       }
     },
     onSettled: () => void client.invalidateQueries(),
   });
+}
+
+function nameTakenError(name: string): ApiError {
+  const message = `A job named ${name} already exists`;
+  return new ApiError(412, message, { errors: [{ field: 'name', value: name, message, allowed: 'an unused name' }] });
 }
 
 /** Changing the name creates a new job. */
@@ -330,7 +346,8 @@ async function readJob(name: string, signal?: AbortSignal): Promise<BaseVersion>
   try {
     const response = await fetchResponse(`/v1/jobs/${encodeSegment(name)}`, signal === undefined ? {} : { signal });
     const job = parseExactly(await response.text()) as Document;
-    return { document: definitionOf(job), index: Number(job['modified_index']) };
+    const { body: settings } = await fetchJson<Settings>('/v1/settings');
+    return { document: editableDefinition(job, settings), index: Number(job['modified_index']) };
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) return { document: {}, index: null };
     throw error;

@@ -175,7 +175,7 @@ function describe(run: WholeRun, zone: string): string {
   return `${state === 'succeeded' || last.outcome === null ? '' : `(${why ?? describeEnding(last)}) `}on ${last.node_name}${tries}. ${how}`;
 }
 
-/** Lists who updated or stopped the run, skipped nodes, progress, and processes that keep it open. */
+/** Lists who updated or stopped the run, skipped nodes, notes on successes, progress, and processes that keep it open. */
 function remarksOn({
   stopped_by: by,
   updated_by: updater,
@@ -186,6 +186,9 @@ function remarksOn({
   const done = executions.flatMap(({ node_name: node, progress }) =>
     progress === undefined ? [] : [`On ${node}: ${progressText(progress)}`],
   );
+  const notes = executions.flatMap(({ node_name: node, success, reason }) =>
+    success && reason !== '' ? [`On ${node}: ${reason}`] : [],
+  );
   const held = executions.flatMap(({ node_name: node, waits_for: holder }) =>
     holder === undefined ? [] : [`On ${node} ${describeOutputHolder(holder)}. Use “Cancel run” to terminate it`],
   );
@@ -194,6 +197,7 @@ function remarksOn({
     ...(by === undefined ? [] : [`Cancelled by ${by}`]),
     ...(discarded === true ? ['This failure was discarded'] : []),
     ...(leftOut === undefined ? [] : [capitalize(describeSkippedNodes(leftOut))]),
+    ...notes.slice(0, REMARKS_MAX),
     ...done.slice(0, REMARKS_MAX),
     ...held.slice(0, REMARKS_MAX),
   ];

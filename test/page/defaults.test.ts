@@ -1,0 +1,143 @@
+/** The 2027 defaults in the job form, and the warnings about the 2026 defaults, in a real browser. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { after, afterEach, before, test } from 'node:test';
+import { type DevNode, startDevNode, until } from '../helpers/dev-node.ts';
+import { type Browser, closeTabs, startBrowser, type Tab } from './browser.ts';
+
+const PIPEFAIL = 'Fail if any command in a pipeline fails';
+const DST_RULE = { missing: 'next', repeated: 'once' };
+const site = createServer((_, response) => response.writeHead(500).end());
+let browser: Browser;
+let node: DevNode;
+let url: string;
+
+before(async () => {
+  [browser, node] = await Promise.all([startBrowser(), startDevNode(), once(site.listen(0, '127.0.0.1'), 'listening')]);
+  url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/`;
+});
+
+afterEach(() => closeTabs(browser));
+
+after(async () => {
+  await browser?.close();
+  await node?.stop();
+  site.close();
+});
+
+async function openTab(path: string, on = node): Promise<Tab> {
+  const tab = await (await browser.newContext()).newPage();
+  await tab.goto(`${on.url}/ui/${path}`);
+  return tab;
+}
+
+async function openForm(path: string, values: Readonly<Record<string, string>>, on = node): Promise<Tab> {
+  const tab = await openTab(path, on);
+  await tab.getByRole('button', { name: 'Expand all' }).click();
+  if ('URL' in values) await tab.getByText(/^HTTP request$/).click();
+  for (const [label, text] of Object.entries(values)) await tab.getByLabel(label, { exact: true }).fill(text);
+  return tab;
+}
+
+async function save(tab: Tab, name: string, on = node): Promise<Readonly<Record<string, unknown>>> {
+  await tab.getByRole('button', { name: 'Save', exact: true }).click();
+  await tab.getByRole('link', { name: 'Edit', exact: true }).waitFor();
+  return (await on.call('GET', `/v1/jobs/${name}`)).body;
+}
+
+async function firstOutcome(name: string, on = node): Promise<unknown> {
+  await on.call('POST', `/v1/jobs/${name}/run`);
+  return until('the run ends', async () => {
+    const { body } = await on.call('GET', `/v1/jobs/${name}`);
+    return body['success_count'] || body['error_count'] ? body['status'] : undefined;
+  });
+}
+
+function untilPlaceholder(tab: Tab, label: string, text: string): Promise<void> {
+  return tab.locator(`.field:has(label:text-is("${label}")) [placeholder='${text}']`).waitFor();
+}
+
+test('a minimal shell job from the form fails with its pipeline, and has one target and the DST rule', async () => {
+  const tab = await openForm('new', { Name: 'dump', Schedule: '30 2 * * *', Command: 'false | cat' });
+  assert.ok(await tab.getByLabel(PIPEFAIL).isChecked());
+  await untilPlaceholder(tab, 'Number of nodes', '1');
+  await untilPlaceholder(tab, 'Daylight saving time', JSON.stringify(DST_RULE));
+
+  const { defaults, targets, clock_change: rule } = await save(tab, 'dump');
+
+  assert.deepEqual([defaults, targets, rule, await firstOutcome('dump')], [2027, 1, DST_RULE, 'failed']);
+});
+
+test('a minimal HTTP job from the form fails with status 500, and has one target and the DST rule', async () => {
+  const tab = await openForm('new', { Name: 'ping', Schedule: '30 2 * * *', URL: url });
+  await untilPlaceholder(tab, 'Statuses that are a success', '2xx');
+
+  const { targets, clock_change: rule } = await save(tab, 'ping');
+
+  assert.deepEqual([targets, rule, await firstOutcome('ping')], [1, DST_RULE, 'failed']);
+});
+
+test('an edit keeps explicit values, also through a conflict, and resolves the implied ones again', async () => {
+  const values = { Name: 'lenient', Schedule: '30 2 * * *', Command: 'false | cat' };
+  const form = await openForm('new', { ...values, 'Daylight saving time': '{"missing":"skip"}' });
+  await form.getByLabel(PIPEFAIL).click();
+  const created = await save(form, 'lenient');
+  assert.equal(await firstOutcome('lenient'), 'success');
+
+  const tab = await openForm('jobs/lenient/edit', { 'Node tags': 'role=web:2' });
+  await node.call('POST', '/v1/jobs', { body: { ...created, owner: 'Dana' } });
+  await tab.getByRole('button', { name: 'Save', exact: true }).click();
+  await tab.getByRole('button', { name: 'Save selection' }).click();
+  await tab.getByText('Owner: Dana').waitFor();
+
+  const { defaults, pipefail, targets, clock_change: rule } = (await node.call('GET', '/v1/jobs/lenient')).body;
+  assert.deepEqual([defaults, pipefail, targets, rule], [2027, false, null, { ...DST_RULE, missing: 'skip' }]);
+});
+
+test("a job's pages say that an error status counted as success, until the job adopts the 2027 defaults", async () => {
+  const body = { name: 'green', schedule: '@manually', executor: 'http', executor_config: { method: 'GET', url } };
+  await node.call('POST', '/v1/jobs', { body });
+  await firstOutcome('green');
+  const page = await openTab('jobs/green');
+  await page.getByText(/An error status counted as success.*job update green --defaults 2027/).waitFor();
+  await page.locator('.history a').click();
+  await page.getByText(/On .*: status 500 counted as success/).waitFor();
+
+  const tab = await openForm('jobs/green/edit', {});
+  await untilPlaceholder(tab, 'Statuses that are a success', 'any');
+  await tab.getByText(/^2027$/).click();
+  await save(tab, 'green');
+
+  await tab.locator('.history').getByText('status 500 counted as success').waitFor();
+  await tab.getByText('An error status').waitFor({ state: 'detached' });
+});
+
+test("a copy keeps its original's defaults, and a new job shows the cluster's default-targets", async (context) => {
+  const own = await startDevNode({ args: ['--defaults', '2027', '--default-targets', 'all'] });
+  context.after(() => own.stop());
+  await own.call('PUT', '/v1/jobs/old', { body: { schedule: '@daily', command: 'false | cat', defaults: 2026 } });
+  await own.call('PUT', '/v1/jobs/one', { body: { schedule: '@daily', command: 'true', targets: 1 } });
+
+  const old = await save(await openForm('new?from=old', { Name: 'old-copy' }, own), 'old-copy', own);
+  const one = await save(await openForm('new?from=one', { Name: 'one-copy' }, own), 'one-copy', own);
+
+  assert.deepEqual(
+    [old['defaults'], old['pipefail'], one['defaults'], one['targets']],
+    [undefined, undefined, 2027, 1],
+  );
+  await untilPlaceholder(await openForm('new', {}, own), 'Number of nodes', 'all');
+});
+
+test('while level 13 is held, the form sets the defaults that it can, and names the others', async (context) => {
+  const held = await startDevNode({ args: ['--hold-feature-level', '13'] });
+  context.after(() => held.stop());
+  const tab = await openForm('new', { Name: 'bill', Schedule: '@daily', URL: url, Method: 'POST' }, held);
+
+  const { targets } = await save(tab, 'bill', held);
+
+  await tab.getByText(/cannot set .*POST into a GET/).waitFor();
+  assert.deepEqual([targets, await firstOutcome('bill', held)], [1, 'failed']);
+  assert.equal((await save(await openForm('jobs/bill/edit', { Owner: 'Dana' }, held), 'bill', held))['owner'], 'Dana');
+});
