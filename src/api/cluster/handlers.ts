@@ -95,6 +95,7 @@ function settingsResponse({ backend }: ApiContext, settings: ClusterSettings): A
     default_targets: defaultTargets,
     keep_fires: formatDuration(keepFiresMs),
     keep_audit: formatDuration(keepAuditMs),
+    ...(defaultTargets === 'all' && settings.isAllExplicit && { default_targets_explicit: true }),
     defaults: settings.defaults ?? RELEASED_DEFAULTS,
   };
   return { status: 200, headers: {}, body };

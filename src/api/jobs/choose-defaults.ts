@@ -2,6 +2,7 @@
 import { levelOf } from '../../base/features.ts';
 import { LATEST_DEFAULTS, RELEASED_DEFAULTS, resolveDefaults } from '../../jobs/defaults.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
+import { hasDefaultTargets } from '../../scheduler/state/model/settings.ts';
 import { type ApiContext, type ApiRequest, untilLevel } from '../request.ts';
 import type { JobLookup } from './job-lookup.ts';
 import { withFieldNames } from './unknown-fields.ts';
@@ -30,10 +31,9 @@ export async function withJobDefaults(
 
   const isSupported = featureLevel >= levelOf('job-defaults');
   const keepsOneTarget = stored?.defaults === LATEST_DEFAULTS && stored.targets === 1;
-  const hasDefaultTargets = !keepsOneTarget && (settings.defaultTargets !== 'all' || settings.isAllExplicit === true);
   const { document, unset } = resolveDefaults(
     { ...fields, defaults: defaults ?? null },
-    { isSupported, hasDefaultTargets },
+    { isSupported, hasDefaultTargets: !keepsOneTarget && hasDefaultTargets(settings) },
   );
   if (isSupported) return { document, warnings: [] };
   const until = untilLevel(context, levelOf('job-defaults'));

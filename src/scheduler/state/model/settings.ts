@@ -16,6 +16,11 @@ export interface ClusterSettings {
   readonly isAllExplicit?: true;
 }
 
+/** Whether `default-targets` takes precedence over the 2027 defaults. */
+export function hasDefaultTargets(settings: Pick<ClusterSettings, 'defaultTargets' | 'isAllExplicit'>): boolean {
+  return settings.defaultTargets !== 'all' || settings.isAllExplicit === true;
+}
+
 export interface FormedCluster {
   readonly settings: ClusterSettings;
   readonly featureLevel: number;
