@@ -12,7 +12,7 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { cacheLast } from '../base/cache-last.ts';
-import { mix32 } from '../base/hash.ts';
+import { mix32 } from '../base/portable-hash.ts';
 import { isNameText } from './names.ts';
 import { CAUSE, type Cause } from './run.ts';
 

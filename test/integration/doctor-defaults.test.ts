@@ -28,7 +28,7 @@ test('doctor warns about jobs that a default has affected, until they are fixed'
   await put(jobs);
   assert.deepEqual(await findings(), []);
 
-  for (const name of Object.keys(jobs)) await call('POST', `/v1/jobs/${name}/run?wait=20s`);
+  for (const name of Object.keys(jobs)) assert.ok((await call('POST', `/v1/jobs/${name}/run`)).status < 300);
   const ran = await carillon(['job', 'run', 'ping'], { CARILLON_URL: url });
 
   assert.match(ran.error, /succeeded: status 404 counted as success/);

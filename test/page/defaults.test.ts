@@ -60,10 +60,10 @@ function untilPlaceholder(tab: Tab, label: string, text: string): Promise<void> 
 }
 
 test('a minimal shell job from the form fails with its pipeline, and has one target and the DST rule', async () => {
-  const tab = await openForm('new', { Name: 'dump', Schedule: '30 2 * * *', Command: 'false | cat' });
+  const tab = await openForm('new', { Name: 'dump', Schedule: 'H 2 * * *', Command: 'false | cat' });
   assert.ok(await tab.getByLabel(PIPEFAIL).isChecked());
   await untilPlaceholder(tab, 'Number of nodes', '1');
-  await untilPlaceholder(tab, 'Daylight saving time', JSON.stringify(DST_RULE));
+  await untilPlaceholder(tab, 'Daylight saving time', 'missing=next\\a repeated=once');
 
   const { defaults, targets, clock_change: rule } = await save(tab, 'dump');
 
@@ -81,7 +81,7 @@ test('a minimal HTTP job from the form fails with status 500, and has one target
 
 test('an edit keeps explicit values, also through a conflict, and resolves the implied ones again', async () => {
   const values = { Name: 'lenient', Schedule: '30 2 * * *', Command: 'false | cat' };
-  const form = await openForm('new', { ...values, 'Daylight saving time': '{"missing":"skip"}' });
+  const form = await openForm('new', { ...values, 'Daylight saving time': 'missing=skip' });
   await form.getByLabel(PIPEFAIL).click();
   const created = await save(form, 'lenient');
   assert.equal(await firstOutcome('lenient'), 'success');
