@@ -7,7 +7,7 @@ import { runsOnAllNodes } from './placement/placement.ts';
 /** Keyed like the table of defaults. `example` is an explicit value that ends the warning. */
 export const DEFAULT_RISKS = {
   expectCode: { evidence: 'an error status counted as success', example: 'the statuses of a success' },
-  targets: { evidence: 'the latest run ran on several nodes', example: '1 or all' },
+  targets: { evidence: 'the latest run used several nodes', example: '1 or all' },
 } as const;
 
 export type DefaultRisk = keyof typeof DEFAULT_RISKS;
@@ -48,8 +48,9 @@ export function describeRisk(risk: DefaultRisk): string {
   return `${DEFAULT_RISKS[risk].evidence} (without ${option}, ${released})`;
 }
 
-export function riskRemedy(risk: DefaultRisk, job: string): string {
+/** The sentence is in parts, so that the UI can mark up the command. */
+export function riskRemedy(risk: DefaultRisk, job: string): readonly [before: string, command: string, after: string] {
   const { option, latest } = DEFAULTS[risk];
   const command = `carillon job update ${job} --defaults ${LATEST_DEFAULTS}`;
-  return `Set ${option} to ${DEFAULT_RISKS[risk].example}, or run ${command} so that ${latest}.`;
+  return [`Set ${option} to ${DEFAULT_RISKS[risk].example}, or run`, command, `so that ${latest}.`];
 }

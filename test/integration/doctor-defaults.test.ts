@@ -34,7 +34,7 @@ test('doctor warns about jobs that a default has affected, until they are fixed'
   assert.match(ran.error, /succeeded: status 404 counted as success/);
   assert.deepEqual(await findings(), [
     'ok, an error status counted as success: ping, poll',
-    'ok, the latest run ran on several nodes: dump, sweep',
+    'ok, the latest run used several nodes: dump, sweep',
   ]);
   await put({ ping: { ...missing, defaults: 2027 }, poll: request('/v1/jobs/none', { expectCode: '404' }) });
   await put({ dump: { ...shell, defaults: 2027 }, sweep: { ...shell, targets: 'all' } });

@@ -10,7 +10,7 @@ export function checkDefaults({ jobs, unreadJobs }: Facts): readonly Result[] {
   const problems = (Object.keys(DEFAULT_RISKS) as DefaultRisk[]).flatMap((risk) =>
     about(
       jobs.filter(({ defaultRisks }) => defaultRisks?.includes(risk)),
-      (names) => warning(`${describeRisk(risk)}: ${names}`, `${riskRemedy(risk, 'NAME')} ${PREVIEW}`),
+      (names) => warning(`${describeRisk(risk)}: ${names}`, `${riskRemedy(risk, 'NAME').join(' ')} ${PREVIEW}`),
     ),
   );
   return [
