@@ -10,10 +10,13 @@ const NAMES_MAX = 3;
 
 export async function planWarnings(
   { backend }: ApiContext,
-  { view, wanted, omissions }: BackfillPlan,
+  { view, wanted, period, omissions }: BackfillPlan,
 ): Promise<readonly string[]> {
   const { name, times, parallel, waitsForWorkflows } = wanted;
   const warnings = [...backfillWarnings(fullJob(view.job), Math.min(parallel, times.length)), ...omissions];
+  // Calendars do not apply to listed times.
+  if (period !== undefined && times[0] !== undefined)
+    warnings.push(...backend.schedules.calendarStartWarnings(fullJob(view.job), view.zone, times[0]));
   const isSerial = times.length <= 1 || (waitsForWorkflows && parallel === 1);
   const jobs = isSerial ? [] : await backend.backfills.skippingJobs(name);
   if (jobs.length === 0) return warnings;

@@ -31,7 +31,7 @@ export type FileZone = ZoneTable & { readonly isUnknown?: true };
 export type ZoneLookup = (name: string) => FileZone;
 
 /** Maximum number of occurrences per rule; enough for an hourly event over the whole period. */
-const REPEATS_MAX = 100_000;
+const REPEATS_MAX = 125_000;
 
 export function propertiesOf([, properties]: Component, name: string): readonly Property[] {
   return properties.filter(([own]) => own === name);

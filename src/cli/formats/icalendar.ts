@@ -5,7 +5,7 @@
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { DAY_MS, MINUTE_MS } from '../../base/time-units.ts';
-import { CALENDAR_BYTES_MAX, CLOSURES_MAX, DAYS_MAX } from '../../jobs/schedule/calendar.ts';
+import { DAYS_MAX } from '../../jobs/schedule/calendar.ts';
 import { calendarEnd } from '../../jobs/schedule/calendar-end.ts';
 import { closuresBetween, dayText } from '../../jobs/schedule/closed-period.ts';
 import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
@@ -19,8 +19,9 @@ import {
 } from '../../jobs/schedule/time/zone.ts';
 import { type Occurrence, occurrencesOf, seriesIn } from './icalendar-events.ts';
 import { type Component, has, instantOf, textOf, zonesOf } from './icalendar-time.ts';
+import { selectOccurrences } from './icalendar-window.ts';
 
-/** The closures from a week ago up to five years ahead. */
+/** The closures up to the end of the fifth year from now. */
 export interface ExpandedCalendar {
   readonly closed: readonly string[];
   /** The calendar's last day; see `calendarEnd`. */
@@ -29,14 +30,12 @@ export interface ExpandedCalendar {
   readonly warnings: readonly string[];
 }
 
-/** Recent past days are included, because a job may still catch up on a scheduled time in them. */
+/** Recent past days count as current, because a job may still catch up on a scheduled time in them. */
 const PAST_DAYS = 7;
 const YEARS = 5;
 const REMARK_MAX = 60;
 /** The length of a day on which DST starts. A shorter event cannot close a whole day. */
 const SHORT_DAY_MS = 23 * 3_600_000;
-/** Leaves room for an `# ends:` line that is added here, and for one that the user adds. */
-const RESERVED = { lines: 2, bytes: 40 };
 const NEEDED =
   /^(?:BEGIN:|END:|SUMMARY[:;]|STATUS:|(?:UID|SEQUENCE|DTSTART|DTEND|DURATION|RRULE|RDATE|EXDATE|RECURRENCE-ID|TZID|TZOFFSETFROM|TZOFFSETTO|X-MICROSOFT-CDO-ALLDAYEVENT)\b)/i;
 
@@ -44,14 +43,15 @@ export function isICalendar(text: string): boolean {
   return /^\s*BEGIN:VCALENDAR\b/i.test(text);
 }
 
-/** Throws `invalid` if the file cannot be parsed or has no current or future events. `what` prefixes the message. */
+/** Throws `invalid` if the file cannot be parsed or has no events. `what` prefixes the message. */
 export async function closuresOf(
   text: string,
   what: string,
   { zones, nowMs }: { readonly zones: Zones; readonly nowMs: number },
 ): Promise<ExpandedCalendar> {
   const fromMs = Math.floor(nowMs / DAY_MS - PAST_DAYS) * DAY_MS;
-  const toMs = fromMs + YEARS * 366 * DAY_MS;
+  // Whole years, so that the result does not change from day to day.
+  const toMs = Date.UTC(new Date(nowMs).getUTCFullYear() + YEARS + 1, 0);
   const calendars = await parse(text, what);
   const all = calendars.flatMap((calendar) => occurrencesIn(calendar, what, { zones, fromMs, toMs }));
   const current = all.filter(({ start, endMs }) => Math.max(endMs, instantOf(start)) >= fromMs && start.wallMs < toMs);
@@ -61,16 +61,23 @@ export async function closuresOf(
     const ignored = `ignored ${pluralize(empty.length, 'event')} without an end after the start`;
     return `${ignored}, such as '${summaryOf(event)}'`;
   });
-  const occurrences = current
-    .filter((one) => !isEmpty(one))
+  // No backfill reaches before 1970.
+  const occurrences = all
+    .filter((one) => !isEmpty(one) && one.endMs > 0 && one.start.wallMs < toMs)
     .sort((one, other) => one.start.wallMs - other.start.wallMs);
-  if (occurrences.length === 0)
-    throw new CodedError('invalid', [`${what} has no events from ${dayText(fromMs)} on`, ...warnings].join(': '));
-  const { closed, lastFullDay } = withinLimits(occurrences);
+  const { closed, firstFullDay, lastFullDay } = selectOccurrences(occurrences, fromMs, linesWithRemark);
+  // A broken feed must not empty a stored calendar.
+  if (closed.length === 0)
+    throw new CodedError('invalid', [`${what} has no events before ${dayText(toMs)}`, ...warnings].join(': '));
   const listed = calendarEnd(closed) ?? dayText(toMs);
-  const [until = listed] = [listed, lastFullDay ?? listed, listedYearsEnd(all, nowMs) ?? listed].sort();
+  const withoutPastRepeats = all.filter(({ event, endMs }) => endMs >= fromMs || !has(event, 'rrule'));
+  const [until = listed] = [listed, lastFullDay ?? listed, listedYearsEnd(withoutPastRepeats, nowMs) ?? listed].sort();
   return {
-    closed: until === listed ? closed : [...closed, `# ends: ${until}`],
+    closed: [
+      ...closed,
+      ...(firstFullDay === undefined ? [] : [`# starts: ${firstFullDay}`]),
+      ...(until === listed ? [] : [`# ends: ${until}`]),
+    ],
     until,
     warnings: warnings.map((warning) => `${what}: ${warning}`),
   };
@@ -96,7 +103,7 @@ async function parse(text: string, what: string): Promise<readonly Component[]> 
   }
 }
 
-/** Returns the occurrences up to `toMs`. Of the past, it keeps only events without a rule. */
+/** Returns the occurrences up to `toMs`. Only past ones may have an unknown time zone. */
 function occurrencesIn(
   calendar: Component,
   what: string,
@@ -109,7 +116,7 @@ function occurrencesIn(
       const current = all.filter(({ endMs }) => endMs >= fromMs);
       const unknown = current.find(({ start }) => start.zone?.isUnknown === true)?.start.zone;
       if (unknown) throw new Error(`there is no time zone '${unknown.zone}'`);
-      return has(series.event, 'rrule') ? current : all;
+      return all;
     } catch (cause) {
       throw new CodedError('invalid', `${what}: event '${summaryOf(series.event)}': ${messageOf(cause)}`, { cause });
     }
@@ -139,21 +146,9 @@ function summaryOf(event: Component): string {
     .slice(0, REMARK_MAX);
 }
 
-/** Keeps the earliest occurrences that fit within a calendar's size limits. `lastFullDay` is absent if all fit. */
-function withinLimits(occurrences: readonly Occurrence[]): { closed: readonly string[]; lastFullDay?: string } {
-  const closed = new Set<string>();
-  let bytes = RESERVED.bytes;
-  for (const occurrence of occurrences) {
-    const remark = summaryOf(occurrence.event);
-    const lines = linesOf(occurrence)
-      .map((line) => (remark === '' ? line : `${line} # ${remark}`))
-      .filter((line) => !closed.has(line));
-    bytes += lines.reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0);
-    if (closed.size + lines.length > CLOSURES_MAX - RESERVED.lines || bytes > CALENDAR_BYTES_MAX)
-      return { closed: [...closed], lastFullDay: dayText(occurrence.start.wallMs - DAY_MS) };
-    for (const line of lines) closed.add(line);
-  }
-  return { closed: [...closed] };
+function linesWithRemark(occurrence: Occurrence): readonly string[] {
+  const remark = summaryOf(occurrence.event);
+  return linesOf(occurrence).map((line) => (remark === '' ? line : `${line} # ${remark}`));
 }
 
 /** Dates and floating times apply in any time zone; all other times carry their UTC offset. */

@@ -25,7 +25,7 @@ export const CALENDAR_BYTES_MAX = 64 * 1024;
 export const DAYS_MAX = 3_660;
 const LENGTH_MAX = 200;
 /** Across all closures, counting repeats. Parsing a calendar blocks the server, so its cost must be bounded. */
-const ALL_DAYS_MAX = 100_000;
+export const ALL_DAYS_MAX = 100_000;
 export const CLOSURE_SYNTAX =
   'such as 2026-12-25, 2026-12-24..2026-12-31, 12-25 (each year), sat, mon-fri 18:00-24:00, or open 2026-12-19';
 

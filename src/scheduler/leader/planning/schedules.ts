@@ -5,6 +5,7 @@ import type { Job } from '../../../jobs/job.ts';
 import { closedAt } from '../../../jobs/schedule/business-days.ts';
 import { type Calendar, calendarInZone, readCalendar } from '../../../jobs/schedule/calendar.ts';
 import { calendarEnd, endMs, endWarnings } from '../../../jobs/schedule/calendar-end.ts';
+import { startWarnings } from '../../../jobs/schedule/calendar-start.ts';
 import type { FireSource, ScheduleInContext } from '../../../jobs/schedule/catch-up.ts';
 import { matchingDays } from '../../../jobs/schedule/cron/cron.ts';
 import type { CronList } from '../../../jobs/schedule/cron/match-list.ts';
@@ -124,6 +125,15 @@ export class Schedules {
       const expiresFirst = end !== null && job.expiresAtMs !== null && job.expiresAtMs <= endMs(end);
       return expiresFirst ? [] : endWarnings(name, end, nowMs, neededMs);
     });
+  }
+
+  /** Warns about the job's calendars that start after the first time of a backfill. */
+  calendarStartWarnings(job: Job, zone: string, firstMs: number): readonly string[] {
+    // An omitted closure may have been in local time or in UTC.
+    const neededMs = firstMs + Math.min(0, offsetAt(this.zones.table(zone) ?? UTC, firstMs));
+    return Object.entries(currentVersions(this.#rows, calendarsOf(job))).flatMap(([name, version]) =>
+      startWarnings(name, closuresAt(this.#rows, name, version), neededMs),
+    );
   }
 
   /** Returns the schedule with its days moved by the job's calendars. */
