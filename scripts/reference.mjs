@@ -201,7 +201,8 @@ export const WRITTEN_PAGES = {
   'security.md': ['Security', 'token scopes, SSO, secrets, agent identities, TLS, job isolation'],
   'threat-model.md': ['Threat model', 'what each role, job and machine can and cannot do'],
   'upgrade-notes.md': ['Upgrade notes', 'changes between versions, and migrations of older installations'],
-  'dkron.md': ['Differences from Dkron', 'job and API behaviour'],
+  'imports.md': ['Imports', 'how jobs from cron, Kubernetes and Dkron compare with their source'],
+  'dkron.md': ['Differences from Dkron', 'validation and API behaviour'],
 };
 
 const EVENT = `## The event

@@ -34,8 +34,6 @@ export function commandFor(command: string, { shell, change }: CommandNeeds): st
 
 /** Variables that configure cron itself and are not copied to the job. */
 const CRON_VARIABLES: ReadonlySet<string> = new Set([
-  'MAILTO',
-  'MAILFROM',
   'CRON_TZ',
   'HOME',
   'LOGNAME',
@@ -66,9 +64,23 @@ export function receiversOf(mailTo: string): Readonly<Record<string, unknown>> |
   return to.length === 0 ? undefined : { to };
 }
 
+/** Whether a single command, perhaps after a `cd`, redirects both stdout and stderr, so that cron has nothing to mail. */
+export function redirectsOutput(command: string, shell: string): boolean {
+  const line = command
+    .replace(/'[^']*'|"[^"]*"|\([^()]*\)|\{[^{}]*\}/g, 'x')
+    .replace(/^cd\s+\S+\s*(?:&&|;)|\s#.*/g, '');
+  if (/[;|]|&&/.test(line)) return false;
+  if (line.includes('&>')) return /(?:ba|z)sh$/.test(shell);
+  const stdout = line.search(/(?<!\s2|>)>(?!&)/);
+  return stdout >= 0 && (/\s2>(?!&)/.test(line) || line.includes('2>&1', stdout));
+}
+
 export function noteOnVariable(name: string, value: string): string | undefined {
   if (name === 'MAILTO' && value !== '' && findEmailAddresses(value).length === 0)
     return `MAILTO: ${value} is a local mailbox: use an email address for failure notifications`;
+  if (name === 'MAILFROM' && value !== '') return "MAILFROM: the sender of notifications is the servers' --mail-from";
+  if (name === 'USER')
+    return "USER: this line was dropped, because the variable names the job's user: use another name";
   if (name === 'RANDOM_DELAY') return 'RANDOM_DELAY: the jobs start at their time, without a delay';
   if (name === 'CRON_TZ')
     return `CRON_TZ: the times below are read in ${value}, as cron does on Red Hat; on Debian it ignores this line: if it does, remove the line and import again`;

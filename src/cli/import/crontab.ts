@@ -4,6 +4,7 @@ import {
   environmentOf,
   noteOnVariable,
   receiversOf,
+  redirectsOutput,
   splitCommand,
   userVariableIn,
 } from './crontab-command.ts';
@@ -37,11 +38,16 @@ export function importCrontab(text: string, options: CrontabOptions): Imported {
   }
   const names = new NameAllocator();
   const jobs: ImportedJob[] = [];
+  const mailLines = new Set<number>();
   for (const entry of entries) {
     const read = readEntry(entry, options, names);
     if (typeof read === 'string') notes.push(skippedNote(entry.line, read));
-    else jobs.push(read);
+    else {
+      jobs.push(read.job);
+      if (read.mailLine !== undefined) mailLines.add(read.mailLine);
+    }
   }
+  notes.push(...[...mailLines].map((place) => ({ place, text: MAILS_OUTPUT })));
   return { jobs, notes, crontab: options.source };
 }
 
@@ -49,13 +55,20 @@ function skippedNote(place: number, text: string): Note {
   return { place, text, isLeftOut: true };
 }
 
+interface ReadEntry {
+  readonly job: ImportedJob;
+  /** The `MAILTO` line, if cron can email the output of a successful run. */
+  readonly mailLine: number | undefined;
+}
+
 /** Returns the job, or the reason why the entry cannot be imported. */
-function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllocator): ImportedJob | string {
+function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllocator): ReadEntry | string {
   const [, user, line = ''] = options.hasUsers
     ? (/^(\S+)\s+(.*)$/s.exec(entry.command) ?? [])
     : ['', options.user, entry.command];
-  // Drop the mail and logging options of BSD and Red Hat cron.
-  const { command: own, input } = splitCommand(line.replace(/^(?:-[nqs]+\s+)+/, ''));
+  // Options of BSD and Red Hat cron: -n mails only failures, -q does not log, and -s forbids overlaps.
+  const [flags = ''] = /^(?:-[nqs]+\s+)+/.exec(line) ?? [];
+  const { command: own, input } = splitCommand(line.slice(flags.length));
   if (own === '') return options.hasUsers ? 'a user and a command are missing' : 'a command is missing';
   const read = user === undefined ? userVariableIn(own) : undefined;
   if (read !== undefined) return `the command reads ${read}: specify the owner of the crontab with --user`;
@@ -64,8 +77,9 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
   const { schedule, notes } = readCrontabSchedule(entry.schedule);
   const home = value('HOME') || (options.hasUsers ? undefined : options.home);
   const directory = home ?? (user === 'root' ? '/root' : undefined);
-  const isRelative = RELATIVE.test(own);
-  const goesHome = directory === undefined && user !== undefined && !/^cd\s+\//.test(own);
+  const setsDirectory = /^cd\s+\//.test(own);
+  const isRelative = HOME.test(own) || (!setsDirectory && RELATIVE.test(own));
+  const goesHome = directory === undefined && user !== undefined && !setsDirectory;
   const command = commandFor(own, { shell: value('SHELL'), change: goesHome ? changeHome(isRelative) : '' });
   if (command === undefined)
     return `${value('SHELL')} is not a shell, so the job cannot change to the home directory as cron does`;
@@ -79,6 +93,7 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
     // Intervals and `@reboot` have no time zone.
     timezone: schedule.startsWith('@every') || isTimeless ? undefined : zone,
     command,
+    concurrency: flags.includes('s') ? 'forbid' : undefined,
     executor_config: nonEmpty(
       withoutEmpty({ su: user, cwd: directory, payload: input && Buffer.from(input).toString('base64') }),
     ),
@@ -94,12 +109,19 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
   const warnings = [
     ...(directory === undefined && user === undefined && isRelative ? [HOME_NEEDED] : []),
     ...(input === undefined ? [] : [INPUT]),
+    ...(own.includes('\\\\') ? [BACKSLASHES] : []),
+    ...(isTimeless && options.tags === undefined ? [EVERY_NODE] : []),
   ];
-  return { place: entry.line, document, comment: entry.comment, notes: [...notes, ...warnings] };
+  const isMailed = 'notify' in document && !flags.includes('n') && !redirectsOutput(own, value('SHELL'));
+  return {
+    job: { place: entry.line, document, comment: entry.comment, notes: [...notes, ...warnings] },
+    mailLine: isMailed ? entry.variables.get('MAILTO')?.line : undefined,
+  };
 }
 
-/** Matches relative paths and references to the home directory. */
-const RELATIVE = /(?:^|[\s;&|(<>=])(?:\.{1,2}(?:[\s/;]|$)|~|[\w.*-]+\/|\*)|>\s*[\w.]|\$\{?HOME\b/;
+/** Matches relative paths. */
+const RELATIVE = /(?:^|[\s;&|(<>=])(?:\.{1,2}(?:[\s/;]|$)|[\w.*-]+\/|\*)|>\s*[\w.]/;
+const HOME = /(?:^|[\s;&|(<>=])~|\$\{?HOME\b/;
 
 /** Users such as `nobody` have no home directory; most cron implementations then run the command elsewhere. */
 function changeHome(isRelative: boolean): string {
@@ -108,6 +130,10 @@ function changeHome(isRelative: boolean): string {
 
 const HOME_NEEDED =
   'cron starts the command in the home directory of the user, but a node does not: set it with --home';
+const MAILS_OUTPUT =
+  'MAILTO: cron mails any output, but Carillon does not mail that of a successful run: a command that reports a problem must exit with a non-zero status';
+const EVERY_NODE = '@reboot runs on every node whose machine boots: select the nodes with --tag name=value';
+const BACKSLASHES = 'the command keeps \\\\, as cron does on Red Hat: if it comes from Debian, write one backslash';
 const INPUT =
   'the command ends at its first % and reads the rest as input, as in cron; for a percent sign, the crontab needs \\%';
 

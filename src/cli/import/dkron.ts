@@ -8,6 +8,7 @@ import { dependsOnName, parseSchedule, readDkronAfter } from '../../jobs/schedul
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { parseInstant } from '../../jobs/schedule/time/instant.ts';
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
+import { differenceNotes } from './dkron-differences.ts';
 import { documentOf, type Imported, type ImportedJob, type Note } from './import.ts';
 import { namesFor } from './job-names.ts';
 
@@ -41,6 +42,7 @@ export function importDkron(value: unknown, { zones, serverZones, tags }: DkronO
     notes.push({ place: '', text });
   }
   notes.push(...documents.flatMap((document) => unlinkedDependents(document, documents)));
+  notes.push(...differenceNotes(documents.map(upgradeLegacyFormat)));
   const names = namesFor(documents.map(({ name }) => String(name)));
   return { jobs: documents.map((document) => jobOf(document, { zone, tags, names })), notes };
 }

@@ -1,8 +1,9 @@
 /**
  * Converts jobs from other schedulers (cron, Dkron, Kubernetes) to documents for `job put` and `apply`. Each importer
  * returns the jobs, plus notes on what could not be converted exactly. This folder does no I/O: the `carillon import`
- * command reads the sources and writes the files.
+ * command reads the sources and writes the files. `docs/reference/imports.md` lists each source's behaviours.
  */
+import { RELEASED_DEFAULTS } from '../../jobs/defaults.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 
 /** A difference between the source and the imported job, or a manual step for the user. */
@@ -32,8 +33,9 @@ export interface Imported {
   readonly crontab?: string | undefined;
 }
 
-/** Orders the fields as in the manual and drops empty ones. */
-export function documentOf(fields: JobFields): JobFields {
+/** Orders the fields as in the manual and drops empty ones. Later defaults would change the source's meaning. */
+export function documentOf(own: JobFields): JobFields {
+  const fields: JobFields = { defaults: RELEASED_DEFAULTS, ...own };
   return withoutEmpty(Object.fromEntries(DOCUMENT_FIELDS.map(({ json }) => [json, fields[json]]))) as JobFields;
 }
 

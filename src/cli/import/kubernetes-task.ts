@@ -2,7 +2,8 @@
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { formatSize } from '../../jobs/values/size.ts';
 import { withoutEmpty } from './import.ts';
-import { type Fields, fieldsIn, listIn } from './manifests.ts';
+import { type ResolvedContainer, resolveContainer } from './kubernetes-variables.ts';
+import { type Fields, fieldsIn, listIn, wordsIn } from './manifests.ts';
 
 export const TASK_EXECUTORS = ['kubernetes', 'container', 'shell'] as const;
 export type TaskExecutor = (typeof TASK_EXECUTORS)[number];
@@ -22,9 +23,12 @@ export function taskBy(executor: TaskExecutor, template: Fields, namespace: stri
   const notes = [...listIn(pod, 'initContainers'), ...others].map(
     ({ name }) => `container ${String(name)}: only the first container is imported`,
   );
-  const { fields, notes: own } = executor === 'container' ? inContainer(container, pod) : inShell(container);
-  if (fields === undefined) return own.join();
-  return { fields, notes: [...notes, ...own] };
+  const task = (executor === 'container' ? inContainer : inShell)(
+    container,
+    pod,
+    resolveContainer(container, namespace),
+  );
+  return typeof task === 'string' ? task : { ...task, notes: [...notes, ...task.notes] };
 }
 
 /** Uses plain executor options (the "short form") if image, command and environment suffice, else a Job manifest. */
@@ -58,8 +62,9 @@ function shortForm(template: Fields): Fields | undefined {
   const pod = fieldsIn(job, 'template', 'spec');
   const containers = listIn(pod, 'containers');
   const [container = {}] = containers;
-  const variables = variablesOf(container);
+  const variables = listIn(container, 'env');
   const memory = memoryOf(container);
+  const [command, args] = [wordsIn(container, 'command'), wordsIn(container, 'args')];
   const isShort =
     containers.length === 1 &&
     template['metadata'] === undefined &&
@@ -67,45 +72,52 @@ function shortForm(template: Fields): Fields | undefined {
     hasOnly(job, SHORT_JOB) &&
     hasOnly(pod, SHORT_POD) &&
     hasOnly(container, SHORT_CONTAINER) &&
-    variables.lost.length === 0 &&
-    hasDefaultPullPolicy(container) &&
+    variables.every(({ valueFrom }) => !valueFrom) &&
+    pullPolicy(container) === defaultPullPolicy(container) &&
     // `args` without `command` go to the image's entrypoint, which the short form cannot express.
-    (container['args'] === undefined || container['command'] !== undefined) &&
+    (args.length === 0 || command.length > 0) &&
     (container['resources'] === undefined || memory.isAll);
   if (!isShort) return undefined;
   return {
     image: container['image'],
-    command: lineOf([...words(container['command']), ...words(container['args'])]),
-    env: variables.own,
+    command: lineOf([...command, ...args]),
+    env:
+      variables.length === 0
+        ? undefined
+        : Object.fromEntries(variables.map(({ name, value }) => [name, String(value ?? '')])),
     service_account: pod['serviceAccountName'] ?? pod['serviceAccount'],
     mem_limit: memory.limit,
   };
 }
 
-/** Whether the pull policy is the default: `Always` for an untagged or `latest` image, else `IfNotPresent`. */
-function hasDefaultPullPolicy({ image, imagePullPolicy: policy }: Fields): boolean {
-  const usual = /:(?!latest$)[^/]+$/.test(String(image)) ? 'IfNotPresent' : 'Always';
-  return policy === undefined || policy === usual;
+/** `Always` for an untagged or `latest` image, else `IfNotPresent`. */
+function defaultPullPolicy({ image }: Fields): string {
+  return /:(?!latest$)[^/]+$/.test(String(image)) ? 'IfNotPresent' : 'Always';
 }
 
-function inContainer(container: Fields, pod: Fields): Partial<Task> & Pick<Task, 'notes'> {
-  const { own, lost } = variablesOf(container);
-  const { runAsUser } = { ...fieldsIn(pod, 'securityContext'), ...fieldsIn(container, 'securityContext') };
+function pullPolicy(container: Fields): string {
+  return String(container['imagePullPolicy'] ?? defaultPullPolicy(container));
+}
+
+function inContainer(container: Fields, pod: Fields, { env, command, args, notes }: ResolvedContainer): Task {
+  const security = securityOf(container, pod);
+  const { runAsUser = null, runAsGroup = null, ...others } = security;
   const { volumes, lost: unmounted } = volumesOf(container, pod);
-  const pull = PULL.get(String(container['imagePullPolicy']));
+  const pull = PULL.get(pullPolicy(container));
   const config = {
     image: container['image'],
-    entrypoint: lineOf(words(container['command'])),
-    command: lineOf(words(container['args'])),
-    env: own,
+    entrypoint: lineOf(command),
+    command: lineOf(args),
+    env,
     cwd: container['workingDir'],
-    user: runAsUser === undefined ? undefined : String(runAsUser),
+    user: runAsUser === null ? undefined : [runAsUser, runAsGroup ?? []].flat().join(':'),
     volumes,
     pull,
     mem_limit: memoryOf(container).limit,
   };
   const fields = { executor: 'container', executor_config: withoutEmpty(config) };
-  return { fields, notes: [...lost, ...unmounted, ...replacedNotes(container)] };
+  const dropped = droppedNotes(container, pod, { securityContext: runAsUser === null ? security : others });
+  return { fields, notes: [...notes, ...unmounted, ...dropped] };
 }
 
 const PULL: ReadonlyMap<string, string> = new Map([
@@ -113,43 +125,47 @@ const PULL: ReadonlyMap<string, string> = new Map([
   ['Never', 'never'],
 ]);
 
-function inShell(container: Fields): Partial<Task> & Pick<Task, 'notes'> {
-  const command = [...words(container['command']), ...words(container['args'])];
+function inShell(container: Fields, pod: Fields, resolved: ResolvedContainer): Task | string {
+  const { image, volumeMounts } = container;
+  const command = [...resolved.command, ...resolved.args];
   if (command.length === 0)
-    return {
-      notes: [
-        `it runs the entrypoint of the image ${String(container['image'])}, but a shell job needs an explicit command`,
-      ],
-    };
-  const { own, lost } = variablesOf(container);
+    return `it runs the entrypoint of the image ${String(image)}, but a shell job needs an explicit command`;
   const [program = '', flag, line, ...rest] = command;
   const isLine = /^(?:\/usr)?(?:\/bin\/)?sh$/.test(program) && flag === '-c' && line !== undefined && rest.length === 0;
   const config = withoutEmpty({ cwd: container['workingDir'], mem_limit: memoryOf(container).limit });
   const fields = {
     command: isLine ? line : command.map(shellQuote).join(' '),
     executor_config: Object.keys(config).length === 0 ? undefined : config,
-    env: own,
+    env: resolved.env,
   };
-  const place = `the command runs on a node, which needs what is in the image ${String(container['image'])}`;
-  return { fields, notes: [place, ...lost, ...replacedNotes(container)] };
+  const notes = [
+    `the command runs on a node, which needs what is in the image ${String(image)}`,
+    ...(resolved.command.length === 0
+      ? ["the args follow the image's entrypoint: if it has one, add it to the command"]
+      : []),
+    ...resolved.notes,
+    ...droppedNotes(container, pod, { securityContext: securityOf(container, pod), volumeMounts }),
+  ];
+  return { fields, notes };
 }
 
-/** Warns about `$(VAR)` in a command, which only Kubernetes expands. */
-function replacedNotes(container: Fields): readonly string[] {
-  const all = [...words(container['command']), ...words(container['args'])].join(' ');
-  const [found] = /\$\([A-Za-z_]\w*\)/.exec(all) ?? [];
-  return found === undefined ? [] : [`nothing replaces ${found} in the command: read the variable in a shell`];
+/** Warns about settings that only Kubernetes can apply. `others` are those that this executor drops too. */
+function droppedNotes(container: Fields, pod: Fields, others: Fields): readonly string[] {
+  const { nodeSelector, nodeName, affinity, serviceAccountName, imagePullSecrets, hostNetwork, hostAliases } = pod;
+  const { lifecycle, livenessProbe } = container;
+  const settings = {
+    ...{ nodeSelector, nodeName, affinity, serviceAccountName, imagePullSecrets, hostNetwork, hostAliases },
+    ...{ lifecycle, livenessProbe, 'limits.cpu': fieldsIn(container, 'resources', 'limits')['cpu'] },
+    ...others,
+  };
+  const names = Object.entries(settings)
+    .filter(([, value]) => value && (typeof value !== 'object' || Object.keys(value).length > 0))
+    .map(([name]) => name);
+  return names.length === 0 ? [] : [`these pod settings were dropped: ${names.join(', ')}`];
 }
 
-function variablesOf(container: Fields): { readonly own: Fields | undefined; readonly lost: readonly string[] } {
-  const variables = listIn(container, 'env');
-  const isPlain = (variable: Fields): boolean => variable['valueFrom'] === undefined;
-  const own = variables.filter(isPlain).map(({ name, value = '' }) => [String(name), String(value)] as const);
-  const lost = variables
-    .filter((variable) => !isPlain(variable))
-    .map(({ name }) => `variable ${String(name)} comes from a Secret, a ConfigMap or the pod: give it to the nodes`);
-  const whole = listIn(container, 'envFrom').length > 0 ? ['envFrom: give the variables to the nodes'] : [];
-  return { own: own.length === 0 ? undefined : Object.fromEntries(own), lost: [...lost, ...whole] };
+function securityOf(container: Fields, pod: Fields): Fields {
+  return { ...fieldsIn(pod, 'securityContext'), ...fieldsIn(container, 'securityContext') };
 }
 
 function volumesOf(
@@ -159,9 +175,10 @@ function volumesOf(
   const paths = new Map(listIn(pod, 'volumes').map((volume) => [volume['name'], fieldsIn(volume, 'hostPath')['path']]));
   const mounts: string[] = [];
   const lost: string[] = [];
-  for (const { name, mountPath, readOnly } of listIn(container, 'volumeMounts')) {
+  for (const { name, mountPath, subPath, readOnly } of listIn(container, 'volumeMounts')) {
     const path = paths.get(name);
-    if (typeof path === 'string') mounts.push(`${path}:${String(mountPath)}${readOnly === true ? ':ro' : ''}`);
+    if (typeof path === 'string')
+      mounts.push(`${path}${subPath ? `/${subPath}` : ''}:${String(mountPath)}${readOnly === true ? ':ro' : ''}`);
     else lost.push(`volume ${String(name)} at ${String(mountPath)} is not a host path: add one to volumes`);
   }
   return { volumes: mounts.length === 0 ? undefined : mounts.join(), lost };
@@ -187,10 +204,6 @@ function memoryOf(container: Fields): { readonly limit: string | undefined; read
   const bytes = amount === undefined ? undefined : Math.floor(Number(amount) * (UNITS[unit] ?? 1));
   const isAll = bytes !== undefined && hasOnly(resources, new Set(['limits'])) && hasOnly(limits, new Set(['memory']));
   return { limit: bytes ? formatSize(bytes) : undefined, isAll };
-}
-
-function words(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.map(String) : [];
 }
 
 /** Formats arguments as a command line, or as a JSON list if they contain single quotes or newlines. */

@@ -37,7 +37,12 @@ function readCronJob(
   const job = fieldsIn(spec, 'jobTemplate', 'spec');
   const task = taskBy(options.executor, fieldsIn(spec, 'jobTemplate'), text(namespace));
   if (typeof task === 'string') return { place: line, text: `CronJob ${String(name)}: ${task}`, isLeftOut: true };
-  const notes = [...task.notes];
+  const notes = [
+    ...task.notes,
+    ...podPolicyNotes(job, options.executor),
+    ...(spec['suspend'] === true ? [SUSPENDED] : []),
+  ];
+  const deadlineSeconds = numberIn(spec, 'startingDeadlineSeconds');
   const wanted = String(name).replaceAll('.', '-');
   const own = names.has(wanted) && namespace !== undefined ? `${String(namespace)}-${wanted}` : wanted;
   const schedule = String(spec['schedule'] ?? '');
@@ -46,9 +51,10 @@ function readCronJob(
     schedule,
     timezone: /^(?:CRON_)?TZ=|^@every/.test(schedule) ? undefined : (spec['timeZone'] ?? options.zone),
     disabled: spec['suspend'] === true ? true : undefined,
-    concurrency: CONCURRENCY.get(String(spec['concurrencyPolicy'])),
-    ...deadlineFields(numberIn(spec, 'startingDeadlineSeconds'), notes),
+    concurrency: concurrencyOf(spec['concurrencyPolicy'], deadlineSeconds, notes),
+    ...deadlineFields(deadlineSeconds, notes),
     ...retryFields(job, notes),
+    grace: graceOf(job),
     keep_runs: keptRuns(spec),
     metadata: labels,
     ...task.fields,
@@ -58,10 +64,41 @@ function readCronJob(
   return { place: line, document: documentOf(document), comment, notes };
 }
 
-const CONCURRENCY: ReadonlyMap<string, string> = new Map([
-  ['Forbid', 'forbid'],
-  ['Replace', 'replace'],
-]);
+const SUSPENDED =
+  'suspend: the job is disabled; unlike in Kubernetes, enabling it does not start a time that it missed';
+
+/** Under `Forbid`, Kubernetes starts an overlapped time once the earlier Job has ended, unless its deadline has passed. */
+function concurrencyOf(policy: unknown, deadlineSeconds: number | undefined, notes: string[]): string | undefined {
+  if (policy !== 'Forbid') return policy === 'Replace' ? 'replace' : undefined;
+  if (deadlineSeconds === undefined) return 'queue';
+  notes.push(
+    `Forbid: Kubernetes starts an overlapped time up to ${deadlineSeconds}s late, but this job skips it: set concurrency: queue to start it however late`,
+  );
+  return 'forbid';
+}
+
+const DEFAULT_GRACE_SECONDS = 30;
+const GRACE_SECONDS_MAX = 3_600;
+
+function graceOf(job: Fields): string {
+  const seconds = numberIn(fieldsIn(job, 'template', 'spec'), 'terminationGracePeriodSeconds') ?? DEFAULT_GRACE_SECONDS;
+  return `${Math.min(seconds, GRACE_SECONDS_MAX)}s`;
+}
+
+/** Warns about the fields with which Kubernetes runs or retries single pods of a Job. */
+function podPolicyNotes(job: Fields, executor: TaskExecutor): readonly string[] {
+  const names = [
+    ...['completions', 'parallelism'].filter((name) => (numberIn(job, name) ?? 1) !== 1),
+    ...['podFailurePolicy', 'backoffLimitPerIndex'].filter((name) => (job[name] ?? null) !== null),
+  ].join(', ');
+  if (names === '') return [];
+  if (executor !== 'kubernetes')
+    return [`${names}: ignored outside Kubernetes, where an attempt runs the command once`];
+  if (numberIn(job, 'backoffLimit') === 0) return [];
+  return [
+    `${names}: after any failure, a retry repeats the whole Job: to retry single pods, replace retries with backoffLimit in the manifest`,
+  ];
+}
 
 /** A scheduled time that is more overdue than this falls under the job's `catch_up` policy. */
 const CATCH_UP_SECONDS = 60;
@@ -81,8 +118,12 @@ function retryFields(job: Fields, notes: string[]): Fields {
   const retries = numberIn(job, 'backoffLimit') ?? 6;
   if (seconds !== undefined && retries > 0)
     notes.push(`activeDeadlineSeconds covers all attempts together, but timeout applies to each of ${retries + 1}`);
+  // A Job that has exceeded its deadline is not retried.
+  const outcomes = seconds === undefined ? {} : { on: ['failed', 'lost'] };
   return {
-    ...(retries > 0 ? { retries, retry: { delay: '10s', factor: 2, max_delay: '6m', node: 'any' } } : {}),
+    ...(retries > 0
+      ? { retries, on_lost: 'retry', retry: { delay: '10s', factor: 2, max_delay: '6m', node: 'any', ...outcomes } }
+      : {}),
     ...(seconds === undefined ? {} : { timeout: `${seconds}s` }),
   };
 }

@@ -71,3 +71,9 @@ export function listIn(fields: Fields, name: string): readonly Fields[] {
   const found = fields[name];
   return Array.isArray(found) ? found.filter(isJsonMap) : [];
 }
+
+/** Kubernetes reads a null as an empty string. */
+export function wordsIn(fields: Fields, name: string): readonly string[] {
+  const found = fields[name];
+  return Array.isArray(found) ? found.map((word) => String(word ?? '')) : [];
+}

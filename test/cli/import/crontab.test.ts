@@ -18,10 +18,10 @@ function read(text: string, options: Partial<CrontabOptions> = {}) {
 function jobOf(text: string, options: Partial<CrontabOptions> = {}): Readonly<Record<string, unknown>> {
   const { jobs, notes } = read(text, options);
   assert.equal(jobs.length, 1, JSON.stringify(notes));
-  const { targets, catch_up: catchUp, env, ...job } = jobs[0]?.document ?? { name: '' };
+  const { defaults, targets, catch_up: catchUp, env, ...job } = jobs[0]?.document ?? { name: '' };
   const { PATH, SHELL, ...customEnv } = env as Readonly<Record<string, string>>;
   // cron does not catch up on missed runs.
-  assert.deepEqual([targets, catchUp], [1, job['schedule'] === '@reboot' ? undefined : 'none']);
+  assert.deepEqual([defaults, targets, catchUp], [2026, 1, job['schedule'] === '@reboot' ? undefined : 'none']);
   assert.ok(PATH !== undefined && SHELL !== undefined);
   return Object.keys(customEnv).length === 0 ? job : { ...job, env: customEnv };
 }
@@ -74,7 +74,7 @@ test('a crontab environment variable applies to the lines after it', () => {
   assert.deepEqual([one?.['env'], one?.['timezone']], [{ ...CRON_DEFAULT_ENV, A: '1' }, 'UTC']);
   assert.deepEqual([two?.['env'], two?.['timezone']], [{ ...CRON_DEFAULT_ENV, A: '2', B: 'x y ' }, 'Asia/Tokyo']);
   assert.deepEqual([two?.['command'], three?.['command']], ['two', '#!/bin/bash\nthree']);
-  assert.deepEqual(three?.['env'], { ...CRON_DEFAULT_ENV, A: '2', B: 'x y ', SHELL: '/bin/bash' });
+  assert.deepEqual(three?.['env'], { ...CRON_DEFAULT_ENV, A: '2', B: 'x y ', MAILTO: '', SHELL: '/bin/bash' });
 });
 
 test('the first unescaped percent sign ends the command, and later ones are newlines in its input', () => {

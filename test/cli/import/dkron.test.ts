@@ -47,7 +47,9 @@ function read(jobs: readonly object[], serverZones: readonly string[] = ['UTC', 
 function jobOf(fields: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   const { jobs, notes } = read([dkronJob(fields)]);
   assert.equal(jobs.length, 1, JSON.stringify(notes));
-  return jobs[0]?.document ?? {};
+  const { defaults, ...job } = jobs[0]?.document ?? { name: '' };
+  assert.equal(defaults, 2026);
+  return job;
 }
 
 test('an imported Dkron job keeps its settings and omits default values', () => {
@@ -111,7 +113,7 @@ test('jobs from early Dkron versions keep their environment variables and get va
       },
       { name: 'after', displayname: 'After', parent_job: 'backup-db-2', command: 'date; ls' },
       { name: 'backup-db', schedule: '@daily', timezone: 'UTC', command: 'a' },
-    ],
+    ].map((job) => ({ ...job, defaults: 2026 })),
     JSON.stringify(notes),
   );
   assert.match(jobs[0]?.notes.join() ?? '', /Dkron calls it Backup DB.*were dropped: last_host/);
@@ -151,8 +153,8 @@ test("the servers' time zone is inferred from Dkron's next run times", () => {
 });
 
 test('a guessed server time zone produces a note, and an explicit one does not', () => {
-  const winterJob = dkronJob({ next: '2026-12-22T02:30:00Z' });
-  const futureJob = dkronJob({ starts_at: '2027-06-01T12:00:00Z', next: '2027-06-01T12:00:00Z' });
+  const winterJob = dkronJob({ catch_up: 'none', next: '2026-12-22T02:30:00Z' });
+  const futureJob = dkronJob({ catch_up: 'none', starts_at: '2027-06-01T12:00:00Z', next: '2027-06-01T12:00:00Z' });
 
   assert.match(read([winterJob], ['UTC', 'Europe/London']).notes[0]?.text ?? '', /are read in UTC.*--timezone/);
   assert.deepEqual(read([winterJob], ['UTC']).notes, []);
@@ -161,7 +163,7 @@ test('a guessed server time zone produces a note, and an explicit one does not',
 
 test('the import prints a note if a dependent job lacks `parent_job`, or if a script would run with a different interpreter', () => {
   const script = { command: '#!/bin/bash -e\ndate', shell: 'true' };
-  const parent = dkronJob({ dependent_jobs: ['report', 'gone'], executor_config: script });
+  const parent = dkronJob({ schedule: '@manually', dependent_jobs: ['report', 'gone'], executor_config: script });
   const report = dkronJob({ name: 'report', schedule: '@manually' });
 
   const { jobs, notes } = read([parent, report], ['UTC']);
@@ -185,13 +187,16 @@ test('a job that Dkron cannot run is skipped with the reason, and a plugin job g
     ['own'],
   );
   assert.match(jobs[0]?.notes.join() ?? '', /my-plugin .* --executors-dir/);
-  assert.match(notes.find(({ place }) => place === 'bad')?.text ?? '', /^executor_config\.expectCode "200-299"/);
+  assert.match(
+    notes.find(({ place, isLeftOut }) => place === 'bad' && isLeftOut)?.text ?? '',
+    /^executor_config\.expectCode "200-299"/,
+  );
 });
 
 test('a job whose name has no letter is omitted', () => {
   for (const name of ['', '!!']) {
     const { jobs, notes } = read([dkronJob({ name })], ['UTC']);
-    assert.deepEqual([jobs.length, notes[0]?.isLeftOut], [0, true]);
+    assert.deepEqual([jobs.length, notes.at(-1)?.isLeftOut], [0, true]);
   }
 });
 

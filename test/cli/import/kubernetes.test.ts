@@ -65,6 +65,8 @@ test('a simple CronJob becomes a job with plain `kubernetes` executor options in
       namespace: 'shop',
     },
     targets: 1,
+    grace: '30s',
+    defaults: 2026,
   });
 });
 
@@ -99,7 +101,6 @@ test('CronJob fields map to the equivalent job fields', () => {
   const table: readonly (readonly [CronJobOverrides, Readonly<Record<string, unknown>>])[] = [
     [{ spec: { timeZone: 'Asia/Tokyo' } }, { timezone: 'Asia/Tokyo' }],
     [{ spec: { schedule: 'CRON_TZ=Asia/Tokyo 0 3 * * *' } }, { timezone: undefined }],
-    [{ spec: { concurrencyPolicy: 'Forbid' } }, { concurrency: 'forbid' }],
     [{ spec: { concurrencyPolicy: 'Replace' } }, { concurrency: 'replace' }],
     [{ spec: { concurrencyPolicy: 'Allow' } }, { concurrency: undefined }],
     [{ spec: { suspend: true } }, { disabled: true }],
@@ -122,7 +123,7 @@ test('CronJob fields map to the equivalent job fields', () => {
 
 test('a CronJob can be imported to run directly on Carillon nodes, with notes on unsupported settings', () => {
   const container = {
-    args: ['a b', '$(A)'],
+    args: ['a b', '$(B)'],
     workingDir: '/srv',
     env: [{ name: 'B', valueFrom: { secretKeyRef: {} } }],
     volumeMounts: [
@@ -136,13 +137,13 @@ test('a CronJob can be imported to run directly on Carillon nodes, with notes on
   assert.deepEqual(job?.document['executor_config'], {
     image: 'busybox:1.36',
     entrypoint: 'date',
-    command: "'a b' '$(A)'",
+    command: "'a b' '$(B)'",
     cwd: '/srv',
     user: '7',
     volumes: '/srv/data:/data:ro',
   });
   assert.deepEqual(
-    ['variable B', 'volume other', '$(A)'].filter((part) => !job?.notes.join().includes(part)),
+    ['variable B', 'volume other', '$(B)'].filter((part) => !job?.notes.join().includes(part)),
     [],
   );
   assert.equal(jobOf({ container: { command: ['sh', '-c', 'a | b'] } }, 'shell')['command'], 'a | b');

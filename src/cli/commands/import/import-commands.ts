@@ -107,7 +107,11 @@ function addImportAction(command: Command, source: Source): void {
       '--timezone <zone>',
       'time zone for schedules that set none (default: local for crontab, detected for Dkron, UTC for Kubernetes)',
     )
-    .option('--tag <name=value>', 'run the jobs on nodes with this tag (repeatable)', collect)
+    .option(
+      '--tag <name=value>',
+      "run the jobs on nodes with this tag (repeatable; default: any one node, or Dkron's tags)",
+      collect,
+    )
     .option('--label <name=value>', 'add this label to the jobs, for carillon apply --prune (repeatable)', collect)
     .option('--out <dir>', 'write one file per job to this directory (default: print all to standard output)')
     .option('--overwrite', 'overwrite existing files that differ')

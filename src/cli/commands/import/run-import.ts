@@ -90,12 +90,13 @@ function fromCrontab(file: string, { userColumn, timezone, tag, ...flags }: Cron
     host,
     source: [machine, own].filter((part) => part).join(':') || undefined,
   });
-  return tag === undefined ? { ...imported, notes: [...imported.notes, ANY_NODE] } : imported;
+  const isForOneMachine = host !== undefined || file.startsWith('/etc/');
+  return isForOneMachine && tag === undefined ? { ...imported, notes: [...imported.notes, ANY_NODE] } : imported;
 }
 
 const ANY_NODE: Note = {
   place: '',
-  text: 'the jobs run on any one node: to keep them on this machine, start its node with a tag, and import with --tag name=value',
+  text: 'the jobs run on any one node: to keep them on their machine, start its node with a tag, and import with --tag name=value',
 };
 
 /** Whether the crontab is assumed to be this machine's. A file elsewhere may be a copy from another machine. */
