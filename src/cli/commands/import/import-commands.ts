@@ -32,7 +32,7 @@ function addCrontab(group: Command): void {
     .option('--prune', 'delete files in --out whose entries were removed from the crontab')
     .addHelpText(
       'after',
-      '\nExamples:\n  carillon import crontab /etc/crontab --out jobs\n  ssh web1 crontab -l | carillon import crontab - --host web1 --user ann --out jobs',
+      '\nExamples:\n  carillon import crontab /etc/crontab --tag host=web1 --out jobs\n  ssh web1 crontab -l | carillon import crontab - --host web1 --user ann --tag host=web1 --out jobs',
     );
   addImportAction(crontab, 'crontab');
 }
