@@ -130,6 +130,15 @@ test("a copy keeps its original's defaults, and a new job shows the cluster's de
   await untilPlaceholder(await openForm('new', {}, own), 'Number of nodes', 'all');
 });
 
+test('a new schedule of a queue with the 2027 defaults is shown as inheriting', async () => {
+  await node.call('PUT', '/v1/queues/mail', { body: { defaults: 2027 } });
+  const tab = await openTab('queues/mail');
+
+  await tab.getByRole('button', { name: 'Add schedule' }).click();
+
+  await tab.locator('label:has(:checked)', { hasText: 'Inherit' }).waitFor();
+});
+
 test('while level 13 is held, the form sets the defaults that it can, and names the others', async (context) => {
   const held = await startDevNode({ args: ['--hold-feature-level', '13'] });
   context.after(() => held.stop());

@@ -1,6 +1,8 @@
 /** Adds or edits a queue's schedule. An edit keeps the options that the form does not show. */
 import { type ReactNode, useState } from 'react';
+import type { Job } from '../../src/api/job-schemas.ts';
 import type { QueueSchedule, QueueSchedules } from '../../src/api/queue-schedules/schemas.ts';
+import { LATEST_DEFAULTS } from '../../src/jobs/defaults.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { useApi, useWrites } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
@@ -21,6 +23,8 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
   const [timezone, setTimezone] = useState(stored?.timezone ?? '');
   const [text, setText] = useState(JSON.stringify(stored?.payload, null, 2) ?? '');
   const [inherit, setInherit] = useState(stored?.inherit);
+  const queue = useApi<Job>(`/v1/jobs/${encodeSegment(name)}`, false).data?.body;
+  const isInheriting = inherit ?? queue?.defaults === LATEST_DEFAULTS;
   const writes = useWrites();
   const path = schedulesPath(name);
   const newKey = useDebounced(stored === undefined ? key : '');
@@ -77,7 +81,7 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
         ))}
       </datalist>
       <label className="check">
-        <input type="checkbox" checked={inherit === true} onChange={({ target }) => setInherit(target.checked)} />
+        <input type="checkbox" checked={isInheriting} onChange={({ target }) => setInherit(target.checked)} />
         Inherit the queue's settings
       </label>
       <label className="payload-field">

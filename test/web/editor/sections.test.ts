@@ -4,7 +4,7 @@ import { DOCUMENT_FIELDS } from '../../../src/jobs/job-fields.ts';
 import { SECTIONS, summaryOf } from '../../../web/editor/sections.ts';
 
 test('every optional job field is in exactly one section of the form', () => {
-  const basics = ['name', 'schedule', 'command', 'executor', 'executor_config'];
+  const basics = ['name', 'schedule', 'command', 'executor', 'executor_config', 'defaults'];
 
   const formFields = [...basics, ...SECTIONS.flatMap(({ fields }) => fields)];
 
