@@ -1,6 +1,7 @@
 /** Changes a sorted index (`model/sorted-index.ts`). A log entry copies each page once, however often it changes it. */
 
-import { crc32Of, mix32 } from '../../../base/hash.ts';
+import { crc32Of } from '../../../base/hash.ts';
+import { mix32 } from '../../../base/portable-hash.ts';
 import type { IndexRow } from '../model/rows.ts';
 import { IndexReader, type IndexSource, type Leaf, NO_PAGE, positionOf } from '../model/sorted-index.ts';
 import type { RowKey } from '../model/state-row.ts';
