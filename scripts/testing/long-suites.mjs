@@ -14,7 +14,18 @@ const FILES = readdirSync(new URL('test', ROOT), { recursive: true })
   .flatMap((file) => /^(.+)\.test\.ts$/.exec(file)?.[1] ?? [])
   .sort()
   .sort(slowestFirst);
-const SYSTEM_TOOLS = ['curl', 'iproute2', 'jq', 'procps', 'python3-venv', 'strace', 'tcpdump', 'tinyproxy-bin'];
+const SYSTEM_TOOLS = [
+  'busybox',
+  'curl',
+  'iproute2',
+  'jq',
+  'procps',
+  'python3-venv',
+  'strace',
+  'tcpdump',
+  'tinyproxy-bin',
+  'zsh',
+];
 const CHAOS_TOOLS = ['curl', 'iproute2', 'iptables', 'strace'];
 const PACKAGING = ['debootstrap', 'gcc', 'iproute2', 'patchelf', 'procps', 'xz-utils'];
 const DOCKER = [...PACKAGING, 'docker-compose', 'docker.io', 'iptables'];

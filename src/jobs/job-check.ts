@@ -2,9 +2,12 @@
  * Validates a job as a whole, after its fields have been parsed individually. All errors are reported together, each
  * under the field's JSON name.
  */
+
 import type { ValidationError } from '../base/errors.ts';
+import { levelOf } from '../base/features.ts';
 import { MASK } from '../base/text/mask.ts';
 import { withNearestName } from '../base/text/nearest-name.ts';
+import { pluralize } from '../base/text/pluralize.ts';
 import type { ExecutorKind } from './executor-kinds/executor-kind.ts';
 import { describeRequirements, kindOf } from './executor-kinds/executor-kinds.ts';
 import { readByTable, readOptions } from './executor-kinds/read-options.ts';
@@ -13,7 +16,7 @@ import { fieldWarnings } from './field-warnings.ts';
 import { START_WITHIN_MS_MIN } from './fields/run-fields.ts';
 import { isJobName } from './ids.ts';
 import type { Job } from './job.ts';
-import type { ExecutorConfig, IgnoredOptions } from './options/option-reader.ts';
+import { type ExecutorConfig, type IgnoredOptions, parseGoBool } from './options/option-reader.ts';
 import { processorWarnings } from './options/processor-kinds.ts';
 import { shellWarnings } from './options/shell-syntax.ts';
 import { type HasExecutors, hasExecutor } from './placement/node-executors.ts';
@@ -73,6 +76,7 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
   if (faults.length > 0 || tags.type === 'fault') return { faults, warnings: [], schedule: timing.schedule };
   const warnings = [
     ...placementWarnings(job, tags, timing.schedule, context),
+    ...olderNodeWarnings(job, tags, context),
     ...timingWarnings(job, timing, context),
     ...executor.warnings,
     ...shellWarnings(job),
@@ -204,6 +208,17 @@ function placementWarnings(
   const servers = eligible.filter(({ isServer }) => isServer).length;
   const known = servers === 0 ? '' : `, ${servers} of them servers`;
   return [`no tags: runs on all ${eligible.length} nodes${known}; set targets to 1 for one of them`];
+}
+
+function olderNodeWarnings(job: Job, { conditions }: ParsedTags, { nodes }: JobCheckContext): string[] {
+  if (job.executor !== 'http' || parseGoBool(String(job.executorConfig?.['redirectToGet'])) !== false) return [];
+  const older = (nodes ?? []).filter(
+    (node) =>
+      (node.knownLevel ?? 1) < levelOf('job-defaults') && matchesTags(node, conditions) && hasExecutor(node, job),
+  );
+  return older.length === 0
+    ? []
+    : [`redirectToGet has no effect on ${pluralize(older.length, 'node')} with an older version`];
 }
 
 /** Describes what happens while no node can run the job: manual runs are rejected, and other runs wait. */

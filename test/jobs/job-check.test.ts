@@ -120,6 +120,23 @@ test('all validation errors are reported together, without warnings', () => {
   assert.equal(check.schedule, null);
 });
 
+test('tags without a count, and a count that targets overrides, get a warning', () => {
+  assert.match(
+    checkJob(job({ tags: { my_role: 'web' } }), context).warnings.join(),
+    /all 5 nodes with the tags my_role=web/,
+  );
+  assert.match(checkJob(job({ tags: { my_role: 'web:3' }, targets: 1 }), context).warnings.join(), /tags ask for 3/);
+});
+
+test('redirectToGet gets a warning while an older node could run the job', () => {
+  const executorConfig = { method: 'POST', url: 'http://localhost/', expectCode: '200', redirectToGet: 'false' };
+  const nodes = [13, 14].map((knownLevel) => ({ isServer: false, knownLevel, tags: { my_role: 'web' } }));
+
+  assert.deepEqual(checkJob(job({ executor: 'http', executorConfig }), { ...context, nodes }).warnings, [
+    'redirectToGet has no effect on 1 node with an older version',
+  ]);
+});
+
 test('a job that implicitly runs on all nodes gets a warning', () => {
   const expected = ['no tags: runs on all 5 nodes, 3 of them servers; set targets to 1 for one of them'];
 
