@@ -127,6 +127,18 @@ export function hasPipefailOff({ defaults, pipefail, executor, executorConfig }:
   return TABLE.pipefail.appliesTo({ executor, executor_config: executorConfig });
 }
 
+/** The shell options that go with a run's own command. */
+export function optionsForCommand(job: Job, command: string): Readonly<Record<string, string>> {
+  if (job.defaults !== LATEST_DEFAULTS || hasPipefailOff(job)) return {};
+  const applies = TABLE.pipefail.appliesTo({ command, executor_config: job.executorConfig });
+  return applies ? { pipefail: 'true', allow_sigpipe: 'true' } : {};
+}
+
+/** Whether a count in a run's own tags replaces the job's implied `targets`. */
+export function yieldsToCount({ defaults, targets }: Job, tags: JsonMap): boolean {
+  return defaults === LATEST_DEFAULTS && targets === 1 && !TABLE.targets.appliesTo({ tags });
+}
+
 /** Adds the DST rule to the fields of a queue schedule. */
 export function withDstRule(fields: JsonMap): JsonMap {
   return hasFixedHours(fields) ? withValues(fields, TABLE.clockChange.values) : fields;

@@ -25,7 +25,8 @@ export function createAccess(
   clock: Clock,
 ): Access {
   const tokens = new TokenCache(backend, () => backend.records('sign-out'));
-  const ownsNats = settings.natsPeers.length > 0 || settings.natsUrl === '';
+  // The NATS of `dev` has a login of its own, which matters once HTTP requires a token.
+  const ownsNats = settings.natsPeers.length > 0 || (settings.natsUrl === '' && renewal.apiToken === null);
   const access = { tokens, apiToken: renewal.apiToken, natsRole: settings.natsRole, ownsNats };
   if (renewal.sso === undefined) return access;
   const people = new People({ config: renewal.sso, box: secretKey?.box ?? null, cluster: settings.cluster, tokens });

@@ -415,7 +415,7 @@ function backendWithRows(
     ask(message, _deadlineMs, done) {
       const outcome = 'isLinearizable' in message && message.isLinearizable === true ? newest() : stored;
       const isJob = message.type === 'read-job' && outcome.type === 'answer' && outcome.answer.type === 'stored';
-      done(isJob ? { type: 'answer', answer: { type: 'job', job: null } } : outcome);
+      done(isJob ? { type: 'answer', answer: { type: 'job', job: null, cluster: null } } : outcome);
     },
   };
   const calls: ActorRef<CallsMessage, CallsAnswer> = {

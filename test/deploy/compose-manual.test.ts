@@ -94,7 +94,7 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     await shell('rm .env');
     await cluster.compose('up', '--detach', '--scale', 'agent=3');
     await cluster.signIn();
-    await runBlock('Docker Compose', 1);
+    await cluster.cli('job', 'put', '--name=hello', '--schedule=@every 1m', '--command=date', '--targets=1');
 
     assert.ok(token.endsWith(cluster.token));
     assert.match(await runBlock('Connect from the host'), /"state": ?"succeeded"/);
@@ -130,6 +130,12 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     t.diagnostic(summary);
     await assertAllRunCheckout();
     assert.equal(await featureLevel(), level);
+  });
+
+  test('the command line adds, runs and applies jobs', async () => {
+    await cluster.cli('job', 'delete', 'hello');
+
+    assert.match(await runBlock('Docker Compose', 1), /job hello is stored/);
   });
 
   test('Prometheus can read its configuration', () => untilScraped(6));

@@ -118,6 +118,14 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
     }
   });
 
+  test("a run's own command and tags follow the same defaults", async () => {
+    await save({ name: 'plain', ...MANUAL, command: 'true' });
+
+    assert.equal((await run(node, 'plain', { command: 'false | cat' })).state, 'failed');
+    assert.equal((await run(node, 'plain', { tags: { role: 'batch:2' } })).executions.length, 2);
+    assert.equal((await call(node, 'POST', '/exec?wait=true', { command: 'false | cat' })).run.state, 'failed');
+  });
+
   test('explicit values win, and survive saving the job as it was read', async () => {
     await save({ name: 'own', ...MANUAL, command: 'false | cat', pipefail: false, tags: { role: 'batch:2' } });
     await save(JSON.parse((await cli(node, 'job', 'get', 'own', '--json')).out));
@@ -176,6 +184,8 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
 
     assert.equal((await run(node, 'later')).executions.length, 2);
     assert.equal((await call(node, 'POST', '/plan', [job]))[0].outcome, 'unchanged');
+    await cli(node, 'job', 'update', 'earlier', '--reset', 'targets');
+    assert.equal((await run(node, 'earlier')).executions.length, 2);
   });
 });
 

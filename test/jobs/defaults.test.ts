@@ -31,9 +31,16 @@ test('below feature level 14, statuses are listed and the other defaults are nam
   assert.deepEqual(resolve({ command: 'a | head' }, false).unset, [DEFAULTS.pipefail.latest]);
 });
 
-test('pipefail suits a pipeline unless a condition depends on an early reader', () => {
+test('pipefail suits a pipeline unless it could change which commands run', () => {
   for (const [command, suits, allowsSigpipe] of [
     ['a || b', false, false],
+    ['a | b && c && ls | head', true, false],
+    ['yes | ./install', true, true],
+    ['yes | ./install && b', false, false],
+    ['if diff a b | grep x; then c; fi', false, false],
+    ['! a | grep x', false, false],
+    ['a | sudo grep -q x || b', false, false],
+    ['up() { a | grep -q x; }\nup || b', false, false],
     ['a | gzip && b', true, false],
     ['cd x && a | /usr/bin/head -n 3 |\n sort\n', true, true],
     ["a | sed 1q | awk '{print; exit}'", true, true],

@@ -20,7 +20,7 @@ export function NoJobs() {
           Create your first job
         </Link>
       </Allowed>
-      Or use the CLI: <code>carillon job put --name hello --schedule "@every 1m" --command date --targets 1</code>
+      Or use the CLI: <code>carillon job add hello --schedule "@every 1m" --command date</code>
     </EmptyState>
   );
 }

@@ -1,8 +1,10 @@
 /** Adds or edits a queue's schedule. An edit keeps the options that the form does not show. */
+
 import { type ReactNode, useState } from 'react';
 import type { Job } from '../../src/api/job-schemas.ts';
 import type { QueueSchedule, QueueSchedules } from '../../src/api/queue-schedules/schemas.ts';
-import { LATEST_DEFAULTS } from '../../src/jobs/defaults.ts';
+import { LATEST_DEFAULTS, withoutImplied } from '../../src/jobs/defaults.ts';
+import type { JsonMap } from '../../src/jobs/values/field-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { useApi, useWrites } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
@@ -32,7 +34,13 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
   const isTaken = existing.data?.body.items[0]?.key === key && !writes.isPending;
   const payload = readPayload(text);
   const save = (): void => {
-    const body = { schedules: [{ ...stored, key, schedule, timezone: timezone.trim(), inherit, ...payload }] };
+    // The server works out an implied DST rule again for the new schedule.
+    const implies = isInheriting && !queue?.clock_change;
+    const { defaults: _defaults, ...own } = withoutImplied({
+      ...stored,
+      defaults: implies ? queue?.defaults : null,
+    } as JsonMap);
+    const body = { schedules: [{ ...own, key, schedule, timezone: timezone.trim(), inherit, ...payload }] };
     writes.mutate([{ method: 'PUT', path, body }], {
       onSuccess: () => {
         showToast(`The schedule ${key} was saved.`);

@@ -2,7 +2,7 @@
 
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
-import { LATEST_DEFAULTS, RELEASED_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
+import { RELEASED_DEFAULTS } from '../../jobs/fields/defaults-field.ts';
 import type { LimitChange, SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { writeRate } from '../../jobs/placement/rate-limit.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
@@ -60,7 +60,7 @@ async function setSettings(context: ApiContext, request: ApiRequest): Promise<Ap
   const zoneProblem = defaultZone === undefined ? undefined : zoneError(context.zones, defaultZone);
   if (zoneProblem !== undefined) throw invalidField('default_zone', defaultZone, ZONE_SYNTAX, zoneProblem);
   if (defaults !== undefined) await requireFeatureLevel(context, 'defaults', levelOf('job-defaults'));
-  const before = await context.backend.cluster.settings();
+  const isAllExplicit = defaultTargets === 'all' && context.backend.cluster.facts().level >= levelOf('job-defaults');
   const wasLiteral = context.payloads.isLiteral;
   const settings = {
     ...(defaultZone === undefined ? {} : { defaultZone }),
@@ -68,12 +68,12 @@ async function setSettings(context: ApiContext, request: ApiRequest): Promise<Ap
     ...(keepFiresMs === undefined ? {} : { keepFiresMs }),
     ...(keepAuditMs === undefined ? {} : { keepAuditMs }),
     ...(defaults === undefined ? {} : { defaults }),
-    ...(defaultTargets === 'all' &&
-      (defaults ?? before.defaults) === LATEST_DEFAULTS && { isAllExplicit: true as const }),
+    ...(isAllExplicit && { isAllExplicit }),
   };
   if (Object.keys(settings).length === 0)
     throw invalidField('settings', null, `one or more of ${Object.keys(FIELDS).join(', ')}`, 'are missing');
-  const result = await submit(context, request, { type: 'set-settings', settings }, { body: JSON.stringify(settings) });
+  const body = JSON.stringify({ ...settings, isAllExplicit: undefined });
+  const result = await submit(context, request, { type: 'set-settings', settings }, { body });
   const response = settingsResponse(context, expectResult(result, 'settings').settings);
   // The next request to this server must see the change. If this read fails, the periodic refresh makes up for it.
   await context.backend.cluster.settings().catch(() => {});

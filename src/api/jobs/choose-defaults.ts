@@ -34,7 +34,7 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
   if (Number(defaults) !== LATEST_DEFAULTS) return { document: given, warnings: [], ...assumed };
 
   const isSupported = featureLevel >= levelOf('job-defaults');
-  const keepsOneTarget = stored?.defaults === LATEST_DEFAULTS && stored.targets === 1;
+  const keepsOneTarget = stored?.defaults === LATEST_DEFAULTS && stored.targets === 1 && fields['targets'] !== null;
   const { document, unset } = resolveDefaults(
     { ...fields, defaults: defaults ?? null },
     { isSupported, hasDefaultTargets: !keepsOneTarget && hasDefaultTargets(settings) },
@@ -43,7 +43,12 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
   const until = untilLevel(context, levelOf('job-defaults'));
   return {
     document: { ...document, defaults: RELEASED_DEFAULTS },
-    warnings: unset.map((what) => `cannot set the default "${what}" ${until}`),
+    warnings: [
+      [
+        ...unset.map((what) => `cannot set the default "${what}"`),
+        `cannot store defaults for later edits ${until}`,
+      ].join('; '),
+    ],
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
+import { optionsForCommand, yieldsToCount } from '../../jobs/defaults.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkOptions } from '../../jobs/job-check.ts';
@@ -84,7 +85,7 @@ export function parseOverrides(
   if (command !== undefined) {
     if (executor !== 'shell') fail('command', command, 'none', `is for shell jobs; this one is a ${executor} job`);
     else if (typeof command !== 'string') fail('command', command, 'a string', 'is not a string');
-    else config = { ...config, command, shell: 'true' };
+    else config = { ...config, command, shell: 'true', ...optionsForCommand(job, command) };
   }
   if (env !== undefined) {
     if (executor !== 'shell') fail('env', env, 'none', `is for shell jobs; this one is a ${executor} job`);
@@ -109,6 +110,7 @@ export function parseOverrides(
   return {
     ...options,
     ...(ownTags === null ? {} : { tags: ownTags }),
+    ...(ownTags !== null && yieldsToCount(job, ownTags) && { targets: null }),
     ...(typeof node === 'string' ? { node, targets: 1 } : {}),
   };
 }

@@ -240,7 +240,8 @@ async function execCommand(context: ApiContext, request: ApiRequest): Promise<Ap
     throw invalid('exec', [fault]);
   }
   const run = { fields: { command, ...rest }, payload: payloadText(request) };
-  const { parsed, change } = prepareRun(context, request, EXEC_JOB, run);
+  const { defaults = EXEC_JOB.defaults } = backend.cluster.facts();
+  const { parsed, change } = prepareRun(context, request, { ...EXEC_JOB, defaults }, run);
   const own = { ...request, name: EXEC_JOB.name, requestId: requestIdOf(context, request) };
   if ((await backend.jobs.toRun(EXEC_JOB.name, true)) === undefined) {
     const first = { ...own, requestId: sha256Hex(`${own.requestId} job`) };

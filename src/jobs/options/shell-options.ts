@@ -111,7 +111,7 @@ function pipefailWarning(part: string, line: string): string {
   const shown = part.length > PAIR_CHARACTERS_MAX ? `${part.slice(0, PAIR_CHARACTERS_MAX)}…` : part;
   const caveat = suitsPipefail(line)
     ? ''
-    : ', once no condition depends on a pipe into head, grep -q or the like, which can fail with SIGPIPE';
+    : ' once you have checked the conditions: it also counts SIGPIPE, as before head or grep -q';
   return `pipefail is off: the run succeeds even if ${JSON.stringify(shown)} fails, since only the last part of a pipe counts; set pipefail to true${caveat}`;
 }
 

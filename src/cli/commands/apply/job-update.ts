@@ -90,7 +90,7 @@ async function planUpdates(session: Session, jobs: readonly JsonMap[], edit: Edi
   const edited = new Map<Document, { readonly version: number; readonly warnings: readonly string[] }>();
   for (const job of jobs) {
     try {
-      const { document, warnings } = forServer(applyEdit(definitionOf(job), edit), server);
+      const { document, warnings } = forServer(applyEdit(definitionOf(job, edit.fields), edit), server);
       // A plan leaves a job disabled unless the field is set.
       edited.set({ disabled: false, ...document }, { version: Number(job['modified_index']), warnings });
     } catch (error) {

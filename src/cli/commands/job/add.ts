@@ -59,7 +59,7 @@ export function addCopy(job: Command): void {
     const [stored = {}] = await readJobs(session, [source]);
     checkRemovals([stored], edit);
     const server = await readServerDefaults(session);
-    return create(session, applyEdit({ ...definitionOf(stored), name }, edit), server, flags);
+    return create(session, applyEdit({ ...definitionOf(stored, edit.fields), name }, edit), server, flags);
   });
 }
 

@@ -33,7 +33,10 @@ export async function readServerDefaults({ ask }: Session): Promise<ServerDefaul
 }
 
 /** The job without its state, and without the values that it would get anyway. It always has `defaults`. */
-export function definitionOf(job: JsonMap): JsonMap {
+export function definitionOf(stored: JsonMap, edited: JsonMap = {}): JsonMap {
+  // A return to the released defaults keeps all values, since some may have been the user's own.
+  const job =
+    Number(edited['defaults']) === RELEASED_DEFAULTS ? ({ ...stored, defaults: RELEASED_DEFAULTS } as JsonMap) : stored;
   const fields = DOCUMENT_FIELDS.flatMap(({ json, kind, standard }) => {
     const value = job[json] ?? '';
     // An empty `notify` still selects the owner.

@@ -96,8 +96,12 @@ export function applyEdit(before: JsonMap, { fields, headers, executor: needed }
     throw new CodedError('invalid', `job ${before['name']} has the executor ${executor}: ${advice}`);
   }
   const merged = Object.entries(mergeFields(before, { ...fields, executor }));
-  const job = Object.fromEntries(merged.filter(([, value]) => value !== null)) as Record<string, JsonMap[string]>;
-  // An implied `targets` gives way to a new tag count, or to other defaults.
+  // A server keeps an implied `targets` unless it is null.
+  const job = Object.fromEntries(merged.filter(([name, value]) => value !== null || name === 'targets')) as Record<
+    string,
+    JsonMap[string]
+  >;
+  // An implied `targets` gives way to a new tag count.
   if (!('targets' in fields || 'targets' in withoutImplied(before)) && 'targets' in withoutImplied(job))
     delete job['targets'];
   const request = needed === 'http' ? { executor_config: requestOf(optionsOf(job), headers) } : {};

@@ -12,7 +12,7 @@ export interface ClusterSettings {
   readonly keepAuditMs?: number;
   /** The set of defaults for new jobs and for payloads (`jobs/defaults.ts`). Default 2026. */
   readonly defaults?: number;
-  /** An operator set `defaultTargets` to `all` despite the 2027 defaults. */
+  /** An operator set `defaultTargets` to `all`, which overrides the 2027 defaults. */
   readonly isAllExplicit?: true;
 }
 
