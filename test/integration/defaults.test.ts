@@ -114,7 +114,7 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
     ]) {
       await save({ name: 'pipeline', ...MANUAL, command });
       const ended = await run(node, 'pipeline');
-      assert.deepEqual([ended.state, ended.executions[0].output], [state, output], command);
+      assert.deepEqual([ended.state, ended.executions[0].output ?? ''], [state, output], command);
     }
   });
 

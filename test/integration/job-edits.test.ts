@@ -155,7 +155,8 @@ for (const [where, options] of [
     const again = await cli('job update post --defaults 2027');
     await ok('job copy dump copy');
 
-    assert.deepEqual([plain.error, (await cli('job update copy --retries 1')).error], ['', '']);
+    assert.match(plain.error, /^warning: job dump: defaults is not stored until [^"\n]*\n$/);
+    assert.equal((await cli('job update copy --retries 1')).error, '');
     for (const { error } of [post, again]) assert.match(error, /^warning: job post: .*POST into a GET[^\n]*\n$/);
     assert.deepEqual(await fields('copy', 'targets pipefail clock_change.missing retries'), [1, true, 'next', 1]);
     assert.match(String(await fields('post', 'executor_config.expectCode')), /^200,201/);

@@ -5,7 +5,8 @@ import { LATEST_DEFAULTS, RELEASED_DEFAULTS, resolveDefaults } from '../../jobs/
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import type { DesiredJob } from '../../scheduler/state/model/intent.ts';
 import { hasDefaultTargets } from '../../scheduler/state/model/settings.ts';
-import { type ApiContext, type ApiRequest, untilLevel } from '../request.ts';
+import type { ApiContext, ApiRequest } from '../request.ts';
+import { notStoredWarning } from './dropped-fields.ts';
 import type { JobLookup } from './job-lookup.ts';
 import { withFieldNames } from './unknown-fields.ts';
 
@@ -40,16 +41,11 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
     { isSupported, hasDefaultTargets: !keepsOneTarget && hasDefaultTargets(settings) },
   );
   if (isSupported) return { document, warnings: [], ...assumed };
-  const until = untilLevel(context, levelOf('job-defaults'));
-  return {
-    document: { ...document, defaults: RELEASED_DEFAULTS },
-    warnings: [
-      [
-        ...unset.map((what) => `cannot set the default "${what}"`),
-        `cannot store defaults for later edits ${until}`,
-      ].join('; '),
-    ],
-  };
+  const warnings = [
+    notStoredWarning(context, 'defaults', levelOf('job-defaults')),
+    ...unset.map((what) => `cannot set the default "${what}"`),
+  ];
+  return { document: { ...document, defaults: RELEASED_DEFAULTS }, warnings: [warnings.join('; ')] };
 }
 
 /** Whether the document is a whole response of Carillon or Dkron. These omit `defaults` if the job has the released ones. */

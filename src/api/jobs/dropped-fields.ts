@@ -14,14 +14,15 @@ const GATED_FIELDS = (Object.entries(JOB_FIELDS) as [keyof Job, Field<unknown>][
 export function droppedFieldWarnings(context: ApiContext, wanted: Job, saved: ShortJob): string[] {
   const stored = fullJob(saved);
   const dropped = GATED_FIELDS.filter(({ key }) => JSON.stringify(wanted[key]) !== JSON.stringify(stored[key]));
-  return dropped.map(({ json, level }) => warningAbout(context, json, level));
+  return dropped.map(({ json, level }) => notStoredWarning(context, json, level));
 }
 
 /** For a dry run. */
 export async function gatedFieldWarnings(context: ApiContext, wanted: ShortJob): Promise<string[]> {
   const warnings: string[] = [];
   for (const { key, json, level } of GATED_FIELDS)
-    if (key in wanted && !(await hasFeatureLevel(context, level))) warnings.push(warningAbout(context, json, level));
+    if (key in wanted && !(await hasFeatureLevel(context, level)))
+      warnings.push(notStoredWarning(context, json, level));
   return warnings;
 }
 
@@ -29,6 +30,6 @@ export function isDroppedFieldWarning(warning: string): boolean {
   return GATED_FIELDS.some(({ json }) => warning.startsWith(`${json} ${NOT_STORED} `));
 }
 
-function warningAbout(context: ApiContext, field: string, level: number): string {
+export function notStoredWarning(context: ApiContext, field: string, level: number): string {
   return `${field} ${NOT_STORED} ${untilLevel(context, level)}; save the job again after the upgrade`;
 }

@@ -66,6 +66,9 @@ export function forServer(
     { isSupported: false, hasDefaultTargets },
   );
   const { defaults: _defaults, ...known } = resolved;
-  const warnings = unset.map((what) => `cannot set the default "${what}" until the servers are upgraded`);
-  return { document: known, warnings };
+  const warnings = [
+    'defaults is not stored until the servers are upgraded',
+    ...unset.map((what) => `cannot set the default "${what}"`),
+  ];
+  return { document: known, warnings: [warnings.join('; ')] };
 }
