@@ -100,8 +100,8 @@ export function readPreviewQuery(query: Query) {
 }
 
 export function readRunQuery(query: Query) {
-  const { wait, timeout: timeoutMs = WAIT_DEFAULT_MS, again } = readFields(OPERATIONS.run.query, query);
-  return { wait, timeoutMs, again };
+  const { wait, timeout: timeoutMs = WAIT_DEFAULT_MS, again, missing } = readFields(OPERATIONS.run.query, query);
+  return { wait, timeoutMs, again, missing };
 }
 
 export function readLimitChange(query: Query): Omit<LimitChange, 'name'> {

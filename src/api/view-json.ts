@@ -86,6 +86,7 @@ export function writeRun(view: RunView) {
     ...(view.priority === undefined ? {} : { priority: view.priority }),
     ...(view.by === undefined ? {} : { by: formatCaller(view.by) }),
     ...(view.retriedAs === undefined ? {} : { retried_as: view.retriedAs }),
+    ...(view.repair === undefined ? {} : { repair: { ...view.repair } }),
     ...(view.isDiscarded === true ? { discarded: true } : {}),
     ...(view.stoppedBy === undefined ? {} : { stopped_by: formatCaller(view.stoppedBy) }),
     ...(view.updatedBy === undefined ? {} : { updated_by: formatCaller(view.updatedBy) }),

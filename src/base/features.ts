@@ -33,6 +33,7 @@ export const FEATURES = {
   'omitted-inputs': [13, 'A workflow run counts the inputs that are too large to pass on'],
   'omitted-results': [12, 'A step records that its result was too large for its children'],
   'overlapping-subjects': [12, "A job's NATS subjects may overlap"],
+  'owed-work': [14, 'Retries and backfills skip work that another repair has done or claimed'],
   'packed-runs': [12, 'Short rows and log entries for runs that succeed'],
   'pause-holds': [14, 'A pause with `hold` holds new runs, whatever `on_pause` says'],
   'payload-lanes': [13, 'A run whose stored payload no agent can receive does not hold up other runs'],

@@ -379,6 +379,7 @@ export class FakeBackend implements Backend {
 
   backfills: Backend['backfills'] = {
     overlaps: async () => [],
+    reruns: async () => 0,
     skippingJobs: async () => [],
     list: async () => ({ items: [], next: null, index: this.index }),
     get: async () => undefined,

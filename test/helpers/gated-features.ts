@@ -75,6 +75,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'logical-recovery',
   'omitted-inputs',
   'omitted-results',
+  'owed-work',
   'packed-runs',
   'payload-lanes',
   'pending-jumps',

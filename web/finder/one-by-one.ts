@@ -57,7 +57,8 @@ function appliesTo(verb: Verb, run: ListedRun, { phase }: Selector): boolean {
   if (verb === 'now') return run.phase === 'delayed' || run.phase === 'retrying';
   const isWanted =
     isProblem(run.state) || (verb === 'retry' && run.state === 'cancelled' && /cancelled/i.test(phase ?? ''));
-  return isWanted && (run.retried_as ?? run.discarded) === undefined;
+  const repair = verb === 'retry' ? (run.repair?.run ?? run.repair?.backfill) : undefined;
+  return isWanted && (run.retried_as ?? run.discarded ?? repair) === undefined;
 }
 
 /** Resolves to the reason if the run was not changed. */

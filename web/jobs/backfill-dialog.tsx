@@ -48,7 +48,12 @@ export function BackfillDialog({ job, onClose }: BackfillDialogProps) {
   const starting = useWrites();
   const isWholePeriod = found.hasMore && !isMissingOnly;
   const [inputs, setInputs] = useState<Readonly<Record<string, string>>>({});
-  const options = { parallel, wait_workflow: waitsForWorkflows, ...(Object.keys(inputs).length > 0 && { inputs }) };
+  const options = {
+    parallel,
+    wait_workflow: waitsForWorkflows,
+    ...(isMissingOnly && { missing: true }),
+    ...(Object.keys(inputs).length > 0 && { inputs }),
+  };
   const path = `/v1/jobs/${encodeSegment(job.name)}/backfills`;
   const selection = isMissingOnly ? (times.length === 0 ? null : { times }) : rangeOf(period);
   const warnings = useWarnings(path, selection && { ...selection, ...options });

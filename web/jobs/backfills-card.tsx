@@ -45,7 +45,7 @@ export function BackfillsCard({ job }: { readonly job: string }): ReactNode {
 }
 
 function Progress({ backfill }: { readonly backfill: Backfill }): ReactNode {
-  const { id, job, state, first, last, total, counts, incomplete, problem } = backfill;
+  const { id, job, state, first, last, total, counts, incomplete, skipped, problem } = backfill;
   const zone = useZone(backfill.zone);
   const writes = useWrites();
   const [action, label, hint] = state === 'cancelled' ? RESUME : CANCEL;
@@ -60,7 +60,7 @@ function Progress({ backfill }: { readonly backfill: Backfill }): ReactNode {
           kind={incomplete && kind === 'ok' ? 'missed' : kind}
         >{`Backfill of ${job} ${verb} (${count(total, 'run')}).`}</StatusLabel>
         <p className="soft">
-          {period.join(' to ')} · {describeProgress(counts, incomplete)}
+          {period.join(' to ')} · {describeProgress(counts, incomplete, skipped)}
           {problem !== undefined && ` · ${problem.detail}`}
         </p>
         <ErrorMessage error={writes.error} />

@@ -82,6 +82,12 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
             <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(run.retried_as)}`}>View the retry</Link>
           </p>
         )}
+        {run.repair?.run !== undefined && run.repair.run !== run.retried_as && (
+          <p>
+            {run.repair.state === 'done' ? 'Another run has repaired it.' : 'Another run has taken over its work.'}{' '}
+            <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(run.repair.run)}`}>View the repair</Link>
+          </p>
+        )}
         {run.event !== undefined && (
           <p>
             Webhook event: <code>{run.event}</code>

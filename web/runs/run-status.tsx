@@ -5,7 +5,7 @@ import { StatusLabel } from '../components/status-icon.tsx';
 import { labelOfRun, statusOfRun } from '../format/status.ts';
 
 interface RunStatusProps {
-  readonly run: Pick<ListedRun, 'state' | 'blocked_by'>;
+  readonly run: Pick<ListedRun, 'state' | 'blocked_by' | 'repair'>;
   readonly text?: string;
 }
 
@@ -13,6 +13,8 @@ export function RunStatus({ run, text = labelOfRun(run.state) }: RunStatusProps)
   return (
     <StatusLabel kind={statusOfRun(run.state)}>
       {text}
+      {run.repair?.state === 'done' && ', repaired'}
+      {run.repair?.state === 'in-progress' && ', being repaired'}
       {/* The state of a delayed run already says that it waits for its time. */}
       {run.blocked_by !== undefined && run.blocked_by !== 'time' && (
         <small className="blocker" title={`Blocked by: ${run.blocked_by}`}>

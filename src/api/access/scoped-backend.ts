@@ -208,6 +208,10 @@ export function scopedBackend(
         await job('name' in wanted ? wanted.name : wanted.job);
         return unscoped.backfills.overlaps(wanted);
       },
+      async reruns(wanted) {
+        await job('name' in wanted ? wanted.name : wanted.job);
+        return unscoped.backfills.reruns(wanted);
+      },
       async skippingJobs(name) {
         await job(name);
         return unscoped.backfills.skippingJobs(name, own);

@@ -4,6 +4,7 @@ import { causeOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { stepKindOf } from '../../jobs/workflows/workflow.ts';
+import { workOfRun } from '../../scheduler/state/model/owed-work.ts';
 import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
@@ -73,6 +74,7 @@ async function failedRun(reader: DiskReader, uid: string, status: StatusRow): Pr
   if (lastFailure?.isKept === true) return undefined;
   const run = lastFailure === null ? await newestFailure(reader, uid, status) : findRun(reader, lastFailure.run);
   if (run !== undefined && (run.failure !== undefined || isStepRepaired(reader, run))) return undefined;
+  if (run !== undefined && workOfRun(reader, run).state === 'done') return undefined;
   const sinceMs = lastFailure?.sinceMs ?? run?.finishedMs ?? lastErrorMs ?? status.cursorMs;
   return { count: 1, sinceMs, run: run?.id, workflow: run?.workflow?.id };
 }

@@ -17,7 +17,7 @@ export function writeBackfill({ row, zone }: FoundBackfill): Backfill {
     state: stateOfBackfill(row),
     first: writeInstant(row.firstMs),
     last: writeInstant(row.lastMs),
-    total,
+    total: total - (row.skipped ?? 0),
     counts: { ...row.counts, active: row.active.length, left: total - row.started },
     parallel,
     wait_workflow: row.waitsForWorkflows,
@@ -25,6 +25,7 @@ export function writeBackfill({ row, zone }: FoundBackfill): Backfill {
     finished_at: writeInstantOrNull(row.endedMs),
     ...definedFields({
       problem: problemOf(row),
+      skipped: row.skipped,
       incomplete: row.incomplete || undefined,
       by: by && formatCaller(by),
       cancelled_by: cancelled?.by && formatCaller(cancelled.by),

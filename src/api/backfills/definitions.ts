@@ -25,6 +25,7 @@ const FIELDS = {
   times: param(timeList, 'run these times instead, such as those that `missed` lists'),
   parallel: param(numberUpTo(BACKFILL_PARALLEL_MAX), 'how many times may be active at once; default: 1'),
   wait_workflow: param(yesOrNo, '`true`: a time is active until its whole workflow run has finished'),
+  missing: param(yesOrNo, '`true`: skip each time that is done or in progress when its turn comes'),
   inputs: OVERRIDE_PARAMS.inputs,
 } as const;
 

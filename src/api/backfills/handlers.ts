@@ -25,7 +25,7 @@ import { stateOfBackfill, writeBackfill, writeBackfillTime } from './backfill-js
 import { BACKFILL_OPERATIONS } from './definitions.ts';
 import { type BackfillPlan, readBackfillRequest } from './read-request.ts';
 import type { BackfillReads } from './reads.ts';
-import { overlapWarning, planWarnings } from './warnings.ts';
+import { overlapWarning, planWarnings, rerunWarnings } from './warnings.ts';
 
 export const BACKFILL_HANDLERS = {
   'backfill-start': startBackfill,
@@ -69,7 +69,7 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
   const warnings = await planWarnings(context, plan);
   // The fields as sent: by the time of a retry, `24h` means other times. Released builds hash no inputs.
   const fields = Object.keys(BACKFILL_OPERATIONS['backfill-start'].fields).filter(
-    (field) => field !== 'inputs' || wanted.change !== undefined,
+    (field) => (field !== 'inputs' || wanted.change !== undefined) && field !== 'missing',
   );
   const body = JSON.stringify(fields.map((field) => sent[field]));
   const result = await submit(
@@ -91,6 +91,7 @@ async function resumeBackfill(context: ApiContext, request: ApiRequest): Promise
   const { row } = await readBackfill(context, request.id);
   const { id, cancelled } = row;
   const warnings = cancelled === undefined ? [] : (await context.backend.backfills.overlaps(row)).map(overlapWarning);
+  if (cancelled !== undefined && warnings.length === 0) warnings.push(...(await rerunWarnings(context, row)));
   if (cancelled?.isRestored) warnings.push('the cluster that made the backup may have run the remaining times');
   const { times } = expectResult(await submit(context, request, { type: 'resume-backfill', backfill: id }), 'backfill');
   return changed(

@@ -28,7 +28,7 @@ export interface BackfillPlan {
 
 export function readBackfillRequest(context: ApiContext, request: ApiRequest, view: JobView, sent: Json): BackfillPlan {
   if (!isJsonMap(sent)) throw new CodedError('invalid', 'the body is not a JSON object such as {"from": "72h"}');
-  const { from, to, parallel = 1, wait_workflow: waits } = readFields(OTHER_FIELDS, sent);
+  const { from, to, parallel = 1, wait_workflow: waits, missing } = readFields(OTHER_FIELDS, sent);
   const { times: listed = null } = sent;
   if (listed === null ? from === undefined : (from ?? to) !== undefined)
     throw new CodedError('invalid', 'specify either from, optionally with to, or times');
@@ -38,6 +38,7 @@ export function readBackfillRequest(context: ApiContext, request: ApiRequest, vi
     name: view.job.name,
     parallel,
     waitsForWorkflows: waits === 'true',
+    ...(missing === 'true' && { isMissingOnly: true as const }),
     ...readInputs(context, request, view, sent),
   };
   if (from === undefined) return { view, wanted: { ...options, times: listedTimes(listed, clock) }, omissions: [] };

@@ -3,9 +3,16 @@
 import { isSameJson } from '../../base/json/same-json.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { forbidsOverlap } from '../../jobs/job.ts';
+import { isClaimed } from '../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { asVariables, defaultInputs } from '../../jobs/values/inputs.ts';
-import { backfillsOf, findBackfill, keyOfPart, partsOf } from '../../scheduler/state/model/backfill-lookup.ts';
+import {
+  activeBackfills,
+  backfillsOf,
+  findBackfill,
+  keyOfPart,
+  partsOf,
+} from '../../scheduler/state/model/backfill-lookup.ts';
 import {
   type BackfillListRow,
   type BackfillRow,
@@ -13,8 +20,12 @@ import {
   resultCount,
   TIMES_PER_PART,
 } from '../../scheduler/state/model/backfill-rows.ts';
+import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
+import { workOfTime } from '../../scheduler/state/model/owed-work.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { unitOfTime } from '../../scheduler/state/model/unit-index.ts';
+import { newestFires } from '../fires/fire-history.ts';
 import type { JobScope, JobScopeFields } from '../state/job-filters.ts';
 import { jobNamed, type StoredState } from '../state/stored-state.ts';
 
@@ -102,7 +113,8 @@ export function backfillReads({ reader, stored }: StoredState) {
           ? [wanted.name, new Set(wanted.times), Number.POSITIVE_INFINITY]
           : [wanted.job, new Set(timesOf(wanted).slice(wanted.started)), wanted.createdMs];
       const owner = jobNamed(reader, name);
-      if (owner === undefined) return [];
+      const meta = reader.get(keys.meta);
+      if (owner === undefined || (wanted.isMissingOnly && meta && hasFeature({ meta }, 'owed-work'))) return [];
       const inputsOf = ({ change }: typeof wanted) =>
         asVariables({ ...defaultInputs(owner.job.inputs), ...change?.inputValues });
       const { active, ended } = backfillsOf(reader, owner.uid);
@@ -114,6 +126,25 @@ export function backfillReads({ reader, stored }: StoredState) {
         const count = covered.filter((atMs) => times.has(atMs)).length;
         return count === 0 ? [] : { id, count };
       });
+    },
+    /** How many of the times that have yet to start are done, or have an active run that `overlaps` does not report. */
+    async reruns(wanted: BackfillRequest | BackfillRow): Promise<number> {
+      await stored();
+      const uid = jobNamed(reader, 'name' in wanted ? wanted.name : wanted.job)?.uid;
+      if (uid === undefined) return 0;
+      const timesOf = (row: BackfillRow): number[] => partsOf(reader, row).flatMap((part) => part.times);
+      const times = 'name' in wanted ? wanted.times : timesOf(wanted).slice(wanted.started);
+      const reported = new Set(activeBackfills(reader, uid).flatMap(({ active }) => active.map(({ run }) => run)));
+      const fires = newestFires(reader, uid, times.at(-1) ?? 0)[Symbol.asyncIterator]();
+      let [fire, count] = [await fires.next(), 0];
+      for (const atMs of times.toReversed()) {
+        while (!fire.done && fire.value.firstMs > atMs) fire = await fires.next();
+        const range = fire.done || fire.value.lastMs < atMs || fire.value.isTrigger ? undefined : fire.value;
+        const work = workOfTime(reader, uid, unitOfTime(reader, uid, atMs, wanted), range);
+        if (isClaimed(work) && work.backfill === undefined && !reported.has(work.run ?? '')) count += 1;
+      }
+      await fires.return?.(undefined);
+      return count;
     },
     /** The job's descendants whose `concurrency` drops overlapping runs. Those outside the scope are null. */
     async skippingJobs(name: string, { fits }: JobScope = {}): Promise<readonly (string | null)[]> {

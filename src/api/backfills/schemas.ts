@@ -35,6 +35,7 @@ const BACKFILL_FIELDS = {
   first: time('its oldest time'),
   last: time('its newest time'),
   total: integer('the number of times'),
+  skipped: optional(integer('with `missing`: the times that were done or in progress, and have left `total`')),
   counts: as(COUNTS, 'its times by outcome'),
   parallel: integer('how many times may be active at once'),
   wait_workflow: bool('whether a time is active until its workflow run has finished'),

@@ -2,6 +2,9 @@
 import { pluralize } from '../../base/text/pluralize.ts';
 import { backfillWarnings } from '../../jobs/field-warnings.ts';
 import { fullJob } from '../../jobs/job.ts';
+import type { BackfillRow } from '../../scheduler/state/model/backfill-rows.ts';
+import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
+import { missingWarnings } from '../repairs/repair-warnings.ts';
 import type { ApiContext } from '../request.ts';
 import type { BackfillPlan } from './read-request.ts';
 import type { Overlap } from './reads.ts';
@@ -9,13 +12,17 @@ import type { Overlap } from './reads.ts';
 const NAMES_MAX = 3;
 
 export async function planWarnings(
-  { backend }: ApiContext,
+  context: ApiContext,
   { view, wanted, omissions }: BackfillPlan,
 ): Promise<readonly string[]> {
   const { name, times, parallel, waitsForWorkflows } = wanted;
-  const warnings = [...backfillWarnings(fullJob(view.job), Math.min(parallel, times.length)), ...omissions];
+  const warnings = [
+    ...backfillWarnings(fullJob(view.job), Math.min(parallel, times.length)),
+    ...omissions,
+    ...(await rerunWarnings(context, wanted)),
+  ];
   const isSerial = times.length <= 1 || (waitsForWorkflows && parallel === 1);
-  const jobs = isSerial ? [] : await backend.backfills.skippingJobs(name);
+  const jobs = isSerial ? [] : await context.backend.backfills.skippingJobs(name);
   if (jobs.length === 0) return warnings;
   const names = jobs.filter((job) => job !== null).slice(0, NAMES_MAX);
   const which = names.length === 0 ? '' : ` (${names.join(', ')}${names.length < jobs.length ? ' and others' : ''})`;
@@ -24,6 +31,19 @@ export async function planWarnings(
     ...warnings,
     `dependent jobs that allow no overlap${which} will not complete every time if they are busy: ${advice}`,
   ];
+}
+
+export async function rerunWarnings(
+  context: ApiContext,
+  wanted: BackfillRequest | BackfillRow,
+): Promise<readonly string[]> {
+  if (wanted.isMissingOnly) return missingWarnings(context);
+  const count = await context.backend.backfills.reruns(wanted);
+  return count === 0
+    ? []
+    : [
+        `this backfill repeats ${pluralize(count, 'time')} that already ran or started: to skip those, use --missing (missing in the API)`,
+      ];
 }
 
 export function overlapWarning({ id, count }: Overlap): string {

@@ -3,6 +3,7 @@ import { CodedError } from '../../base/errors.ts';
 import { isProblem } from '../../jobs/run.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
 import { failureRetentionMs } from '../../jobs/runs/retention-policy.ts';
+import type { Work } from '../../jobs/runs/work-state.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
 import type { Settled } from '../../scheduler/state/model/intent.ts';
@@ -10,7 +11,15 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, wallClockIn } from '../request.ts';
+import { repeatWarnings, skipWarnings } from '../repairs/repair-warnings.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  wallClockIn,
+  warningHeader,
+} from '../request.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
@@ -95,7 +104,11 @@ async function retryFailures(context: ApiContext, request: ApiRequest): Promise<
     : settleAll(context, request, selection));
   const { done: retried, skipped, skippedBecause, lastRun } = tally;
   const own = { retried, skipped, skipped_because: skippedBecause, run: run && lastRun };
-  return { status: 200, headers: {}, body: { job: request.name, ...own, ...writeProgress(tally) } };
+  const headers = warningHeader([
+    ...skipWarnings(tally.superseded ?? 0),
+    ...repeatWarnings(`run ${run}`, tally.repeats),
+  ]);
+  return { status: 200, headers, body: { job: request.name, ...own, ...writeProgress(tally) } };
 }
 
 async function discardFailures(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -155,6 +168,8 @@ interface Tally {
   skipped: number;
   skippedBecause?: string;
   lastRun?: string;
+  superseded?: number;
+  repeats?: Work | undefined;
   remaining: number;
   next: FailureRange | null;
   /** What stopped the request after it had changed something. */
@@ -164,7 +179,8 @@ interface Tally {
 function count(tally: Tally, { outcomes, failedRuns }: Settled): Tally {
   tally.remaining = failedRuns;
   for (const outcome of outcomes) {
-    if (outcome.type === 'retried') tally.lastRun = outcome.run;
+    if (outcome.type === 'retried') [tally.lastRun, tally.repeats] = [outcome.run, outcome.repeats];
+    if (outcome.type === 'superseded') tally.superseded = (tally.superseded ?? 0) + 1;
     if (outcome.type === 'discarded' || (outcome.type === 'retried' && outcome.isRepeated !== true)) tally.done += 1;
     if (outcome.type !== 'refused') continue;
     tally.skipped += 1;
@@ -210,7 +226,7 @@ async function settleAll(context: ApiContext, request: ApiRequest, selection: Se
 async function retryOne(context: ApiContext, request: ApiRequest, view: JobView, id: string): Promise<Tally> {
   const { name } = request;
   const { run } = (await context.backend.runs.get(id)) ?? {};
-  if (run?.job === name && !isProblem(run.state))
+  if (run?.job === name && !isProblem(run.state) && (run.repair?.state ?? 'dismissed') === 'dismissed')
     throw new CodedError('conflict', `run ${id} has not failed: its state is ${run.state}`);
   const missing = run && missingParentsError(run, view);
   if (missing !== undefined) throw missing;

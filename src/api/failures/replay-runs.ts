@@ -8,7 +8,8 @@ import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock } from '../request.ts';
+import { skipWarnings } from '../repairs/repair-warnings.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warningHeader } from '../request.ts';
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
@@ -17,6 +18,8 @@ import { missingParentsError } from './missing-parents.ts';
 import { settleSome } from './settle.ts';
 
 const FAILED = 'failed,partially-failed,missed';
+/** Like a discarded run, a superseded one gets no item. */
+const SUPERSEDED = {};
 
 export async function replayRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
@@ -53,9 +56,15 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
       for (const { id } of left()) outcomes.set(id, refusal(error));
     }
   }
-  const items = listed.map(({ id, job }) => ({ of: id, job, ...outcomes.get(id) }));
+  const items = listed
+    .filter(({ id }) => outcomes.get(id) !== SUPERSEDED)
+    .map(({ id, job }) => ({ of: id, job, ...outcomes.get(id) }));
   const next = page.next === null ? null : writeRunCursor(page.next);
-  return { status: 202, headers: {}, body: { items, next, ...(dropped.length === 0 ? {} : { dropped }) } };
+  return {
+    status: 202,
+    headers: warningHeader(skipWarnings(listed.length - items.length)),
+    body: { items, next, ...(dropped.length === 0 ? {} : { dropped }) },
+  };
 }
 
 /** Reports failures that a count limit has dropped in the requested period, or else in the job's retention period. */
@@ -77,13 +86,14 @@ async function replayOfJob(
   outcomes: Map<string, object>,
 ): Promise<void> {
   for (let ids = runs.map(({ id }) => id); ids.length > 0; ) {
-    const settled = await settleSome(context, request, { name, action: 'replay', runs: ids });
+    const settled = await settleSome(context, request, { name, action: 'replay', runs: ids, isBulk: true });
     for (const [index, outcome] of settled.outcomes.entries()) outcomes.set(ids[index] ?? '', writeReplay(outcome));
     ids = ids.slice(settled.outcomes.length);
   }
 }
 
 function writeReplay(outcome: SettleOutcome): object {
+  if (outcome.type === 'superseded') return SUPERSEDED;
   if (outcome.type === 'refused') return writeOutcome(outcome);
   if (outcome.type !== 'retried') return refusal(new CodedError('not-found', 'the run is no longer retained'));
   return { id: outcome.run, state: outcome.state, repeated: outcome.isRepeated };

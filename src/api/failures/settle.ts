@@ -1,4 +1,4 @@
-import type { FailureAction, Settled } from '../../scheduler/state/model/intent.ts';
+import type { Settled, SettleFailures } from '../../scheduler/state/model/intent.ts';
 import { runsPerEntry } from '../../scheduler/state/runs/settle-failures.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import { expectResult, submitPart } from '../submit.ts';
@@ -7,15 +7,11 @@ import { expectResult, submitPart } from '../submit.ts';
 export async function settleSome(
   context: ApiContext,
   request: ApiRequest,
-  {
-    name,
-    action,
-    runs: all,
-  }: { readonly name: string; readonly action: FailureAction; readonly runs: readonly string[] },
+  { name, action, runs: all, ...options }: Omit<SettleFailures, 'edit'>,
 ): Promise<Settled> {
   const runs = all.slice(0, runsPerEntry(action));
   // A repeated request finds other failures than the first one, so each part's id depends on its runs.
   const part = [action === 'discard', runs];
-  const intent = { type: 'settle-failures', name, action, runs } as const;
+  const intent = { type: 'settle-failures', name, action, runs, ...options } as const;
   return expectResult(await submitPart(context, request, intent, { part }), 'settled');
 }

@@ -9,6 +9,7 @@
 import { HOUR_MS } from '../../base/time-units.ts';
 import type { FireReason, MissedKind } from '../../jobs/fire.ts';
 import { CAUSE, hasFailed } from '../../jobs/run.ts';
+import { isClaimed } from '../../jobs/runs/work-state.ts';
 import type { ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
 import { countInstants, dayStartOf, previousInstant } from '../../jobs/schedule/next.ts';
 import { missingParents, triggersOf } from '../../jobs/triggers.ts';
@@ -16,6 +17,7 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { activeBackfills, timesLeft } from '../../scheduler/state/model/backfill-lookup.ts';
 import { RESTORED } from '../../scheduler/state/model/meta-fields.ts';
+import { workOfRun } from '../../scheduler/state/model/owed-work.ts';
 import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
@@ -186,7 +188,10 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
   for await (const run of runsOfJob(reader, uid, hasBackfills ? ACTIVE_MAX : 0)) {
     // A run never finishes before its scheduled time.
     if (hasEnded(run) && run.finishedMs < fromMs) break;
-    if (run.cause === CAUSE.backfill && run.phase !== 'missed') note(backfilled, run.scheduledAtMs);
+    if (run.cause === CAUSE.backfill && run.phase !== 'missed' && run.phase !== 'cancelled')
+      note(backfilled, run.scheduledAtMs);
+    else if ((run.retriedAs ?? run.supersededBy) !== undefined && isClaimed(workOfRun(reader, run)))
+      note(backfilled, fireTimeOf(run));
     else if (isLost(reader, run)) note(lost, fireTimeOf(run));
   }
   const inOrder = (times: ReadonlySet<number>) => [...times].sort((left, right) => left - right);

@@ -214,7 +214,10 @@ export const JOB_OPERATIONS = {
     role: 'runner',
     http: ['POST /v1/jobs/:job/run', 'POST /v1/jobs/:job'],
     nats: 'job.run',
-    query: START_PARAMS,
+    query: {
+      ...START_PARAMS,
+      missing: param(yesOrNo, '`true`, with `scheduled_at`: respond with 409 if that time is done or in progress'),
+    },
     fields: {
       ...OVERRIDE_PARAMS,
       ...ENQUEUE_PARAMS,

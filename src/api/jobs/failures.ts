@@ -93,6 +93,7 @@ function writeFailures(item: JobFailures, reason: string, nowMs: number): JsonOu
   return {
     job: view.job.name,
     ...{ displayname, zone, failed, missed },
+    repaired: item.repaired,
     is_lasting: isLasting,
     last_at: writeInstant(lastMs),
     reason,

@@ -2,6 +2,7 @@
 
 import { hasFailed } from '../../jobs/run.ts';
 import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
+import { isSuperseded } from '../../scheduler/state/model/owed-work.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FireRow } from '../../scheduler/state/model/rows.ts';
 import { historyOf, parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
@@ -20,6 +21,8 @@ export interface JobFailureSummary {
   readonly failed: number;
   /** Scheduled times, manual runs and dependent runs that could not start. */
   readonly missed: number;
+  /** The counted runs that are no longer open failures. Absent if none. */
+  readonly repaired?: number;
   /** The job is still failing: its last run (by start time) failed, its last time was missed, or it is quarantined. */
   readonly isLasting: boolean;
   /** When the latest failed run finished, or the latest missed time. */
@@ -102,6 +105,7 @@ function sumOf(
     job: name,
     failed: runs.failed,
     missed: times.missed + runs.missed,
+    ...(runs.repaired > 0 && { repaired: runs.repaired }),
     isLasting: isLasting(job) || (!job.disabled && runs.isLasting),
     lastMs: Math.max(runMs, times.lastMs),
     run,
@@ -123,11 +127,12 @@ interface Since {
 interface FailedRuns
   extends Pick<JobFailureSummary, 'failed' | 'missed' | 'countedFromMs' | 'isLasting' | 'isRunKept'> {
   readonly rowsRead: number;
+  readonly repaired: number;
   readonly newest: RunRow | undefined;
 }
 
 const NO_RUNS: FailedRuns = {
-  ...{ failed: 0, missed: 0, countedFromMs: null, rowsRead: 0 },
+  ...{ failed: 0, missed: 0, repaired: 0, countedFromMs: null, rowsRead: 0 },
   ...{ newest: undefined, isLasting: false },
 };
 
@@ -137,7 +142,14 @@ async function failedRuns(
   status: StatusRow,
   { sinceMs, isWanted }: Since,
 ): Promise<FailedRuns> {
-  const sum = { failed: 0, missed: 0, rowsRead: 0, newest: undefined as RunRow | undefined, isLasting: false };
+  const sum = {
+    failed: 0,
+    missed: 0,
+    repaired: 0,
+    rowsRead: 0,
+    newest: undefined as RunRow | undefined,
+    isLasting: false,
+  };
   let newestBeganMs = 0;
   let oldestMs = Number.POSITIVE_INFINITY;
   for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) {
@@ -161,6 +173,7 @@ async function failedRuns(
     const isMissed = run.phase === 'missed' && fireTimeOf(run) === null;
     if (!isFailure && !isMissed) continue;
     sum.newest ??= run;
+    if ((run.retriedAs ?? run.isDiscarded) !== undefined || isSuperseded(reader, run)) sum.repaired += 1;
     if (isFailure) sum.failed += 1;
     else sum.missed += 1;
   }

@@ -90,7 +90,7 @@ async function explainTime(context: ApiContext, request: ApiRequest): Promise<Ap
   const view = asJob(reads.queue, row, clusterNow(context));
   const subject = { view, clock, clusterMs: clusterNow(context), recent: [], scheduleKey: row.key };
   const why = await writeWhy(context, subject, { ...time, askedMs }, new RunExplainer(context, [reads.queue]));
-  const isHeldBack = reads.isBacklogFull && row.nextMs !== null && row.nextMs <= clock.nowMs;
+  const isHeldBack = reads.fullSinceMs !== undefined && row.nextMs !== null && row.nextMs <= clock.nowMs;
   const outcome = time.outcome === 'ran' && time.run === null ? RUN_UNKNOWN : why.answer;
   const answer = `${outcome}${isHeldBack ? '; the backlog of the queue is full, so the schedule is waiting for room' : ''}`;
   return { status: 200, headers: indexHeader(reads.index), body: { ...why, answer } };

@@ -32,6 +32,7 @@ export async function listMissedTimes(context: ApiContext, request: ApiRequest):
     from: writeInstant(selector.fromMs),
     to: writeInstant(selector.toMs),
     others,
+    held_since: reads.fullSinceMs === undefined ? undefined : writeInstant(reads.fullSinceMs),
   };
   const warning = restoreWarning(
     reads,

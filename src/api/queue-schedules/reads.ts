@@ -29,7 +29,7 @@ function scheduleReads(reader: DiskReader, schedules: Schedules, queue: JobRow) 
     total: summary?.count ?? 0,
     isAllInheriting: summary !== undefined && summary.inheriting === summary.count,
     restoredMs: (): number => reader.get(keys.meta)?.restored?.untilMs ?? 0,
-    isBacklogFull: summary?.fullSinceMs !== undefined,
+    fullSinceMs: summary?.fullSinceMs,
     find: (key: string) => findSchedule(reader, queue.uid, key),
     list: (page: Parameters<typeof listSchedules>[2]) => listSchedules(reader, queue.uid, page),
     fires: (row: ScheduleRow, range: FireRange) =>

@@ -117,6 +117,7 @@ export const MISSED_SCHEDULES = object(
     next: NEXT_STEP,
     from: time('the start of the period'),
     to: time('the end of the period'),
+    held_since: optional(time('since when a full backlog has held back due times, which have no outcome yet')),
     others: object({
       paused: integer('times that `also=paused` would add to this page'),
       restored: integer('times that `also=restored` would add'),

@@ -11,13 +11,14 @@ import { missingParentsError } from '../failures/missing-parents.ts';
 import { parseJson, shorten } from '../json.ts';
 import { COMMON_QUERY } from '../operation-table.ts';
 import { RefusalError, unknownJob } from '../problem.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
 import { payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
 import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { storePayload } from '../runs/store-payload.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { REPAIR_OPERATIONS } from './definitions.ts';
+import { repeatWarnings } from './repair-warnings.ts';
 import { runToRepair } from './run-to-repair.ts';
 
 const FIELDS = Object.keys(REPAIR_OPERATIONS['run-retry'].fields);
@@ -40,7 +41,12 @@ export async function retryRun(context: ApiContext, request: ApiRequest): Promis
   const [outcome] = expectResult(await submit(context, own, intent, { body }), 'settled').outcomes;
   if (outcome?.type === 'refused') throw new RefusalError(outcome.code, outcome.message);
   if (outcome?.type !== 'retried') throw await unknownRun(context, id);
-  return { status: 202, headers: {}, body: { of: id, job: name, id: outcome.run, repeated: outcome.isRepeated } };
+  const response = {
+    status: 202,
+    headers: {},
+    body: { of: id, job: name, id: outcome.run, repeated: outcome.isRepeated },
+  };
+  return withWarnings(response, repeatWarnings(`run ${id}`, outcome.repeats));
 }
 
 /** Rejects what would be ignored, which would spend the run's one retry on its old payload. */

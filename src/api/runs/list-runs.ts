@@ -9,11 +9,12 @@ import { isFinished, type RunState } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import { matchesKey } from '../../jobs/runs/run-matching.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
-import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
+import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
+import { withRepair } from '../repairs/repair-view.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope } from '../state/job-filters.ts';
@@ -209,7 +210,11 @@ export function listedRunOf(reader: DiskReader, row: RunRow): ReadRun {
   const nodes = [...new Set(executions.map(({ nodeName }) => nodeName))];
   const isIdle = executions.every(({ state }) => state !== 'assigned');
   const telling = decisiveAttempt(executions, ({ state }) => state);
-  return { item: { run: runView(row), nodes, startedMs, tookMs, telling }, rows: 2 + executions.length, isIdle };
+  return {
+    item: { run: withRepair(reader, row), nodes, startedMs, tookMs, telling },
+    rows: 2 + executions.length,
+    isIdle,
+  };
 }
 
 /** Adds the retry time to a run that is between attempts, and so still `running`. */

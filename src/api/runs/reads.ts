@@ -9,9 +9,10 @@ import type { LiveNode } from '../../jobs/job-check.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
-import { finishedRun, runView, type StateSource } from '../../scheduler/state/model/reader.ts';
+import { finishedRun, type StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
+import { withRepair } from '../repairs/repair-view.ts';
 import type { Page } from '../state/page.ts';
 import type { Indexed, StoredState } from '../state/stored-state.ts';
 import { type BatchRange, readBatch } from './batch-results.ts';
@@ -43,8 +44,13 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
       const row = parts && reader.get(keys.run(parts.uid, `${parts.cause}${parts.key}`));
       const found = parts && row && finishedRun(reader, parts.uid, row);
       // A deleted job's runs are removed gradually, so they may outlive it.
-      if (found === undefined || found.job === null) return undefined;
-      return { ...found, run: await waiting.withRun(found.run), nextTryMs: await nextTryMs(reader, found.run), index };
+      if (row === undefined || found === undefined || found.job === null) return undefined;
+      return {
+        ...found,
+        run: await waiting.withRun(withRepair(reader, row)),
+        nextTryMs: await nextTryMs(reader, found.run),
+        index,
+      };
     },
     /** Waits for the run to finish, even if it is pruned at once. Undefined if it is unknown or the wait times out. */
     async untilEnded(run: string, waitMs: number): Promise<(FoundRun & { readonly job: JobView }) | undefined> {
@@ -57,7 +63,7 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
       ofJob(job, async ({ uid }): Promise<Page<RunView>> => {
         const page = await listJobRuns(reader, uid, wanted);
         const items: RunView[] = [];
-        for (const run of page.items) items.push(await waiting.withRun(runView(run)));
+        for (const run of page.items) items.push(await waiting.withRun(withRepair(reader, run)));
         return { ...page, items };
       }),
     /** Runs across jobs. Undefined if the filter names an unknown job. */

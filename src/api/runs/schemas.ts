@@ -18,6 +18,7 @@ import { EXECUTION_OUTCOMES, REASON_CODES } from '../../jobs/execution.ts';
 import { CAUSE_NAMES, RUN_PHASES, RUN_STATE_NAMES, type RunState } from '../../jobs/run.ts';
 import { BLOCKERS } from '../../jobs/runs/blockers.ts';
 import { KEPT_OPTIONS, type KeptOption } from '../../jobs/runs/enqueue-options.ts';
+import { WORK_STATES } from '../../jobs/runs/work-state.ts';
 import { PAUSE, QUARANTINE, TAKEN } from '../common-schemas.ts';
 
 export const RUN_STATES: readonly RunState[] = RUN_STATE_NAMES;
@@ -64,6 +65,19 @@ const RUN_FIELDS = {
   ),
   priority: optional(integer('higher values go first among the waiting runs of the job')),
   by: optional(text('who started the run manually, if known')),
+  repair: optional(
+    as(
+      object(
+        {
+          state: word(WORK_STATES, '`owed`: an open failure; `dismissed`: discarded or cancelled'),
+          run: optional(text('the latest retry or backfill run for the same work')),
+          backfill: optional(text('the backfill that has yet to start that run')),
+        },
+        'Repair',
+      ),
+      'when an unsuccessful run is listed or read: what has become of its work',
+    ),
+  ),
   retried_as: optional(text('the run that retries it')),
   discarded: optional(bool('`true`: its failure was discarded')),
   stopped_by: optional(text('who cancelled it')),
@@ -242,6 +256,9 @@ export const FAILURES = object(
           zone: text('its time zone'),
           failed: integer('runs that failed'),
           missed: integer('missed scheduled times'),
+          repaired: optional(
+            integer('how many of the counted runs are no longer open: retried, backfilled or discarded'),
+          ),
           is_lasting: bool('whether the job is enabled and its latest run failed or its latest time was missed'),
           last_at: time('the time of the latest failure'),
           reason: text('a human-readable reason'),

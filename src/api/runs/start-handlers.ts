@@ -15,6 +15,7 @@ import { jobPath, writeJob } from '../job-json.ts';
 import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { invalidField, readRunQuery } from '../query.ts';
+import { missingWarnings, RERUN_WARNING } from '../repairs/repair-warnings.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -95,6 +96,8 @@ async function runWithOverrides(
   const { scheduled_at: scheduledAt, ...fields } = wanted;
   const clock = wallClockIn(context, view.zone);
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
+  const isMissingOnly = scheduledAt !== undefined && readRunQuery(request.query).missing === 'true';
+  const warnings = isMissingOnly ? await missingWarnings(context) : [];
   const written = rawEnqueueOptions(wanted);
   const hasTerms = Object.keys(written).length > 0;
   const isKept = (field: string): boolean => KEPT_OPTIONS.some(([, { json }]) => json === field);
@@ -109,12 +112,21 @@ async function runWithOverrides(
   const job = fullJobOf(view);
   const { parsed, change } = prepareRun(context, request, job, { fields, payload, source: bodySource(request) });
   const stored = await storePayload(context, job, change);
-  return awaitRun(
+  const response = await awaitRun(
     context,
     request,
-    { type: 'run-job', name, ...changeField(stored), ...time, ...terms, ...version },
+    {
+      type: 'run-job',
+      name,
+      ...changeField(stored),
+      ...time,
+      ...terms,
+      ...version,
+      ...(isMissingOnly && { isMissingOnly }),
+    },
     { body, released: () => releasedBody(job, parsed, time.scheduledAtMs, written) },
   );
+  return withWarnings(response, warnings);
 }
 
 /** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */
@@ -204,6 +216,7 @@ async function runResponse(
 ): Promise<ApiResponse> {
   const { finished, isRepeated } = accepted;
   const { id, state, phase, job: name, beginsMs, workflow } = accepted.run;
+  const warnings = accepted.run.isRerun && !isRepeated ? [RERUN_WARNING] : [];
   // `run` must come last in the body, where our client looks for it.
   const job = {
     ...writeJob(finished?.job ?? accepted.job, clusterNow(context)),
@@ -213,10 +226,13 @@ async function runResponse(
   if (finished === undefined) {
     const headers = { Location: `${jobPath(name)}/runs/${id}` };
     const begins = state === 'delayed' && beginsMs !== undefined ? { begins_at: writeInstant(beginsMs) } : {};
-    return { status: 202, headers, body: { ...job, run: { id, state, phase, workflow: workflow?.id, ...begins } } };
+    return withWarnings(
+      { status: 202, headers, body: { ...job, run: { id, state, phase, workflow: workflow?.id, ...begins } } },
+      warnings,
+    );
   }
   const run = await readAfterWrite(writeFinishedRun(context, finished));
-  return { status: 200, headers: { Location: jobPath(name) }, body: { ...job, run } };
+  return withWarnings({ status: 200, headers: { Location: jobPath(name) }, body: { ...job, run } }, warnings);
 }
 
 /** The built-in job that owns and retains the runs of `exec`. */

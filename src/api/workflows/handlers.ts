@@ -11,6 +11,7 @@ import type { JsonOut } from '../json.ts';
 import { readAfterWrite } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
+import { repeatWarnings } from '../repairs/repair-warnings.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -18,6 +19,7 @@ import {
   indexHeader,
   jobWallClock,
   requireFeatureLevel,
+  warningHeader,
   whileWaiting,
   withWarnings,
 } from '../request.ts';
@@ -146,9 +148,10 @@ async function changeWorkflow(
 ): Promise<ApiResponse> {
   await context.backend.catchUp();
   const { id } = await readWorkflow(context, request.id, WITHOUT_STEPS);
-  const { steps } = expectResult(await submit(context, request, intentFor(id), { body }), 'workflow');
+  const { steps, repeats } = expectResult(await submit(context, request, intentFor(id), { body }), 'workflow');
   const found = await readAfterWrite(readWorkflow(context, id, { stepsMax: CHANGE_STEPS_MAX }));
-  return { status: 200, headers: {}, body: { ...writeWholeWorkflow(found), changed_steps: steps } as JsonOut };
+  const headers = warningHeader(repeatWarnings(`workflow run ${id}`, repeats));
+  return { status: 200, headers, body: { ...writeWholeWorkflow(found), changed_steps: steps } as JsonOut };
 }
 
 async function readWorkflow(

@@ -1,6 +1,7 @@
 /** Retries a page of a root job's failed or incomplete workflow runs. Each is authorized, audited and refused alone. */
 import { sha256Hex } from '../../base/hash.ts';
 import { isSameJson } from '../../base/json/same-json.ts';
+import type { Work } from '../../jobs/runs/work-state.ts';
 import { logicalDateOf } from '../../jobs/workflows/workflow.ts';
 import { afterWrite, isItemRefusal } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
@@ -56,8 +57,8 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
     // A repeated request must not retry a workflow run that has failed again meanwhile.
     const own = { ...request, requestId: sha256Hex(`${requestId} ${id}`) };
     try {
-      const { steps } = expectResult(await submit(context, own, intent), 'workflow');
-      items.push({ ...item, changed_steps: steps });
+      const { steps, repeats } = expectResult(await submit(context, own, intent), 'workflow');
+      items.push({ ...item, changed_steps: steps, ...(repeats && (await supersededBy(context, repeats))) });
     } catch (error) {
       const retried = items.filter(({ refused }) => refused === null).length;
       if (!isItemRefusal(error))
@@ -68,7 +69,15 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
   return { status: 200, headers: {}, body: { items, next: page.next && writeWorkflowCursor(page.next) } };
 }
 
-/** Newest first. */
+async function supersededBy(
+  { backend }: ApiContext,
+  { run, backfill = '' }: Work,
+): Promise<Pick<RetriedWorkflow, 'refused' | 'superseded_by'>> {
+  const id = run === undefined ? backfill : ((await backend.runs.get(run))?.run.workflow?.id ?? run);
+  return { refused: `superseded by ${id}`, superseded_by: id };
+}
+
+/** Newest first. Unlike `apply`, this also finds backfills from below feature level 14. */
 async function laterBackfills(
   { backend }: ApiContext,
   job: string,

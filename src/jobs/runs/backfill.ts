@@ -24,6 +24,7 @@ export function countedAs(runState: string, workflowState = 'succeeded'): keyof 
 export function describeProgress(
   counts: BackfillCounts & Readonly<Record<'active' | 'left', number>>,
   incomplete = 0,
+  skipped = 0,
 ): string {
   const parts = [
     [counts.succeeded, 'succeeded'],
@@ -31,6 +32,7 @@ export function describeProgress(
     [counts.waiting, 'waiting for other parents'],
     [counts.active, 'active'],
     [counts.left, 'not started'],
+    [skipped, 'no longer missing'],
     [incomplete, 'with skipped steps'],
   ] as const;
   return parts.flatMap(([count, label]) => (count === 0 ? [] : `${count} ${label}`)).join(', ');

@@ -40,7 +40,10 @@ function checkBackfill(inspection: Inspection, row: BackfillRow): void {
   checkTimes(inspection, row);
 }
 
-function checkTimes(inspection: Inspection, { id, total, started, active, counts, incomplete = 0 }: BackfillRow): void {
+function checkTimes(
+  inspection: Inspection,
+  { id, total, started, active, counts, incomplete = 0, skipped = 0 }: BackfillRow,
+): void {
   const parts: BackfillPartRow[] = [];
   for (let position = 0; position < total; position += TIMES_PER_PART) {
     const part = inspection.own(keyOfPart(id, position));
@@ -49,7 +52,10 @@ function checkTimes(inspection: Inspection, { id, total, started, active, counts
   }
   const [times, results] = [parts.flatMap((part) => part.times), parts.flatMap((part) => part.results)];
   const runs = [...results, ...active].sort((left, right) => (left.run < right.run ? -1 : 1));
-  const isInOrder = runs.length === started && runs.every(({ atMs }, position) => atMs === times[position]);
+  const ran = new Set(runs.map(({ atMs }) => atMs));
+  const expected = times.slice(0, started).filter((atMs) => ran.has(atMs));
+  const isInOrder =
+    runs.length + skipped === started && runs.every(({ atMs }, position) => atMs === expected[position]);
   inspection.expect(runs.filter((time) => time.skippedSteps).length === incomplete, 'miscounts its skipped steps');
   inspection.expect(isInOrder, 'has not run each time once and in order');
   inspection.expect(counts.succeeded + counts.failed + counts.waiting === results.length, 'miscounts its results');

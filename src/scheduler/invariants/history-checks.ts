@@ -74,9 +74,10 @@ function checkFailure(inspection: Inspection, row: FailureRow, uid: string): voi
   inspection.expect(isLinked && (row.older === null) === (status.oldestFailure === number), 'is out of order');
   const run = inspection.need(runKey);
   if (run === undefined) return;
-  const isUnsettled = run.retriedAs === undefined && run.isDiscarded === undefined;
+  const isUnsettled = (run.retriedAs ?? run.supersededBy ?? run.isDiscarded) === undefined;
+  const isCancelledRetry = run.phase === 'cancelled' && run.retriesFailure === true;
   inspection.expect(
-    run.failure === number && isProblem(stateOf(run)) && isUnsettled,
+    run.failure === number && (isProblem(stateOf(run)) || isCancelledRetry) && isUnsettled,
     'has a run that is no kept failure',
   );
 }

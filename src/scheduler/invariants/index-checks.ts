@@ -12,6 +12,7 @@ import { type Checks, ENTRIES, type Inspection, owned } from './inspection.ts';
 
 export const INDEX_CHECKS = {
   runs: checkPage,
+  units: checkPage,
   history: checkPage,
   ended: checkPage,
   joins: checkPage,

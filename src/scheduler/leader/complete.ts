@@ -39,6 +39,7 @@ import {
   withRecentTime,
 } from './planning/chain.ts';
 import { planPuts } from './planning/schedule-steps.ts';
+import { retryPlaces } from './retry-places.ts';
 
 export type Completed =
   | { readonly type: 'command'; readonly command: ClientCommand; readonly targets: readonly Target[] }
@@ -107,15 +108,16 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'discard-upload':
     case 'note-results':
     case 'forget-runs':
-    case 'settle-failures':
     case 'promote-runs':
-    case 'act-on-runs':
     case 'purge-queue':
     case 'cancel-workflow':
-    case 'retry-workflow':
     case 'mark-step':
     case 'restore':
       return command({ ...intent, nowMs, request });
+    case 'settle-failures':
+    case 'act-on-runs':
+    case 'retry-workflow':
+      return command({ ...intent, nowMs, request, ...retryPlaces(completing.schedules, state, intent) });
     case 'change-agents': {
       if (intent.action === 'revoke' && hasFeature(state, 'agent-fleets'))
         return command({ ...intent, nowMs, request, isRemembered: true });
@@ -216,7 +218,7 @@ function completeRun(
   completing: CompletionContext,
   { request }: WriteCall,
   row: JobRow,
-  { change, scheduledAtMs, isEvent, terms, headers, checkedIndex }: Extract<Intent, { type: 'run-job' }>,
+  { change, scheduledAtMs, isEvent, terms, headers, checkedIndex, isMissingOnly }: Extract<Intent, { type: 'run-job' }>,
 ): Completed {
   const { state, roster, random, nowMs, isSettled } = completing;
   const job = { ...row.job, ...change };
@@ -252,6 +254,7 @@ function completeRun(
   const own = {
     ...given,
     ...(isBackfill ? { scheduledAtMs } : {}),
+    ...(isMissingOnly && { isMissingOnly }),
     ...(place === undefined ? {} : { place }),
   };
   return command({ type: 'run-job', nowMs, request, name, uid: row.uid, targets, ...own }, targets);

@@ -13,7 +13,7 @@ const TIMESTAMPS = setOf(`anchorMs applyFailedMs assignedMs atMs calledMs closed
   revokedMs sinceMs startedMs triedMs`);
 /** The times of timers whose handlers work out what is due, and set the timer again. */
 const RECHECKS = setOf('deadlineMs retentionMs timerMs');
-const RUN_REFERENCES = setOf('execution id queued retriedAs run runs turns');
+const RUN_REFERENCES = setOf('execution id queued retriedAs run runs supersededBy turns');
 /** What users have written, with field names of their choice. */
 const OPAQUE = setOf('after before by change job labels of options tags terms timing value');
 

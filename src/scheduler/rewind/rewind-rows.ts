@@ -82,7 +82,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
   activity: ({ open }, { state, future, uid }) => {
     if (open.some(([firstMs]) => firstMs > future.nowMs)) deleteActivity(state, uid);
   },
-  ...none('runs', 'wait', 'deadline', 'held', 'timers', 'later', 'history', 'activityPage', 'ended', 'page'),
+  ...none('runs', 'units', 'wait', 'deadline', 'held', 'timers', 'later', 'history', 'activityPage', 'ended', 'page'),
 
   batch: rewrite({ timer: (row, { suffix }) => [suffix, timerOf(row)] }),
   member: rewrite({ timer: (row, { suffix }) => [suffix, row.ended?.atMs] }),

@@ -208,3 +208,20 @@ test("acknowledging the misses of a queue's schedules does not hide a later miss
 
   assert.equal(await attention(), 2);
 });
+
+test('a backfilled time whose run never starts is missed again, until either repair takes it', async () => {
+  const { cluster, send, missed, backfill, attention } = await afterOutage([HOURLY], 5);
+  await backfill('to=14:00');
+  await backfill();
+  const runs = at(await send('GET', '/v1/runs?job=mail'), 'items') as { id: string; scheduled_at: string }[];
+  const id = runs.find((run) => run.scheduled_at.includes('14:30'))?.id;
+  await send('POST', `/v1/runs/${id}/stop`);
+  assert.deepEqual([await missed(), await attention()], [['a 14:30 1'], 1]);
+  await send('POST', `/v1/runs/${id}/retry`);
+  assert.deepEqual([await missed(), (await backfill()).enqueued], [[], 0]);
+
+  await send('POST', '/v1/queues/mail/purge');
+  await cluster.runFor(2_000);
+  assert.deepEqual([await missed(), await attention(), (await backfill()).enqueued], [['a 12:30 5'], 5, 5]);
+  assert.equal(at(await send('POST', '/v1/runs/retry?job=mail&phase=cancelled'), 'changed'), 0);
+});

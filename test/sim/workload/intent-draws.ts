@@ -111,7 +111,7 @@ const INTENTS: IntentDraws = {
         name,
         ...drawVersion(context, name),
         ...change,
-        ...(isBackfill ? { scheduledAtMs: pastMs } : {}),
+        ...(isBackfill ? { scheduledAtMs: pastMs, ...(pastMs % 3_000 === 0 && { isMissingOnly: true }) } : {}),
         ...(isEvent ? { isEvent } : {}),
         ...(hasOptions ? { terms: drawEnqueueOptions(context) } : {}),
       };
@@ -179,7 +179,13 @@ const INTENTS: IntentDraws = {
           runs: retrying === undefined ? runs.slice(-1) : [retrying.id],
           edit: { payload: '"edited"', acceptedFor: 'shell' },
         };
-      return { type: 'settle-failures', name, action: pick(random, ['retry', 'discard', 'replay'] as const), runs };
+      return {
+        type: 'settle-failures',
+        name,
+        action: pick(random, ['retry', 'discard', 'replay'] as const),
+        runs,
+        ...(finishedNext % 2 === 0 && { isBulk: true }),
+      };
     },
   },
   'promote-runs': { weight: 5, level: 12, draw: drawPromotion },
@@ -200,6 +206,7 @@ const INTENTS: IntentDraws = {
         name: drawName(random),
         times,
         ...options,
+        ...(firstMs % 2_000 === 0 && { isMissingOnly: true }),
         ...drawBackfillInputs(random, state),
       };
     },

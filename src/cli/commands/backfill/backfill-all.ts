@@ -65,9 +65,16 @@ export async function backfillAll(session: Session, flags: Flags, parallel: numb
       }
       const times = await recordedTimes(session, line, flags);
       const check =
-        times.length > 1 ? await checkBackfill(session, name, { times, wait_workflow: waitWorkflow }) : undefined;
+        times.length > 1
+          ? await checkBackfill(session, name, { times, missing: true, wait_workflow: waitWorkflow })
+          : undefined;
       for (const warning of check?.warnings ?? []) session.warn(`job ${name}: ${warning}`);
-      const outcome = await backfillTimes(session, name, times, { parallel: 1, waitWorkflow, onFinished });
+      const outcome = await backfillTimes(session, name, times, {
+        parallel: 1,
+        waitWorkflow,
+        isMissingOnly: true,
+        onFinished,
+      });
       const { succeeded, failed, left, waiting } = outcome;
       if (failed + left > 0) exitCode ||= JOB_FAILED;
       const text = [

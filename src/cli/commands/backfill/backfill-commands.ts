@@ -57,12 +57,12 @@ export function backfillCommands(): Command {
 async function listBackfills(session: Session, { active, limit }: ListFlags, job?: string): Promise<number> {
   const query = definedFields({ job, limit, active: active?.toString() });
   const { items: backfills, next } = answerOf(await session.ask({ operation: 'backfills', query }));
-  const rows = backfills.map(({ id, job: name, state, first, last, zone, counts, incomplete }) => [
+  const rows = backfills.map(({ id, job: name, state, first, last, zone, counts, incomplete, skipped }) => [
     id,
     name,
     ...[first, last].map((time) => formatTime(Date.parse(time), zone)),
     state,
-    describeProgress(counts, incomplete),
+    describeProgress(counts, incomplete, skipped),
   ]);
   if (session.isJson) for (const backfill of backfills) session.print(`${JSON.stringify(backfill)}\n`);
   else session.print(table(['ID', 'JOB', 'FIRST', 'LAST', 'STATE', 'TIMES'], rows, 'no backfills'));
@@ -88,6 +88,6 @@ async function waitForBackfill(session: Session, _flags: ClientFlags, id = ''): 
   return state === 'succeeded' ? 0 : JOB_FAILED;
 }
 
-function summaryOf({ id, job, state, counts, incomplete, problem }: Backfill): string {
-  return `backfill ${id} of job ${job}: ${state} (${describeProgress(counts, incomplete)})${problem ? `: ${problem.detail}` : ''}`;
+function summaryOf({ id, job, state, counts, incomplete, skipped, problem }: Backfill): string {
+  return `backfill ${id} of job ${job}: ${state} (${describeProgress(counts, incomplete, skipped)})${problem ? `: ${problem.detail}` : ''}`;
 }

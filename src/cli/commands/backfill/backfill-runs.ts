@@ -8,6 +8,7 @@ import { pollUntilFinished } from '../../../client/client.ts';
 import { fetchWorkflow, pollWorkflow } from '../../../client/workflows.ts';
 import { countedAs, BACKFILL_TIMES_MAX as TIMES_MAX } from '../../../jobs/runs/backfill.ts';
 import { type BackfillNeeds, backfillRefusal, type Period, PeriodTimes } from '../../../jobs/runs/backfill-rules.ts';
+import { NOT_MISSING } from '../../../jobs/runs/work-state.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { answerOf, type Session } from '../common/session.ts';
 import { fetchMissed, type MissedFlags, type MissedQuery } from './missed-times.ts';
@@ -27,6 +28,7 @@ export interface Outcome {
 interface BackfillOptions {
   readonly parallel: number;
   readonly waitWorkflow: boolean;
+  readonly isMissingOnly: boolean;
   readonly inputs?: object | undefined;
   onFinished(result: BackfillTimeJson): void;
 }
@@ -36,21 +38,28 @@ export async function backfillTimes(
   session: Session,
   name: string,
   times: readonly string[],
-  { parallel, waitWorkflow, inputs, onFinished }: BackfillOptions,
+  { parallel, waitWorkflow, inputs, isMissingOnly, onFinished }: BackfillOptions,
 ): Promise<Outcome> {
   const startedMs = Date.now();
   if (times.length > 0) await checkJob(session, name, { inputValues: inputs, isSingleRun: times.length === 1 });
   const counts = { succeeded: 0, failed: 0, left: times.length, waiting: 0 };
-  let isPaused = false;
+  let [isPaused, skipped] = [false, 0];
   const next = times.values();
   const worker = async (): Promise<void> => {
     while (!isPaused) {
       const { value: time } = next.next();
       if (time === undefined) return;
-      const { job, ...filled } = await runFor(session, name, time, inputs);
+      const started = await runFor(session, name, time, { inputs, isMissingOnly }).catch((error: unknown) => {
+        if (!(error instanceof CodedError && error.message.includes(NOT_MISSING))) throw error;
+      });
+      counts.left -= 1;
+      if (started === undefined) {
+        skipped += 1;
+        continue;
+      }
+      const { job, ...filled } = started;
       const { workflow } = filled;
       const whole = waitWorkflow && workflow !== undefined ? await workflowState(session, workflow) : undefined;
-      counts.left -= 1;
       counts[countedAs(filled.state, whole)] += 1;
       onFinished({ scheduled_at: time, ...filled, ...(whole === undefined ? {} : { workflow_state: whole }) });
       const current = whole === undefined ? job : answerOf(await session.ask({ operation: 'get', name }));
@@ -59,6 +68,7 @@ export async function backfillTimes(
     }
   };
   await Promise.all(Array.from({ length: parallel }, worker));
+  if (skipped > 0) session.note(skippedText(name, skipped));
   const { waiting, ...outcome } = counts;
   return waiting === 0 ? outcome : counts;
 }
@@ -93,14 +103,24 @@ export function notAwaitedText({ where }: Session, name = ''): string {
   return `dependent jobs may still be running or have failed: carillon workflow list${name && ` ${name}`}${where} shows them, and --wait-workflow waits for them`;
 }
 
+export function skippedText(name: string, count: number): string {
+  return `skipped ${pluralize(count, 'time')} of job ${name} that another repair has taken over`;
+}
+
 export function stoppedText(name: string, { left }: Outcome): string {
   return `job ${name} was paused meanwhile, with ${pluralize(left, 'time')} left: repeat the command to continue`;
 }
 
-async function runFor(session: Session, name: string, time: string, inputs?: object) {
+async function runFor(
+  session: Session,
+  name: string,
+  time: string,
+  { inputs, isMissingOnly }: Pick<BackfillOptions, 'inputs' | 'isMissingOnly'>,
+) {
+  const query = { timeout: FIRST_WAIT, ...(isMissingOnly && { missing: 'true' }) };
   const body = JSON.stringify({ scheduled_at: time, inputs });
   // Start and wait in one request: retention (`keep_runs`) could delete the run before a second request reads it.
-  const job = answerOf(await session.ask({ operation: 'run', name, body, query: { timeout: FIRST_WAIT } }));
+  const job = answerOf(await session.ask({ operation: 'run', name, body, query }));
   const { id, workflow, ...run } = job.run;
   const state = run.executions === undefined ? await finalState(session, id) : run.state;
   return { job, run: id, state, ...(workflow === undefined ? {} : { workflow }) };

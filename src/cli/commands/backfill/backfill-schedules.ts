@@ -7,6 +7,7 @@ import { isRequestError } from '../../../client/client.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../../exit-codes.ts';
 import { oneLine } from '../common/output.ts';
 import { answerOf, type Session } from '../common/session.ts';
+import { skippedText } from './backfill-runs.ts';
 import { excludedText, fetchWithSchedules, type MissedQuery, scheduleSelector } from './missed-times.ts';
 import { noteUnlisted, type ScheduleMisses, scanScheduleMisses } from './schedule-misses.ts';
 
@@ -93,6 +94,7 @@ async function enqueue(session: Session, { job, paused }: MissedLine, misses: Sc
       });
       const step = answerOf(reply);
       enqueued += step.enqueued;
+      if (step.next === null && enqueued < misses.count) note(skippedText(job, misses.count - enqueued));
       if (step.next === null) return true;
       if (step.enqueued > 0 || step.next !== query['cursor']) progressMs = performance.now();
       query = { ...query, cursor: step.next };

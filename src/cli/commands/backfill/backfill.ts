@@ -145,7 +145,12 @@ async function backfillJob(
   const { waitWorkflow = false, detach = false, dryRun = false } = flags;
   const inputs = flags.input && pairs('--input', flags.input);
   const selection = missing === true ? { times } : { from: writeInstant(fromMs), to: writeInstant(period.toMs) };
-  const options = { parallel: parallel ?? 1, wait_workflow: waitWorkflow, ...(inputs && { inputs }) };
+  const options = {
+    parallel: parallel ?? 1,
+    wait_workflow: waitWorkflow,
+    ...(inputs && { inputs }),
+    ...(missing && { missing }),
+  };
   const isEmpty = missing === true ? times.length === 0 : fromMs > nowMs;
   const check = isEmpty ? undefined : await checkBackfill(session, name, { ...selection, ...options });
   // Otherwise the server warns when it starts the backfill.
@@ -191,6 +196,7 @@ async function backfillJob(
     parallel: parallel ?? 1,
     waitWorkflow,
     inputs,
+    isMissingOnly: missing === true,
     onFinished,
   });
   if (hasWorkflows && !waitWorkflow && !session.isJson) session.note(notAwaitedText(session, name));

@@ -165,7 +165,9 @@ async function listMissed(
     });
     keyed.set(job, misses);
   }
-  const hasUnlisted = [...keyed.values()].some(({ others }) => others.earlier + others.dropped > 0);
+  const hasUnlisted = [...keyed.values()].some(
+    ({ others, heldSince }) => heldSince !== undefined || others.earlier + others.dropped > 0,
+  );
   if (isJson) for (const range of newest()) print(`${JSON.stringify(range)}\n`);
   else if (total > 0 || !hasUnlisted) print(missedText(newest()));
   if (total > most) noteMore(session, `${most} of ${total}; --limit shows more`, limit);

@@ -4,6 +4,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { answerOf, type Session } from '../common/session.ts';
 
 export interface ScheduleMisses extends Pick<MissedSchedules, 'others'> {
+  readonly heldSince: string | undefined;
   readonly count: number;
   /** The query, with the period as the server has resolved it. */
   readonly query: Readonly<Record<string, string>>;
@@ -27,13 +28,22 @@ export async function scanScheduleMisses(
     for (const item of page.items) count += item.count;
     for (const kind of Object.keys(others) as (keyof typeof others)[]) others[kind] += page.others[kind];
     query = { ...query, from: page.from, to: page.to };
-    if (page.next === null) return { count, others, query };
+    if (page.next === null) return { count, others, query, heldSince: page.held_since };
     position = { cursor: page.next };
   }
 }
 
-export function noteUnlisted({ note }: Session, name: string, { others }: ScheduleMisses, flag: string): void {
+export function noteUnlisted(
+  { note }: Session,
+  name: string,
+  { others, heldSince }: ScheduleMisses,
+  flag: string,
+): void {
   const missed = (count: number): string => `the schedules of ${name} missed ${pluralize(count, 'time')}`;
+  if (heldSince !== undefined)
+    note(
+      `the schedules of ${name} are overdue since ${heldSince}, because its backlog is full: once it has room, catch_up decides which times run and which are missed`,
+    );
   if (others.earlier > 0) note(`${missed(others.earlier)} before this period: use an earlier ${flag}`);
   if (others.dropped > 0) note(`${missed(others.dropped)} that their history no longer holds, and no backfill can run`);
 }

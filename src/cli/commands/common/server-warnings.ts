@@ -2,7 +2,7 @@
 import { type ClientCall, type ClientReply, warningOf } from '../../../client/client.ts';
 
 /** Commands add these query fields by themselves, and also work with an older server that ignores them. */
-const IGNORED_EXTRA = /^unknown (?:query )?fields were ignored: (schedules|queue_schedules)(?: \([^)]*\))?$/;
+const IGNORED_EXTRA = /^unknown (?:query )?fields were ignored: (missing|schedules|queue_schedules)(?: \([^)]*\))?$/;
 
 /** A warning that every page or step repeats is printed once. */
 export function warningPrinter(

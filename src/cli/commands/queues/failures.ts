@@ -44,6 +44,7 @@ export function addQueueFailures(queue: Command): void {
     else if (found.count === 0 && retries?.count) session.print(retryingText(retries).trimStart());
     else session.print(`${failuresText(found)}${retries === undefined ? '' : retryingText(retries)}`);
     if (!session.isJson) for (const note of dropNotes(found)) session.note(note);
+    if (!session.isJson && Object.keys(filterQuery(flags)).length === 0) await noteOtherFailures(session, found);
     return 0;
   });
 
@@ -71,6 +72,21 @@ export function addQueueFailures(queue: Command): void {
     const { next } = await settle(session, selection('queue-discard', name, flags), describe);
     return next === null ? 0 : 1;
   });
+}
+
+/** Of the newest failed runs, more are open than the job keeps, or one is open and newer than a listed one. */
+async function noteOtherFailures(session: Session, { job, count, items }: KeptFailures): Promise<void> {
+  const query = { job, state: 'failed,partially-failed,missed', limit: '100' };
+  const runs = (await askIfSupported(session, { operation: 'run-list', query }))?.items ?? [];
+  const open = runs.filter(({ repair }) => repair?.state === 'owed' && repair.run === undefined);
+  const sinceMs = count > items.length ? Date.parse(items.at(-1)?.failed_at ?? '') : 0;
+  const isUnlisted = open.some(
+    ({ id, finished_at: at }) => Date.parse(at ?? '') > sinceMs && !items.some(({ run }) => run === id),
+  );
+  if (isUnlisted || open.length > count)
+    session.note(
+      `job ${job} has open failures that it does not keep, such as runs without a payload: see carillon run failures${session.where}, or carillon run list --failed --job ${job}${session.where}`,
+    );
 }
 
 function withFilters(queue: Command, name: string, description: string): Command {

@@ -81,7 +81,12 @@ function failuresTable(items: readonly Failure[], nowMs: number): string {
   const hints = items
     .filter((item) => item.quarantine !== undefined)
     .map((item) => `to release a quarantined job: carillon job unquarantine ${cellText(item.job)}\n`);
-  return `${table(header, rows, '')}${hints.join('')}`;
+  const repairs = items.flatMap(({ job, repaired }) =>
+    repaired
+      ? `${job}: ${repaired} already retried, backfilled or discarded; see carillon run list --failed --job ${job}\n`
+      : [],
+  );
+  return `${table(header, rows, '')}${repairs.join('')}${hints.join('')}`;
 }
 
 /** Says whether the job still fails, and who has acknowledged the failure. */

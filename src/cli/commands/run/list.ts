@@ -3,6 +3,7 @@ import { type JsonOut, writeJson } from '../../../api/json.ts';
 import type { Execution, ListedRun, WholeRun } from '../../../api/runs/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
+import { describeRepair } from '../../../jobs/runs/work-state.ts';
 import { duration, oneLine, relativeTime, table } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
@@ -80,6 +81,7 @@ async function unknownNodeText(ask: Ask, node: string): Promise<string> {
 }
 
 function runTable(runs: readonly ListedRun[], nowMs: number): string {
+  const hasRepairs = runs.some(({ repair, discarded }) => repair?.run ?? repair?.backfill ?? discarded);
   const rows = runs.map((run) => [
     cellText(run.id),
     cellText(run.job),
@@ -88,8 +90,13 @@ function runTable(runs: readonly ListedRun[], nowMs: number): string {
     nodesText(run.nodes),
     relativeTime(run.started_at ?? run.begins_at ?? run.created_at, nowMs),
     typeof run.took_ms === 'number' ? duration(run.took_ms) : '-',
+    ...(hasRepairs ? [run.repair ? describeRepair(run.repair) : '-'] : []),
   ]);
-  return table(['RUN', 'JOB', 'STATE', 'CAUSE', 'NODES', 'WHEN', 'TOOK'], rows, 'no runs');
+  return table(
+    ['RUN', 'JOB', 'STATE', 'CAUSE', 'NODES', 'WHEN', 'TOOK', ...(hasRepairs ? ['REPAIR'] : [])],
+    rows,
+    'no runs',
+  );
 }
 
 function stateText(run: ListedRun, nowMs: number): string {
@@ -131,10 +138,11 @@ export function runText(run: WholeRun, nowMs: number): string {
   const results = executions.flatMap(({ result }) => (result === null ? [] : [resultLine(result)]));
   const attempts = rows.length === 0 ? '' : `\n${table(['NODE', 'ATTEMPT', 'STARTED', 'STATE'], rows, '')}`;
   const retried = run.retried_as === undefined ? '' : `retried as ${run.retried_as}\n`;
+  const repair = run.repair && (run.repair.run ?? run.repair.backfill) ? `${describeRepair(run.repair)}\n` : '';
   const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
   const workflow = run.workflow === undefined ? '' : `workflow run ${run.workflow}, logical time ${run.logical_time}\n`;
   const payload = run.payload === undefined ? '' : `payload ${oneLine(writeJson(run.payload as JsonOut))}\n`;
-  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${retried}${workflow}${updated}${eventLines(run)}${optionLines(run)}${payload}${attempts}${results.join('')}`;
+  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${retried}${repair}${workflow}${updated}${eventLines(run)}${optionLines(run)}${payload}${attempts}${results.join('')}`;
 }
 
 /** A run stays `running` between attempts, such as after a snooze or a worker's shutdown. */

@@ -12,6 +12,7 @@ import { noSuch } from '../../../base/errors.ts';
 import { backfillIdOf, partsOfRun } from '../../../jobs/ids.ts';
 import { ACTIVE_BACKFILLS_MAX, KEPT_BACKFILLS_MAX } from '../../../jobs/runs/backfill.ts';
 import { backfillRefusal } from '../../../jobs/runs/backfill-rules.ts';
+import { isClaimed } from '../../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { type Applied, type ApplyContext, jobRow, nextRunOrder, refused } from '../core/apply-context.ts';
 import { refusedByQuarantine } from '../core/quarantine.ts';
@@ -21,8 +22,10 @@ import { backfillsOf, findBackfill, keyOfPart, timesLeft } from '../model/backfi
 import { type BackfillRow, hasTimesLeft, mayStartNext, TIMES_PER_PART } from '../model/backfill-rows.ts';
 import type { BackfillStep, Command } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
+import { workOfTime } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { unitOfTime } from '../model/unit-index.ts';
 import { activePauses } from '../queue/pauses.ts';
 import { jobToRun, submitRun } from '../runs/apply-enqueue.ts';
 import { dropBackfill, storeBackfill, withWorkflowResult } from '../stores/backfill-store.ts';
@@ -58,6 +61,7 @@ export function startBackfill(applying: ApplyContext, command: Extract<Command, 
     timerMs: null,
     ...signature,
     ...definedFields({ change }),
+    ...(command.isMissingOnly && hasFeature(state, 'owed-work') && { isMissingOnly: true }),
   };
   storeBackfill(applying, row);
   return backfillChanged(row, row.total);
@@ -148,6 +152,9 @@ function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step
   const [atMs] = timesLeft(state, row);
   if (step === undefined || step.scheduledAtMs !== atMs) return row;
   if (step.place !== undefined && !isRangeUnchanged(state, job.uid, step.place)) return row;
+  const fire = step.place && state.get(keys.fire(job.uid, step.place.firstMs));
+  if (row.isMissingOnly && isClaimed(workOfTime(state, job.uid, unitOfTime(state, job.uid, atMs, row), fire)))
+    return { ...row, started: row.started + 1, skipped: (row.skipped ?? 0) + 1 };
   const outcome = submitRun({ ...applying, signature: definedFields({ by: row.by }) }, job, {
     ...step,
     ...definedFields({ change }),

@@ -19,6 +19,7 @@ import {
   type WaitRow,
   waitsOn,
 } from '../model/run-row.ts';
+import { unitEntry } from '../model/unit-index.ts';
 import { countInMeta, findStatus, type Writing } from './apply-context.ts';
 import type { State } from './state.ts';
 import { changeTimer } from './timers.ts';
@@ -47,9 +48,12 @@ export function storeTargetWait(applying: Writing, run: Run, ordinal: number, wa
 }
 
 type Patch = RunNotes &
-  Partial<Pick<Run, 'targets' | 'attempts' | 'attempt'> & Pick<Ending, 'failure' | 'retriedAs' | 'isDiscarded'>>;
+  Partial<
+    Pick<Run, 'targets' | 'attempts' | 'attempt'> &
+      Pick<Ending, 'failure' | 'retriedAs' | 'supersededBy' | 'isDiscarded'>
+  >;
 
-/** Changes fields that no index depends on. */
+/** Changes fields that no index but `units/<uid>` depends on. */
 export function patchRun(state: State, uid: string, key: string, change: Patch): RunRow {
   const row = state.get(keys.run(uid, key));
   if (row === undefined) throw new Error(`job ${uidKey(uid)} has no run ${key}`);
@@ -60,6 +64,7 @@ export function patchRun(state: State, uid: string, key: string, change: Patch):
   }
   const changed = { ...row, ...change } as RunRow;
   state.put(keys.run(uid, key), changed);
+  relistUnit(state, uid, row, changed);
   return changed;
 }
 
@@ -92,6 +97,7 @@ function reindex(applying: Writing, before: RunRow | undefined, after: RunRow | 
   const { state } = applying;
   const [uid, key] = partsOfRun(((after ?? before) as RunRow).id);
   relist(applying, uid, before ? listingsOfRun(before) : [], after ? listingsOfRun(after) : []);
+  relistUnit(state, uid, before, after);
   announce(applying, before?.wait, after?.wait);
   const stored = findStatus(state, uid);
   // A deleted job has no counters.
@@ -101,6 +107,14 @@ function reindex(applying: Writing, before: RunRow | undefined, after: RunRow | 
   if (after !== undefined) countRun(status, after, 1);
   if (after !== undefined && waitsOn(after, 'overlap')) status.queued = key;
   else if (status.queued === key) status.queued = null;
+}
+
+function relistUnit(state: State, uid: string, before: RunRow | undefined, after: RunRow | undefined): void {
+  const removed = unitEntry(before);
+  const added = unitEntry(after);
+  if (removed === added) return;
+  if (added !== undefined) state.index(keys.units(uid)).add(added);
+  if (removed !== undefined) state.index(keys.units(uid)).delete(removed);
 }
 
 function isActive(run: RunRow | undefined): boolean {

@@ -31,7 +31,10 @@ export function isSubmitted({ cause, change }: RunRow): boolean {
 
 /** Whether the run has failed, and holds something that running the job again would not bring back. */
 export function isWorthKeeping(state: State, job: Job, run: EndedRun): boolean {
-  if (!isProblem(run.phase) || run.isStopped === true || !isOwed(run) || !isOwnWork(run.change)) return false;
+  // Cancelling a retry undoes the retry. Only a discard dismisses the failure.
+  const isReopened = run.retriesFailure === true && run.phase !== 'succeeded' && hasFeature(state, 'owed-work');
+  const isFailure = isReopened || (isProblem(run.phase) && run.isStopped !== true);
+  if (!isFailure || run.supersededBy !== undefined || !isOwed(run) || !isOwnWork(run.change)) return false;
   const { ephemeral } = job;
   const isInterrupted = isEndedByRestore(state, run);
   if (!isInterrupted && retentionPolicy(job).failuresForMs === 0) return false;

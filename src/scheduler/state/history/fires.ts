@@ -167,6 +167,32 @@ export function isRangeUnchanged(state: State, uid: string, { firstMs, count }: 
   return fire !== undefined && fire.outcome !== 'open' && fire.count === count;
 }
 
+/** Each retry of an entry splits a range into at most three. */
+const SPLITS_MAX = 300;
+
+/** Adjusts a position to the splits of its range since the leader saw it. Undefined after any other change. */
+export function locateTime(
+  state: State,
+  uid: string,
+  atMs: number,
+  seen: BackfillPosition | undefined,
+): { readonly fire: FireRow; readonly place: BackfillPosition } | undefined {
+  if (seen === undefined) return undefined;
+  let fire = state.get(keys.fire(uid, seen.firstMs));
+  let earlier = seen.before?.count ?? 0;
+  for (let left = SPLITS_MAX; fire?.newer && fire.lastMs < atMs && left > 0; left -= 1) {
+    earlier -= fire.count;
+    fire = fireRow(state, uid, fire.newer);
+  }
+  if (fire === undefined || fire.lastMs < atMs || atMs < fire.firstMs) return undefined;
+  const { firstMs, lastMs, count } = fire;
+  const later = count - earlier - 1;
+  const before = seen.before && earlier > 0 ? { ...seen.before, count: earlier } : null;
+  const after = seen.after && later > 0 ? { ...seen.after, count: later } : null;
+  if ((before === null) !== (firstMs === atMs) || (after === null) !== (lastMs === atMs)) return undefined;
+  return { fire, place: { firstMs, count, before, after } };
+}
+
 /** Splits the time out of its range when a backfill starts. */
 export function splitForBackfill(
   { state }: ApplyContext,

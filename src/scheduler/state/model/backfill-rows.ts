@@ -35,6 +35,10 @@ export interface BackfillRow extends Attributed {
   readonly resumedMs?: number;
   /** How many of its times have `skippedSteps`. */
   readonly incomplete?: number;
+  /** It runs only the times that are still owed. From feature level 14, as is the next field. */
+  readonly isMissingOnly?: true;
+  /** How many of the `started` times were not owed, and so have neither a run nor a result. */
+  readonly skipped?: number;
 }
 
 export interface BackfillTime {
@@ -94,6 +98,6 @@ export function mayStartNext(row: BackfillRow): boolean {
   return hasTimesLeft(row) && row.active.length < row.parallel;
 }
 
-export function resultCount({ started, active }: BackfillRow): number {
-  return started - active.length;
+export function resultCount({ started, active, skipped = 0 }: BackfillRow): number {
+  return started - active.length - skipped;
 }

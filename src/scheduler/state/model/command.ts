@@ -148,7 +148,12 @@ interface Stamp {
   readonly unlogged?: Readonly<Record<string, number>>;
 }
 
-export type ClientCommand = RequestedChange & Stamp & { readonly request: RequestKey };
+export interface RetryPlaces {
+  /** For retries: where their scheduled times are in the job's history, by time. From feature level 14. */
+  readonly places?: Readonly<Record<number, BackfillPosition>> | undefined;
+}
+
+export type ClientCommand = RequestedChange & Stamp & RetryPlaces & { readonly request: RequestKey };
 
 export type RunCommand = Extract<ClientCommand, { readonly type: 'run-job' | 'run-jobs' }>;
 
@@ -172,6 +177,7 @@ type RequestedChange =
       readonly change?: RunOverrides;
       /** The time that a backfill covers. */
       readonly scheduledAtMs?: number;
+      readonly isMissingOnly?: true;
       /** Set for a backfill of a time that already has an outcome. */
       readonly place?: BackfillPosition;
       /** The run was triggered by a NATS message or a webhook. */

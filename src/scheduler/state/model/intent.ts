@@ -14,6 +14,7 @@ import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { StreamCursor, StreamPosition } from '../../../jobs/runs/stream-cursor.ts';
+import type { Work } from '../../../jobs/runs/work-state.ts';
 import type { MarkKind } from '../../../jobs/workflows/workflow.ts';
 import type { AgentChange } from './agent-rows.ts';
 import type { AuditNote } from './audit-rows.ts';
@@ -61,6 +62,8 @@ export type Intent =
       readonly name: string;
       readonly change?: RunOverrides;
       readonly scheduledAtMs?: number;
+      /** Run only what is still owed. Ignored below feature level 14. */
+      readonly isMissingOnly?: true;
       readonly isEvent?: true;
       /** Enqueue options such as delay, key and priority. */
       readonly terms?: EnqueueOptions;
@@ -180,6 +183,8 @@ export interface BackfillRequest {
   readonly parallel: number;
   /** A time counts towards `parallel` until its whole workflow run has finished. */
   readonly waitsForWorkflows: boolean;
+  /** Run only what is still owed. Ignored below feature level 14. */
+  readonly isMissingOnly?: true;
   /** The inputs of every run. From feature level 13. */
   readonly change?: RunOverrides;
 }
@@ -248,11 +253,21 @@ export interface SettleFailures {
   readonly runs: readonly string[];
   /** For the retry of a single run: the payload or inputs to replace. From feature level 12. */
   readonly edit?: RunOverrides;
+  /** A filter selected the runs, so `replay` skips superseded ones, as `retry` does. Ignored below feature level 14. */
+  readonly isBulk?: true;
 }
 
 export type SettleOutcome =
   /** `run` is the retry. `isRepeated`: an earlier request created it, and retention may have removed it since. */
-  | { readonly type: 'retried'; readonly run: string; readonly state?: RunState; readonly isRepeated?: true }
+  | {
+      readonly type: 'retried';
+      readonly run: string;
+      readonly state?: RunState;
+      readonly isRepeated?: true;
+      readonly repeats?: Work;
+    }
+  /** Skipped, because another repair has taken over its work. */
+  | { readonly type: 'superseded' }
   | { readonly type: 'discarded' }
   /** The run does not exist or is no longer a kept failure. */
   | { readonly type: 'gone' }
@@ -275,6 +290,8 @@ export interface WorkflowChange {
   readonly job: string;
   /** How many steps were waiting or active when it was cancelled, or will run again. */
   readonly steps: number;
+  /** Another repair of the same work. */
+  readonly repeats?: Work;
 }
 
 export interface PauseChange {

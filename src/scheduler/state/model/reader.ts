@@ -146,6 +146,7 @@ export function runView(row: RunRow): RunView {
   if (row.stoppedBy !== undefined) optional.stoppedBy = row.stoppedBy;
   if (row.updatedBy !== undefined) optional.updatedBy = row.updatedBy;
   if (row.retriedAs !== undefined) optional.retriedAs = row.retriedAs;
+  if (row.isRerun !== undefined) optional.isRerun = row.isRerun;
   if (row.isDiscarded !== undefined) optional.isDiscarded = row.isDiscarded;
   if (row.holds !== undefined) optional.holds = row.holds;
   if (row.parents !== undefined) optional.parents = row.parents;

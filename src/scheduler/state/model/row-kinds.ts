@@ -93,6 +93,7 @@ export const ROW_KINDS = {
   history: ofJob('index', 'purged', (uid: string) => keysOfJob(uid).history),
   failed: ofJob('finished', 'purged', (uid: string, number: number) => `failed/${uidKey(uid)}/${padded(number, 12)}`),
   failure: ofJob('failure', 'purged', (uid: string, number: number) => `failure/${uidKey(uid)}/${padded(number, 12)}`),
+  units: ofJob('index', 'purged', (uid: string) => `units/${uidKey(uid)}`),
   errors: ofJob('errors', 'removed', (uid: string) => `errors/${uidKey(uid)}`),
   activity: ofJob(
     'activity',

@@ -59,7 +59,15 @@ export interface PendingJump {
   readonly aheadMs: number;
 }
 
-/** The fields that neither an index nor a counter depends on, so that any module may change them with `patchRun`. */
+/** Locates a time in its queue schedule's history, so that `apply` can split it out of a range. */
+export interface HistoryPosition {
+  /** The number of earlier times, including `droppedTimes`. */
+  readonly ordinal: number;
+  readonly previousMs: number;
+  readonly nextMs: number;
+}
+
+/** The fields that neither a phase nor a counter depends on, so that any module may change them with `patchRun`. */
 export interface RunNotes {
   readonly workflow?: WorkflowContext;
   /** The idempotency key of its request, if the response may be out of the expiry list. */
@@ -72,6 +80,13 @@ export interface RunNotes {
   readonly resultRows?: number;
   /** It retries a kept failure, so its own failure is kept too. */
   readonly retriesFailure?: true;
+  /** It has taken over the work of an unsuccessful run. From feature level 14, as are the next three. */
+  readonly isRepair?: true;
+  /** Lists the run in `units/<uid>`, which `patchRun` keeps up to date. */
+  readonly unit?: string;
+  /** Its scheduled time was already done or in progress when it was requested. */
+  readonly isRerun?: true;
+  readonly position?: HistoryPosition;
   /** A `slow` notification has been sent. */
   readonly isSlow?: true;
   /** The run was cancelled: its attempts are being killed, and no retries or children follow. */
@@ -133,13 +148,15 @@ export interface Ending {
   readonly failure?: number;
   /** The run that retries it. */
   readonly retriedAs?: string;
+  /** The run that has taken over its work in another way. From feature level 14. */
+  readonly supersededBy?: string;
   readonly isDiscarded?: true;
   /** Selects the encoding of `packed-run.ts`. It is part of the row, so that a restored row keeps its hash. */
   readonly isPacked?: true;
 }
 
 /** Fields whose absence is itself an answer, such as "not retried". To read any other field, narrow the run by its phase. */
-type SharedField = 'wait' | 'finishedMs' | 'failure' | 'retriedAs' | 'isDiscarded';
+type SharedField = 'wait' | 'finishedMs' | 'failure' | 'retriedAs' | 'supersededBy' | 'isDiscarded';
 
 type WithSharedFields<Union> = Union extends unknown
   ? Union & { readonly [Field in Exclude<SharedField, keyof Union>]?: never }

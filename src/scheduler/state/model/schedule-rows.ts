@@ -73,6 +73,8 @@ export interface ScheduleRow extends QueueSchedule, ScheduleSettings, Inheriting
   readonly droppedUntilMs?: number | undefined;
   /** How many of the removed times were missed and not backfilled. */
   readonly droppedMisses?: number | undefined;
+  /** How many times have left the history since a run first got a `HistoryPosition`. From feature level 14. */
+  readonly droppedTimes?: number | undefined;
   /** It has misses, and they are in the queue's `missedDays`. */
   readonly isTallied?: true | undefined;
 }

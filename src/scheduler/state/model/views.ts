@@ -12,6 +12,7 @@ import type { Backlog } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
+import type { Work } from '../../../jobs/runs/work-state.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
 import type { Acknowledgement, ParentRunEnd, Quarantine, QueuePurge, ResultSummary } from './status-row.ts';
@@ -104,6 +105,9 @@ export interface RunView extends Attributed {
   readonly updatedBy?: Caller;
   /** The run that retries it. */
   readonly retriedAs?: string;
+  readonly isRerun?: true;
+  /** Only in API reads of unsuccessful runs. */
+  readonly repair?: Work;
   readonly isDiscarded?: true;
   /** When a delayed run's delay ends or ended. */
   readonly beginsMs?: number;

@@ -7,6 +7,7 @@ import { type Applied, type ApplyContext, jobNamed, refused, statusRow } from '.
 import { isPurged } from '../core/purged-runs.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
 import { type ActOnRuns, appliesTo, type BulkAction } from '../model/bulk-action.ts';
+import type { RetryPlaces } from '../model/command.ts';
 import type { Refusal } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';
 import { backoffsOf, findRun } from '../model/run-lookup.ts';
@@ -22,7 +23,7 @@ import { isEntryFull, runsPerEntry, settle } from './settle-failures.ts';
 type Outcome = 'changed' | 'phase-changed' | 'gone' | 'already-done' | Refusal;
 
 /** Handles at least the first run, and stops where the entry's budget or the job's backlog is full. */
-export function actOnRuns(applying: ApplyContext, request: ActOnRuns): Applied {
+export function actOnRuns(applying: ApplyContext, request: ActOnRuns & RetryPlaces): Applied {
   const { state } = applying;
   const { name, action, runs, floorMs = 0 } = request;
   const none = { type: 'acted', atMs: applying.loggedMs, handled: 0, changed: 0, skipped: {}, floorMs } as const;
@@ -67,7 +68,7 @@ function weightOf(action: BulkAction, { targets, key, line }: RunRow): number {
 function actOnRun(
   applying: ApplyContext,
   { row, run, promoter }: { readonly row: JobRow; readonly run: RunRow; readonly promoter: Promoter },
-  { action, phases }: ActOnRuns,
+  { action, phases, places }: ActOnRuns & RetryPlaces,
 ): Outcome {
   const { state, signature } = applying;
   // A run with a tally keeps its phase while some of its targets are retrying.
@@ -89,8 +90,9 @@ function actOnRun(
     if (isPurged(state, run)) return 'phase-changed';
     return promoter.promote(run, run.wait) ? 'changed' : 'already-done';
   }
-  const outcome = settle(applying, row, run, { action: action === 'retry' ? 'replay' : action });
+  const outcome = settle(applying, row, run, { action: action === 'retry' ? 'replay' : action, isBulk: true, places });
   if (outcome.type === 'refused') return outcome;
   if (outcome.type === 'gone') return 'gone';
+  if (outcome.type === 'superseded') return 'already-done';
   return outcome.type === 'retried' && outcome.isRepeated ? 'already-done' : 'changed';
 }

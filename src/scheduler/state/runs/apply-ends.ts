@@ -49,6 +49,7 @@ import { correctFire } from '../stores/schedule-history.ts';
 import { endStepOfRun } from '../workflows/end-steps.ts';
 import { enterWorkflow, startsWorkflow } from '../workflows/membership.ts';
 import { scheduleRemoval, spendJob } from './ephemeral-jobs.ts';
+import { settleUnit } from './record-repairs.ts';
 import { retainRun } from './retention.ts';
 
 const COUNTED_ELSEWHERE: ReadonlySet<ExecutionOutcome | 'left-out'> = new Set(['succeeded', 'cancelled', 'left-out']);
@@ -94,10 +95,11 @@ export function endRun(
   const status = state.editStatus(uid, statusRow(state, uid));
   const { finishedNext: number, children } = status;
   status.finishedNext += 1;
-  const run = markEnded(applying, children.length === 0 ? before : withWorkflow(applying, before), end, {
+  const ended = markEnded(applying, children.length === 0 ? before : withWorkflow(applying, before), end, {
     reason,
     number,
   });
+  const run = settleUnit(applying, ended);
   if (run.request !== undefined) releaseResponse(applying, run.request);
   releaseUnits(state, run.holds);
   releaseKey(applying, run);
@@ -191,7 +193,7 @@ function recordOutcome(applying: ApplyContext, uid: string, run: EndedRun): void
       end === 'missed' ? { outcome: 'missed', reason } : { outcome: 'skipped', reason: 'stopped' };
     const fireMs = fireTimeOf(run);
     if (fireMs !== null) resolveFire(applying, uid, fireMs, { ...decision, latenessMs: null });
-    correctFire(applying.state, uid, run, decision);
+    correctFire(applying, uid, run, decision);
   }
   if (run.isFilling === true) endBackfill(applying, uid, run);
 }

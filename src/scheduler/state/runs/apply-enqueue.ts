@@ -13,6 +13,7 @@ import {
 import { storedKey } from '../../../jobs/runs/repeat-key.ts';
 import { acceptMessage, advanceCursor } from '../../../jobs/runs/stream-cursor.ts';
 import { advanceRanges } from '../../../jobs/runs/stream-ledger.ts';
+import { describeRepair, isClaimed, NOT_MISSING } from '../../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { requiredInputs } from '../../../jobs/values/inputs.ts';
 import {
@@ -25,7 +26,7 @@ import {
   StaleCommand,
   statusRow,
 } from '../core/apply-context.ts';
-import { expireResponses } from '../core/response-expiry.ts';
+import { expireResponses, unexpiredRow } from '../core/response-expiry.ts';
 import type { Mutable } from '../core/state.ts';
 import { isNextInStream } from '../events/apply-streams.ts';
 import { deduplicateEvent } from '../events/deduplicate-event.ts';
@@ -35,11 +36,14 @@ import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { EventRun, RunOutcome, StreamRun } from '../model/intent.ts';
+import { workOfRun, workOfTime } from '../model/owed-work.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { findRun } from '../model/run-lookup.ts';
 import type { RunNotes, RunRequest, RunRow } from '../model/run-row.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
+import { unitOfTime } from '../model/unit-index.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
 import { approvalRefusal } from '../workflows/approvals.ts';
@@ -49,6 +53,8 @@ import { cancelIfPurged } from './apply-queue-purge.ts';
 import { createRun, requestOf } from './apply-runs.ts';
 import { deduplicate } from './deduplicate.ts';
 import { ListOrder } from './list-order.ts';
+import { isOpenFailure, markRetried } from './record-repairs.ts';
+import { scheduleRetention } from './retention.ts';
 
 type RunJob = Extract<Command, { type: 'run-job' }>;
 type RunJobs = Extract<Command, { type: 'run-jobs' }>;
@@ -65,6 +71,7 @@ interface Enqueued
   readonly scope?: string;
   readonly batch?: string | undefined;
   readonly isBehindRefusal?: true;
+  readonly isRerun?: boolean;
   /** The key of a queue schedule. The run then has a scheduled time without being a backfill. */
   readonly schedule?: string | undefined;
   /** For a retry: what it keeps of the earlier run. */
@@ -76,7 +83,11 @@ interface Enqueued
 export function runJob(applying: ApplyContext, command: RunJob): Applied {
   const found = jobToRun(applying, command);
   if ('result' in found) return found;
-  const outcome = submitRun(applying, found, { ...command, scope: command.request.scope });
+  const isRepair =
+    (command.request.again ?? command.scheduledAtMs) !== undefined && hasFeature(applying.state, 'owed-work');
+  const outcome = isRepair
+    ? submitRepair(applying, found, command)
+    : submitRun(applying, found, { ...command, scope: command.request.scope });
   if (outcome.type === 'refused') return { result: outcome, answer: outcome };
   const { run, isRepeated } = outcome;
   return {
@@ -84,6 +95,35 @@ export function runJob(applying: ApplyContext, command: RunJob): Applied {
     // With an empty `callId`, a server that resends this request gets `isRepeated` too.
     answer: { type: 'run', run: run.id, ...(isRepeated === true ? { callId: '' } : {}) },
   };
+}
+
+/** Submits a backfill of one time, or repeats a request whose run did not succeed. */
+function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): RunOutcome {
+  const { state, loggedMs } = applying;
+  const { again, scope } = command.request;
+  const answer = again === undefined ? undefined : unexpiredRow(state, scope, loggedMs)?.answer;
+  const failed = answer?.type === 'run' && answer.run === again ? findRun(state, answer.run) : undefined;
+  const work = failed && workOfRun(state, failed);
+  if (work !== undefined && isClaimed(work)) {
+    const repair = work.run === undefined ? undefined : findRun(state, work.run);
+    if (repair !== undefined) return { type: 'run', run: runView(repair), isRepeated: true };
+    return { type: 'refused', code: 'conflict', message: `run ${again} is already ${describeRepair(work)}` };
+  }
+  const isRerun = isTimeClaimed(applying, command);
+  if (isRerun && command.isMissingOnly) return { type: 'refused', code: 'conflict', message: NOT_MISSING };
+  const outcome = submitRun(applying, row, { ...command, scope, isRerun });
+  if (outcome.type === 'run' && !outcome.isRepeated && work?.run !== undefined && isOpenFailure(state, work.run)) {
+    markRetried(applying, work.run, outcome.run.id, 'supersededBy');
+    scheduleRetention(applying, row);
+  }
+  return outcome;
+}
+
+function isTimeClaimed({ state }: ApplyContext, { uid, scheduledAtMs, place, change, terms }: RunJob): boolean {
+  if (scheduledAtMs === undefined) return false;
+  if (place !== undefined && !isRangeUnchanged(state, uid, place)) throw new StaleCommand();
+  const unit = unitOfTime(state, uid, scheduledAtMs, { change, ...runOptionsOf(terms) });
+  return isClaimed(workOfTime(state, uid, unit, place && state.get(keys.fire(uid, place.firstMs))));
 }
 
 /** Each run succeeds or fails independently. */
@@ -319,6 +359,7 @@ function createRequestedRun(
   const stored: Mutable<RunRequest & RunNotes> = { ...admitted };
   if (admitted.change !== undefined) stored.change = completePayload(applying, row.uid, admitted.change);
   if (scope !== undefined && isDeferred(admission)) stored.request = scope;
+  if (requested.isRerun === true) stored.isRerun = true;
   const lineage = requested.lineage ?? rootOf(requested, admitted.beginsMs ?? applying.loggedMs);
   const run = createRun(applying, row, stored, admission, lineage);
   if (admission.type !== 'start') countAdmitted(applying, 1);

@@ -14,8 +14,10 @@ import { tallyStart } from '../history/activity.ts';
 import { attemptsOfTarget } from '../history/large-run.ts';
 import { acquireUnits, chargeRateLimits } from '../limits/shared-limits.ts';
 import type { AssignItem } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { isFannedOut, ONE_TARGET, type Run, type RunNotes, type RunRequest, type RunRow } from '../model/run-row.ts';
+import { unitOfRun } from '../model/unit-index.ts';
 import { notifyStart } from '../notifications/run-notifications.ts';
 import { blockerOf, needsUnits } from '../queue/blocker.ts';
 import { openNodes, placeAfterWait } from '../queue/busy-nodes.ts';
@@ -56,7 +58,10 @@ export function createRun(
   const mayBeStep = lineage.type !== 'root' || status.children.length > 0;
   const workflow = mayBeStep ? enterWorkflow(applying, row, run, { lineage, order }) : undefined;
   holdPayload(applying.state, run);
-  return followAdmission(applying, row, workflow === undefined ? run : { ...run, workflow }, admission);
+  const step = workflow === undefined ? run : { ...run, workflow };
+  const isBackfill = cause === CAUSE.backfill || workflow?.isBackfill === true;
+  const unit = isBackfill && hasFeature(applying.state, 'owed-work') ? unitOfRun(applying.state, step) : undefined;
+  return followAdmission(applying, row, unit === undefined ? step : { ...step, unit }, admission);
 }
 
 /** Gives a new or delayed run the phase that `admit` has decided. */

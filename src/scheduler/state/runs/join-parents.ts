@@ -21,7 +21,7 @@ import {
 } from '../workflows/matching.ts';
 import { sharedSlotOf } from '../workflows/shared-ancestor.ts';
 import { putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
-import { markRetried } from './settle-failures.ts';
+import { markRetried } from './record-repairs.ts';
 import { needsApproval, triggerChild } from './trigger-child.ts';
 
 export interface Deciding {

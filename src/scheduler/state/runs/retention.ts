@@ -48,11 +48,12 @@ export function retainRun(applying: ApplyContext, row: JobRow, status: StatusRow
   const { state } = applying;
   const [uid, key] = partsOfRun(run.id);
   const { number = 0, finishedMs } = run;
-  const seal = isPlainSuccess(run) && {
-    finishedMs,
-    isSubmitted: isSubmitted(run),
-    hash: state.seal(keys.runById(run.id)),
-  };
+  const seal = isPlainSuccess(run) &&
+    run.unit === undefined && {
+      finishedMs,
+      isSubmitted: isSubmitted(run),
+      hash: state.seal(keys.runById(run.id)),
+    };
   state.index(keys.history(uid)).add(historyText(seal ? { number, run: key, seal } : { number, run: key }));
   if (isWorthKeeping(state, row.job, run)) addFailure(applying, run, number);
   trim(applying, row, status, TRIMMED_PER_RUN);
@@ -81,7 +82,9 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   const isOld = isOlderThan(job.keepRunsForMs, end, loggedMs);
   const isResult = resultUntilMs(job, status, end) > loggedMs;
   if ((count <= job.keepRuns && !isOld) || (isResult && count <= job.keepResults)) return null;
-  const hasFailed = run !== undefined && isProblem(stateOf(run));
+  // A cancelled repair must outlive the run that it was to repair, which would otherwise seem done.
+  const isUndone = run?.phase === 'cancelled' && (run.isRepair ?? run.failure) !== undefined;
+  const hasFailed = run !== undefined && (isProblem(stateOf(run)) || isUndone);
   // Runs dropped below feature level 7 may have been failures.
   const sinceMs = status.failuresSinceMs ?? (number === 0 ? 0 : (end?.finishedMs ?? loggedMs));
   // An old kept failure moves too, so that kept failures leave the history in order.

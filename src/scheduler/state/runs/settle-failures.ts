@@ -7,16 +7,18 @@ import type { EnqueueOptions } from '../../../jobs/runs/enqueue-options.ts';
 import { mergeRunOverrides } from '../../../jobs/runs/merge-overrides.ts';
 import { repeatKey, unescapeKey } from '../../../jobs/runs/repeat-key.ts';
 import { type Applied, type ApplyContext, jobNamed, refused, runRow, statusRow } from '../core/apply-context.ts';
-import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { keptFailure, keysOfRun } from '../failures/kept-failures.ts';
+import { locateTime } from '../history/fires.ts';
 import type { BulkAction } from '../model/bulk-action.ts';
-import { COMMAND_ITEMS_MAX } from '../model/command.ts';
+import { COMMAND_ITEMS_MAX, type RetryPlaces } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
+import { isSuperseded, workOfRun } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { findRun } from '../model/run-lookup.ts';
-import { type Ending, hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
+import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
+import { isPlainTime, unitOfRun } from '../model/unit-index.ts';
 import { reservedUntilMs } from '../queue/run-keys.ts';
 import { linkRetry } from '../stores/schedule-history.ts';
 import { type Lineage, updateWorkflowInputs } from '../workflows/membership.ts';
@@ -24,7 +26,8 @@ import { retryStepRun } from '../workflows/retry-step.ts';
 import { jobToRun, submitRun, unpurgedRunWithKey } from './apply-enqueue.ts';
 import { editRetrying } from './edit-retrying.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
-import { hasDropBudget, releaseFailure, scheduleRetention } from './retention.ts';
+import { isOpenFailure, markRetried, markSettled } from './record-repairs.ts';
+import { hasDropBudget, scheduleRetention } from './retention.ts';
 
 /** An entry stops after runs with this much payload, since it rewrites or copies each of them. */
 const PAYLOAD_BYTES_MAX = 500_000;
@@ -47,7 +50,7 @@ export function isEntryFull(applying: ApplyContext, payloadBytes: number): boole
 }
 
 /** Handles at least the first run. The outcomes end where the entry's budget or the job's backlog is full. */
-export function settleFailures(applying: ApplyContext, request: SettleFailures): Applied {
+export function settleFailures(applying: ApplyContext, request: SettleFailures & RetryPlaces): Applied {
   const { name, action, runs } = request;
   const { state } = applying;
   const row = jobNamed(state, name);
@@ -81,41 +84,49 @@ export function settle(
   applying: ApplyContext,
   row: JobRow,
   run: RunRow,
-  { action, edit }: Pick<SettleFailures, 'action' | 'edit'>,
+  request: Pick<SettleFailures, 'action' | 'edit' | 'isBulk'> & RetryPlaces,
 ): SettleOutcome {
+  const { action, edit, isBulk } = request;
   const { state } = applying;
   if (edit && (!hasEnded(run) || run.phase === 'succeeded')) return editRetrying(applying, row, run, edit);
   const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;
   if (action === 'replay' ? !hasEnded(run) : !isKept) return GONE;
-  const outcome: SettleOutcome =
-    action === 'discard'
-      ? { type: 'discarded' }
-      : edit
-        ? retryEdited(applying, row, run, edit)
-        : retry(applying, row, run);
-  if (outcome.type === 'retried') markRetried(applying, run.id, outcome.run);
-  else if (outcome.type === 'discarded') markSettled(applying, run.id, { isDiscarded: true });
-  return outcome;
+  if (action === 'discard') {
+    markSettled(applying, run.id, { isDiscarded: true });
+    return { type: 'discarded' };
+  }
+  const isTaken =
+    hasFeature(state, 'owed-work') && isSuperseded(state, run, located(state, row.uid, run, request)?.fire);
+  if (isTaken && (action === 'retry' || isBulk)) return skipSuperseded(applying, run, isKept);
+  const work = isTaken ? workOfRun(state, run) : undefined;
+  const outcome = edit ? retryEdited(applying, row, run, edit, request) : retry(applying, row, run, request);
+  if (outcome.type !== 'retried') return outcome;
+  // The other repair has failed too, and must not be retried as well.
+  if (run.supersededBy !== undefined && work?.run?.startsWith(`${row.uid}-`) && isOpenFailure(state, work.run))
+    markRetried(applying, work.run, outcome.run, 'supersededBy');
+  markRetried(applying, run.id, outcome.run);
+  return work === undefined ? outcome : { ...outcome, repeats: work.run === run.id ? { state: 'done' } : work };
 }
 
-export function markRetried(applying: ApplyContext, run: string, retriedAs: string): void {
-  const { state } = applying;
-  if (findRun(state, run)?.failure !== undefined && findRun(state, retriedAs) !== undefined)
-    patchRun(state, ...partsOfRun(retriedAs), { retriesFailure: true });
-  markSettled(applying, run, { retriedAs });
+/** A failure from below feature level 14 is not in the index, so its repair could not release it. */
+function skipSuperseded(applying: ApplyContext, run: RunRow, isKept: boolean): SettleOutcome {
+  const work = isKept ? workOfRun(applying.state, run) : undefined;
+  if (work?.state === 'done' && work.run !== undefined) markSettled(applying, run.id, { supersededBy: work.run });
+  return { type: 'superseded' };
 }
 
-export function markSettled(applying: ApplyContext, id: string, mark: Pick<Ending, 'retriedAs' | 'isDiscarded'>): void {
-  const { state } = applying;
-  const [uid, key] = partsOfRun(id);
-  // A retry can cancel a purged run that holds its key, and retention may then drop this run or its failure.
-  if (!state.has(keys.run(uid, key)) || !state.has(keys.status(uid))) return;
-  const { failure } = patchRun(state, uid, key, mark);
-  if (failure !== undefined && keptFailure(state, uid, statusRow(state, uid), failure) !== undefined)
-    releaseFailure(applying, uid, failure);
+function located(state: State, uid: string, run: Retried, { places }: RetryPlaces): ReturnType<typeof locateTime> {
+  const atMs = run.type === 'run' && run.schedule !== undefined ? null : run.scheduledAtMs;
+  return atMs === null ? undefined : locateTime(state, uid, atMs, places?.[atMs]);
 }
 
-function retryEdited(applying: ApplyContext, row: JobRow, run: RunRow, edit: RunOverrides): SettleOutcome {
+function retryEdited(
+  applying: ApplyContext,
+  row: JobRow,
+  run: RunRow,
+  edit: RunOverrides,
+  places: RetryPlaces,
+): SettleOutcome {
   const refuse = (why: string): SettleOutcome => ({
     type: 'refused',
     code: 'conflict',
@@ -123,14 +134,14 @@ function retryEdited(applying: ApplyContext, row: JobRow, run: RunRow, edit: Run
   });
   const change = mergeRunOverrides(run.change ?? {}, edit);
   if (typeof change === 'string') return refuse(change);
-  const outcome = retry(applying, row, { ...run, change });
+  const outcome = retry(applying, row, { ...run, change }, places);
   if (outcome.type !== 'retried') return outcome;
   if (outcome.isRepeated === true) return refuse(`it was already retried as ${outcome.run}`);
   updateWorkflowInputs(applying, row, runRow(applying.state, outcome.run));
   return outcome;
 }
 
-function retry(applying: ApplyContext, row: JobRow, run: RunRow): SettleOutcome {
+function retry(applying: ApplyContext, row: JobRow, run: RunRow, places: RetryPlaces): SettleOutcome {
   const { state } = applying;
   // Below feature level 10, a generated key was the only record of a retry.
   const earlier = run.retriedAs ?? unpurgedRunWithKey(applying, row.uid, repeatKey(run.id))?.id;
@@ -143,7 +154,7 @@ function retry(applying: ApplyContext, row: JobRow, run: RunRow): SettleOutcome 
       isRepeated: true,
     };
   }
-  const submit = (lineage?: Lineage): SettleOutcome => submitRetry(applying, row, run, lineage);
+  const submit = (lineage?: Lineage): SettleOutcome => submitRetry(applying, row, run, places, lineage);
   return run.workflow === undefined
     ? submit()
     : retryStepRun(applying, { id: run.id, job: row.job.name }, run.workflow, submit);
@@ -157,10 +168,17 @@ export function submitRetry(
   applying: ApplyContext,
   row: JobRow,
   run: Retried,
+  places: RetryPlaces,
   lineage?: Lineage,
 ): Extract<SettleOutcome, { type: 'retried' | 'refused' }> {
   const { scheduledAtMs, parents } = run;
   const change = run.type === 'run' ? run.change : undefined;
+  const time = located(applying.state, row.uid, run, places);
+  // The retry of a time that did not run counts as its backfill.
+  const fills =
+    time !== undefined &&
+    time.fire.outcome !== 'ran' &&
+    (run.type !== 'run' || run.isFilling || isPlainTime(unitOfRun(applying.state, run) ?? ''));
   // The job's current default key does not apply: a retry has the keys of the original run.
   const outcome = submitRun(
     applying,
@@ -172,6 +190,7 @@ export function submitRetry(
       schedule: run.type === 'run' ? run.schedule : undefined,
       afterBatch: run.type === 'run' ? run.afterBatch : undefined,
       ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
+      ...(fills && { place: time.place }),
       ...(parents === undefined ? {} : { parents }),
       ...(lineage === undefined ? {} : { lineage }),
     },

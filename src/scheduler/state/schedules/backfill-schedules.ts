@@ -14,9 +14,9 @@ import { findRun } from '../model/run-lookup.ts';
 import { findSchedule } from '../model/schedule-lookup.ts';
 import type { BackfillSchedules, BackfillSlice } from '../model/schedule-misses.ts';
 import type { ScheduleFire } from '../model/schedule-rows.ts';
+import { markRetried, markSettled } from '../runs/record-repairs.ts';
 import { scheduleRetention } from '../runs/retention.ts';
-import { markRetried, markSettled } from '../runs/settle-failures.ts';
-import { replaceFire } from '../stores/schedule-history.ts';
+import { notePositions, replaceFire } from '../stores/schedule-history.ts';
 import { enqueueTime } from './fire-schedules.ts';
 
 /** Stops at the first slice that is stale or does not fit the backlog. The caller plans again from its key. */
@@ -75,6 +75,7 @@ function backfillSlice(
     else refusal = outcome;
     if (refusal !== undefined) break;
   }
+  notePositions(state, queue.uid, key, fire, runs, slice);
   if (runs.length > 0) replaceFire(applying, queue.uid, key, split(fire, slice, runs));
   // Retrying the queue's failures must not run the time again.
   if (original !== undefined && runs[0] !== undefined) {

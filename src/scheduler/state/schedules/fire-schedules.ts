@@ -167,12 +167,13 @@ export function advance(
   added: readonly ScheduleFire[],
   { nextMs, delayMs, opening }: Pick<ScheduleStep, 'nextMs' | 'delayMs' | 'opening'>,
 ): ScheduleRow {
-  const { key, generation, timing, earlier = [], droppedUntilMs, droppedMisses } = row;
+  const { key, generation, timing, earlier = [], droppedUntilMs, droppedMisses, droppedTimes } = row;
   for (const fire of added) applying.events.push({ type: 'schedule-fired', uid, key, ...fire });
   const history = compactHistory(applying, {
     fires: [...row.fires, ...added],
     earlier: opening ? [...earlier, { generation, schedule: timing.schedule, ...scheduleSettingsOf(row) }] : earlier,
     droppedMisses,
+    droppedTimes,
     droppedUntilMs,
   });
   const moved = Object.assign({}, row, history, { nextMs, delayMs, cursorMs: added.at(-1)?.lastMs ?? row.cursorMs });

@@ -4,14 +4,21 @@
  *   [ran Mon…Fri, 5] [skipped Sat…Sun, 2] [ran Mon, run] [ran Tue, run]
  */
 
+import { definedFields } from '../../../base/defined-fields.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { isClaimed } from '../../../jobs/runs/work-state.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
+import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { canMerge, type Decision } from '../history/fires.ts';
 import { hasFeature } from '../model/feature-level.ts';
+import { workOfTime } from '../model/owed-work.ts';
 import { findRun } from '../model/run-lookup.ts';
-import { hasEnded, type RunRow } from '../model/run-row.ts';
+import { type HistoryPosition, hasEnded, type RunRow } from '../model/run-row.ts';
 import { findSchedule } from '../model/schedule-lookup.ts';
+import type { BackfillSlice } from '../model/schedule-misses.ts';
 import type { ScheduleFire, ScheduleRow } from '../model/schedule-rows.ts';
+import { unitOfRun } from '../model/unit-index.ts';
 import { isOwed } from './miss-tally.ts';
 import { storeSchedule } from './schedule-store.ts';
 
@@ -19,7 +26,7 @@ import { storeSchedule } from './schedule-store.ts';
 export const RANGES_MAX = 50;
 const RECENT_RANGES = 5;
 
-type History = Pick<ScheduleRow, 'fires' | 'earlier' | 'droppedUntilMs' | 'droppedMisses'>;
+type History = Pick<ScheduleRow, 'fires' | 'earlier' | 'droppedUntilMs' | 'droppedMisses' | 'droppedTimes'>;
 
 /** Merges and expires a history to which fires have been appended. */
 export function compactHistory({ state, loggedMs }: ApplyContext, history: History): History {
@@ -33,10 +40,11 @@ export function compactHistory({ state, loggedMs }: ApplyContext, history: Histo
     append(fires, isSettled && !awaitsRetry(state, whole) ? withoutRun(whole) : whole);
   }
   const keptSinceMs = loggedMs - state.meta.settings.keepFiresMs;
-  let { droppedUntilMs, droppedMisses } = history;
+  let { droppedUntilMs, droppedMisses, droppedTimes } = history;
   while (fires.length > RANGES_MAX || (fires.length > 1 && (fires[0] as ScheduleFire).lastMs < keptSinceMs)) {
     const dropped = fires.shift() as ScheduleFire;
     droppedUntilMs = dropped.lastMs;
+    if (droppedTimes !== undefined) droppedTimes += dropped.count;
     if (isOwed(dropped) && hasFeature(state, 'schedule-backfills'))
       droppedMisses = (droppedMisses ?? 0) + dropped.count;
   }
@@ -46,6 +54,7 @@ export function compactHistory({ state, loggedMs }: ApplyContext, history: Histo
     earlier: earlier?.length === 0 ? undefined : earlier,
     droppedUntilMs,
     ...(droppedMisses && { droppedMisses }),
+    ...(droppedTimes !== undefined && { droppedTimes }),
   };
 }
 
@@ -81,18 +90,89 @@ export function isUnstarted(run: RunRow | undefined): boolean {
 }
 
 /** Corrects the outcome of a time whose run has ended without starting. */
-export function correctFire(state: State, uid: string, { id, schedule }: RunRow, decision: Decision): void {
+export function correctFire(applying: ApplyContext, uid: string, ended: RunRow, decision: Decision): void {
+  const { state } = applying;
+  const { id, schedule, unit = '' } = ended;
   const row = schedule === undefined ? undefined : findSchedule(state, uid, schedule);
-  if (row?.fires.some(({ run }) => run === id) !== true) return;
+  if (row === undefined) return;
+  const linked = row.fires.find(({ run }) => run === id);
+  // A repair that never started leaves the time as it was before.
+  if (ended.position !== undefined && (linked === undefined || ended.phase === 'cancelled')) {
+    if (!isClaimed(workOfTime(state, uid, unit))) setMadeUp(applying, uid, ended, false);
+    return;
+  }
+  if (linked === undefined) return;
   const corrected = ({ isMadeUp: _isMadeUp, ...fire }: ScheduleFire): ScheduleFire => ({ ...fire, ...decision });
   const fires = row.fires.map((fire) => (fire.run === id ? corrected(fire) : fire));
   storeSchedule(state, uid, row, { ...row, fires });
+  notePositions(state, uid, row.key, linked, [id]);
 }
 
 /** The retry of a run that never started makes up for its time. */
-export function linkRetry(applying: ApplyContext, uid: string, { id, schedule }: RunRow, run: string): void {
+export function linkRetry(applying: ApplyContext, uid: string, earlier: RunRow, run: string): void {
+  const { id, schedule, position } = earlier;
   if (schedule === undefined || !hasFeature(applying.state, 'schedule-backfills')) return;
   const fire = findSchedule(applying.state, uid, schedule)?.fires.find((one) => one.run === id);
   if (fire !== undefined && fire.outcome !== 'ran' && !fire.isMadeUp)
     replaceFire(applying, uid, schedule, [{ ...fire, run, isMadeUp: true }]);
+  if (position === undefined || earlier.hasStarted === true) return;
+  setMadeUp(applying, uid, earlier, true);
+  patchRun(applying.state, ...partsOfRun(run), { position });
+}
+
+/** Tells runs for consecutive times of a range where they are, since the history may not keep links to them. */
+export function notePositions(
+  state: State,
+  uid: string,
+  key: string,
+  { firstMs }: ScheduleFire,
+  runs: readonly string[],
+  slice?: BackfillSlice,
+): void {
+  if (runs.length === 0 || !hasFeature(state, 'owed-work')) return;
+  const row = findSchedule(state, uid, key) as ScheduleRow;
+  const earlier = row.fires.filter((fire) => fire.firstMs < firstMs);
+  const first = countTimes(row, earlier) + (slice?.before?.count ?? 0);
+  const times = [
+    slice?.before?.lastMs ?? earlier.at(-1)?.lastMs ?? 0,
+    ...(slice?.times.map(([atMs]) => atMs) ?? [firstMs]),
+    slice?.nextMs ?? row.fires[earlier.length + 1]?.firstMs ?? row.nextMs ?? 0,
+  ];
+  for (const [at, id] of runs.entries()) {
+    const position: HistoryPosition = {
+      ordinal: first + at,
+      previousMs: times[at] as number,
+      nextMs: times[at + 2] as number,
+    };
+    patchRun(
+      state,
+      ...partsOfRun(id),
+      definedFields({ position, unit: unitOfRun(state, findRun(state, id) as RunRow) }),
+    );
+  }
+  if (row.droppedTimes === undefined) storeSchedule(state, uid, row, { ...row, droppedTimes: 0 });
+}
+
+function countTimes({ droppedTimes = 0 }: ScheduleRow, fires: readonly ScheduleFire[]): number {
+  return fires.reduce((sum, { count }) => sum + count, droppedTimes);
+}
+
+function setMadeUp(applying: ApplyContext, uid: string, run: RunRow, isMadeUp: boolean): void {
+  const { schedule = '', scheduledAtMs: atMs, position } = run;
+  const row = findSchedule(applying.state, uid, schedule);
+  if (row === undefined || atMs === null || position === undefined) return;
+  const earlier = row.fires.filter(({ lastMs }) => lastMs < atMs);
+  const fire = row.fires[earlier.length];
+  if (fire === undefined || fire.firstMs > atMs || fire.outcome === 'ran' || (fire.isMadeUp === true) === isMadeUp)
+    return;
+  const { isMadeUp: _isMadeUp, ...bare } = fire;
+  const before = position.ordinal - countTimes(row, earlier);
+  // New time zone data may have moved the times, but the range keeps its ends.
+  const lastMs = Math.max(position.previousMs, fire.firstMs);
+  const firstMs = position.nextMs > atMs ? Math.min(position.nextMs, fire.lastMs) : fire.lastMs;
+  replaceFire(applying, uid, schedule, [
+    ...(fire.firstMs < atMs ? [{ ...fire, lastMs, count: Math.max(1, before) }] : []),
+    { ...bare, firstMs: atMs, lastMs: atMs, count: 1, ...(isMadeUp && { isMadeUp }) },
+    ...(atMs < fire.lastMs ? [{ ...fire, firstMs, count: Math.max(1, fire.count - before - 1) }] : []),
+  ]);
 }

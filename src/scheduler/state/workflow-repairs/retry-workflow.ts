@@ -5,14 +5,18 @@ import { CAUSE } from '../../../jobs/run.ts';
 import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
 import { refusedByQuarantine } from '../core/quarantine.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
+import type { RetryPlaces } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Intent, Refusal } from '../model/intent.ts';
+import { successorOfWorkflow } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
 import { withQueuedOverlaps } from '../queue/serial-queues.ts';
 import { jobToRun } from '../runs/apply-enqueue.ts';
-import { markRetried, type Retried, submitRetry } from '../runs/settle-failures.ts';
+import { markRetried } from '../runs/record-repairs.ts';
+import { type Retried, submitRetry } from '../runs/settle-failures.ts';
 import { planReset, RETRIED_STEPS_MAX, type Reset, resetSteps } from '../workflows/reset-steps.ts';
 import { CANCELLING, isBeingCancelled } from '../workflows/retry-step.ts';
 import { putStep, stepRow, storeWorkflow, workflowRow } from '../workflows/steps.ts';
@@ -20,7 +24,7 @@ import { continueReview, workflowChanged } from './review-workflow.ts';
 
 export function retryWorkflow(
   applying: ApplyContext,
-  { workflow: id, from, isAlone, queuesSteps }: Extract<Intent, { type: 'retry-workflow' }>,
+  { workflow: id, from, isAlone, queuesSteps, places }: Extract<Intent, { type: 'retry-workflow' }> & RetryPlaces,
 ): Applied {
   const { state } = applying;
   const workflow = findWorkflow(state, id);
@@ -36,8 +40,12 @@ export function retryWorkflow(
       'conflict',
       `no job of workflow run ${id} has failed: specify the job to run again with --from, or from in the API`,
     );
+  const repeats = hasFeature(state, 'owed-work') ? successorOfWorkflow(state, id, workflow.job) : undefined;
+  // Only the retry of many workflow runs queues its steps.
+  if (repeats !== undefined && queuesSteps) return workflowChanged(workflow, 0, repeats);
   const root = steps.find(({ job, branch }) => job === workflow.job && branch === undefined);
-  const refusal = root === undefined ? capRefusal(applying) : retryRoot(applying, workflow, root, queuesSteps);
+  const refusal =
+    root === undefined ? capRefusal(applying) : retryRoot(applying, workflow, root, { places }, queuesSteps);
   if (refusal !== undefined) return { result: refusal, answer: refusal };
   if (root === undefined) countAdmitted(applying, 1);
   if (queuesSteps) storeWorkflow(applying, { ...workflowRow(state, id), queuesSteps });
@@ -45,7 +53,7 @@ export function retryWorkflow(
   for (const { job, branch } of isAlone ? steps : [])
     putStep(applying, id, { ...(stepRow(state, id, job, branch) as StepRow), isAlone: true });
   continueReview(applying, id);
-  return workflowChanged(workflow, new Set(steps.map(({ job }) => job)).size);
+  return workflowChanged(workflow, new Set(steps.map(({ job }) => job)).size, repeats);
 }
 
 export function notReached(id: string, job: string): Applied {
@@ -78,6 +86,7 @@ function retryRoot(
   applying: ApplyContext,
   { id, logicalMs }: WorkflowRow,
   step: StepRow,
+  places: RetryPlaces,
   isQueued = false,
 ): Refusal | undefined {
   const { state } = applying;
@@ -90,7 +99,7 @@ function retryRoot(
   const cause = earlier === undefined ? CAUSE.schedule : causeOfRun(earlier);
   const scheduledAtMs = cause === CAUSE.schedule || cause === CAUSE.backfill ? logicalMs : null;
   const retried: Retried = run ?? { scheduledAtMs, ...(parents === undefined ? {} : { parents }) };
-  const outcome = submitRetry(applying, isQueued ? withQueuedOverlaps(row) : row, retried, {
+  const outcome = submitRetry(applying, isQueued ? withQueuedOverlaps(row) : row, retried, places, {
     type: 'step',
     workflow: id,
   });

@@ -6,6 +6,7 @@
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
+import type { Work } from '../../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { isWorkflowFinished } from '../../../jobs/workflows/workflow.ts';
 import { type Applied, type ApplyContext, jobNamed, jobRow, refused, runRow } from '../core/apply-context.ts';
@@ -50,8 +51,8 @@ export function cancelWorkflow(applying: ApplyContext, id: string): Applied {
   return workflowChanged(row, row.counts.waiting + row.counts.active);
 }
 
-export function workflowChanged({ id, job }: WorkflowRow, steps: number): Applied {
-  const result = { type: 'workflow', workflow: id, job, steps } as const;
+export function workflowChanged({ id, job }: WorkflowRow, steps: number, repeats?: Work): Applied {
+  const result = { type: 'workflow', workflow: id, job, steps, ...(repeats && { repeats }) } as const;
   return { result, answer: result };
 }
 

@@ -1,0 +1,25 @@
+/** Tells the caller of a repair what it has skipped or repeated. */
+import { levelOf } from '../../base/features.ts';
+import { pluralize } from '../../base/text/pluralize.ts';
+import { describeRepair, isClaimed, type Work } from '../../jobs/runs/work-state.ts';
+import { type ApiContext, hasFeatureLevel, untilLevel } from '../request.ts';
+
+/** Omits the time, so that a command prints it once. */
+export const RERUN_WARNING = 'a time that has already run or is in progress is run again';
+
+export function repeatWarnings(subject: string, work: Work | undefined): readonly string[] {
+  if (work === undefined) return [];
+  if (isClaimed(work)) return [`${subject} is already ${describeRepair(work)}, so its work runs twice`];
+  return [`${subject} is already superseded by ${work.run}, and runs again`];
+}
+
+export function skipWarnings(count: number): readonly string[] {
+  return count === 0 ? [] : [`skipped ${pluralize(count, 'run')} that another repair has taken over`];
+}
+
+/** For a request with `missing`. */
+export async function missingWarnings(context: ApiContext): Promise<readonly string[]> {
+  const level = levelOf('owed-work');
+  if (await hasFeatureLevel(context, level)) return [];
+  return [`a concurrent repair can run the same times ${untilLevel(context, level)}`];
+}

@@ -1,0 +1,129 @@
+/**
+ * Decides whether a unit of work is owed, in progress, done or dismissed. Every repair asks here in the entry that
+ * creates its run, so only one of two concurrent repairs finds the work owed. The API asks the same of the rows on disk.
+ *
+ *   owed ── a repair starts ──► in progress ── it succeeds ──► done
+ *    │ ▲                             │
+ *    │ └── it ends in any other way ─┘
+ *    └── discarded ──► dismissed
+ */
+
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { CAUSE } from '../../../jobs/run.ts';
+import { isClaimed, type Work } from '../../../jobs/runs/work-state.ts';
+import { activeBackfills, isTimeLeft } from './backfill-lookup.ts';
+import { keys } from './row-keys.ts';
+import type { FireRow } from './rows.ts';
+import { findRun } from './run-lookup.ts';
+import { hasEnded, type RunRow } from './run-row.ts';
+import type { IndexSource } from './sorted-index.ts';
+import { isPlainTime, runOfUnit, scheduledRunOf, unitOfRun, unitOfTime, unitOfWorkflow } from './unit-index.ts';
+import { findWorkflow, ownStateOf } from './workflow-views.ts';
+
+/** A longer chain of failed repairs counts as owed. */
+const LINKS_MAX = 200;
+
+/** Follows a run's repairs to the latest. */
+export function workOfRun(source: IndexSource, first: RunRow): Work {
+  let run = first;
+  for (let links = 0; links < LINKS_MAX; links += 1) {
+    if (!hasEnded(run)) return { state: 'in-progress', run: run.id };
+    if (run.phase === 'succeeded') return { state: 'done', run: run.id };
+    const id = run.retriedAs ?? run.supersededBy;
+    if (id === undefined) {
+      const isDismissed = run.isDiscarded === true || (run.phase === 'cancelled' && run === first && !run.isRepair);
+      return otherRepairOf(source, run) ?? { state: isDismissed ? 'dismissed' : 'owed', run: run.id };
+    }
+    const next = findRun(source, id);
+    // Retention keeps an unsuccessful repair for at least as long as the run that it repairs.
+    if (next === undefined) return { state: 'done', run: id };
+    run = next;
+  }
+  return { state: 'owed', run: run.id };
+}
+
+/**
+ * Whether a bulk retry skips the run, because something other than its own retry has taken over its work. `fire` is
+ * the range with its scheduled time.
+ */
+export function isSuperseded(source: IndexSource, run: RunRow, fire?: FireRow): boolean {
+  if (!hasEnded(run) || run.phase === 'succeeded' || run.retriedAs !== undefined) return false;
+  if ((run.supersededBy ?? otherRepairOf(source, run)) !== undefined) return true;
+  // Below feature level 14, a backfill left only this trace, which does not record its inputs.
+  const isBackfilled = run.cause === CAUSE.schedule && (fire?.isMadeUp ?? fire?.fills) !== undefined;
+  return isBackfilled && source.get(keys.job(partsOfRun(run.id)[0]))?.job.inputs === null;
+}
+
+/** `fire` is the range with the unit's time, which outlives its runs. */
+export function workOfTime(source: IndexSource, uid: string, unit: string, fire?: FireRow): Work {
+  const claim = claimOf(source, uid, unit, 0);
+  if (claim !== undefined || !isPlainTime(unit)) return claim ?? { state: 'owed' };
+  if (fire?.isMadeUp === true) return { state: 'done' };
+  if (fire?.fills !== undefined) return { state: 'in-progress' };
+  const original = scheduledRunOf(source, uid, unit) ?? runOfUnit(source, uid, unit, 'owed');
+  if (original !== undefined) return workOfRun(source, original);
+  return { state: fire?.outcome === 'ran' ? 'done' : 'owed' };
+}
+
+/** The later backfill or rerun that has taken over the work of a workflow run, if any. */
+export function successorOfWorkflow(source: IndexSource, id: string, job: string): Work | undefined {
+  const unit = unitOfWorkflow(source, id);
+  const later = unit === undefined ? undefined : laterWorkflow(source, id, unit);
+  const rootId = source.get(keys.step(id, job))?.run;
+  const root = rootId === undefined ? undefined : findRun(source, rootId);
+  if (later !== undefined || root === undefined || !isSuperseded(source, root)) return later;
+  const work = workOfRun(source, root);
+  // Of a time's failed workflow runs, the latest is retried, whichever has failed last.
+  return unit === undefined || isClaimed(work) ? work : undefined;
+}
+
+/** Finds a repair to which an unsuccessful run has no link. */
+function otherRepairOf(source: IndexSource, run: RunRow): Work | undefined {
+  const [uid] = partsOfRun(run.id);
+  // A dependent job is backfilled for the time of its trigger.
+  const ofTrigger =
+    run.triggeredMs === undefined ? undefined : claimOf(source, uid, String(run.triggeredMs), run.createdMs);
+  const unit = unitOfRun(source, run);
+  if (unit === undefined || ofTrigger !== undefined) return ofTrigger;
+  // An earlier success does not count: the rerun was requested in spite of it.
+  const claim = claimOf(source, uid, unit, run.createdMs);
+  const [rootUnit = unit] = unit.split('+');
+  if (claim !== undefined || rootUnit === unit || run.workflow === undefined) return claim;
+  const later = laterWorkflow(source, run.workflow.id, rootUnit);
+  // If it has succeeded without running this step, the step is still owed.
+  return later?.state === 'done' ? undefined : later;
+}
+
+function claimOf(source: IndexSource, uid: string, unit: string, afterMs: number): Work | undefined {
+  const done = runOfUnit(source, uid, unit, 'done');
+  if (done !== undefined && (done.finishedMs ?? 0) > afterMs) return { state: 'done', run: done.id };
+  const active = runOfUnit(source, uid, unit, 'in-progress');
+  return active === undefined ? plannedWork(source, uid, unit) : { state: 'in-progress', run: active.id };
+}
+
+/** A plain backfill will run its remaining times whatever happens to them, so it has claimed them all. */
+function plannedWork(source: IndexSource, uid: string, unit: string): Work | undefined {
+  const atMs = Number.parseInt(unit, 10);
+  const planned = activeBackfills(source, uid).find(
+    (row) => row.isMissingOnly !== true && isTimeLeft(source, row, atMs) && unitOfTime(source, uid, atMs, row) === unit,
+  );
+  return planned && { state: 'in-progress', backfill: planned.id };
+}
+
+const WORK_OF_WORKFLOW: Readonly<Record<string, Work['state']>> = {
+  succeeded: 'done',
+  running: 'in-progress',
+  waiting: 'in-progress',
+  failed: 'owed',
+};
+
+function laterWorkflow(source: IndexSource, id: string, unit: string): Work | undefined {
+  const [uid] = partsOfRun(id);
+  const found = (['done', 'in-progress', 'owed'] as const).flatMap((listed) => {
+    const root = runOfUnit(source, uid, unit, listed);
+    const row = root?.workflow && root.workflow.id > id ? findWorkflow(source, root.workflow.id) : undefined;
+    const state = row && WORK_OF_WORKFLOW[ownStateOf(row)];
+    return root && state ? [{ state, run: root.id }] : [];
+  });
+  return found.find(isClaimed) ?? plannedWork(source, uid, unit) ?? found[0];
+}

@@ -1,0 +1,87 @@
+/** Records in the rows of runs what `model/owed-work.ts` decides by, so that its answers outlive the repairs. */
+
+import { definedFields } from '../../../base/defined-fields.ts';
+import { partsOfRun } from '../../../jobs/ids.ts';
+import { CAUSE } from '../../../jobs/run.ts';
+import { type ApplyContext, statusRow } from '../core/apply-context.ts';
+import { patchRun } from '../core/run-store.ts';
+import type { State } from '../core/state.ts';
+import { keptFailure } from '../failures/kept-failures.ts';
+import { hasFeature } from '../model/feature-level.ts';
+import { keys } from '../model/row-keys.ts';
+import { findRun } from '../model/run-lookup.ts';
+import type { EndedRun, Ending, RunRow } from '../model/run-row.ts';
+import { runOfUnit, unitOfRun } from '../model/unit-index.ts';
+import { releaseFailure } from './retention.ts';
+
+/** Per ended run. Each failure supersedes the one before, so only cancelled runs can add up to more. */
+const SUPERSEDED_MAX = 3;
+
+/** Passes a run's work to a new run. `supersededBy` leaves the earlier run its one retry. */
+export function markRetried(
+  applying: ApplyContext,
+  run: string,
+  repair: string,
+  link: 'retriedAs' | 'supersededBy' = 'retriedAs',
+): void {
+  const { state } = applying;
+  const [earlier, created] = [findRun(state, run), findRun(state, repair)];
+  const isTracked = created !== undefined && earlier?.phase !== 'succeeded' && hasFeature(state, 'owed-work');
+  if (created !== undefined && (isTracked || earlier?.failure !== undefined))
+    patchRun(state, ...partsOfRun(repair), {
+      ...(earlier?.failure !== undefined && { retriesFailure: true }),
+      ...(isTracked && definedFields({ isRepair: true as const, unit: unitOfRun(state, created) })),
+    });
+  markSettled(applying, run, { [link]: repair });
+}
+
+export function markSettled(
+  applying: ApplyContext,
+  id: string,
+  mark: Pick<Ending, 'retriedAs' | 'supersededBy' | 'isDiscarded'>,
+): void {
+  const { state } = applying;
+  const [uid, key] = partsOfRun(id);
+  // A retry can cancel a purged run that holds its key, and retention may then drop this run or its failure.
+  if (!state.has(keys.run(uid, key)) || !state.has(keys.status(uid))) return;
+  const { failure } = patchRun(state, uid, key, mark);
+  if (failure !== undefined && keptFailure(state, uid, statusRow(state, uid), failure) !== undefined)
+    releaseFailure(applying, uid, failure);
+}
+
+/** Leaves the unit of an ended run with at most one open failure. Call before retention. Returns the run's row. */
+export function settleUnit(applying: ApplyContext, ended: EndedRun): EndedRun {
+  const { state } = applying;
+  const { id, phase } = ended;
+  if ((phase === 'succeeded' && ended.unit === undefined) || !hasFeature(state, 'owed-work')) return ended;
+  const [uid, key] = partsOfRun(id);
+  const unit = unitOfRun(state, ended);
+  if (unit === undefined) return ended;
+  const done = phase === 'succeeded' ? undefined : runOfUnit(state, uid, unit, 'done');
+  if (done !== undefined && (done.finishedMs ?? 0) > ended.createdMs)
+    return patchRun(state, uid, key, { supersededBy: done.id }) as EndedRun;
+  if (ended.cause === CAUSE.schedule) return ended;
+  const others = phase === 'cancelled' ? [] : supersedeOthers(applying, id, unit);
+  if (phase === 'succeeded') return ended;
+  const isKept = others.some(({ failure }) => failure !== undefined);
+  return patchRun(state, uid, key, { unit, ...(isKept && { retriesFailure: true }) }) as EndedRun;
+}
+
+function supersedeOthers(applying: ApplyContext, id: string, unit: string): readonly RunRow[] {
+  const others: RunRow[] = [];
+  while (others.length < SUPERSEDED_MAX) {
+    const other = runOfUnit(applying.state, partsOfRun(id)[0], unit, 'owed', id);
+    if (other === undefined) break;
+    markSettled(applying, other.id, { supersededBy: id });
+    others.push(other);
+  }
+  return others;
+}
+
+/** Whether the run has ended without success, and has not passed on its work. */
+export function isOpenFailure(state: State, id: string): boolean {
+  const run = findRun(state, id);
+  return (
+    run?.finishedMs !== undefined && run.phase !== 'succeeded' && (run.retriedAs ?? run.supersededBy) === undefined
+  );
+}

@@ -1,0 +1,52 @@
+/** What the API says about work that several repairs meet. */
+import assert from 'node:assert/strict';
+import { test } from '../../helpers/slow.ts';
+import { at } from '../http-transport.ts';
+import { setup } from './failing-queue.ts';
+
+async function failedRequest(body: object = { payload: 7 }) {
+  const queue = await setup();
+  const send = async (query = '') => {
+    const { json } = await queue.post(`/v1/jobs/mail/run?wait=false${query}`, body, { 'idempotency-key': 'order' });
+    await queue.settle();
+    return at(json, 'run.id');
+  };
+  const failed = await send();
+  queue.cluster.fateOf = () => ({ runMs: 0, outcome: 'succeeded', outputBytes: 0 });
+  const retryAll = async () => at((await queue.post('/v1/queues/mail/failures/retry?all=true')).json, 'retried');
+  return { ...queue, failed, retryAll, again: () => send(`&again=${failed}`) };
+}
+
+test('a repeated request repairs its failure: lists link to it, and only a retry by ID runs it again', async () => {
+  const { failed, again, retryAll, get, post } = await failedRequest();
+  const repair = () => get('/v1/runs?state=failed', 'items.0.repair');
+  assert.deepEqual(await repair(), { state: 'owed' });
+  const run = await again();
+
+  assert.deepEqual([await retryAll(), await repair()], [0, { state: 'done', run }]);
+  assert.deepEqual([await get('/v1/attention', 'items'), await get('/v1/failures', 'items.0.repaired')], [[], 1]);
+  assert.match(String((await post('/v1/runs/again')).headers['carillon-warning']), /skipped 1 run/);
+  assert.match(String((await post(`/v1/runs/${failed}/retry`)).headers['carillon-warning']), /already repaired by/);
+});
+
+test('a repeated request returns the retry of its failure', async () => {
+  const { failed, again, retryAll, get } = await failedRequest();
+  assert.equal(await retryAll(), 1);
+  assert.equal(await again(), await get(`/v1/runs/${failed}`, 'retried_as'));
+});
+
+test('a backfill of a repaired time warns, or skips it with missing', async () => {
+  const time = '2024-06-01T00:00:00Z';
+  const { again, post, get, settle } = await failedRequest({ scheduled_at: time });
+  await again();
+  const id = at((await post('/v1/jobs/mail/backfills', { times: [time], missing: true })).json, 'id');
+  await settle();
+
+  assert.deepEqual([await get(`/v1/backfills/${id}`, 'skipped'), await get(`/v1/backfills/${id}`, 'total')], [1, 0]);
+  assert.match((await post('/v1/jobs/mail/backfills/check', { times: [time] })).text, /repeats 1 time/);
+  assert.equal((await post('/v1/jobs/mail/run?missing=true', { scheduled_at: time })).status, 409);
+  assert.match(
+    String((await post('/v1/jobs/mail/run', { scheduled_at: time })).headers['carillon-warning']),
+    /run again/,
+  );
+});
