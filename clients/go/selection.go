@@ -12,8 +12,9 @@ import (
 
 const sampleMax = 10
 
-// Selector selects the runs that match all of its fields: job, metadata[LABEL], phase, since, until, key,
-// concurrency_key, schedule_key, header, batch, node, group and text. Unknown fields and empty values are refused.
+// Selector selects the runs that match all of its fields: job, metadata[LABEL], phase, since, until, due_since,
+// due_until, key, concurrency_key, schedule_key, header, batch, node, group and text.
+// Unknown fields and empty values are refused.
 // It is a map because a struct could not tell an empty customer ID from "every customer".
 type Selector map[string]string
 
@@ -59,6 +60,8 @@ type BulkOptions struct {
 	All bool
 	// OnProgress is called after each request with the totals so far.
 	OnProgress func(BulkResult)
+	// AsScheduled makes Retry keep due times in the future, and the job's concurrency.
+	AsScheduled bool
 }
 
 // BulkResult is the result of a bulk action. After an error it has the totals so far.
@@ -156,6 +159,9 @@ func (s *Selection) change(ctx context.Context, action string, options BulkOptio
 	}
 	if options.All {
 		query.Set("all", "true")
+	}
+	if options.AsScheduled {
+		query.Set("as_scheduled", "true")
 	}
 	total := BulkResult{Skipped: map[string]int{}}
 	err := s.scan(ctx, http.MethodPost, action, query, func(step scanStep) bool {

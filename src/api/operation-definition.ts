@@ -161,3 +161,15 @@ export const BATCH_RUN_PARAMS = {
   inputs: OVERRIDE_PARAMS.inputs,
   ...ENQUEUE_PARAMS,
 } as const satisfies Params;
+
+export const RETRY_PARAMS = {
+  as_scheduled: param(
+    yesOrNo,
+    "`true`: retries keep a due time in the future, and run one at a time if the job's `concurrency` forbids overlaps",
+  ),
+};
+
+export const CHECK_RETRY_PARAMS = {
+  check_retry: param(yesOrNo, '`true`: add `retry_obstacle` to the runs, and the warnings of retrying them'),
+  as_scheduled: param(yesOrNo, 'with `check_retry`: the option of the retry'),
+};

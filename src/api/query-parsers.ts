@@ -61,6 +61,15 @@ export const past: QueryParser<(clock: WallClock) => number> = {
   },
 };
 
+export const upcoming: QueryParser<(clock: WallClock) => number> = {
+  allowed:
+    'a time such as 2026-12-23 06:00 or 2026-12-23T06:00:00Z, ms since 1970, a duration from now such as 90m, or tomorrow or today 22:00',
+  read(text) {
+    const aheadMs = parseDuration(text);
+    return instant.read(text) ?? (aheadMs === undefined ? readRelativeDate(text) : ({ nowMs }) => nowMs + aheadMs);
+  },
+};
+
 const TIME_OF_DAY = /^(\d{1,2}):(\d\d)(?::(\d\d))?$/;
 
 export const yesOrNo = oneOf('true', 'false');

@@ -3,6 +3,7 @@ import type { CodedError, ValidationError } from '../base/errors.ts';
 import { DAY_MS, HOUR_MS } from '../base/time-units.ts';
 import { readEndTime, UNTIL_SYNTAX } from '../jobs/pause.ts';
 import type { LimitChange } from '../jobs/placement/concurrency-limit.ts';
+import type { Period } from '../jobs/runs/run-matching.ts';
 import { type WallClock, writeInstantIn } from '../jobs/schedule/time/instant.ts';
 import type { ZoneTable } from '../jobs/schedule/time/zone.ts';
 import { describeJsonType } from '../jobs/values/field-types.ts';
@@ -208,4 +209,14 @@ export function readFutureTime(field: string, text: string, clock: WallClock, gr
 
 function hasPassed(atMs: number, zone: ZoneTable): string {
   return `has passed: it was interpreted as ${writeInstantIn(atMs, zone)} in time zone ${zone.zone}`;
+}
+
+type Time = ((clock: WallClock) => number) | undefined;
+
+/** Resolves the fields `<prefix>since` and `<prefix>until`. */
+export function readPeriod(query: Query, clock: WallClock, [since, until]: readonly [Time, Time], prefix = ''): Period {
+  const [sinceMs, untilMs] = [since?.(clock), until?.(clock)];
+  if (sinceMs === undefined || untilMs === undefined || sinceMs <= untilMs) return { sinceMs, untilMs };
+  const [first, last] = [`${prefix}since`, `${prefix}until`];
+  throw invalidField(first, query[first], `a time before '${last}'`, `is later than '${last}'`);
 }

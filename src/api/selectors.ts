@@ -9,20 +9,22 @@ import type { OperationName } from './operation-table.ts';
 const FAILURES = ['group', 'since', 'until', 'key', 'run'];
 /** Spelled out, so that the client need not load the parsers of `SELECTOR_PARAMS`. */
 export const RUN_FIELDS =
-  'job metadata phase since until key concurrency_key schedule_key header batch node group text'.split(' ');
+  'job metadata phase since until due_since due_until key concurrency_key schedule_key header batch node group text'.split(
+    ' ',
+  );
 const RUNS = [...RUN_FIELDS, 'preview'];
 const RUN_FLAGS =
-  '--job --label --phase --since --until --key --concurrency-key --schedule-key --header --batch --node --group --text'.split(
+  '--job --label --phase --since --until --due-since --due-until --key --concurrency-key --schedule-key --header --batch --node --group --text'.split(
     ' ',
   );
 
 /** By operation, or by command line. A command's arguments are in angle brackets. */
 export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
-  'run-again': ['state', 'since', 'until', 'job', 'q', 'group', 'node', 'key', 'metadata', 'limit'],
+  'run-again': ['state', 'since', 'until', 'job', 'q', 'group', 'node', 'key', 'metadata', 'limit', 'as_scheduled'],
   'carillon run retry': ['<run>', ...RUN_FLAGS, '--limit'],
   'carillon run cancel': ['<run>', ...RUN_FLAGS],
   'carillon run discard': RUN_FLAGS,
-  'queue-retry': FAILURES,
+  'queue-retry': [...FAILURES, 'as_scheduled'],
   'carillon queue retry': FAILURES.map((name) => `--${name}`),
   'queue-discard': FAILURES,
   'carillon queue discard': FAILURES.map((name) => `--${name}`),
@@ -31,7 +33,8 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'queue-purge': ['only', 'preview'],
   'workflow-retry-many': ['preview', 'state'],
   'runs-cancel': RUNS,
-  'runs-retry': RUNS,
+  'runs-retry': [...RUNS, 'as_scheduled'],
+  'run-retry': ['as_scheduled'],
   'runs-now': RUNS,
   'runs-discard': RUNS,
   pause: ['hold'],
@@ -39,7 +42,7 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'carillon job acknowledge': ['--until'],
   'carillon queue acknowledge': ['--until'],
   'ranges-run': ['range'],
-  'queue-schedule-backfill': ['key', 'from', 'to', 'also', 'cursor'],
+  'queue-schedule-backfill': ['key', 'from', 'to', 'also', 'as_scheduled', 'cursor'],
   'ranges-dismiss': ['range'],
   'carillon job ranges': ['--run', '--dismiss'],
   'workflow-retry': ['from', 'only'],

@@ -47,6 +47,7 @@ export const FEATURES = {
   'schedule-backfills': [13, 'Missed times of queue schedules need attention until they are backfilled'],
   'schedule-bursts': [13, 'Runs of queue schedules start in the entry that enqueues them, and share orders'],
   'schedule-inheritance': [13, '`inherit` in queue schedules'],
+  'scheduled-retries': [14, "A retry with `as_scheduled` keeps the run's due time and the job's `concurrency`"],
   'sequenced-requests': [12, 'One stored response per producer'],
   'slot-offers': [12, 'The entry that enqueues or finishes a run also fills free worker slots'],
   'slot-sharing': [12, 'A worker sets how its queues share its slots'],

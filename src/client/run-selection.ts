@@ -12,12 +12,12 @@ import { serializeCall } from './typed-call.ts';
 
 /** A run must match all fields. `metadata` holds job labels, and `header` is `name=value`. */
 export type RunSelector = {
-  readonly [Field in Exclude<keyof typeof SELECTOR_PARAMS, 'metadata' | 'since' | 'until'>]?: string;
+  readonly [Field in Exclude<keyof typeof SELECTOR_PARAMS, 'metadata' | TimeField>]?: string;
 } & {
   readonly metadata?: Readonly<Record<string, string>>;
-  readonly since?: Date | string;
-  readonly until?: Date | string;
-};
+} & { readonly [Field in TimeField]?: Date | string };
+
+type TimeField = 'since' | 'until' | 'due_since' | 'due_until';
 
 export interface CountOptions extends CallOptions {
   /** The field to group by, such as `concurrency_key`, `node` or `header:tenant`. */
@@ -31,6 +31,8 @@ export interface BulkOptions extends CallOptions {
   readonly preview?: boolean | undefined;
   /** Required if the selector is empty. */
   readonly all?: boolean | undefined;
+  /** Only for `retry`: keeps due times in the future, and the job's `concurrency`. */
+  readonly asScheduled?: boolean | undefined;
   /** Called after each request with the totals so far. */
   readonly onProgress?: (total: BulkResult) => void;
 }
@@ -86,9 +88,13 @@ export class RunSelection {
 
   async #change(operation: BulkOperation, options: BulkOptions = {}): Promise<BulkResult> {
     // A misspelt `preview` must not become a write.
-    checkOptions(operation, options, ['preview', 'all', 'onProgress', 'signal']);
-    const { preview, all, onProgress } = options;
-    return changeRuns(this.#ask, this.#call(operation, { preview, all }, options), onProgress);
+    checkOptions(operation, options, ['preview', 'all', 'asScheduled', 'onProgress', 'signal']);
+    const { preview, all, asScheduled, onProgress } = options;
+    return changeRuns(
+      this.#ask,
+      this.#call(operation, { preview, all, ...(asScheduled && { as_scheduled: true }) }, options),
+      onProgress,
+    );
   }
 
   #call(operation: BulkOperation | 'run-find' | 'run-count', fields: object, { signal }: CallOptions): ClientCall {

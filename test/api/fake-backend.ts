@@ -30,6 +30,8 @@ import { VirtualClock } from '../base/virtual-clock.ts';
 import { schedules } from '../scheduler/machine.ts';
 import { node } from './node-view.ts';
 import { executionView, GROUP, jobView, NOW_MS, runView } from './views.ts';
+import { RetryReview } from '../../src/api/selection/retry-review.ts';
+import type { DiskReader } from '../../src/api/state/disk-reader.ts';
 
 export { executionView, GROUP, jobView, NOW_MS, node, runView };
 
@@ -331,7 +333,7 @@ export class FakeBackend implements Backend {
 
   readonly queueSchedules: Backend['queueSchedules'] = { of: async () => undefined };
 
-  readonly selection: Backend['selection'] = { scan: async () => undefined };
+  readonly selection: Backend['selection'] = { scan: async () => undefined, review: (nowMs, options) => new RetryReview({ get: () => undefined } as unknown as DiskReader, nowMs, options) };
 
   readonly audit: Backend['audit'] = {
     list: async () => ({

@@ -175,11 +175,18 @@ export class RequestDraws {
         4,
         () =>
           post(
-            `/v1/runs/${this.#one('cancel', 'retry', 'now', 'discard')}?${this.#one('all=true', `job=${this.#name()}`, 'key=x', 'phase=waiting,cancelled', 'all=true&preview=true')}`,
+            `/v1/runs/${this.#one('cancel', 'retry', 'now', 'discard')}?${this.#one('all=true', `job=${this.#name()}`, 'key=x', 'phase=waiting,cancelled', 'all=true&preview=true', 'due_until=1h', 'due_since=1s', 'phase=failed,cancelled&as_scheduled=true')}`,
           ),
       ],
-      [4, () => post(`/v1/runs/${this.#runId()}/retry`, this.#one(undefined, { payload: 'c' }, { inputs: {} }))],
-      [2, () => ({ method: 'GET', url: this.#failuresUrl('') })],
+      [
+        4,
+        () =>
+          post(
+            `/v1/runs/${this.#runId()}/retry${this.#one('', '?as_scheduled=true')}`,
+            this.#one(undefined, { payload: 'c' }, { inputs: {} }),
+          ),
+      ],
+      [2, () => ({ method: 'GET', url: `${this.#failuresUrl('')}${this.#one('', '&check_retry=true')}` })],
       [1, () => ({ method: 'GET', url: this.#failuresUrl('').replace('/failures?', '/retrying?') })],
       [2, () => ({ method: 'GET', url: `/v1/attention?${this.#one('', 'limit=1', `job=${this.#name()}`)}` })],
       [4, () => post(this.#failuresUrl(this.#one('/retry', '/discard')))],

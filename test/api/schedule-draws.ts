@@ -25,7 +25,8 @@ export function drawScheduleRequest(
   const draw = (field: string): string => String(choices[field]?.(queue));
   const key = encodeURIComponent(draw('key'));
   if (chance(random, 0.1)) return { method: 'DELETE', url: `${url}?key=${key}` };
-  if (chance(random, 0.15)) return { method: 'POST', url: `${url}/backfill?also=skipped,paused,restored` };
+  if (chance(random, 0.15))
+    return { method: 'POST', url: `${url}/backfill?also=skipped,paused,restored&as_scheduled=${chance(random, 0.5)}` };
   if (chance(random, 0.4)) return { method: 'GET', url: `${url}${pick(random, READ_SUFFIXES)}=${key}` };
   const generators = {
     ...choices,

@@ -14,6 +14,8 @@ export async function virtualCli(fields: object = {}, rewrite = (url: string) =>
   const server = createServer(async (request, response) => {
     const body = (await readAll(request)) || undefined;
     const { status, headers, text } = await queue.call(request.method ?? '', rewrite(request.url ?? ''), body);
+    const warning = headers['carillon-warning'];
+    if (warning !== undefined) response.setHeader('carillon-warning', String(warning));
     response.writeHead(status, { 'content-type': String(headers['content-type']) }).end(text);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -37,6 +37,7 @@ export const GATED_COMMANDS: readonly (readonly [Feature, line: string, output: 
   ['queue-schedules', 'queue schedule mail plain --schedule @yearly', /is created/],
   ['run-repairs', 'run now --job mail --delayed', /no matching delayed/],
   ['run-search', 'run count --job mail', /^0\n/],
+  ['scheduled-retries', 'run retry --job mail --as-scheduled', /no run fits/],
   ['schedule-inheritance', 'queue schedule mail heir --schedule @yearly --inherit', /is created/],
   ['step-repairs', 'workflow retry 0-1-s1 --only nightly', /there is no run/],
   ['step-repairs', 'workflow mark 0-1-s1 nightly --reason done', /there is no run/],

@@ -26,6 +26,7 @@ export type FieldError = NonNullable<Problem['errors']>[number];
 
 export interface Reply<Body> {
   readonly body: Body;
+  readonly warning?: string | null;
   /** The total number of items across all pages. */
   readonly total: number;
   readonly node: string | null;
@@ -50,6 +51,7 @@ export async function fetchJson<Body>(path: string, request: Request = {}): Prom
   const { headers } = response;
   return {
     body: (request.parse ?? JSON.parse)(text) as Body,
+    warning: warningOf(response),
     total: Number(headers.get('X-Total-Count') ?? 0),
     node: headers.get('X-Whom'),
     index: Number(headers.get('X-Carillon-Index') ?? 0),
@@ -68,7 +70,8 @@ export async function fetchResponse(path: string, request: Request): Promise<Res
     try {
       const response = await send(path, { ...request, headers: { ...headers, 'Idempotency-Key': key.key } });
       markAnswered(key);
-      recordWarning(path, warningOf(response));
+      // The dialog of a bulk action shows the warnings of its preview.
+      if (!/^\/v1\/runs\/.*[?&]preview=true/.test(path)) recordWarning(path, warningOf(response));
       return response;
     } catch (error) {
       const isDefinitive = !isOutcomeUnknown(error);

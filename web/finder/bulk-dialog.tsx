@@ -7,6 +7,7 @@ import { Allowed, usePermissions } from '../api/permissions.ts';
 import { client } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
+import { Surprises } from '../components/surprises.tsx';
 import { showToast } from '../components/toast.ts';
 import { capitalize, count } from '../format/text.ts';
 import { formatTime, isInstant, useZone } from '../format/time.ts';
@@ -61,7 +62,8 @@ function BulkDialog({ request, onClose }: Readonly<{ request: BulkRequest; onClo
   const { verb, selectors, cause, noun = 'run' } = request;
   const { button, question, done, effect, none } = VERBS[verb];
   const zone = useZone();
-  const [preview, previewError] = usePreview(request);
+  const [isAsScheduled, setIsAsScheduled] = useState(false);
+  const [preview, previewError] = usePreview(request, isAsScheduled);
   const [written, setWritten] = useState(NO_TOTALS);
   const isStopped = useRef(false);
   const resultOf = ({ changed }: Totals): string => done.replace('#', count(changed, noun));
@@ -97,6 +99,17 @@ function BulkDialog({ request, onClose }: Readonly<{ request: BulkRequest; onClo
       <p>{preview.isComplete && preview.matched === 0 ? none : effect}</p>
       <pre className="definition">{cause ?? selectors.map((selector) => selectorText(selector, zone)).join('\n')}</pre>
       <RunSample runs={preview.sample} total={preview.matched} />
+      {write.isIdle && skippedText(preview) !== '' && (
+        <p role="note">
+          Not included: {skippedText(preview)}. {capitalize(preview.skipped_because ?? '')}
+        </p>
+      )}
+      <Surprises
+        warnings={preview.warnings ?? []}
+        isAvoided={isAsScheduled}
+        isDisabled={!write.isIdle}
+        onChange={setIsAsScheduled}
+      />
       {!preview.isComplete && previewError === null && (
         <p role="status" className="search-progress">
           <span>
@@ -123,13 +136,19 @@ function BulkDialog({ request, onClose }: Readonly<{ request: BulkRequest; onClo
   );
 }
 
-function usePreview(request: BulkWrite): readonly [totals: Totals, error: unknown] {
+function usePreview(request: BulkWrite, isAsScheduled: boolean): readonly [totals: Totals, error: unknown] {
   const [totals, setTotals] = useState(NO_TOTALS);
   const [error, setError] = useState<unknown>(null);
   useEffect(() => {
     let isClosed = false;
+    setTotals(NO_TOTALS);
+    setError(null);
+    const selectors = request.selectors.map((selector) => ({
+      ...selector,
+      ...(isAsScheduled && { as_scheduled: 'true' }),
+    }));
     const follow = async (): Promise<void> => {
-      for await (const next of bulkSteps(request, 'preview')) {
+      for await (const next of bulkSteps({ ...request, selectors }, 'preview')) {
         if (isClosed) return;
         setTotals(next);
       }
@@ -138,7 +157,7 @@ function usePreview(request: BulkWrite): readonly [totals: Totals, error: unknow
     return () => {
       isClosed = true;
     };
-  }, [request]);
+  }, [request, isAsScheduled]);
   return [totals, error];
 }
 
@@ -150,7 +169,7 @@ function skippedText({ skipped }: Totals): string {
 
 function selectorText(selector: Selector, zone: string): string {
   const lines = Object.entries(selector).map(([field, value]) => {
-    const isTime = (field === 'since' || field === 'until') && isInstant(value);
+    const isTime = /^(due_)?(since|until)$/.test(field) && isInstant(value);
     return `${titleOf(field)}: ${isTime ? formatTime(Number(value), zone, 'second') : value}`;
   });
   return lines.join('\n');

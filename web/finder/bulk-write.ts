@@ -49,11 +49,13 @@ async function* serverSteps(verb: Verb, selector: Selector, mode: Mode): AsyncGe
   try {
     do {
       const path: string = `/v1/runs/${verb}${selection({ ...selector, preview: mode === 'preview' ? 'true' : null, cursor })}`;
-      const { body } = await fetchJson<ChangedRuns>(path, { method: 'POST' });
-      yield body;
+      const { body, warning } = await fetchJson<ChangedRuns>(path, { method: 'POST' });
+      const matched = Object.values(body.skipped).reduce((left, runs) => left - runs, body.matched);
+      yield { ...body, matched, warnings: warning?.split('; ') ?? [] };
       cursor = body.next;
     } while (cursor !== null);
   } catch (error) {
+    if ('as_scheduled' in selector) throw error;
     if (!(error instanceof ApiError && error.reason === 'upgrade-pending' && cursor === null)) throw error;
     yield* oneByOne(verb, selector, mode);
   }
@@ -68,6 +70,7 @@ function add(totals: Totals, step: Step): Totals {
     matched: totals.matched + step.matched,
     changed: totals.changed + step.changed,
     scanned: totals.scanned + step.scanned,
+    warnings: [...new Set([...(totals.warnings ?? []), ...(step.warnings ?? [])])],
     skipped,
     sample: [...totals.sample, ...step.sample].slice(0, SAMPLE_MAX),
   };

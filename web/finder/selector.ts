@@ -24,6 +24,8 @@ const TITLES: Readonly<Record<string, string>> = {
   text: 'Text',
   since: 'From',
   until: 'To',
+  due_since: 'Due from',
+  due_until: 'Due by',
 };
 const LABEL = /^metadata\[(.+)\]$/;
 export const FAILED = 'failed,partially-failed';

@@ -46,7 +46,7 @@ export function verbsFor(phases: string | undefined): readonly Verb[] {
 }
 
 export type Mode = 'preview' | 'write';
-export type Step = Pick<
+export type Step = { readonly warnings?: readonly string[] } & Pick<
   ChangedRuns,
   'matched' | 'changed' | 'scanned' | 'skipped' | 'skipped_because' | 'sample' | 'until'
 >;

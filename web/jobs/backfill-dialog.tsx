@@ -8,6 +8,7 @@ import { ApiError, encodeSegment, fetchJson, query } from '../api/client.ts';
 import { useApi, useWrites } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
+import { Surprises } from '../components/surprises.tsx';
 import { count } from '../format/text.ts';
 import { formatTime, instantOf, localOf, precisionOf, useDebounced } from '../format/time.ts';
 import { InputField } from '../runs/payload-dialog.tsx';
@@ -37,7 +38,8 @@ export function BackfillDialog({ job, onClose }: BackfillDialogProps) {
   const [isMissingOnly, setIsMissingOnly] = useState(true);
   const [also, setAlso] = useState<readonly Kind[]>([]);
   const period = { fromMs: useDebounced(instantOf(from, zone)), toMs: Math.min(instantOf(to, zone), openedMs) };
-  const missed = useMissed(job.name, isMissingOnly ? period : null, also);
+  const [isAsScheduled, setIsAsScheduled] = useState(false);
+  const missed = useMissed(job.name, isMissingOnly ? period : null, also, isAsScheduled);
   const scheduled = useScheduled(job, isMissingOnly ? null : period);
   const found = isMissingOnly ? missed : scheduled;
   const { times } = found;
@@ -144,11 +146,11 @@ export function BackfillDialog({ job, onClose }: BackfillDialogProps) {
             ? ` These are the first ${times.length}; the backfill covers the whole period.`
             : ` This covers only the last ${times.length}. Backfill the rest afterwards.`)}
       </p>
-      {warnings.map((warning) => (
-        <p key={warning} role="note">
-          Warning: {warning}.
-        </p>
-      ))}
+      <Surprises
+        warnings={[...warnings, ...missed.warnings]}
+        isAvoided={isMissingOnly && isAsScheduled}
+        onChange={setIsAsScheduled}
+      />
       <ErrorMessage error={found.error ?? starting.error} />
       {needsUpgrade(starting.error) && (
         <p>
@@ -187,15 +189,22 @@ interface Period {
 const NO_OTHERS: MissedLine['others'] = { paused: 0, restored: 0, skipped: 0 };
 
 /** Loads the times recorded as missed, under the schedules in effect at the time. Null disables the query. */
-function useMissed(job: string, period: Period | null, also: readonly Kind[]) {
+function useMissed(job: string, period: Period | null, also: readonly Kind[], isAsScheduled: boolean) {
   const range = rangeOf(period);
-  const wanted = range && { ...range, also: also.join(), times: MISSED_MAX, limit: 1 };
+  const wanted = range && {
+    ...range,
+    also: also.join(),
+    ...(isAsScheduled && { as_scheduled: 'true' }),
+    times: MISSED_MAX,
+    limit: 1,
+  };
   const found = useApi<readonly MissedLine[]>(wanted && `/v1/jobs/${encodeSegment(job)}/missed${query(wanted)}`, false);
   const [line] = range === null ? [] : (found.data?.body ?? []);
   const { times = [], count: all = 0, others = NO_OTHERS } = line ?? {};
   return {
     times: times.toReversed(),
     others,
+    warnings: (range && found.data?.warning?.split('; ')) ?? [],
     hasMore: all > times.length,
     isKnown: range === null || isFresh(found),
     error: found.error,

@@ -148,6 +148,8 @@ export function scopedBackend(
     },
     queueSchedules: { of: scopedRead(unscoped.queueSchedules.of) },
     selection: {
+      // It receives only runs that a scoped read has returned.
+      review: (nowMs, options) => unscoped.selection.review(nowMs, options),
       async scan(query) {
         if (query.selector.job !== undefined) await job(query.selector.job);
         return unscoped.selection.scan({ ...query, ...own });

@@ -1,6 +1,6 @@
 /** Operations on a job's kept failures: the failed runs whose payload waits to be retried or discarded. */
 
-import { type OperationDefinition, param } from '../operation-definition.ts';
+import { CHECK_RETRY_PARAMS, type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
 import {
   durationUpToDay,
   numberUpTo,
@@ -54,6 +54,7 @@ export const FAILURE_OPERATIONS = {
       ...FAILURE_FILTERS,
       limit: param(numberUpTo(1_000), 'page size, at most 1000; default: 100'),
       cursor: CURSOR,
+      ...CHECK_RETRY_PARAMS,
     },
     answer: KEPT_FAILURES,
     isRead: true,
@@ -72,7 +73,7 @@ export const FAILURE_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/queues/:job/failures/retry'],
     nats: 'queue.retry',
-    query: { ...SELECTION, run: param(runId, 'one failed or missed run, even if it has no payload') },
+    query: { ...SELECTION, ...RETRY_PARAMS, run: param(runId, 'one failed or missed run, even if it has no payload') },
     answer: RETRIED_FAILURES,
     changes: 'runs',
   },

@@ -1,5 +1,6 @@
 /** Handlers that list, retry and discard a job's kept failures. */
 import { CodedError } from '../../base/errors.ts';
+import { forbidsOverlap, fullJob } from '../../jobs/job.ts';
 import { isProblem } from '../../jobs/run.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
 import { failureRetentionMs } from '../../jobs/runs/retention-policy.ts';
@@ -10,7 +11,7 @@ import type { Settled } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
-import { invalidField, readFields } from '../query.ts';
+import { readFields, readPeriod } from '../query.ts';
 import { repeatWarnings, skipWarnings } from '../repairs/repair-warnings.ts';
 import {
   type ApiContext,
@@ -21,13 +22,15 @@ import {
   warningHeader,
 } from '../request.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
+import type { RetryReview } from '../selection/retry-review.ts';
+import { checkRetries, startReview } from '../selection/start-review.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
 import type { FoundFailure, KeptFailureFilter } from './kept-failures.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { replayRuns } from './replay-runs.ts';
-import { settleSome } from './settle.ts';
+import { settleInParts, settleSome } from './settle.ts';
 
 export const FAILURE_HANDLERS = {
   'queue-failures': listFailures,
@@ -53,18 +56,23 @@ async function listFailures(context: ApiContext, request: ApiRequest): Promise<A
   const page = await context.backend.failures.kept(name, { filter, range, limit, purpose: 'list' });
   if (page === undefined) throw unknownJob(name);
   const { groups, items, next, status } = page;
+  const { obstacles, warnings } = await checkRetries(
+    context,
+    request,
+    items.map(({ run }) => run),
+  );
   const body = {
     job: name,
     count: groups.reduce((sum, { count }) => sum + count, 0),
     groups: groups.toSorted((left, right) => right.count - left.count).map(writeGroup),
-    items: items.map((item) => writeFailure(item, failureRetentionMs(view.job, item))),
+    items: items.map((item) => writeFailure(item, failureRetentionMs(view.job, item), obstacles?.get(item.run)?.code)),
     next: next && writeFailureCursor(next),
     dropped: status.droppedFailures,
     expired: status.expiredFailures,
     dropped_results: status.droppedResults,
     evicted_payloads: status.evictedFailedPayloads || undefined,
   };
-  return { status: 200, headers: indexHeader(page.index), body };
+  return { status: 200, headers: { ...indexHeader(page.index), ...warningHeader(warnings) }, body };
 }
 
 async function listRetrying(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -87,9 +95,14 @@ function writeGroup({ id, error, count, firstMs, lastMs }: ErrorGroup): JsonOut 
   return { id, error, count, first_at: writeInstant(firstMs), last_at: writeInstant(lastMs) };
 }
 
-function writeFailure({ run, group, error = '', atMs, key, concurrencyKey }: FoundFailure, forMs: number): JsonOut {
+function writeFailure(
+  { run, group, error = '', atMs, key, concurrencyKey }: FoundFailure,
+  forMs: number,
+  obstacle?: string,
+): JsonOut {
   return {
     ...{ run, group, error, failed_at: writeInstant(atMs), expires_at: writeInstant(atMs + forMs) },
+    retry_obstacle: obstacle,
     key: key && unescapeKey(key),
     concurrency_key: concurrencyKey,
   };
@@ -99,14 +112,13 @@ async function retryFailures(context: ApiContext, request: ApiRequest): Promise<
   const selection = await readSelection(context, request, 'queue-retry');
   const { run, ...others } = selection.filter;
   const isSingle = run !== undefined && Object.values(others).every((value) => value === undefined);
-  const tally = await (isSingle
-    ? retryOne(context, request, selection.view, run)
-    : settleAll(context, request, selection));
+  const tally = await (isSingle ? retryOne(context, request, selection, run) : settleAll(context, request, selection));
   const { done: retried, skipped, skippedBecause, lastRun } = tally;
   const own = { retried, skipped, skipped_because: skippedBecause, run: run && lastRun };
   const headers = warningHeader([
     ...skipWarnings(tally.superseded ?? 0),
     ...repeatWarnings(`run ${run}`, tally.repeats),
+    ...selection.review.warnings,
   ]);
   return { status: 200, headers, body: { job: request.name, ...own, ...writeProgress(tally) } };
 }
@@ -126,6 +138,7 @@ function writeProgress({ error, remaining, next }: Tally): Readonly<Record<strin
 
 interface Selection {
   readonly view: JobView;
+  readonly review: RetryReview;
   readonly action: 'retry' | 'discard';
   readonly filter: KeptFailureFilter;
   readonly cursor: FailureRange | undefined;
@@ -145,16 +158,13 @@ async function readSelection(
   const filter = readFilter(context, request, view);
   if (all !== 'true' && Object.values(filter).every((value) => value === undefined))
     throw new CodedError('invalid', 'select failures with group, since, until, key or run, or set all to true');
-  return { view, action: operation === 'queue-retry' ? 'retry' : 'discard', filter, cursor, timeoutMs };
+  const review = await startReview(context, request);
+  return { view, review, action: operation === 'queue-retry' ? 'retry' : 'discard', filter, cursor, timeoutMs };
 }
 
 function readFilter(context: ApiContext, { query }: ApiRequest, { zone }: JobView): KeptFailureFilter {
   const { group, since, until, key, run } = readFields(FAILURE_FILTERS, query);
-  const clock = wallClockIn(context, zone);
-  const [sinceMs, untilMs] = [since?.(clock), until?.(clock)];
-  if (sinceMs !== undefined && untilMs !== undefined && sinceMs > untilMs)
-    throw invalidField('since', query['since'], "a time before 'until'", "is later than 'until'");
-  return { group, sinceMs, untilMs, key, run };
+  return { group, ...readPeriod(query, wallClockIn(context, zone), [since, until]), key, run };
 }
 
 async function jobOf({ backend }: ApiContext, name: string): Promise<JobView> {
@@ -192,7 +202,7 @@ function count(tally: Tally, { outcomes, failedRuns }: Settled): Tally {
 async function settleAll(context: ApiContext, request: ApiRequest, selection: Selection): Promise<Tally> {
   const { backend, clock } = context;
   const { name } = request;
-  const { action, filter, cursor, timeoutMs } = selection;
+  const { view, review, action, filter, cursor, timeoutMs } = selection;
   const untilMs = clock.monotonic() + timeoutMs;
   // An empty first entry fixes the end of the range, also for a repeated request. Retries that fail again lie beyond it.
   const first = await settleSome(context, request, { name, action, runs: [] });
@@ -204,16 +214,23 @@ async function settleAll(context: ApiContext, request: ApiRequest, selection: Se
       const page = await backend.failures.kept(name, { filter, range, limit: SELECTED_MAX, purpose: 'settle' });
       if (page === undefined) throw unknownJob(name);
       tally.remaining = page.status.failedRuns;
-      let { items } = page;
-      do {
-        if (items.length > 0) {
-          const settled = await settleSome(context, request, { name, action, runs: items.map(({ run }) => run) });
-          count(tally, settled);
-          items = items.slice(settled.outcomes.length);
-        }
-        tally.next = items[0] === undefined ? page.next : { ...range, from: items[0].number };
+      const runs = page.items.map(({ run }) => run);
+      // Reading each run would slow down the retry of an ordinary queue.
+      if (action === 'retry' && forbidsOverlap(fullJob(view.job))) await review.add(runs, 'write');
+      for await (const { settled, from } of settleInParts(context, request, {
+        name,
+        action,
+        runs,
+        ...review.options,
+      })) {
+        count(tally, settled);
+        const following = page.items[from + settled.outcomes.length];
+        if (following === undefined) break;
+        tally.next = { ...range, from: following.number };
         if (clock.monotonic() >= untilMs) return tally;
-      } while (items.length > 0);
+      }
+      tally.next = page.next;
+      if (clock.monotonic() >= untilMs) break;
     }
   } catch (error) {
     if (!(error instanceof CodedError) || tally.done === 0) throw error;
@@ -223,18 +240,25 @@ async function settleAll(context: ApiContext, request: ApiRequest, selection: Se
 }
 
 /** Also retries a failed run that is not a kept failure, such as a scheduled run. */
-async function retryOne(context: ApiContext, request: ApiRequest, view: JobView, id: string): Promise<Tally> {
+async function retryOne(
+  context: ApiContext,
+  request: ApiRequest,
+  { view, review }: Selection,
+  id: string,
+): Promise<Tally> {
   const { name } = request;
   const { run } = (await context.backend.runs.get(id)) ?? {};
   if (run?.job === name && !isProblem(run.state) && (run.repair?.state ?? 'dismissed') === 'dismissed')
     throw new CodedError('conflict', `run ${id} has not failed: its state is ${run.state}`);
   const missing = run && missingParentsError(run, view);
   if (missing !== undefined) throw missing;
+  if (run?.job === name) await review.add([id], 'by-id');
   // Submit even if the run is unknown: its retry may have removed it, and a repeated request gets the stored response.
   const settled = await settleSome(context, request, {
     name,
     action: run === undefined ? 'retry' : 'replay',
     runs: [id],
+    ...review.options,
   });
   if (settled.outcomes[0]?.type === 'gone') throw await unknownRun(context, id, name);
   return count({ done: 0, skipped: 0, remaining: 0, next: null }, settled);

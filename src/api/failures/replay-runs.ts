@@ -3,7 +3,7 @@ import { CodedError } from '../../base/errors.ts';
 import { isFinished } from '../../jobs/run.ts';
 import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';
 import type { SettleOutcome } from '../../scheduler/state/model/intent.ts';
-import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
@@ -12,10 +12,11 @@ import { skipWarnings } from '../repairs/repair-warnings.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warningHeader } from '../request.ts';
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
+import { startReview } from '../selection/start-review.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { missingParentsError } from './missing-parents.ts';
-import { settleSome } from './settle.ts';
+import { settleInParts } from './settle.ts';
 
 const FAILED = 'failed,partially-failed,missed';
 /** Like a discarded run, a superseded one gets no item. */
@@ -31,6 +32,8 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   const page = await backend.runs.list(filter);
   if (page === undefined) throw unknownJob(filter.job ?? '');
   const listed = page.items.map(({ run }) => run).filter(({ isDiscarded }) => isDiscarded !== true);
+  const review = await startReview(context, request);
+  await review.add(listed.map(({ id }) => id).reverse(), 'write');
   // The runs themselves record their retries, so the request needs no id to be idempotent.
   const { requestId: _requestId, ...own } = request;
   const outcomes = new Map<string, object>();
@@ -46,7 +49,16 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
         const missing = view && missingParentsError(run, view);
         if (missing !== undefined) outcomes.set(run.id, refusal(missing));
       }
-      await replayOfJob(context, own, { name, runs: left() }, outcomes);
+      const replay = {
+        name,
+        action: 'replay',
+        runs: left().map(({ id }) => id),
+        isBulk: true,
+        ...review.options,
+      } as const;
+      for await (const { settled, from } of settleInParts(context, own, replay))
+        for (const [at, outcome] of settled.outcomes.entries())
+          outcomes.set(replay.runs[from + at] ?? '', writeReplay(outcome));
     } catch (error) {
       const replayed = [...outcomes.values()].filter((outcome) => 'id' in outcome).length;
       // A disabled, deleted or full job must not block the other jobs.
@@ -62,7 +74,7 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   const next = page.next === null ? null : writeRunCursor(page.next);
   return {
     status: 202,
-    headers: warningHeader(skipWarnings(listed.length - items.length)),
+    headers: warningHeader([...skipWarnings(listed.length - items.length), ...review.warnings]),
     body: { items, next, ...(dropped.length === 0 ? {} : { dropped }) },
   };
 }
@@ -71,25 +83,6 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
 export function droppedFailures({ job, dropped }: JobView, sinceMs: number | null, nowMs: number): readonly JsonOut[] {
   if (dropped === undefined || dropped.untilMs < (sinceMs ?? nowMs - retentionPolicy(job).failuresForMs)) return [];
   return [{ job: job.name, count: dropped.count, until: writeInstantOrNull(dropped.untilMs) }];
-}
-
-interface RunsOfJob {
-  readonly name: string;
-  readonly runs: readonly RunView[];
-}
-
-/** Adds each run's outcome to `outcomes`, under the ID of the original run. */
-async function replayOfJob(
-  context: ApiContext,
-  request: ApiRequest,
-  { name, runs }: RunsOfJob,
-  outcomes: Map<string, object>,
-): Promise<void> {
-  for (let ids = runs.map(({ id }) => id); ids.length > 0; ) {
-    const settled = await settleSome(context, request, { name, action: 'replay', runs: ids, isBulk: true });
-    for (const [index, outcome] of settled.outcomes.entries()) outcomes.set(ids[index] ?? '', writeReplay(outcome));
-    ids = ids.slice(settled.outcomes.length);
-  }
 }
 
 function writeReplay(outcome: SettleOutcome): object {

@@ -30,6 +30,9 @@ export const KEPT_FAILURE = object(
     error: text('its own error, without placeholders'),
     failed_at: time('when the run finished'),
     expires_at: time('when it is dropped unless it is retried or discarded'),
+    retry_obstacle: optional(
+      text('with `check_retry`: why a bulk retry would skip it, such as `already-done` or `conflict`'),
+    ),
     key: optional(text('its deduplication key')),
     concurrency_key: optional(text('its concurrency key')),
   },

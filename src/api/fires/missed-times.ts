@@ -25,12 +25,14 @@ import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import { runsOfJob } from '../runs/job-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
+import { allowedPeriods, countTimes } from './allowed-periods.ts';
 import { newestFires } from './fire-history.ts';
 
 export interface MissedRange {
   readonly fromMs: number;
   readonly toMs: number;
   readonly also: readonly MissedKind[];
+  readonly isAsScheduled?: boolean;
   /** How many of the latest times to list individually. */
   readonly timesMax: number;
 }
@@ -50,6 +52,8 @@ export interface MissedTimes {
   /** Newest first, as are `times`. */
   readonly stretches: readonly MissedPeriod[];
   readonly times: readonly number[];
+  /** `as_scheduled` would omit some of them. */
+  readonly hasExcluded?: boolean;
   /** Counts of the kinds that were not requested. */
   readonly others: Readonly<Record<MissedKind, number>>;
   /** The job's parents (`after`) that have not finished as required since the day of the latest missed time began. */
@@ -66,7 +70,7 @@ export async function readMissed(
   reader: DiskReader,
   schedules: Schedules,
   row: JobRow,
-  { fromMs, toMs, also, timesMax }: MissedRange,
+  { fromMs, toMs, also, isAsScheduled, timesMax }: MissedRange,
 ): Promise<MissedTimes> {
   const { fireHead, lastErrorMs, arrived } = reader.get(keys.status(row.uid)) as StatusRow;
   const found: Found[] = [];
@@ -93,12 +97,20 @@ export async function readMissed(
     if (!backfilled.includes(atMs) && !isMadeUp(atMs)) open.push({ ...LOST, firstMs: atMs, lastMs: atMs });
   }
   open.sort((left, right) => right.lastMs - left.lastMs);
-  const wanted = open.filter(({ kind }) => kind === 'missed' || also.includes(kind));
+  const selected = open.filter(({ kind }) => kind === 'missed' || also.includes(kind));
+  const allowed = selected.flatMap((period) =>
+    allowedPeriods(period, () => schedules.sourceOf(row, 0))
+      .filter(([, lastMs]) => period.reading !== null || lastMs === period.lastMs)
+      .flatMap((ends) => within(period, ...ends))
+      .reverse(),
+  );
+  const wanted = isAsScheduled ? allowed : selected;
   const others = { paused: 0, restored: 0, skipped: 0 };
   for (const { kind, count } of open) if (kind !== 'missed' && !also.includes(kind)) others[kind] += count;
   return {
     stretches: wanted.map(({ kind: _, reading: __, ...period }) => period),
     times: timesIn(wanted, timesMax),
+    ...(countTimes(wanted) > countTimes(allowed) && { hasExcluded: true }),
     others,
     lackingParents: lackingParents(row, arrived, wanted),
   };

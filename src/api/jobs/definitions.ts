@@ -253,6 +253,10 @@ export const JOB_OPERATIONS = {
         missedKinds,
         'comma-separated kinds to include: `paused` (skipped by a pause), `restored` (between a backup and its restore, so they may have run), `skipped` (skipped for any other reason)',
       ),
+      as_scheduled: param(
+        yesOrNo,
+        '`true`: omit days closed by a calendar, and times outside `starts_at` and `expires_at`',
+      ),
       limit: param(numberUpTo(FIRES_MAX), 'ranges per job, at most 1000; default: 100'),
       times: param(numberUpTo(FIRES_MAX, 0), 'times to list individually per job, at most 1000; default: 0'),
       schedules: param(yesOrNo, '`true`: include every job with queue schedules, not only those with recent misses'),

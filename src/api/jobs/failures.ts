@@ -5,6 +5,7 @@ import { DAY_MS } from '../../base/time-units.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
 import { hasPauseEnded } from '../../jobs/pause.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';
+import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { type WallClock, writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { runView } from '../../scheduler/state/model/reader.ts';
@@ -132,17 +133,15 @@ export async function readMissedTimes(context: ApiContext, request: ApiRequest):
   if (request.name !== '') {
     const found = await context.backend.jobs.get(request.name);
     if (found === undefined) throw unknownJob(request.name);
-    return {
-      status: 200,
-      headers: indexHeader(found.index),
-      body: await missedTimesByJob(context, request, [found.job], found.job.zone),
-    };
+    const { body, surprises } = await missedTimesByJob(context, request, [found.job], found.job.zone);
+    return withWarnings({ status: 200, headers: indexHeader(found.index), body }, surprises);
   }
   const { filter, warnings } = readJobsQuery(request.query, clusterNow(context));
   const end = Math.min(filter.end ?? Number.POSITIVE_INFINITY, filter.start + JOBS_MAX);
   const { items, total, index } = await context.backend.jobs.list({ ...filter, end });
   const headers = { 'X-Total-Count': String(total), ...indexHeader(index) };
-  return withWarnings({ status: 200, headers, body: await missedTimesByJob(context, request, items) }, warnings);
+  const { body, surprises } = await missedTimesByJob(context, request, items);
+  return withWarnings({ status: 200, headers, body }, [...warnings, ...surprises]);
 }
 
 async function missedTimesByJob(
@@ -150,12 +149,13 @@ async function missedTimesByJob(
   { query }: ApiRequest,
   jobs: readonly JobView[],
   zone?: string,
-): Promise<JsonOut[]> {
+): Promise<{ readonly body: JsonOut[]; readonly surprises: readonly string[] }> {
   const clock = wallClockIn(context, zone);
   const {
     from,
     to,
     also = [],
+    as_scheduled,
     limit = RANGES_DEFAULT,
     times: timesMax = 0,
     schedules,
@@ -163,9 +163,17 @@ async function missedTimesByJob(
   const toMs = to?.(clock) ?? clock.nowMs;
   const fromMs = from?.(clock) ?? toMs - DAY_MS;
   if (fromMs > toMs) throw invalidField('from', query['from'], "a time before 'to'", "is later than 'to'");
+  const withExcluded: string[] = [];
   const missedTimesOf = async ({ job, zone, paused }: JobView): Promise<readonly JsonOut[]> => {
-    const found = await context.backend.fires.missed(job.name, { fromMs, toMs, also, timesMax });
+    const found = await context.backend.fires.missed(job.name, {
+      fromMs,
+      toMs,
+      also,
+      isAsScheduled: as_scheduled === 'true',
+      timesMax,
+    });
     if (found === undefined) return [];
+    if (found.hasExcluded) withExcluded.push(job.name);
     const { stretches, times, others, lackingParents, keyed } = found;
     const count = stretches.reduce((sum, range) => sum + range.count, 0);
     const isKeyed =
@@ -200,5 +208,5 @@ async function missedTimesByJob(
     const some = await Promise.all(jobs.slice(at, at + JOBS_PER_BATCH).map(missedTimesOf));
     lines.push(...some.flat());
   }
-  return lines;
+  return { body: lines, surprises: surpriseWarnings('excluded', withExcluded.sort()) };
 }

@@ -18,12 +18,13 @@ import {
 
 export const SCHEDULE_KEY = { key: param(runKey, 'the key of the schedule; required') };
 
-const { from, to, also } = JOB_OPERATIONS.missed.query;
+const { from, to, also, as_scheduled } = JOB_OPERATIONS.missed.query;
 export const MISSED_SELECTOR = {
   key: param(runKey, 'only the schedule with this key'),
   from,
   to,
   also,
+  as_scheduled,
   cursor: param(runKey, 'the `next` of the previous response'),
 };
 

@@ -1,6 +1,7 @@
 /** Handlers that list and backfill the missed times of a queue's schedules. */
 
 import { DAY_MS } from '../../base/time-units.ts';
+import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import type { BackfillProgress } from '../../scheduler/state/model/schedule-misses.ts';
 import { invalidField, readFields } from '../query.ts';
@@ -11,6 +12,7 @@ import {
   indexHeader,
   wallClockIn,
   warningHeader,
+  withWarnings,
 } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
@@ -38,7 +40,7 @@ export async function listMissedTimes(context: ApiContext, request: ApiRequest):
     reads,
     items.map(({ firstMs }) => firstMs),
   );
-  return { status: 200, headers: { ...indexHeader(reads.index), ...warning }, body };
+  return withWarnings({ status: 200, headers: { ...indexHeader(reads.index), ...warning }, body }, selector.warnings());
 }
 
 export async function backfillMissedTimes(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -46,13 +48,19 @@ export async function backfillMissedTimes(context: ApiContext, request: ApiReque
   // A lagging server would pass over times that another server has listed.
   await context.backend.catchUp();
   const reads = await readsOf(context, request);
-  const plan = await reads.planBackfill(readSelector(context, request, reads));
+  const selector = readSelector(context, request, reads);
+  const plan = await reads.planBackfill(selector);
   const intent = { type: 'backfill-schedules', name: request.name, ...plan } as const;
-  const body = JSON.stringify(Object.keys(MISSED_SELECTOR).map((field) => request.query[field]));
+  // A repeated request must have the hash that a released build gave it.
+  const fields = Object.keys(MISSED_SELECTOR).filter((field) => field !== 'as_scheduled' || selector.isAsScheduled);
+  const body = JSON.stringify(fields.map((field) => request.query[field]));
   const { backfill } = expectResult(await submit(context, request, intent, { body }), 'schedules');
   const { enqueued, next, full } = backfill as BackfillProgress;
   const planned = plan.slices.flatMap(({ times }) => times.map(([atMs]) => atMs));
-  return { status: 200, headers: restoreWarning(reads, planned), body: { enqueued, next, full } };
+  return withWarnings(
+    { status: 200, headers: restoreWarning(reads, planned), body: { enqueued, next, full } },
+    selector.warnings(),
+  );
 }
 
 /** A restore loses the record of every backfill since the backup. */
@@ -64,11 +72,25 @@ function restoreWarning(reads: ScheduleReads, times: readonly number[]): Record<
   ]);
 }
 
-function readSelector(context: ApiContext, request: ApiRequest, reads: ScheduleReads): MissedSelector {
-  const { key, cursor, from, to, also = [] } = readFields(MISSED_SELECTOR, request.query);
+function readSelector(
+  context: ApiContext,
+  request: ApiRequest,
+  reads: ScheduleReads,
+): MissedSelector & { warnings(): readonly string[] } {
+  const { key, cursor, from, to, also = [], as_scheduled } = readFields(MISSED_SELECTOR, request.query);
   const clock = wallClockIn(context, (key === undefined ? reads.queue : requireSchedule(reads, request)).zone);
   const toMs = to?.(clock) ?? clock.nowMs;
   const fromMs = from?.(clock) ?? toMs - DAY_MS;
   if (fromMs > toMs) throw invalidField('from', request.query['from'], "a time before 'to'", "is later than 'to'");
-  return { key, cursor, fromMs, toMs, also };
+  const jobs = new Set<string>();
+  return {
+    key,
+    cursor,
+    fromMs,
+    toMs,
+    also,
+    isAsScheduled: as_scheduled === 'true',
+    onExcluded: () => jobs.add(request.name),
+    warnings: () => surpriseWarnings('excluded', [...jobs]),
+  };
 }

@@ -7,12 +7,14 @@ import type { MissedKind } from '../../jobs/fire.ts';
 import type { ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
 import { countInstants, nextInstant } from '../../jobs/schedule/next.ts';
 import { offsetAt } from '../../jobs/schedule/time/zone.ts';
+import type { Timeline } from '../../jobs/schedule/timeline.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { BackfillSchedules, BackfillSlice } from '../../scheduler/state/model/schedule-misses.ts';
 import type { ScheduleFire, ScheduleRow } from '../../scheduler/state/model/schedule-rows.ts';
 import { weightOf } from '../../scheduler/state/stores/schedule-store.ts';
 import { endOfPrefix } from '../../store/storage.ts';
+import { allowedPeriods, countTimes } from '../fires/allowed-periods.ts';
 import { kindOf, type MissedRange } from '../fires/missed-times.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 
@@ -20,12 +22,15 @@ export interface MissedSelector extends Omit<MissedRange, 'timesMax'> {
   readonly key: string | undefined;
   /** The first key to read. */
   readonly cursor: string | undefined;
+  /** Called if a selected time is one that `as_scheduled` would omit. */
+  readonly onExcluded?: () => void;
 }
 
 export interface ScheduleSource {
   readonly reader: DiskReader;
   readonly uid: string;
   timesOf(row: ScheduleRow, generation: number): ScheduleInContext;
+  timelineOf(row: ScheduleRow): Timeline;
 }
 
 export interface MissedPage {
@@ -54,7 +59,12 @@ export async function listMissed(source: ScheduleSource, selector: MissedSelecto
       if (kind === 'missed') others.earlier += partOf(source, row, fire, 0, fromMs - 1)?.count ?? 0;
       const part = partOf(source, row, fire, fromMs, toMs);
       if (part === undefined) continue;
-      if (kind === 'missed' || also.includes(kind)) items.push({ key: row.key, ...part });
+      if (kind === 'missed' || also.includes(kind))
+        items.push(
+          ...selectedParts(source, row, part, selector)
+            .map((one) => ({ key: row.key, ...one }))
+            .reverse(),
+        );
       else others[kind] += part.count;
     }
     return true;
@@ -73,7 +83,8 @@ export async function planBackfill(
   const next = await scan(source, selector, (row) => {
     for (const fire of row.fires) {
       const kind = kindOf(fire);
-      const part = kind && (kind === 'missed' || also.includes(kind)) && partOf(source, row, fire, fromMs, toMs);
+      const whole = kind && (kind === 'missed' || also.includes(kind)) && partOf(source, row, fire, fromMs, toMs);
+      const [part, another] = whole ? selectedParts(source, row, whole, selector) : [];
       if (!part) continue;
       if (work >= WORK_PER_ENTRY) return false;
       const { generation, firstMs, lastMs, count } = fire;
@@ -88,7 +99,8 @@ export async function planBackfill(
       const head = partOf(source, row, fire, firstMs, part.firstMs - 1);
       const before = head && { lastMs: head.lastMs, count: head.count };
       slices.push({ key: row.key, range: { generation, firstMs, lastMs, count }, before, times, nextMs });
-      if (nextMs !== null && nextMs <= part.lastMs) return false;
+      // The entry splits the range, so its next part is planned afterwards.
+      if (another !== undefined || (nextMs !== null && nextMs <= part.lastMs)) return false;
     }
     return true;
   });
@@ -112,6 +124,20 @@ async function scan(
       bytes += value.length;
     }
   return null;
+}
+
+function selectedParts(
+  source: ScheduleSource,
+  row: ScheduleRow,
+  fire: ScheduleFire,
+  { isAsScheduled, onExcluded }: MissedSelector,
+): readonly ScheduleFire[] {
+  const allowed = allowedPeriods(fire, () => source.timelineOf(row)).flatMap(
+    (ends) => partOf(source, row, fire, ...ends) ?? [],
+  );
+  if (isAsScheduled) return allowed;
+  if (countTimes(allowed) < fire.count) onExcluded?.();
+  return [fire];
 }
 
 function partOf(

@@ -23,7 +23,8 @@ function scheduleReads(reader: DiskReader, schedules: Schedules, queue: JobRow) 
   const summary = scheduleSummary(reader, queue.uid);
   const timesOf = (row: ScheduleRow, generation: number) =>
     historyOfSchedule(reader, schedules, queue, row).timesOf(generation);
-  const source = { reader, uid: queue.uid, timesOf };
+  const timelineOf = (row: ScheduleRow) => historyOfSchedule(reader, schedules, queue, row).undecided().timeline;
+  const source = { reader, uid: queue.uid, timesOf, timelineOf };
   return {
     queue: jobView(reader, queue),
     total: summary?.count ?? 0,

@@ -2,7 +2,7 @@
 
 import { levelOf } from '../../base/features.ts';
 import { PROMOTED_KINDS, type PromotionCursor } from '../../scheduler/state/model/promotion.ts';
-import { type OperationDefinition, param } from '../operation-definition.ts';
+import { type OperationDefinition, param, RETRY_PARAMS } from '../operation-definition.ts';
 import { durationUpToDay, oneOf, plain, type QueryParser, runKey, yesOrNo } from '../query-parsers.ts';
 import { PROMOTED_RUNS, RETRIED_RUN } from './schemas.ts';
 
@@ -50,6 +50,7 @@ export const REPAIR_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/runs/:id/retry'],
     nats: 'run.retry',
+    query: RETRY_PARAMS,
     fields: {
       payload: param(plain, 'replaces the payload: a string or any JSON'),
       inputs: { isMap: true, meaning: 'replaces these inputs, and keeps the others' },

@@ -9,6 +9,7 @@ import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { RunView } from '../../scheduler/state/model/views.ts';
 import { missingParentsError } from '../failures/missing-parents.ts';
 import { parseJson, shorten } from '../json.ts';
+import { RETRY_PARAMS } from '../operation-definition.ts';
 import { COMMON_QUERY } from '../operation-table.ts';
 import { RefusalError, unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
@@ -16,6 +17,7 @@ import { payloadText, type RequestFields, readRequestedOverrides } from '../runs
 import { bodySource, prepareRun } from '../runs/prepare-run.ts';
 import { storePayload } from '../runs/store-payload.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
+import { startReview } from '../selection/start-review.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { REPAIR_OPERATIONS } from './definitions.ts';
 import { repeatWarnings } from './repair-warnings.ts';
@@ -35,7 +37,9 @@ export async function retryRun(context: ApiContext, request: ApiRequest): Promis
   const edited = Object.keys(edit).length === 0 ? {} : { edit };
   // An edit also applies to a retrying run, which may have succeeded by the time that the request is repeated.
   if (run !== undefined && !('edit' in edited)) requireFailure(run);
-  const intent = { type: 'settle-failures', name, action: 'replay', runs: [id], ...edited } as const;
+  const review = await startReview(context, request);
+  if (run !== undefined) await review.add([id], 'by-id');
+  const intent = { type: 'settle-failures', name, action: 'replay', runs: [id], ...edited, ...review.options } as const;
   const own = { by: request.by, requestId: sha256Hex(JSON.stringify([requestIdOf(context, request), id])) };
   const body = JSON.stringify([payloadText(request), wanted?.['inputs']]);
   const [outcome] = expectResult(await submit(context, own, intent, { body }), 'settled').outcomes;
@@ -46,7 +50,7 @@ export async function retryRun(context: ApiContext, request: ApiRequest): Promis
     headers: {},
     body: { of: id, job: name, id: outcome.run, repeated: outcome.isRepeated },
   };
-  return withWarnings(response, repeatWarnings(`run ${id}`, outcome.repeats));
+  return withWarnings(response, [...repeatWarnings(`run ${id}`, outcome.repeats), ...review.warnings]);
 }
 
 /** Rejects what would be ignored, which would spend the run's one retry on its old payload. */
@@ -56,6 +60,7 @@ function readEdit(request: ApiRequest): RequestFields | null {
   // Over NATS, the body also holds the ID and the query fields.
   const isKnown = (field: string): boolean =>
     Object.hasOwn(COMMON_QUERY, field) ||
+    (Object.hasOwn(RETRY_PARAMS, field) && Object.hasOwn(request.query, field)) ||
     (field === 'id' ? fields[field] === request.id : FIELDS.includes(field) && Object.hasOwn(fields, field));
   const given = [...Object.keys(fields), ...Object.keys(request.query).map((field) => field.replace(/\[.*$/s, ''))];
   const unknown = given.find((field) => !isKnown(field));

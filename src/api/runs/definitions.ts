@@ -8,6 +8,7 @@ import {
   OVERRIDE_PARAMS,
   PAGE,
   param,
+  RETRY_PARAMS,
   START_PARAMS,
   WAIT_PARAMS,
 } from '../operation-definition.ts';
@@ -78,7 +79,7 @@ export const RUN_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/runs/again'],
     nats: 'run.again',
-    query: RUN_FILTERS,
+    query: { ...RUN_FILTERS, ...RETRY_PARAMS },
     answer: REPEATED_RUNS,
     status: 202,
     changes: 'runs',

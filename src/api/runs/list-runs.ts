@@ -15,9 +15,10 @@ import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import { withRepair } from '../repairs/repair-view.ts';
+import type { OmittedRuns } from '../selection/schemas.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
-import { hasMetadata, hasText, type JobScope } from '../state/job-filters.ts';
+import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../state/job-filters.ts';
 import { selectPage } from '../state/page.ts';
 import { ActiveRuns } from './active-runs.ts';
 import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
@@ -51,6 +52,7 @@ export interface RunsPage {
   readonly next: RunCursor | null;
   /** For a list without paging: there may be more runs. */
   readonly isCut?: boolean;
+  readonly omitted?: OmittedRuns | undefined;
 }
 
 interface Found {
@@ -167,10 +169,18 @@ async function* endedRunsOf(
   }
 }
 
+export function isListedJob(
+  job: Parameters<typeof hasText>[0] & JobScopeFields,
+  { metadata, text, fits }: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
+): boolean {
+  return hasMetadata(job, metadata) && hasText(job, text) && fits?.(job) !== false;
+}
+
 export function jobMatcher(
   reader: DiskReader,
-  { metadata, text, fits }: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
+  filter: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
 ): (run: string) => boolean {
+  const { metadata, text, fits } = filter;
   if (Object.keys(metadata).length === 0 && text === '' && fits === undefined) return () => true;
   const known = new Map<string, boolean>();
   return (run) => {
@@ -178,8 +188,7 @@ export function jobMatcher(
     let isWanted = known.get(uid);
     if (isWanted === undefined) {
       const row = reader.get(keys.job(uid));
-      isWanted =
-        row !== undefined && hasMetadata(row.job, metadata) && hasText(row.job, text) && fits?.(row.job) !== false;
+      isWanted = row !== undefined && isListedJob(row.job, filter);
       known.set(uid, isWanted);
     }
     return isWanted;
@@ -243,13 +252,9 @@ export async function listNewestRuns(
   filter: RunFilter,
   rowsMax = NEWEST_ROWS_MAX,
 ): Promise<RunsPage | undefined> {
-  const { text, metadata, limit } = filter;
+  const { limit } = filter;
   const chosen = await selectPage(jobs, {
-    fits: (job) =>
-      (filter.job === null || job.name === filter.job) &&
-      hasText(job, text) &&
-      hasMetadata(job, metadata) &&
-      filter.fits?.(job) !== false,
+    fits: (job) => (filter.job === null || job.name === filter.job) && isListedJob(job, filter),
     compare: (left, right) => lastMsOf(right) - lastMsOf(left) || (left.name < right.name ? -1 : 1),
     start: 0,
     end: NEWEST_JOBS_MAX,

@@ -9,7 +9,7 @@ import type { ExecutionView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { quotedName, unknownJob } from '../problem.ts';
-import { invalidField, readExecutionsQuery, readFields, readMetadata } from '../query.ts';
+import { readExecutionsQuery, readFields, readMetadata, readPeriod } from '../query.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -127,9 +127,7 @@ const RUNS_DEFAULT = 100;
 export function readRunsQuery(query: Query, clock: WallClock): RunFilter {
   const { since, until, group, key, ...fields } = readFields(RUN_FILTERS, query);
   const { state: states = null, job = null, q: text = '', node = null, limit = RUNS_DEFAULT, cursor = null } = fields;
-  const [sinceMs, untilMs] = [since?.(clock) ?? null, until?.(clock) ?? null];
-  if (sinceMs !== null && untilMs !== null && sinceMs > untilMs)
-    throw invalidField('since', query['since'], "a time before 'until'", "is later than 'until'");
+  const { sinceMs = null, untilMs = null } = readPeriod(query, clock, [since, until]);
   const isByJob = group === 'job';
   const own = key === undefined ? {} : { key };
   return { ...own, states, sinceMs, untilMs, job, text, node, metadata: readMetadata(query), isByJob, limit, cursor };

@@ -19,6 +19,7 @@ import { type BatchRange, readBatch } from './batch-results.ts';
 import { LATE_MS } from './execution-reads.ts';
 import { jobOfExpiredRun, listJobRuns, nextTryMs, type RunsWanted } from './job-runs.ts';
 import { listNewestRuns, listRuns, type RunFilter, type RunsPage } from './list-runs.ts';
+import { countOmitted } from './omitted-runs.ts';
 import { readBlocker } from './run-blocker.ts';
 import type { WaitingRuns } from './waiting-runs.ts';
 
@@ -74,7 +75,7 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
         : await listRuns(reader, filter);
       if (page === undefined) return undefined;
       const items = page.items.map(async (item) => ({ ...item, run: await waiting.withRun(item.run) }));
-      return { ...page, items: await Promise.all(items), index };
+      return { ...page, items: await Promise.all(items), omitted: await countOmitted(state, filter, index), index };
     },
     batch: (id: string, range?: BatchRange) => stored().then(() => readBatch(reader, id, range)),
     /** What keeps a run that has just been read from starting, or from its next attempt; null if it is not waiting. */

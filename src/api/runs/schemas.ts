@@ -168,6 +168,9 @@ export const LISTED_RUN = object(
     blocked_by: BLOCKED_BY,
     nodes: listOf(text(), 'the names of the nodes that it was assigned to'),
     started_at: orNull(time('when its first attempt started')),
+    retry_obstacle: optional(
+      text('with `check_retry`: why a bulk retry would skip it, such as `already-done` or `conflict`'),
+    ),
     took_ms: orNull(integer('milliseconds from then to the end of its last attempt')),
     next_try_at: optional(time('when the next attempt starts, if the run is waiting to retry')),
     last_line: optional(text('if it failed: the last line of output')),

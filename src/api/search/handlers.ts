@@ -4,9 +4,16 @@ import { runView } from '../../scheduler/state/model/reader.ts';
 import { stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { JsonOut } from '../json.ts';
 import { invalidField, readFields } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, jobWallClock } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  indexHeader,
+  jobWallClock,
+  withWarnings,
+} from '../request.ts';
 import { writeScanCursor } from '../selection/cursor.ts';
-import { readSelector, STEP_MS, scanRuns } from '../selection/scan.ts';
+import { periodWarnings, readSelector, STEP_MS, scanRuns } from '../selection/scan.ts';
 import { visibilityFor } from '../selection/visibility.ts';
 import { writeRun } from '../view-json.ts';
 import { SEARCH_OPERATIONS } from './definitions.ts';
@@ -20,7 +27,8 @@ async function searchRuns(context: ApiContext, request: ApiRequest): Promise<Api
   const { text, job, state: states, limit = HITS_DEFAULT, cursor = null } = fields;
   if (text === undefined) throw invalidField('text', '', 'the text to find', 'is required');
   const clock = await jobWallClock(context, job);
-  const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY, ...selector } = readSelector(request.query, clock);
+  const given = readSelector(request.query, clock);
+  const { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY, ...selector } = given;
   const items: JsonOut[] = [];
   const page = await scanRuns(context, {
     selector,
@@ -40,5 +48,8 @@ async function searchRuns(context: ApiContext, request: ApiRequest): Promise<Api
     skipped_payloads: page.skippedPayloads,
     partial_outputs: page.partialOutputs,
   };
-  return { status: 200, headers: indexHeader(page.index), body };
+  return withWarnings(
+    { status: 200, headers: indexHeader(page.index), body },
+    periodWarnings({ selector: given, ...clock }),
+  );
 }

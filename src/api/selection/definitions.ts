@@ -1,11 +1,9 @@
 import { levelOf } from '../../base/features.ts';
-import { pageOf } from '../common-schemas.ts';
-import { type OperationDefinition, param } from '../operation-definition.ts';
+import { CHECK_RETRY_PARAMS, type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, type QueryParser, shortWait } from '../query-parsers.ts';
 import { RUN_FILTERS } from '../runs/definitions.ts';
-import { LISTED_RUN } from '../runs/schemas.ts';
 import { scanCursor } from './cursor.ts';
-import { COUNT_FIELDS, COUNTED_RUNS, FOUND_RUNS } from './schemas.ts';
+import { COUNT_FIELDS, COUNTED_RUNS, FOUND_RUNS, RUN_LIST } from './schemas.ts';
 import { SELECTOR_PARAMS } from './selector.ts';
 
 export interface CountBy {
@@ -32,9 +30,9 @@ export const SCAN_PARAMS = {
   cursor: param(scanCursor, 'the `next` of the previous response'),
 };
 
-const { phase, concurrency_key, schedule_key, header, batch } = SELECTOR_PARAMS;
+const { phase, concurrency_key, schedule_key, header, batch, due_since, due_until } = SELECTOR_PARAMS;
 /** The fields that the run list takes from the selector. Its own period and `group` have other meanings. */
-export const LIST_SELECTOR = { phase, concurrency_key, schedule_key, header, batch };
+export const LIST_SELECTOR = { phase, concurrency_key, schedule_key, header, batch, due_since, due_until };
 
 export const SELECTION_OPERATIONS = {
   'run-list': {
@@ -42,8 +40,8 @@ export const SELECTION_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/runs'],
     nats: 'run.list',
-    query: { ...RUN_FILTERS, ...LIST_SELECTOR },
-    answer: pageOf(LISTED_RUN),
+    query: { ...RUN_FILTERS, ...LIST_SELECTOR, ...CHECK_RETRY_PARAMS },
+    answer: RUN_LIST,
     isRead: true,
   },
   'run-find': {

@@ -2,13 +2,13 @@
 
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import { readFields } from '../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, indexHeader, withWarnings } from '../request.ts';
 import { listedRunOf } from '../runs/list-runs.ts';
 import { writeListedRuns } from '../runs/listed-json.ts';
 import { CountGroups } from './count-groups.ts';
 import { SELECTION_OPERATIONS } from './definitions.ts';
 import { listRunsByTime } from './list-by-time.ts';
-import { readSelection, scanRuns, writeProgress } from './scan.ts';
+import { periodWarnings, readSelection, scanRuns, writeProgress } from './scan.ts';
 import type { Match } from './scan-step.ts';
 
 export const SELECTION_HANDLERS = { 'run-list': listRunsByTime, 'run-find': findRuns, 'run-count': countRuns };
@@ -23,7 +23,7 @@ async function findRuns(context: ApiContext, request: ApiRequest): Promise<ApiRe
   const visit = (match: Match): boolean => found.push(listedMatch(match, context.clock.now())) < limit;
   const progress = await scanRuns(context, { ...selection, visit });
   const body = { items: await writeListedRuns(context, request, found), ...writeProgress(progress) };
-  return { status: 200, headers: indexHeader(progress.index), body };
+  return withWarnings({ status: 200, headers: indexHeader(progress.index), body }, periodWarnings(selection));
 }
 
 /** Describes the row that matched. Reading the run again could show a phase that was not selected. */
@@ -48,5 +48,5 @@ async function countRuns(context: ApiContext, request: ApiRequest): Promise<ApiR
   // The store reads faster forwards.
   const progress = await scanRuns(context, { ...selection, isOldestFirst: true, visit });
   const body = { count, groups: groups?.largestFirst() ?? [], ...writeProgress(progress) };
-  return { status: 200, headers: indexHeader(progress.index), body };
+  return withWarnings({ status: 200, headers: indexHeader(progress.index), body }, periodWarnings(selection));
 }

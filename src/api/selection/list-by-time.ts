@@ -18,6 +18,7 @@ import { LIST_SELECTOR } from './definitions.ts';
 import { matchesRun } from './run-fields.ts';
 import { readSelector } from './scan.ts';
 import { selectsAll } from './selector.ts';
+import { checkRetries } from './start-review.ts';
 import { visibilityFor } from './visibility.ts';
 
 export async function listRunsByTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -28,9 +29,14 @@ export async function listRunsByTime(context: ApiContext, request: ApiRequest): 
     page.isCut === true
       ? [`the list ends after ${pluralize(page.items.length, 'job')}: more jobs may have matching runs`]
       : [];
-  const headers = { ...indexHeader(page.index), ...warningHeader(warnings) };
-  const items = await writeListedRuns(context, request, page.items);
-  return { status: 200, headers, body: { items, next: page.next && writeRunCursor(page.next) } };
+  const ids = page.items.map(({ run }) => run.id);
+  const { obstacles, warnings: surprises } = await checkRetries(context, request, ids);
+  const headers = { ...indexHeader(page.index), ...warningHeader([...warnings, ...surprises]) };
+  const listed = await writeListedRuns(context, request, page.items);
+  const items = obstacles
+    ? listed.map((run, at) => ({ ...(run as object), retry_obstacle: obstacles.get(ids[at] ?? '')?.code }))
+    : listed;
+  return { status: 200, headers, body: { items, next: page.next && writeRunCursor(page.next), omitted: page.omitted } };
 }
 
 async function readFilter(context: ApiContext, request: ApiRequest): Promise<RunFilter> {

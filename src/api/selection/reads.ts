@@ -5,6 +5,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { hasMetadata, type JobScopeFields } from '../state/job-filters.ts';
 import { selectPage } from '../state/page.ts';
 import { type Indexed, jobNamed, type StoredState } from '../state/stored-state.ts';
+import { type RetryOptions, RetryReview } from './retry-review.ts';
 import { JOBS_PER_STEP, type ScannedJob, type ScanProgress, type ScanQuery, ScanStep } from './scan-step.ts';
 import type { ScanSources } from './text-search.ts';
 
@@ -39,6 +40,7 @@ export function selectionReads({ jobIndex, stored }: Pick<StoredState, 'jobIndex
   }
 
   return {
+    review: (nowMs: number, options: RetryOptions): RetryReview => new RetryReview(reader, nowMs, options),
     /** One step. Undefined for an unknown job. Throws `overloaded`. */
     async scan(query: ScanQuery): Promise<(ScanProgress & Indexed) | undefined> {
       const index = await stored();

@@ -22,10 +22,11 @@ export interface Visibility {
 
 /** Tests all fields but the job, its labels and the text. Those that read further rows come last. */
 export function matchesRun(source: RowLookup, row: RunRow, selector: RunSelector, visible: Visibility): boolean {
-  const { phases, key, concurrencyKey, scheduleKey, batch, header, node, group } = selector;
+  const { phases, due, key, concurrencyKey, scheduleKey, batch, header, node, group } = selector;
   return (
     (phases === undefined || phases.includes(row.phase)) &&
     isInPeriod(timeOf(row), selector) &&
+    (due === undefined || isInPeriod(dueMsOf(row), due)) &&
     (concurrencyKey === undefined || row.line === concurrencyKey) &&
     (scheduleKey === undefined || row.schedule === scheduleKey) &&
     (batch === undefined || row.batch === batch) &&
@@ -38,6 +39,11 @@ export function matchesRun(source: RowLookup, row: RunRow, selector: RunSelector
 
 export function timeOf({ finishedMs, createdMs }: RunRow): number {
   return finishedMs ?? createdMs;
+}
+
+/** The end of the run's backoff or delay. A run without either is due when it is created. */
+function dueMsOf(row: RunRow): number {
+  return row.phase === 'retrying' ? row.wait.fromMs : (row.beginsMs ?? row.linedUpMs ?? row.createdMs);
 }
 
 export function keyOf({ key }: RunRow): string | undefined {

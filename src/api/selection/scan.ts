@@ -1,17 +1,18 @@
 /** The handlers' side of a scan: reads the selector from a request, runs one step, and writes its progress. */
 
+import { MINUTE_MS } from '../../base/time-units.ts';
 import type { WallClock } from '../../jobs/schedule/time/instant.ts';
 import type { JsonOut } from '../json.ts';
 import type { Params } from '../operation-definition.ts';
 import { unknownJob } from '../problem.ts';
-import { invalidField, readFields, readMetadata } from '../query.ts';
+import { invalidField, readFields, readMetadata, readPeriod } from '../query.ts';
 import { type ApiContext, type ApiRequest, jobWallClock, type Query } from '../request.ts';
 import type { Indexed } from '../state/stored-state.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeScanCursor } from './cursor.ts';
 import { SCAN_PARAMS } from './definitions.ts';
 import type { ScanProgress, ScanQuery } from './scan-step.ts';
-import { type RunSelector, SELECTOR_FIELDS, SELECTOR_PARAMS } from './selector.ts';
+import { ACTIVE_PHASES, type RunSelector, SELECTOR_FIELDS, SELECTOR_PARAMS } from './selector.ts';
 import { visibilityFor } from './visibility.ts';
 
 export type Selection = Pick<ScanQuery, 'selector' | 'visible' | 'cursor' | 'timeoutMs'> & WallClock;
@@ -51,20 +52,31 @@ export async function readSelection(context: ApiContext, request: ApiRequest, pa
 }
 
 export function readSelector(query: Query, clock: WallClock): RunSelector {
-  const { since, until, phase, concurrency_key, schedule_key, ...fields } = readFields(SELECTOR_PARAMS, query);
-  const [sinceMs, untilMs] = [since?.(clock), until?.(clock)];
-  if (sinceMs !== undefined && untilMs !== undefined && sinceMs > untilMs)
-    throw invalidField('since', query['since'], "a time before 'until'", "is later than 'until'");
+  const { since, until, due_since, due_until, phase, concurrency_key, schedule_key, ...fields } = readFields(
+    SELECTOR_PARAMS,
+    query,
+  );
   const labels = readMetadata(query);
   return {
     ...fields,
     labels: Object.keys(labels).length === 0 ? undefined : labels,
     phases: phase,
-    sinceMs,
-    untilMs,
+    ...readPeriod(query, clock, [since, until]),
+    due: (due_since ?? due_until) && readPeriod(query, clock, [due_since, due_until], 'due_'),
     concurrencyKey: concurrency_key,
     scheduleKey: schedule_key,
   };
+}
+
+/** Nothing is created in the future, so the caller probably means the due time. A minute allows for clock skew. */
+export function periodWarnings({ selector, nowMs }: Pick<Selection, 'selector' | 'nowMs'>): readonly string[] {
+  if (selector.phases?.every((phase) => phase !== 'cancelled' && !ACTIVE_PHASES.includes(phase))) return [];
+  return (['since', 'until'] as const)
+    .filter((field) => (selector[`${field}Ms`] ?? 0) > nowMs + MINUTE_MS)
+    .map(
+      (field) =>
+        `${field} is in the future, but refers to when a run was created or finished: to select by due time, use --due-${field} (due_${field} in the API)`,
+    );
 }
 
 /** Returns the `STEP_FIELDS` of a response. */

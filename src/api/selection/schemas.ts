@@ -1,4 +1,4 @@
-import { integer, listOf, object, optional, orNull, text, type ValueOf } from '../../base/json/shape.ts';
+import { as, integer, listOf, object, optional, orNull, text, type ValueOf } from '../../base/json/shape.ts';
 import { LISTED_RUN } from '../runs/schemas.ts';
 
 /** The values of `by`, apart from `label:NAME` and `header:NAME`. */
@@ -33,6 +33,22 @@ export const FOUND_RUNS = object(
   'FoundRuns',
 );
 export type FoundRuns = ValueOf<typeof FOUND_RUNS>;
+
+const OMITTED_RUNS = object(
+  {
+    count: integer("the selected jobs' runs with the state `delayed`"),
+    behind_key: integer('those of them that wait for their concurrency key'),
+    include: text('the query field that lists them'),
+  },
+  'OmittedRuns',
+);
+export type OmittedRuns = ValueOf<typeof OMITTED_RUNS>;
+
+export const RUN_LIST = object({
+  items: listOf(LISTED_RUN),
+  next: orNull(text('the `cursor` for the next page; null on the last page')),
+  omitted: optional(as(OMITTED_RUNS, 'on the first page of a list with pending runs: the active runs that it omits')),
+});
 
 const COUNT_GROUP = object(
   {

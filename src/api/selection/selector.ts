@@ -1,8 +1,9 @@
 /** The run selector: the query fields by which runs are found, counted and changed in bulk. A run must match all. */
 
 import { RUN_PHASES, type RunPhase } from '../../jobs/run.ts';
+import type { Period } from '../../jobs/runs/run-matching.ts';
 import { LABELS, param } from '../operation-definition.ts';
-import { past, plain, type QueryParser, runKey } from '../query-parsers.ts';
+import { past, plain, type QueryParser, runKey, upcoming } from '../query-parsers.ts';
 
 export interface RunSelector {
   readonly job?: string | undefined;
@@ -10,6 +11,7 @@ export interface RunSelector {
   readonly phases?: readonly RunPhase[] | undefined;
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
+  readonly due?: Period | undefined;
   readonly key?: string | undefined;
   readonly concurrencyKey?: string | undefined;
   readonly scheduleKey?: string | undefined;
@@ -61,6 +63,8 @@ export const SELECTOR_PARAMS = {
   phase: param(phases, 'comma-separated phases, `active` or `finished`'),
   since: param(past, 'runs that finished, and active runs that were created, since this time'),
   until: param(past, 'runs that finished, and active runs that were created, by this time'),
+  due_since: param(upcoming, 'runs that are or were due at or after this time'),
+  due_until: param(upcoming, 'runs that are or were due by this time'),
   key: param(runKey, 'an exact deduplication key'),
   concurrency_key: param(runKey, 'an exact concurrency key'),
   schedule_key: param(plain, 'the exact key of the queue schedule that enqueued the run'),

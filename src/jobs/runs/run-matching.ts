@@ -4,7 +4,7 @@ import { unescapeKey } from './repeat-key.ts';
 
 type Key = string | undefined;
 
-interface Period {
+export interface Period {
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
 }

@@ -3,6 +3,7 @@ import { parseRunId } from '../../../src/jobs/ids.ts';
 import { RUN_PHASES } from '../../../src/jobs/run.ts';
 import { jobNamed, statusRow } from '../../../src/scheduler/state/core/apply-context.ts';
 import { type ActOnRuns, BULK_ACTIONS } from '../../../src/scheduler/state/model/bulk-action.ts';
+import { hasFeature } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { retainedRuns } from '../../../src/scheduler/state/model/run-history.ts';
 import { idsIn, partsOfTimer } from '../../../src/scheduler/state/model/run-index.ts';
@@ -26,5 +27,6 @@ export function drawBulkAction({ random, state, nowMs }: JobDrawContext): { read
     ...{ type: 'act-on-runs', name, action: pick(random, BULK_ACTIONS), runs, selector: `job=${name}` },
     ...(chance(random, 0.5) && { phases: RUN_PHASES.filter(() => chance(random, 0.7)) }),
     ...(chance(random, 0.3) && { floorMs: nowMs + 50 }),
+    ...(runs.length % 2 === 1 && hasFeature(state, 'scheduled-retries') && { isAsScheduled: true }),
   };
 }

@@ -185,6 +185,7 @@ const INTENTS: IntentDraws = {
         action: pick(random, ['retry', 'discard', 'replay'] as const),
         runs,
         ...(finishedNext % 2 === 0 && { isBulk: true }),
+        ...(finishedNext % 3 === 0 && isAtLevel(state, 14) && { isAsScheduled: true }),
       };
     },
   },

@@ -28,6 +28,8 @@ class Selector(TypedDict, total=False):
     phase: str
     since: datetime | timedelta | str
     until: datetime | timedelta | str
+    due_since: datetime | timedelta | str
+    due_until: datetime | timedelta | str
     key: str
     concurrency_key: str
     schedule_key: str
@@ -91,6 +93,8 @@ class BulkOptions(TypedDict, total=False):
     """Counts and samples the runs, and changes nothing."""
     all: bool
     """Required if the selector is empty."""
+    as_scheduled: bool
+    """Only for `retry`: keeps due times in the future, and the job's `concurrency`."""
     on_progress: Callable[[BulkResult], object] | None
 
 
@@ -125,7 +129,7 @@ class _Count:
 class _Change:
     def __init__(self, options: BulkOptions) -> None:
         given = format_options(options, BulkOptions, "bulk")
-        self.query = {name: "true" for name in ("preview", "all") if given.get(name)}
+        self.query = {name: "true" for name in ("preview", "all", "as_scheduled") if given.get(name)}
         self.total = BulkResult()
         self._on_progress = options.get("on_progress")
 

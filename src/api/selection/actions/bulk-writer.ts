@@ -1,4 +1,4 @@
-/** Submits the matches of a bulk action to the log, and counts the outcomes. */
+/** Submits the matches of a bulk action to the log, and counts the outcomes. A preview predicts them instead. */
 
 import type { CodedError } from '../../../base/errors.ts';
 import type { Acted, ActOnRuns, BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
@@ -10,6 +10,7 @@ import { isItemRefusal, isRefusal } from '../../partial-write.ts';
 import type { ApiContext, ApiRequest, Query } from '../../request.ts';
 import { expectResult, submitPart } from '../../submit.ts';
 import type { ScanCursor } from '../cursor.ts';
+import type { Obstacle, RetryReview } from '../retry-review.ts';
 import type { Match } from '../scan-step.ts';
 import { SELECTOR_FIELDS } from '../selector.ts';
 
@@ -21,14 +22,26 @@ export class BulkWriter {
   skippedBecause: string | undefined;
   /** The step has ended early, as at a full backlog. The next request gets the error if it persists. */
   isBlocked = false;
+  readonly isPreview: boolean;
+  /** In a preview: the IDs of the runs that would be skipped. */
+  readonly spared = new Set<string>();
+  #previewed = 0;
+  readonly #review: RetryReview | undefined;
   readonly #context: ApiContext;
   readonly #request: ApiRequest;
-  readonly #shared: Pick<ActOnRuns, 'action' | 'phases' | 'selector'>;
+  readonly #shared: Pick<ActOnRuns, 'action' | 'phases' | 'selector' | 'isAsScheduled'>;
 
-  constructor(context: ApiContext, request: ApiRequest, shared: Pick<ActOnRuns, 'action' | 'phases'>) {
+  constructor(
+    context: ApiContext,
+    request: ApiRequest,
+    shared: Pick<ActOnRuns, 'action' | 'phases'>,
+    { review, isPreview }: { readonly review: RetryReview | undefined; readonly isPreview: boolean },
+  ) {
+    this.isPreview = isPreview;
+    this.#review = review;
     this.#context = context;
     this.#request = request;
-    this.#shared = { ...shared, selector: describeSelector(request.query) };
+    this.#shared = { ...shared, ...review?.options, selector: describeSelector(request.query) };
   }
 
   get action(): BulkAction {
@@ -36,12 +49,12 @@ export class BulkWriter {
   }
 
   get matched(): number {
-    return Object.values(this.skipped).reduce((sum, count) => sum + count, this.changed);
+    return Object.values(this.skipped).reduce((sum, count) => sum + count, this.changed + this.#previewed);
   }
 
   /** Stores the start under the request ID, so that a repeated request spares later runs, such as its failed retries. */
   async fixStart(nowMs: number): Promise<ScanCursor | null> {
-    if (this.#request.requestId === undefined) return null;
+    if (this.isPreview || this.#request.requestId === undefined) return null;
     const { atMs: loggedMs } = await this.#submit({ name: '', runs: [] });
     return { job: '', run: '', ordinal: 0, attempt: 0, timeouts: 0, start: { nowMs, loggedMs, group: '' } };
   }
@@ -57,6 +70,14 @@ export class BulkWriter {
     for (const [name, matches] of byJob) {
       const refusals = await this.#refusalsOf(name, matches);
       let left = matches.filter((match) => !refusals.has(match));
+      const obstacles = await this.#review?.add(
+        left.map(({ row }) => row),
+        this.isPreview ? 'preview' : 'write',
+      );
+      if (this.isPreview) {
+        for (const match of matches) this.#predict(match.row.id, refusals.get(match) ?? obstacles?.get(match.row.id));
+        continue;
+      }
       try {
         while (left.length > 0) {
           const runs = left.slice(0, runsPerEntry(this.action)).map(({ row }) => row.id);
@@ -105,6 +126,14 @@ export class BulkWriter {
     const intent = { type: 'act-on-runs', ...this.#shared, ...part } as const;
     const identity = { part: [this.action, part.runs], body: intent.selector };
     return expectResult(await submitPart(this.#context, this.#request, intent, identity), 'acted');
+  }
+
+  #predict(run: string, obstacle: Obstacle | undefined): void {
+    if (obstacle === undefined) this.#previewed += 1;
+    else {
+      this.spared.add(run);
+      this.#skip(obstacle.code, 1, obstacle.message);
+    }
   }
 
   #skip(reason: string, count: number, message: string | undefined): void {

@@ -1,5 +1,5 @@
 import { levelOf } from '../../../base/features.ts';
-import { type OperationDefinition, PREVIEW, param } from '../../operation-definition.ts';
+import { type OperationDefinition, PREVIEW, param, RETRY_PARAMS } from '../../operation-definition.ts';
 import { yesOrNo } from '../../query-parsers.ts';
 import { SCAN_PARAMS } from '../definitions.ts';
 import { CHANGED_RUNS } from './schemas.ts';
@@ -30,6 +30,7 @@ export const ACTION_OPERATIONS = {
     http: ['POST /v1/runs/retry'],
     nats: 'runs.retry',
     ...ACTION,
+    query: { ...ACTION_PARAMS, ...RETRY_PARAMS },
   },
   'runs-now': {
     does: 'ends the delay or backoff of the runs that match a selector, in the order in which they were due. Follow `next` until it is null',

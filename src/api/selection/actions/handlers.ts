@@ -12,15 +12,16 @@ import { shareOfEntry } from '../../../scheduler/state/runs/settle-failures.ts';
 import { droppedFailures } from '../../failures/replay-runs.ts';
 import { afterWrite, readAfterWrite } from '../../partial-write.ts';
 import { readFields } from '../../query.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../../request.ts';
 import { writeListedRuns } from '../../runs/listed-json.ts';
 import { listedMatch } from '../handlers.ts';
 import { keptFailureOf } from '../run-fields.ts';
-import { readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
+import { periodWarnings, readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
 import type { Match, ScanProgress } from '../scan-step.ts';
 import { ACTIVE_PHASES, FINISHED_PHASES, selectsAll } from '../selector.ts';
+import { startReview } from '../start-review.ts';
 import { BulkWriter } from './bulk-writer.ts';
-import { ACTION_PARAMS } from './definitions.ts';
+import { ACTION_OPERATIONS, ACTION_PARAMS } from './definitions.ts';
 
 export const ACTION_HANDLERS = {
   'runs-cancel': (context: ApiContext, request: ApiRequest) => act(context, request, 'cancel'),
@@ -32,6 +33,8 @@ export const ACTION_HANDLERS = {
 export const SAMPLE_MAX = 10;
 /** A scan ends once its matches fill this many log entries. */
 const ENTRIES_PER_SCAN = 5;
+/** A preview writes nothing, so only the memory for its matches limits it. */
+const ENTRIES_PER_PREVIEW = 50;
 
 const DEFAULT_PHASES: Readonly<Record<BulkAction, readonly RunPhase[]>> = {
   cancel: ACTIVE_PHASES,
@@ -42,7 +45,7 @@ const DEFAULT_PHASES: Readonly<Record<BulkAction, readonly RunPhase[]>> = {
 
 async function act(context: ApiContext, request: ApiRequest, action: BulkAction): Promise<ApiResponse> {
   await context.backend.catchUp();
-  const given = await readSelection(context, request, ACTION_PARAMS);
+  const given = await readSelection(context, request, ACTION_OPERATIONS[`runs-${action}`].query);
   const { all, preview } = readFields(ACTION_PARAMS, request.query);
   if (all !== 'true' && selectsAll(given.selector))
     throw new CodedError('invalid', 'select runs with a filter such as job, phase or header, or set all to true');
@@ -69,19 +72,20 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
         return visit(match);
       },
     });
-  if (preview === 'true') {
-    let matched = 0;
-    const progress = await scan(selection, () => ++matched > 0);
-    const own = { matched, changed: 0, skipped: {}, sample: await writeListedRuns(context, request, sample) };
-    const until = writeInstant(Math.min(untilMs, given.nowMs));
-    return { status: 200, headers: {}, body: { ...own, until, ...writeProgress(progress) } };
-  }
-  const writer = new BulkWriter(context, request, { action, phases });
+  const review = action === 'retry' ? await startReview(context, request) : undefined;
+  const isPreview = preview === 'true';
+  const writer = new BulkWriter(context, request, { action, phases }, { review, isPreview });
   const progress = await scanAndWrite(context, selection, scan, writer).catch((error: unknown) => {
     throw writer.changed === 0 ? error : afterWrite(error, `the request has changed ${writer.changed} of the runs`);
   });
   const { matched, changed, skipped, skippedBecause } = writer;
-  const shown = await readAfterWrite(writeListedRuns(context, request, sample.slice(0, matched)));
+  const shown = await readAfterWrite(
+    writeListedRuns(
+      context,
+      request,
+      sample.slice(0, matched).filter(({ run }) => !writer.spared.has(run.id)),
+    ),
+  );
   const views =
     action === 'retry'
       ? await readAfterWrite(Promise.all([...jobs].map((name) => context.backend.jobs.get(name))))
@@ -93,9 +97,11 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     skipped,
     skipped_because: skippedBecause,
     sample: shown,
+    until: isPreview ? writeInstant(Math.min(untilMs, given.nowMs)) : undefined,
     ...(dropped.length > 0 && { dropped }),
   };
-  return { status: 200, headers: {}, body: { ...own, ...writeProgress(progress) } };
+  const headers = warningHeader([...periodWarnings(selection), ...(review?.warnings ?? [])]);
+  return { status: 200, headers, body: { ...own, ...writeProgress(progress) } };
 }
 
 type Scan = (step: Selection, visit: (match: Match) => boolean) => Promise<ScanProgress>;
@@ -118,7 +124,7 @@ async function scanAndWrite(
       if (matches.push(match) === 1) byJob.set(match.job.name, matches);
       entries += shareOfEntry(writer.action, match.row);
       // Jobs do not share entries.
-      return entries + byJob.size - 1 < ENTRIES_PER_SCAN;
+      return writer.isPreview ? entries < ENTRIES_PER_PREVIEW : entries + byJob.size - 1 < ENTRIES_PER_SCAN;
     });
     total ??= progress.total;
     for (const field of ['scanned', 'skippedPayloads', 'partialOutputs'] as const) sum[field] += progress[field];

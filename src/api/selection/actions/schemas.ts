@@ -8,7 +8,7 @@ export const CHANGED_RUNS = object(
     changed: integer('those that were changed; 0 in a preview'),
     skipped: mapOf(
       integer(),
-      'the others, by reason: `phase-changed`, `already-done`, `gone`, `job-unavailable`, or an error code',
+      'those that were or would be skipped, by reason: `phase-changed`, `already-done`, `gone`, `job-unavailable`, or an error code',
     ),
     skipped_because: optional(text('the message of the first refusal')),
     sample: listOf(LISTED_RUN, 'up to 10 of the matched runs, as they were before the change'),

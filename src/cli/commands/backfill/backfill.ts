@@ -103,6 +103,7 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
   if (/^(\d{4}-\d\d-\d\d|yesterday|today)$/i.test(to ?? '') && !session.isJson)
     session.note(`--to ${to} means 00:00; to include that day, use --to '${to} 23:59'`);
   if (flags.key !== undefined && missing !== true) throw new CodedError('invalid', '--key requires --missing');
+  if (flags.asScheduled && missing !== true) throw new CodedError('invalid', '--as-scheduled requires --missing');
   const query = { ...flags, name, from: from ?? '24h' };
   if (name === undefined) {
     if (flags.detach === true) throw new CodedError('invalid', '--detach requires a job name');

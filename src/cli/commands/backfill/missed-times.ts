@@ -3,7 +3,9 @@
 import type { Command } from 'commander';
 import type { MissedLine } from '../../../api/job-schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { warningOf } from '../../../client/client.ts';
 import { isTooLarge } from '../../../client/pagination.ts';
+import { retryQuery } from '../common/bulk-action.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { oneLine, pastTime, relativeTime, table } from '../common/output.ts';
 import {
@@ -15,6 +17,7 @@ import {
   sessionAction,
   wholeNumber,
 } from '../common/session.ts';
+import type { Ask } from '../common/typed-calls.ts';
 import { noteUnlisted, type ScheduleMisses, scanScheduleMisses } from './schedule-misses.ts';
 
 export interface MissedFlags {
@@ -23,6 +26,7 @@ export interface MissedFlags {
   readonly paused?: boolean;
   readonly restored?: boolean;
   readonly skipped?: boolean;
+  readonly asScheduled?: boolean;
 }
 
 /** `from` and `to` are passed as typed, because the server resolves them in the job's or the cluster's time zone. */
@@ -39,8 +43,9 @@ export function addMissedOptions(command: Command): Command {
     .option('--restored', 'include times between a backup and its restore, although the old cluster may have run them')
     .option(
       '--skipped',
-      'include all times skipped on purpose: those of --paused and --restored, and those skipped because a run overlapped or the job was disabled',
-    );
+      'include all times skipped on purpose: those of --paused and --restored, and those skipped because a run overlapped, the job was disabled, or a calendar, starts_at or expires_at excluded them',
+    )
+    .option('--as-scheduled', 'omit days closed by a calendar, and times outside starts_at and expires_at');
 }
 
 /** Initial page size; halved whenever a response is too large for NATS. */
@@ -48,11 +53,18 @@ const JOBS_PER_CALL = 500;
 
 /** Returns one summary per job with missed times. Times that the flags exclude are only counted, in `others`. */
 export async function fetchMissed(
-  { ask }: Pick<Session, 'ask'>,
+  session: Pick<Session, 'ask'>,
   { name, label, from, to, ...flags }: MissedQuery,
   extra: Readonly<Record<string, string>> = {},
 ): Promise<readonly MissedLine[]> {
-  const query = { ...definedFields({ from, to, also: alsoOf(flags) }), ...extra };
+  const query = { ...definedFields({ from, to, also: alsoOf(flags) }), ...retryQuery(flags), ...extra };
+  const ask: Ask = async (call) => {
+    const reply = await session.ask(call);
+    // An older server only warns, and a backfill would then run the times that it was told to omit.
+    if (/fields were ignored: [^;]*as_scheduled/.test(warningOf(reply) ?? ''))
+      throw new CodedError('conflict', 'the server is too old for --as-scheduled');
+    return reply;
+  };
   if (name !== undefined) return itemsOf(await ask({ operation: 'missed', name, query }));
   const lines: MissedLine[] = [];
   for (let [start, jobs, size] = [0, 1, JOBS_PER_CALL]; start < jobs; ) {
@@ -88,7 +100,7 @@ export async function fetchWithSchedules(
 }
 
 export function scheduleSelector({ key, from, to, ...flags }: MissedQuery): ScheduleMisses['query'] {
-  return definedFields({ key, from, to, also: alsoOf(flags) });
+  return { ...definedFields({ key, from, to, also: alsoOf(flags) }), ...retryQuery(flags) };
 }
 
 function alsoOf({ paused, restored, skipped }: MissedFlags): string | undefined {

@@ -21,9 +21,19 @@ import type { Ask } from './typed-calls.ts';
 export interface BulkFlags extends SelectorFlags {
   readonly all?: boolean;
   readonly dryRun?: boolean;
+  readonly asScheduled?: boolean;
 }
 
 export const DRY_RUN = ['--dry-run', 'show the number of affected runs and a sample, and change nothing'] as const;
+
+export const AS_SCHEDULED = [
+  '--as-scheduled',
+  "keep due times in the future, and run one at a time if the job's concurrency forbids overlaps",
+] as const;
+
+export function retryQuery({ asScheduled }: Pick<BulkFlags, 'asScheduled'>): Query {
+  return asScheduled ? { as_scheduled: 'true' } : {};
+}
 
 const PARTICIPLES = { cancel: 'cancelled', retry: 'retried', now: 'made due', discard: 'discarded' } as const;
 type Action = keyof typeof PARTICIPLES;
@@ -52,7 +62,7 @@ export function hasBulkFlags(flags: BulkFlags): boolean {
 
 /** Returns the exit code: 1 if a run was refused, or if a retry is incomplete because of retention. */
 export async function bulkAction(session: Session, action: Action, flags: BulkFlags): Promise<number> {
-  const query = { ...selectorQuery(flags), ...(flags.all && { all: 'true' }) };
+  const query = { ...selectorQuery(flags), ...retryQuery(flags), ...(flags.all && { all: 'true' }) };
   const noteIfEmpty = (result: BulkResult): BulkResult => {
     if (result.matched === 0) noteNoMatch(session, flags);
     return result;
@@ -108,20 +118,41 @@ export function previewOf(session: Session, action: Action, query: Query): Promi
   );
 }
 
-interface Preview {
+interface Preview extends Partial<Pick<BulkResult, 'skipped' | 'skipped_because'>> {
+  /** Includes the skipped runs. */
   readonly matched: number;
   readonly sample: readonly Partial<ListedRun>[];
 }
 
-export function printPreview(session: Session, action: Action, { matched, sample: runs }: Preview): 0 {
-  const sample = runs.slice(0, SAMPLE_MAX);
+/** Adds up a list with `check_retry`. */
+export async function previewOfList(runs: AsyncIterable<Partial<ListedRun>> | Iterable<ListedRun>): Promise<Preview> {
+  const sample: Partial<ListedRun>[] = [];
+  const skipped: Record<string, number> = {};
+  let matched = 0;
+  for await (const run of runs) {
+    matched += 1;
+    if (run.retry_obstacle !== undefined) skipped[run.retry_obstacle] = (skipped[run.retry_obstacle] ?? 0) + 1;
+    else if (sample.length < SAMPLE_MAX) sample.push(run);
+  }
+  return { matched, skipped, sample };
+}
+
+export function printPreview(session: Session, action: Action, preview: Preview): 0 {
+  const skipped = Object.entries(preview.skipped ?? {});
+  const matched = skipped.reduce((left, [, count]) => left - count, preview.matched);
+  const sample = preview.sample.slice(0, SAMPLE_MAX);
+  const hasDueTimes = sample.some((run) => run.next_try_at ?? run.begins_at);
   const rows = sample.map((run) => [
     ...[run.id, run.job, run.phase, run.key ?? run.concurrency_key].map(cellText),
     relativeTime(run.finished_at ?? run.created_at, Date.now()),
+    ...(hasDueTimes ? [relativeTime(run.next_try_at ?? run.begins_at ?? run.created_at, Date.now())] : []),
   ]);
-  const list = rows.length === 0 ? '' : table(['RUN', 'JOB', 'PHASE', 'KEY', 'WHEN'], rows, '');
-  const more = matched > rows.length ? `and ${matched - rows.length} more\n` : '';
+  const list =
+    rows.length === 0 ? '' : table(['RUN', 'JOB', 'PHASE', 'KEY', 'WHEN', ...(hasDueTimes ? ['DUE'] : [])], rows, '');
+  const more = rows.length > 0 && matched > rows.length ? `and ${matched - rows.length} more\n` : '';
   const text = `${list}${more}dry run: ${pluralize(matched, 'run')} would be ${PARTICIPLES[action]}`;
   session.print(`${session.isJson ? JSON.stringify({ matched, changed: 0, sample }) : text}\n`);
+  for (const [reason, count] of skipped) session.warn(`${pluralize(count, 'run')} would be skipped: ${reason}`);
+  if (preview.skipped_because !== undefined) session.warn(`for example, ${preview.skipped_because}`);
   return 0;
 }

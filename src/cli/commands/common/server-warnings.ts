@@ -1,18 +1,23 @@
 /** Selects the server warnings that a command prints. */
 import { type ClientCall, type ClientReply, warningOf } from '../../../client/client.ts';
+import { surprisesIn } from '../../../jobs/runs/repair-surprises.ts';
 
 /** Commands add these query fields by themselves, and also work with an older server that ignores them. */
-const IGNORED_EXTRA = /^unknown (?:query )?fields were ignored: (missing|schedules|queue_schedules)(?: \([^)]*\))?$/;
+const IGNORED_EXTRA =
+  /^unknown (?:query )?fields were ignored: (check_retry|missing|schedules|queue_schedules)(?: \([^)]*\))?$/;
 
 /** A warning that every page or step repeats is printed once. */
 export function warningPrinter(
   warn: (text: string) => void,
 ): (call: ClientCall, reply: ClientReply, subject?: string) => void {
   let previous = '';
+  const surprises = new Set<string>();
+  const isNew = (part: string): boolean => surprisesIn(part).length === 0 || surprises.size < surprises.add(part).size;
   return ({ name, id, query = {} }, reply, subject) => {
     const parts = warningOf(reply)
       ?.split('; ')
-      .filter((part) => !Object.hasOwn(query, IGNORED_EXTRA.exec(part)?.[1] ?? ''));
+      .filter((part) => !Object.hasOwn(query, IGNORED_EXTRA.exec(part)?.[1] ?? ''))
+      .filter(isNew);
     if (!parts?.length) return;
     const text = `${subject === undefined ? '' : `${subject}: `}${parts.join('; ')}`;
     const current = JSON.stringify([name, id, text]);

@@ -1,7 +1,14 @@
 /** `carillon queue failures`, `retry` and `discard`, which share their filters. */
 
 import type { Command } from 'commander';
-import type { DiscardedFailures, KeptFailures, RetriedFailures, RetryingRuns } from '../../../api/failures/schemas.ts';
+import type {
+  DiscardedFailures,
+  KeptFailure,
+  KeptFailures,
+  RetriedFailures,
+  RetryingRuns,
+} from '../../../api/failures/schemas.ts';
+import type { ListedRun } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import type { ClientCall } from '../../../client/client.ts';
@@ -9,8 +16,9 @@ import { settleFailures } from '../../../client/failures.ts';
 import { retrying } from '../../../client/retry.ts';
 import { SAMPLE_MAX } from '../../../client/scans.ts';
 import { askIfSupported } from '../common/ask-if-supported.ts';
-import { DRY_RUN, printPreview } from '../common/bulk-action.ts';
+import { AS_SCHEDULED, DRY_RUN, previewOfList, printPreview, retryQuery } from '../common/bulk-action.ts';
 import { oneLine, pastTime, relativeTime, table } from '../common/output.ts';
+import { everyItem } from '../common/pages.ts';
 import { answerOf, type ClientFlags, cellText, definedFields, type Session, sessionAction } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 
@@ -22,6 +30,7 @@ interface FailureFlags extends ClientFlags {
   readonly run?: string;
   readonly all?: boolean;
   readonly dryRun?: boolean;
+  readonly asScheduled?: boolean;
   readonly limit?: string;
 }
 
@@ -51,6 +60,7 @@ export function addQueueFailures(queue: Command): void {
   const retry = withFilters(queue, 'retry', 'retry failed runs with their payloads and keys, oldest first')
     .option('--all', 'all failed runs that the job keeps')
     .option(...DRY_RUN)
+    .option(...AS_SCHEDULED)
     .addHelpText('after', `\nExits with status 1 if a matching run was not retried.${example('retry')}`);
   sessionAction<FailureFlags>(retry, async (session, flags, name = '') => {
     if (flags.dryRun) return preview(session, 'retry', name, flags);
@@ -115,7 +125,7 @@ function filterQuery({ group, since, until, key, run }: FailureFlags): Readonly<
 
 function selection(operation: 'queue-retry' | 'queue-discard', name: string, flags: FailureFlags): ClientCall {
   const query = { ...filterQuery(flags), ...(flags.all === true ? { all: 'true' } : {}) };
-  if (Object.keys(query).length > 0) return { operation, name, query };
+  if (Object.keys(query).length > 0) return { operation, name, query: { ...query, ...retryQuery(flags) } };
   throw new CodedError('invalid', 'select failed runs with --group, --since, --until, --key or --run, or pass --all');
 }
 
@@ -128,15 +138,20 @@ async function preview(
 ): Promise<number> {
   if (flags.run !== undefined) throw new CodedError('invalid', '--dry-run and --run cannot be used together');
   const { all: _all, ...filter } = selection(`queue-${action}`, job, flags).query ?? {};
-  const query = { ...filter, limit: String(SAMPLE_MAX), consistent: 'true' };
-  const { count, items } = answerOf(await session.ask({ operation: 'queue-failures', name: job, query }));
-  const sample = items.map(({ run: id, failed_at, group: _group, ...failure }) => ({
+  const call = (fields: object) =>
+    ({ operation: 'queue-failures', name: job, query: { ...filter, ...fields, consistent: 'true' } }) as const;
+  const asRun = ({ run: id, failed_at, group: _group, ...failure }: KeptFailure): Partial<ListedRun> => ({
     id,
     job,
     finished_at: failed_at,
     ...failure,
-  }));
-  return printPreview(session, action, { matched: count, sample });
+  });
+  async function* checked(): AsyncIterable<Partial<ListedRun>> {
+    for await (const failure of everyItem(session, call({ check_retry: 'true' }))) yield asRun(failure);
+  }
+  if (action === 'retry') return printPreview(session, action, await previewOfList(checked()));
+  const { count, items } = answerOf(await session.ask(call({ limit: String(SAMPLE_MAX) })));
+  return printPreview(session, action, { matched: count, sample: items.map(asRun) });
 }
 
 async function settle<Answer extends RetriedFailures | DiscardedFailures>(

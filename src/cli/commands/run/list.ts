@@ -1,7 +1,10 @@
 import type { Command } from 'commander';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import type { Execution, ListedRun, WholeRun } from '../../../api/runs/schemas.ts';
+import type { OmittedRuns } from '../../../api/selection/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { parseReply } from '../../../client/client.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
 import { describeRepair } from '../../../jobs/runs/work-state.ts';
 import { duration, oneLine, relativeTime, table } from '../common/output.ts';
@@ -15,7 +18,7 @@ import {
   selectorQuery,
   stateQuery,
 } from '../common/selector-flags.ts';
-import { answerOf, cellText, itemsOf, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
+import { answerOf, cellText, itemsOf, noteMore, sessionAction, wholeNumber } from '../common/session.ts';
 import { didYouMean } from '../common/suggestions.ts';
 import type { Ask } from '../common/typed-calls.ts';
 import { resultLine } from './finished-run.ts';
@@ -48,29 +51,31 @@ export function addRunList(run: Command): void {
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
     // Only `run-list` has the newest runs of all jobs first, but it knows fewer filters.
     const isScan = hasFilterBeyond(flags, 'since', 'job', 'node', 'key', 'label');
+    let omitted: OmittedRuns | undefined;
+    const askList: Ask = async (call) => {
+      const reply = await ask(call);
+      omitted ??= (parseReply(reply) as { omitted?: OmittedRuns }).omitted;
+      return reply;
+    };
     const { items, next, text } = isScan
       ? await withProgress(session, (ask) =>
           fetchPages({ ask }, { operation: 'run-find', query: selectorQuery(flags) }, limit),
         )
-      : await fetchPages(session, { operation: 'run-list', query: stateQuery(flags) }, limit);
+      : await fetchPages({ ask: askList }, { operation: 'run-list', query: stateQuery(flags) }, limit);
     print(isJson ? `${text}\n` : runTable(items, Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
     if (!isJson && items.length === 0) noteNoMatch(session, flags);
-    if (!isJson && !isScan && flags.since !== undefined) await noteDelayedRuns(session, flags);
+    if (omitted !== undefined) session.note(omittedText(omitted));
     const hint = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
     if (next !== null) noteMore(session, `there may be more: ${hint}`, flags.limit);
     return 0;
   });
 }
 
-/** `run-list` omits delayed runs by default, but a bulk action with the same flags selects them. */
-async function noteDelayedRuns(session: Session, flags: SelectorFlags): Promise<void> {
-  const query = stateQuery(flags);
-  if ((query['state'] ?? flags.key ?? flags.node) !== undefined) return;
-  const call = { operation: 'run-list', query: { ...query, state: 'delayed' } } as const;
-  const delayed = await fetchPages(session, call, 1).catch(() => undefined);
-  if (delayed?.items.length)
-    session.note('delayed runs are omitted: add --phase active to list the runs that carillon run cancel would select');
+/** A bulk action with the same flags selects these runs too. */
+function omittedText({ count, behind_key: behind }: OmittedRuns): string {
+  const keyed = behind === 0 ? '' : ` (${behind} behind a concurrency key)`;
+  return `${pluralize(count, 'delayed run')} ${count === 1 ? 'is' : 'are'} omitted${keyed}: use --delayed, or --phase active for all that carillon run cancel would select`;
 }
 
 async function unknownNodeText(ask: Ask, node: string): Promise<string> {

@@ -1,13 +1,17 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
 import type { ItemOf } from '../../../client/typed-call.ts';
 import {
+  AS_SCHEDULED,
   addBulkFlags,
   type BulkFlags,
   bulkAction,
   DroppedFailures,
   hasBulkFlags,
+  previewOfList,
   printPreview,
+  retryQuery,
 } from '../common/bulk-action.ts';
 import {
   addPayloadFlags,
@@ -16,7 +20,7 @@ import {
   payloadFor,
   withPayloadFile,
 } from '../common/override-flags.ts';
-import { fetchPages } from '../common/pages.ts';
+import { everyItem, fetchPages } from '../common/pages.ts';
 import { hasFilterBeyond, selectorQuery, stateQuery } from '../common/selector-flags.ts';
 import { answerOf, forEachItem, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
@@ -27,6 +31,7 @@ interface RetryFlags extends BulkFlags, PayloadFlags {
 }
 
 const LIMIT = '100';
+const COUNTED_MAX = 10_000;
 
 export function addRunRetry(run: Command): void {
   const retry = run
@@ -37,6 +42,7 @@ export function addRunRetry(run: Command): void {
     )
     .argument('[run...]', 'IDs of failed, missed or cancelled runs; default: the runs that match the filters');
   addBulkFlags(addPayloadFlags(retry))
+    .option(...AS_SCHEDULED)
     .option('--limit <n>', `maximum number of runs, newest first (default: ${LIMIT})`)
     .addHelpText(
       'after',
@@ -61,9 +67,14 @@ Examples:
   });
 }
 
-async function retryOne({ ask, isJson, print, warn }: Session, id: string, flags: PayloadFlags): Promise<void> {
+async function retryOne({ ask, isJson, print, warn }: Session, id: string, flags: RetryFlags): Promise<void> {
   const payload = flags.payload === undefined ? undefined : payloadFor(await executorOf(ask, id), flags, warn);
-  const reply = await ask({ operation: 'run-retry', id, ...overridesOf({ ...flags, payload }) });
+  const reply = await ask({
+    operation: 'run-retry',
+    id,
+    query: retryQuery(flags),
+    ...overridesOf({ ...flags, payload }),
+  });
   print(isJson ? `${reply.text}\n` : outcomeText(answerOf(reply)));
 }
 
@@ -87,15 +98,41 @@ function retryMatching(session: Session, flags: RetryFlags): Promise<number> {
 
 /** Reads the same pages as `retryNewest`, so that the limit has the same effect. */
 async function previewNewest(session: Session, flags: RetryFlags, limit: number): Promise<number> {
-  const query = { ...stateQuery({ ...flags, failed: true }), consistent: 'true' };
+  const query = {
+    ...stateQuery({ ...flags, failed: true }),
+    ...retryQuery(flags),
+    check_retry: 'true',
+    consistent: 'true',
+  };
   const { items, next } = await fetchPages(session, { operation: 'run-list', query }, limit);
-  const sample = items.filter((run) => run.retried_as === undefined && !run.discarded);
+  const open = items.filter((run) => run.retried_as === undefined && !run.discarded);
   if (next !== null) noteMore(session, 'there may be more: raise --limit, or replace it with --all', flags.limit);
-  return printPreview(session, 'retry', { matched: sample.length, sample });
+  if (next !== null) await noteOlder(session, flags, next);
+  return printPreview(session, 'retry', await previewOfList(open));
+}
+
+/** Counts the runs beyond the default limit. The retries are stored by now, so an error must not fail the command. */
+async function noteOlder(session: Session, flags: RetryFlags, cursor: string): Promise<void> {
+  if (flags.limit !== undefined) return;
+  const call = { operation: 'run-list', query: { ...stateQuery({ ...flags, failed: true }), cursor } } as const;
+  let [read, count] = [0, 0];
+  try {
+    for await (const run of everyItem(session, call)) {
+      if ((run.retried_as ?? run.discarded ?? run.repair?.run ?? run.repair?.backfill) === undefined) count += 1;
+      if (++read === COUNTED_MAX) break;
+    }
+  } catch (error) {
+    if (error instanceof CodedError) return;
+    throw error;
+  }
+  if (count > 0)
+    session.note(
+      `the default limit omits ${read === COUNTED_MAX ? 'at least ' : ''}${pluralize(count, 'older run')}: add --all to retry them`,
+    );
 }
 
 async function retryNewest(session: Session, flags: RetryFlags, limit: number): Promise<number> {
-  const query = selectorQuery(flags);
+  const query = { ...selectorQuery(flags), ...retryQuery(flags) };
   const dropped = new DroppedFailures();
   const ask = dropped.watch(session.ask);
   const { items: runs, next, text } = await fetchPages({ ask }, { operation: 'run-again', query }, limit);
@@ -106,5 +143,6 @@ async function retryNewest(session: Session, flags: RetryFlags, limit: number): 
   const all = `carillon queue retry ${flags.job ?? 'JOB'} --all${session.where}`;
   if (next !== null)
     noteMore(session, `there may be more: repeat the command with a higher --limit, or use ${all}`, flags.limit);
+  if (next !== null) await noteOlder(session, flags, next);
   return hasDropped || runs.some(({ id }) => id === undefined) ? 1 : 0;
 }

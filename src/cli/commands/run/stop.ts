@@ -1,6 +1,5 @@
 /** `carillon run cancel` cancels runs by ID or by selector; `carillon job stop` cancels all runs of a job. */
 import type { Command } from 'commander';
-import type { ListedRun } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
@@ -27,7 +26,7 @@ export function addRunStop(run: Command): void {
     )
     .argument('[run...]', 'run IDs, as shown by carillon run list');
   sessionAction<BulkFlags>(addBulkFlags(stop), async (session, flags, ...ids) => {
-    if (ids.length > 0 && !hasBulkFlags(flags)) return stopRuns(session, ids);
+    if (ids.length > 0 && !hasBulkFlags(flags)) return stopRuns(session, [ids]);
     if (ids.length > 0 || !selectsRuns(flags)) {
       const advice =
         flags.job === undefined ? '' : `; to cancel all runs of the job, use carillon job stop ${flags.job}`;
@@ -44,9 +43,13 @@ export function addRunStop(run: Command): void {
   });
 }
 
+/** Lists of run IDs. Each is cancelled before the next, so that a freed key starts none of the runs behind it. */
+type Waves = readonly (readonly string[])[];
+
 /** For the forms that await and print each run. Returns IDs newest first, so that a freed slot starts none of them. */
-async function activeRuns(session: Session, selector: Query, withDelayed: boolean): Promise<readonly string[]> {
+async function activeRuns(session: Session, selector: Query, withDelayed: boolean): Promise<Waves> {
   const createdMs = new Map<string, number>();
+  const behind = new Set<string>();
   const collectFrom = (operation: 'run-find' | 'run-list', filter: Query) =>
     withProgress(session, async (ask) => {
       for await (const run of everyItem(
@@ -55,6 +58,7 @@ async function activeRuns(session: Session, selector: Query, withDelayed: boolea
       )) {
         // A run behind its concurrency key has the phase `waiting`, but counts as delayed here.
         if (withDelayed || run.state !== 'delayed') createdMs.set(run.id, Date.parse(run.created_at));
+        if (withDelayed && run.state === 'delayed' && run.reason === 'overlap') behind.add(run.id);
         if (createdMs.size === STOPPED_MAX) return;
       }
     });
@@ -64,7 +68,8 @@ async function activeRuns(session: Session, selector: Query, withDelayed: boolea
     if (!(error instanceof CodedError && ['not-found', 'no-leader', 'conflict'].includes(error.code))) throw error;
     return collectFrom('run-list', { state: `${delayed}pending,running` });
   });
-  return [...createdMs].sort(([, left], [, right]) => right - left).map(([id]) => id);
+  const ids = [...createdMs].sort(([, left], [, right]) => right - left).map(([id]) => id);
+  return [ids.filter((id) => behind.has(id)), ids.filter((id) => !behind.has(id))].filter(({ length }) => length > 0);
 }
 
 interface JobStopFlags extends ClientFlags {
@@ -76,21 +81,19 @@ export function addJobStop(job: Command): void {
     .command('stop')
     .description('cancel all pending and running runs of the given jobs')
     .argument('<name...>', 'job names')
-    .option('--delayed', 'also cancel delayed runs');
+    .option('--delayed', 'also cancel delayed runs, and runs waiting for their concurrency key');
   sessionAction<JobStopFlags>(stop, async (session, { delayed = false }, ...names) => {
     let exitCode = 0;
     const ofNames = await forEachItem(session, names, async (name) => {
       const isPurged = !session.isJson && (await purgeLargeBacklog(session, name, delayed));
       const ids = await activeRuns(session, { job: name }, delayed);
+      // Count first: once its key is free, the next run is no longer delayed.
+      const spared = delayed ? [] : await sparedNotes(session, name);
       exitCode = Math.max(exitCode, await stopRuns(session, ids));
-      if (ids.length === STOPPED_MAX)
+      if (ids.flat().length === STOPPED_MAX)
         throw new CodedError('too-large', `job ${name} may have more active runs: use carillon queue purge ${name}`);
       if (ids.length === 0 && !isPurged && !session.isJson) session.print(`job ${name} has no run to cancel\n`);
-      const later = delayed ? [] : await delayedRuns(session, name);
-      if (later.length === 0) return;
-      const count = `${later.length === STOPS_MAX ? 'at least ' : ''}${pluralize(later.length, 'delayed run')}`;
-      const hint = `carillon job stop ${name} --delayed${session.where}`;
-      session.note(`${count} of job ${name} will still start; to cancel them: ${hint}`);
+      for (const note of spared) session.note(note);
     });
     return Math.max(exitCode, ofNames);
   });
@@ -117,20 +120,34 @@ async function purgeLargeBacklog(session: Session, name: string, withDelayed: bo
   return started !== undefined;
 }
 
-async function delayedRuns(session: Session, job: string): Promise<readonly ListedRun[]> {
+async function sparedNotes(session: Session, job: string): Promise<readonly string[]> {
   const query = { job, state: 'delayed', consistent: 'true' };
   const { items } = await fetchPages(session, { operation: 'run-list', query }, STOPS_MAX).catch((error: unknown) => {
     // Older servers reject the `delayed` state; they have no delayed runs.
     if (error instanceof CodedError && error.code === 'invalid') return { items: [] };
     throw error;
   });
-  return items;
+  if (items.length === 0) return [];
+  const isCut = items.length === STOPS_MAX;
+  // Older servers do not count the runs that their list omits.
+  const total = isCut
+    ? answerOf(await session.ask({ operation: 'run-list', query: { job, limit: '1' } })).omitted
+    : undefined;
+  const count = `${isCut && total === undefined ? 'at least ' : ''}${pluralize(total?.count ?? items.length, 'delayed run')}`;
+  const behind = total?.behind_key ?? items.filter(({ reason }) => reason === 'overlap').length;
+  const next =
+    behind === 0 ? [] : [`the next run of each concurrency key can start now; ${behind} had been waiting for a key`];
+  return [
+    ...next,
+    `${count} of job ${job} will still start; to cancel them: carillon job stop ${job} --delayed${session.where}`,
+  ];
 }
 
-async function stopRuns(session: Session, ids: readonly string[]): Promise<number> {
+async function stopRuns(session: Session, waves: Waves): Promise<number> {
   let exitCode = 0;
-  for (let from = 0; from < ids.length; from += STOPS_MAX)
-    exitCode = Math.max(exitCode, await stopTogether(session, ids.slice(from, from + STOPS_MAX)));
+  for (const ids of waves)
+    for (let from = 0; from < ids.length; from += STOPS_MAX)
+      exitCode = Math.max(exitCode, await stopTogether(session, ids.slice(from, from + STOPS_MAX)));
   return exitCode;
 }
 

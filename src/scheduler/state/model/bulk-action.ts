@@ -18,6 +18,8 @@ export interface ActOnRuns {
   readonly floorMs?: number;
   /** For the audit log. */
   readonly selector: string;
+  /** See `retry-timing.ts`. From feature level 14. */
+  readonly isAsScheduled?: true;
 }
 
 export interface Acted {

@@ -255,6 +255,8 @@ export interface SettleFailures {
   readonly edit?: RunOverrides;
   /** A filter selected the runs, so `replay` skips superseded ones, as `retry` does. Ignored below feature level 14. */
   readonly isBulk?: true;
+  /** See `retry-timing.ts`. From feature level 14. */
+  readonly isAsScheduled?: true;
 }
 
 export type SettleOutcome =

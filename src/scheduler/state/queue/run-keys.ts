@@ -8,11 +8,16 @@ import type { RunKeyRow } from '../model/queue-rows.ts';
 import { runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import { hasEnded, type RunRow } from '../model/run-row.ts';
+import type { RowLookup } from '../model/state-row.ts';
 import { partsOfTimerId, timerId } from '../model/timer-kinds.ts';
 import type { RunView } from '../model/views.ts';
 
 /** Returns the run that holds the key, if any. Checks the expiry itself, since timers fire late under backpressure. */
-export function runWithKey({ state, loggedMs }: ApplyContext, uid: string, key: string): RunRow | RunView | undefined {
+export function runWithKey(
+  { state, loggedMs }: { readonly state: RowLookup; readonly loggedMs: number },
+  uid: string,
+  key: string,
+): RunRow | RunView | undefined {
   const row = state.get(keys.key(uid, hashKey(key)));
   if (row === undefined || (row.ended !== undefined && reservedUntilMs(row, loggedMs) <= loggedMs)) return undefined;
   const run = state.get(keys.run(uid, row.run));

@@ -68,8 +68,9 @@ function weightOf(action: BulkAction, { targets, key, line }: RunRow): number {
 function actOnRun(
   applying: ApplyContext,
   { row, run, promoter }: { readonly row: JobRow; readonly run: RunRow; readonly promoter: Promoter },
-  { action, phases, places }: ActOnRuns & RetryPlaces,
+  request: ActOnRuns & RetryPlaces,
 ): Outcome {
+  const { action, phases } = request;
   const { state, signature } = applying;
   // A run with a tally keeps its phase while some of its targets are retrying.
   const backoffs = action === 'now' && isFannedOut(run) ? [...backoffsOf(state, run, applying.loggedMs)] : [];
@@ -90,7 +91,11 @@ function actOnRun(
     if (isPurged(state, run)) return 'phase-changed';
     return promoter.promote(run, run.wait) ? 'changed' : 'already-done';
   }
-  const outcome = settle(applying, row, run, { action: action === 'retry' ? 'replay' : action, isBulk: true, places });
+  const outcome = settle(applying, row, run, {
+    ...request,
+    action: action === 'retry' ? 'replay' : action,
+    isBulk: true,
+  });
   if (outcome.type === 'refused') return outcome;
   if (outcome.type === 'gone') return 'gone';
   if (outcome.type === 'superseded') return 'already-done';

@@ -15,6 +15,7 @@ import { COMMAND_ITEMS_MAX, type RetryPlaces } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
 import { isSuperseded, workOfRun } from '../model/owed-work.ts';
+import { overlapRefusal, type RetryTiming, retryTiming } from '../model/retry-timing.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
@@ -78,13 +79,15 @@ export function settleFailures(applying: ApplyContext, request: SettleFailures &
   return { result, answer: result };
 }
 
+type RetryRequest = Pick<SettleFailures, 'isAsScheduled'> & RetryPlaces;
+
 const GONE: SettleOutcome = { type: 'gone' };
 
 export function settle(
   applying: ApplyContext,
   row: JobRow,
   run: RunRow,
-  request: Pick<SettleFailures, 'action' | 'edit' | 'isBulk'> & RetryPlaces,
+  request: Pick<SettleFailures, 'action' | 'edit' | 'isBulk'> & RetryRequest,
 ): SettleOutcome {
   const { action, edit, isBulk } = request;
   const { state } = applying;
@@ -125,7 +128,7 @@ function retryEdited(
   row: JobRow,
   run: RunRow,
   edit: RunOverrides,
-  places: RetryPlaces,
+  request: RetryRequest,
 ): SettleOutcome {
   const refuse = (why: string): SettleOutcome => ({
     type: 'refused',
@@ -134,14 +137,14 @@ function retryEdited(
   });
   const change = mergeRunOverrides(run.change ?? {}, edit);
   if (typeof change === 'string') return refuse(change);
-  const outcome = retry(applying, row, { ...run, change }, places);
+  const outcome = retry(applying, row, { ...run, change }, request);
   if (outcome.type !== 'retried') return outcome;
   if (outcome.isRepeated === true) return refuse(`it was already retried as ${outcome.run}`);
   updateWorkflowInputs(applying, row, runRow(applying.state, outcome.run));
   return outcome;
 }
 
-function retry(applying: ApplyContext, row: JobRow, run: RunRow, places: RetryPlaces): SettleOutcome {
+function retry(applying: ApplyContext, row: JobRow, run: RunRow, request: RetryRequest): SettleOutcome {
   const { state } = applying;
   // Below feature level 10, a generated key was the only record of a retry.
   const earlier = run.retriedAs ?? unpurgedRunWithKey(applying, row.uid, repeatKey(run.id))?.id;
@@ -154,7 +157,7 @@ function retry(applying: ApplyContext, row: JobRow, run: RunRow, places: RetryPl
       isRepeated: true,
     };
   }
-  const submit = (lineage?: Lineage): SettleOutcome => submitRetry(applying, row, run, places, lineage);
+  const submit = (lineage?: Lineage): SettleOutcome => submitRetry(applying, row, run, request, lineage);
   return run.workflow === undefined
     ? submit()
     : retryStepRun(applying, { id: run.id, job: row.job.name }, run.workflow, submit);
@@ -168,12 +171,16 @@ export function submitRetry(
   applying: ApplyContext,
   row: JobRow,
   run: Retried,
-  places: RetryPlaces,
+  request: RetryRequest,
   lineage?: Lineage,
 ): Extract<SettleOutcome, { type: 'retried' | 'refused' }> {
   const { scheduledAtMs, parents } = run;
   const change = run.type === 'run' ? run.change : undefined;
-  const time = located(applying.state, row.uid, run, places);
+  const isAsScheduled = request.isAsScheduled && run.type === 'run' && hasFeature(applying.state, 'scheduled-retries');
+  const timing = isAsScheduled ? retryTiming(applying.state, row, run, applying.loggedMs) : undefined;
+  const overlap = timing && overlapRefusal(applying.state, row, timing);
+  if (overlap !== undefined) return overlap;
+  const time = located(applying.state, row.uid, run, request);
   // The retry of a time that did not run counts as its backfill.
   const fills =
     time !== undefined &&
@@ -185,7 +192,7 @@ export function submitRetry(
     { ...row, job: { ...row.job, key: '' } },
     {
       targets: [],
-      terms: run.type === 'run' ? retryOptions(applying.state, applying.loggedMs, run) : { delayMs: 0 },
+      terms: run.type === 'run' ? retryOptions(applying.state, applying.loggedMs, run, timing) : { delayMs: 0 },
       ...(change === undefined ? {} : { change }),
       schedule: run.type === 'run' ? run.schedule : undefined,
       afterBatch: run.type === 'run' ? run.afterBatch : undefined,
@@ -203,7 +210,7 @@ export function submitRetry(
   return { type: 'refused', code: 'conflict', message: `run ${id} holds the key '${unescapeKey(key)}'` };
 }
 
-function retryOptions(state: State, nowMs: number, run: RunRow): EnqueueOptions {
+function retryOptions(state: State, nowMs: number, run: RunRow, timing?: RetryTiming): EnqueueOptions {
   const own = keysOfRun(run);
   const [uid, runKey] = partsOfRun(run.id);
   const holder = own.key === undefined ? undefined : state.get(keys.key(uid, hashKey(own.key)));
@@ -213,6 +220,7 @@ function retryOptions(state: State, nowMs: number, run: RunRow): EnqueueOptions 
     delayMs: 0,
     ...run.options,
     ...own,
+    ...timing,
     ...(keyForMs > 0 ? { keyForMs, onSameKey: 'replace' } : {}),
     ...(run.priority === undefined ? {} : { priority: run.priority }),
   };

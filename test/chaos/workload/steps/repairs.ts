@@ -62,9 +62,15 @@ export const REPAIR_STEPS: Steps = {
       return team.write(`POST /v1/queues/${job}/failures/discard?run=${run}`, [{ effect: 'discard', job, run }]);
     }),
   },
-  'cancel-by-selector': { operations: ['runs-cancel'], run: onDelayed(bySelector('cancel', 'cancel')) },
+  'cancel-by-selector': {
+    operations: ['runs-cancel'],
+    run: onDelayed(bySelector('cancel', 'cancel', '&due_since=yesterday&due_until=3650d')),
+  },
   'now-by-selector': { operations: ['runs-now'], run: onDelayed(bySelector('now', 'promote')) },
-  'retry-by-selector': { operations: ['runs-retry'], run: onFailed(bySelector('retry', 'retry')) },
+  'retry-by-selector': {
+    operations: ['runs-retry'],
+    run: onFailed(bySelector('retry', 'retry', '&as_scheduled=true')),
+  },
   'discard-by-selector': { operations: ['runs-discard'], run: onFailed(bySelector('discard', 'discard')) },
   purge: {
     operations: ['queue-purge'],
@@ -95,12 +101,13 @@ export async function untilPurged(team: Team, job: string): Promise<void> {
   );
 }
 
-function bySelector(action: BulkAction, effect: Target['effect']): Action {
+/** `fields` are sent only if the preview accepts them, which an older server or a held level does not. */
+function bySelector(action: BulkAction, effect: Target['effect'], fields = ''): Action {
   return async (team, { job, key }) => {
     const route = `POST /v1/runs/${action}?job=${job}&key=${key}`;
-    await team.send(team.options.operator, `${route}&preview=true`, []);
+    const preview = await team.send(team.options.operator, `${route}${fields}&preview=true`, []);
     await team.observe();
-    await team.write(route, [{ effect, job, key }]);
+    await team.write(preview.status === 200 ? `${route}${fields}` : route, [{ effect, job, key }]);
   };
 }
 

@@ -1,0 +1,33 @@
+/** Counts the active runs that the run list omits by default, from the counters of their jobs. */
+
+import { pause } from '../../base/system-clock.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { OmittedRuns } from '../selection/schemas.ts';
+import { jobNamed, type StoredState } from '../state/stored-state.ts';
+import { isListedJob, type RunFilter } from './list-runs.ts';
+
+const JOBS_PER_TURN = 200;
+
+/** Undefined if there are none, or if the filter would not select them anyway. */
+export async function countOmitted(
+  { reader, jobIndex }: StoredState,
+  filter: RunFilter,
+  index: number,
+): Promise<OmittedRuns | undefined> {
+  const { job, states, cursor, untilMs, node, key, where } = filter;
+  if ((cursor ?? untilMs ?? node ?? key ?? where) !== undefined) return undefined;
+  if (states !== null && (states.includes('delayed') || !states.includes('pending'))) return undefined;
+  const uids: string[] = [];
+  const row = job === null ? undefined : jobNamed(reader, job);
+  if (row !== undefined && isListedJob(row.job, filter)) uids.push(row.uid);
+  for (const entry of job === null ? await jobIndex.entries(index) : [])
+    if ((entry.queue?.delayed || entry.queue?.hasRunsOutsideLanes) && isListedJob(entry, filter)) uids.push(entry.uid);
+  const omitted = { count: 0, behind_key: 0, include: 'state=delayed' };
+  for (const [at, uid] of uids.entries()) {
+    if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
+    const { delayedRuns = 0, behindRuns = 0 } = reader.get(keys.status(uid)) ?? {};
+    omitted.count += delayedRuns;
+    omitted.behind_key += behindRuns;
+  }
+  return omitted.count === 0 ? undefined : omitted;
+}

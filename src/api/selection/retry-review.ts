@@ -1,0 +1,118 @@
+/** Predicts what retrying a request's runs does: which it skips, and which surprises it causes. All retry routes ask here. */
+
+import { cacheLast } from '../../base/cache-last.ts';
+import { pause } from '../../base/system-clock.ts';
+import { partsOfRun } from '../../jobs/ids.ts';
+import { CAUSE } from '../../jobs/run.ts';
+import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
+import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
+import { EMPTY_META } from '../../scheduler/state/core/state.ts';
+import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
+import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
+import type { SettleFailures } from '../../scheduler/state/model/intent.ts';
+import { isSuperseded } from '../../scheduler/state/model/owed-work.ts';
+import { overlapRefusal, type RetryTiming, retryTiming } from '../../scheduler/state/model/retry-timing.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
+import { findRun } from '../../scheduler/state/model/run-lookup.ts';
+import { hasEnded, type RunRow } from '../../scheduler/state/model/run-row.ts';
+import { runWithKey } from '../../scheduler/state/queue/run-keys.ts';
+import { missingParentsError } from '../failures/missing-parents.ts';
+import { newestFires } from '../fires/fire-history.ts';
+import type { DiskReader } from '../state/disk-reader.ts';
+
+export interface Obstacle {
+  /** As in the `skipped` of a bulk action. */
+  readonly code: string;
+  readonly message?: string;
+}
+
+export type RetryOptions = Pick<SettleFailures, 'isAsScheduled'>;
+
+const RUNS_PER_TURN = 100;
+
+export class RetryReview {
+  readonly options: RetryOptions;
+  readonly #reader: DiskReader;
+  readonly #nowMs: number;
+  readonly #meta: MetaRow;
+  readonly #jobOf = cacheLast((uid: string) => this.#reader.get(keys.job(uid)));
+  /** The deduplication keys and serial queues of the retries so far, each after its job's UID. */
+  readonly #keys = new Set<string>();
+  readonly #queues = new Set<string>();
+  readonly #early = new Set<string>();
+  readonly #overlapping = new Set<string>();
+
+  constructor(reader: DiskReader, nowMs: number, options: RetryOptions) {
+    this.options = options;
+    this.#reader = reader;
+    this.#meta = reader.get(keys.meta) ?? EMPTY_META;
+    this.#nowMs = Math.max(nowMs, this.#meta.loggedMs);
+  }
+
+  get warnings(): readonly string[] {
+    if (this.options.isAsScheduled) return [];
+    return [...surpriseWarnings('early', [...this.#early]), ...surpriseWarnings('overlap', [...this.#overlapping])];
+  }
+
+  /**
+   * Takes runs or their IDs, oldest first, and returns the obstacles by ID. Before a write, only the runs that could
+   * cause a warning are examined. A retry `by-id` also repeats superseded work.
+   */
+  async add(
+    runs: readonly (RunRow | string)[],
+    mode: 'preview' | 'write' | 'by-id',
+  ): Promise<ReadonlyMap<string, Obstacle>> {
+    const obstacles = new Map<string, Obstacle>();
+    let reads = 0;
+    for (const given of runs) {
+      const run = typeof given === 'string' ? findRun(this.#reader, given) : given;
+      const row = run && this.#jobOf(partsOfRun(run.id)[0]);
+      if (run === undefined || row === undefined || !hasEnded(run)) continue;
+      const timing = retryTiming(this.#reader, row, run, this.#nowMs);
+      const isExamined = mode === 'preview' || (timing.atMs ?? timing.concurrencyKey) !== undefined;
+      if ((isExamined || run !== given) && ++reads % RUNS_PER_TURN === 0) await pause();
+      if (!isExamined) continue;
+      const isDone = run.retriedAs !== undefined || (mode !== 'by-id' && (await this.#isSettled(row, run)));
+      const obstacle = isDone ? { code: 'already-done' } : this.#refusalOf(row, run, timing);
+      if (obstacle === undefined) this.#note(row, timing);
+      else obstacles.set(run.id, obstacle);
+    }
+    return obstacles;
+  }
+
+  async #isSettled({ uid }: JobRow, run: RunRow): Promise<boolean> {
+    if (run.isDiscarded) return true;
+    if (!hasFeature({ meta: this.#meta }, 'owed-work')) return false;
+    const atMs = run.cause === CAUSE.schedule ? run.scheduledAtMs : null;
+    if (atMs !== null)
+      for await (const fire of newestFires(this.#reader, uid, atMs))
+        return isSuperseded(this.#reader, run, fire.lastMs < atMs ? undefined : fire);
+    return isSuperseded(this.#reader, run);
+  }
+
+  #refusalOf(row: JobRow, run: RunRow, timing: RetryTiming): Obstacle | undefined {
+    const [{ uid, job }, reader, { key }] = [row, this.#reader, keysOfRun(run)];
+    if (job.disabled && triggersOf(job).isScheduled)
+      return { code: 'job-unavailable', message: `job '${job.name}' is disabled: enable it first` };
+    const arrived = run.needsSinceMs === undefined ? [] : (reader.get(keys.status(uid))?.arrived ?? []);
+    const refusal =
+      missingParentsError(run, { job, arrived }) ?? (this.options.isAsScheduled && overlapRefusal(reader, row, timing));
+    if (refusal !== undefined || key === undefined) return refusal;
+    const holder = runWithKey({ state: reader, loggedMs: this.#nowMs }, uid, key)?.id ?? run.id;
+    if (holder !== run.id || this.#keys.has(`${uid} ${key}`))
+      return { code: 'conflict', message: `another run would hold the key '${unescapeKey(key)}'` };
+    this.#keys.add(`${uid} ${key}`);
+    return undefined;
+  }
+
+  #note({ uid, job }: JobRow, { atMs, concurrencyKey }: RetryTiming): void {
+    if (atMs !== undefined) this.#early.add(job.name);
+    if (concurrencyKey === undefined) return;
+    const queue = `${uid} ${concurrencyKey}`;
+    if (this.#queues.has(queue) || (concurrencyKey === '' && this.#reader.get(keys.status(uid))?.openRuns))
+      this.#overlapping.add(job.name);
+    this.#queues.add(queue);
+  }
+}
