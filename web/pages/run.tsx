@@ -85,7 +85,10 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
         {run.repair?.run !== undefined && run.repair.run !== run.retried_as && (
           <p>
             {run.repair.state === 'done' ? 'Another run has repaired it.' : 'Another run has taken over its work.'}{' '}
-            <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(run.repair.run)}`}>View the repair</Link>
+            {/* The repair of a workflow step may be a run of its root job. */}
+            {run.repair.run.startsWith(id.replace(/[^-]+$/, '')) && (
+              <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(run.repair.run)}`}>View the repair</Link>
+            )}
           </p>
         )}
         {run.event !== undefined && (
