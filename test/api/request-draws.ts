@@ -234,6 +234,7 @@ export class RequestDraws {
       wait_workflow: () => this.#one(true, false),
     });
     return post(`${this.#jobUrl()}/backfills`, {
+      missing: this.#one(true, false),
       ...this.#one({ times }, { from: '30s' }, { from: '2m', to: '90s' }),
       ...options,
     });
@@ -410,7 +411,7 @@ export class RequestDraws {
     const fire = pick(this.#random, this.#cluster.replica.fires(name).slice(-4));
     const atMs = fire && this.#one(fire.firstMs, fire.lastMs, fire.lastMs, fire.firstMs + 10_000, fire.lastMs - 2_000);
     const time = atMs === undefined ? this.#time(-MINUTE_MS) : new Date(atMs).toISOString();
-    return post(`/v1/jobs/${name}/run?wait=false`, { scheduled_at: time });
+    return post(`/v1/jobs/${name}/run?wait=false&missing=${this.#one(true, false)}`, { scheduled_at: time });
   }
 
   #time(offsetMs: number): string {

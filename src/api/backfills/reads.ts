@@ -3,7 +3,6 @@
 import { isSameJson } from '../../base/json/same-json.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { forbidsOverlap } from '../../jobs/job.ts';
-import { isClaimed } from '../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { asVariables, defaultInputs } from '../../jobs/values/inputs.ts';
 import {
@@ -22,7 +21,7 @@ import {
 } from '../../scheduler/state/model/backfill-rows.ts';
 import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
-import { workOfTime } from '../../scheduler/state/model/owed-work.ts';
+import { isRerun, workOfTime } from '../../scheduler/state/model/owed-work.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { unitOfTime } from '../../scheduler/state/model/unit-index.ts';
 import { newestFires } from '../fires/fire-history.ts';
@@ -140,8 +139,9 @@ export function backfillReads({ reader, stored }: StoredState) {
       for (const atMs of times.toReversed()) {
         while (!fire.done && fire.value.firstMs > atMs) fire = await fires.next();
         const range = fire.done || fire.value.lastMs < atMs || fire.value.isTrigger ? undefined : fire.value;
-        const work = workOfTime(reader, uid, unitOfTime(reader, uid, atMs, wanted), range);
-        if (isClaimed(work) && work.backfill === undefined && !reported.has(work.run ?? '')) count += 1;
+        const unit = unitOfTime(reader, uid, atMs, wanted);
+        const work = workOfTime(reader, uid, unit, range);
+        if (isRerun(unit, work, range) && work.backfill === undefined && !reported.has(work.run ?? '')) count += 1;
       }
       await fires.return?.(undefined);
       return count;

@@ -4,8 +4,8 @@ import { backfillWarnings } from '../../jobs/field-warnings.ts';
 import { fullJob } from '../../jobs/job.ts';
 import type { BackfillRow } from '../../scheduler/state/model/backfill-rows.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
-import { missingWarnings } from '../repairs/repair-warnings.ts';
 import type { ApiContext } from '../request.ts';
+import { missingWarnings } from '../runs/repair-warnings.ts';
 import type { BackfillPlan } from './read-request.ts';
 import type { Overlap } from './reads.ts';
 

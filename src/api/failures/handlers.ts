@@ -11,7 +11,6 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
-import { repeatWarnings, skipWarnings } from '../repairs/repair-warnings.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -20,6 +19,7 @@ import {
   wallClockIn,
   warningHeader,
 } from '../request.ts';
+import { repeatWarnings, skipWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';

@@ -14,11 +14,11 @@ import { RefusalError, unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
 import { payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
 import { bodySource, prepareRun } from '../runs/prepare-run.ts';
+import { repeatWarnings } from '../runs/repair-warnings.ts';
 import { storePayload } from '../runs/store-payload.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { REPAIR_OPERATIONS } from './definitions.ts';
-import { repeatWarnings } from './repair-warnings.ts';
 import { runToRepair } from './run-to-repair.ts';
 
 const FIELDS = Object.keys(REPAIR_OPERATIONS['run-retry'].fields);

@@ -12,13 +12,13 @@ import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
 import { finishedRun, type StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
-import { withRepair } from '../repairs/repair-view.ts';
 import type { Page } from '../state/page.ts';
 import type { Indexed, StoredState } from '../state/stored-state.ts';
 import { type BatchRange, readBatch } from './batch-results.ts';
 import { LATE_MS } from './execution-reads.ts';
 import { jobOfExpiredRun, listJobRuns, nextTryMs, type RunsWanted } from './job-runs.ts';
 import { listNewestRuns, listRuns, type RunFilter, type RunsPage } from './list-runs.ts';
+import { withRepair } from './repair-view.ts';
 import { readBlocker } from './run-blocker.ts';
 import type { WaitingRuns } from './waiting-runs.ts';
 

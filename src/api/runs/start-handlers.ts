@@ -15,7 +15,6 @@ import { jobPath, writeJob } from '../job-json.ts';
 import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
 import { invalidField, readRunQuery } from '../query.ts';
-import { missingWarnings, RERUN_WARNING } from '../repairs/repair-warnings.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -42,6 +41,7 @@ import {
 import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
+import { missingWarnings, RERUN_WARNING } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
 import { storePayload } from './store-payload.ts';
 

@@ -11,7 +11,6 @@ import type { JsonOut } from '../json.ts';
 import { readAfterWrite } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
-import { repeatWarnings } from '../repairs/repair-warnings.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -23,6 +22,7 @@ import {
   whileWaiting,
   withWarnings,
 } from '../request.ts';
+import { repeatWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { expectResult, submit } from '../submit.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';

@@ -61,8 +61,12 @@ export function workOfTime(source: IndexSource, uid: string, unit: string, fire?
   if (fire?.isMadeUp === true) return { state: 'done' };
   if (fire?.fills !== undefined) return { state: 'in-progress' };
   const original = scheduledRunOf(source, uid, unit) ?? runOfUnit(source, uid, unit, 'owed');
-  if (original !== undefined) return workOfRun(source, original);
-  return { state: fire?.outcome === 'ran' ? 'done' : 'owed' };
+  return original === undefined ? { state: 'owed' } : workOfRun(source, original);
+}
+
+/** Whether a plain backfill of the unit warns. A time that ran, and whose run is gone, has probably succeeded. */
+export function isRerun(unit: string, work: Work, fire: FireRow | undefined): boolean {
+  return isClaimed(work) || (work.run === undefined && fire?.outcome === 'ran' && !fire.isTrigger && isPlainTime(unit));
 }
 
 /** The later backfill or rerun that has taken over the work of a workflow run, if any. */

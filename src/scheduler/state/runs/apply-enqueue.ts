@@ -36,7 +36,7 @@ import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { EventRun, RunOutcome, StreamRun } from '../model/intent.ts';
-import { workOfRun, workOfTime } from '../model/owed-work.ts';
+import { isRerun, workOfRun, workOfTime } from '../model/owed-work.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -109,9 +109,9 @@ function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): Run
     if (repair !== undefined) return { type: 'run', run: runView(repair), isRepeated: true };
     return { type: 'refused', code: 'conflict', message: `run ${again} is already ${describeRepair(work)}` };
   }
-  const isRerun = isTimeClaimed(applying, command);
-  if (isRerun && command.isMissingOnly) return { type: 'refused', code: 'conflict', message: NOT_MISSING };
-  const outcome = submitRun(applying, row, { ...command, scope, isRerun });
+  const repeats = repeatsTime(applying, command);
+  if (repeats && command.isMissingOnly) return { type: 'refused', code: 'conflict', message: NOT_MISSING };
+  const outcome = submitRun(applying, row, { ...command, scope, isRerun: repeats });
   if (outcome.type === 'run' && !outcome.isRepeated && work?.run !== undefined && isOpenFailure(state, work.run)) {
     markRetried(applying, work.run, outcome.run.id, 'supersededBy');
     scheduleRetention(applying, row);
@@ -119,11 +119,16 @@ function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): Run
   return outcome;
 }
 
-function isTimeClaimed({ state }: ApplyContext, { uid, scheduledAtMs, place, change, terms }: RunJob): boolean {
+function repeatsTime(
+  { state }: ApplyContext,
+  { uid, scheduledAtMs, place, change, terms, isMissingOnly }: RunJob,
+): boolean {
   if (scheduledAtMs === undefined) return false;
   if (place !== undefined && !isRangeUnchanged(state, uid, place)) throw new StaleCommand();
   const unit = unitOfTime(state, uid, scheduledAtMs, { change, ...runOptionsOf(terms) });
-  return isClaimed(workOfTime(state, uid, unit, place && state.get(keys.fire(uid, place.firstMs))));
+  const fire = place && state.get(keys.fire(uid, place.firstMs));
+  const work = workOfTime(state, uid, unit, fire);
+  return isMissingOnly ? isClaimed(work) : isRerun(unit, work, fire);
 }
 
 /** Each run succeeds or fails independently. */

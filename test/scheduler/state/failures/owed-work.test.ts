@@ -165,3 +165,31 @@ test('retries in one entry mark their times in one range as backfilled', () => {
   const fire = machine.state.get(keys.fire(uid('a'), firstMs));
   assert.deepEqual([missed(), fire?.count, fire?.isMadeUp], [null, count, true]);
 });
+
+test('a time that ran and whose run is gone is not skipped as done, but a plain backfill reports it', () => {
+  const { end, submit, backfill, active, cancel } = setup();
+  end('a', 'failed');
+  submit({ type: 'forget-runs', name: 'a' });
+  backfill();
+  assert.equal(active('a')[0]?.isRerun, true);
+  cancel();
+  submit({ type: 'forget-runs', name: 'a' });
+  assert.equal(submit({ type: 'run-job', name: 'a', scheduledAtMs: TIME, isMissingOnly: true }).type, 'run');
+});
+
+test('level 13 stores no units, and its failures are still recognised afterwards', () => {
+  const { machine, end, backfill, retry, kept, uid } = setup();
+  const { featureLevel } = machine.state.meta;
+  machine.state.meta = { ...machine.state.meta, featureLevel: 13 };
+  const scheduled = end('a', 'failed');
+  backfill();
+  end('a');
+  backfill({ city: 'Paris' });
+  const failed = end('a', 'failed');
+  assert.equal(machine.state.get(keys.units(uid('a'))), undefined);
+
+  machine.state.meta = { ...machine.state.meta, featureLevel };
+  backfill({ city: 'Paris' });
+  end('a');
+  assert.deepEqual([retry(scheduled), retry(failed), kept()], ['superseded', 'superseded', 0]);
+});
