@@ -12,7 +12,6 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields, readPeriod } from '../query.ts';
-import { repeatWarnings, skipWarnings } from '../repairs/repair-warnings.ts';
 import {
   type ApiContext,
   type ApiRequest,
@@ -21,6 +20,7 @@ import {
   wallClockIn,
   warningHeader,
 } from '../request.ts';
+import { repeatWarnings, skipWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import type { RetryReview } from '../selection/retry-review.ts';
 import { checkRetries, startReview } from '../selection/start-review.ts';

@@ -1,6 +1,6 @@
 /** Parses one field of a cron expression into numbers and relative days (such as the last day of the month). */
 
-import { crc32Of, mix32 } from '../../../base/hash.ts';
+import { crc32OfText, mix32 } from '../../../base/portable-hash.ts';
 import { WEEKDAYS } from '../time/civil-date.ts';
 import type { RelativeDay } from './cron.ts';
 
@@ -208,7 +208,7 @@ function distinctDays(days: readonly RelativeDay[]): readonly RelativeDay[] {
 
 /** Returns a value from 0 to `count` - 1, for Jenkins' `H` and cron's `0~59`. The seconds field has index 0. */
 export function hashedValue(name: string, fieldIndex: number, count: number): number {
-  return mix32(crc32Of(`${fieldIndex} ${name}`)) % count;
+  return mix32(crc32OfText(`${fieldIndex} ${name}`)) % count;
 }
 
 /** For Dkron's `~`: based on the sum of the name's code points. */
