@@ -4,6 +4,7 @@ import type { AuditView } from '../../src/api/audit/list-audit.ts';
 import type { Backend, Failed, HealthView, Submitted } from '../../src/api/backend.ts';
 import type { KnownServers } from '../../src/api/cluster/reads.ts';
 import { API } from '../../src/api/dispatch.ts';
+import { RetryReview } from '../../src/api/failures/retry-review.ts';
 import type { MissedRange, MissedTimes } from '../../src/api/fires/missed-times.ts';
 import type { FailureFilter, FailuresPage } from '../../src/api/jobs/list-failures.ts';
 import type { JobFilter } from '../../src/api/jobs/list-jobs.ts';
@@ -13,6 +14,7 @@ import type { OutputSearch } from '../../src/api/runs/execution-reads.ts';
 import { pageOf, sortKeyOf } from '../../src/api/runs/list-executions.ts';
 import type { RunFilter, RunsPage } from '../../src/api/runs/list-runs.ts';
 import type { ChangeListener } from '../../src/api/state/change-feed.ts';
+import type { DiskReader } from '../../src/api/state/disk-reader.ts';
 import type { BackupItem } from '../../src/backup/backup-format.ts';
 import { noSuch } from '../../src/base/errors.ts';
 import { noMetrics, silentLog } from '../../src/base/telemetry.ts';
@@ -30,8 +32,6 @@ import { VirtualClock } from '../base/virtual-clock.ts';
 import { schedules } from '../scheduler/machine.ts';
 import { node } from './node-view.ts';
 import { executionView, GROUP, jobView, NOW_MS, runView } from './views.ts';
-import { RetryReview } from '../../src/api/selection/retry-review.ts';
-import type { DiskReader } from '../../src/api/state/disk-reader.ts';
 
 export { executionView, GROUP, jobView, NOW_MS, node, runView };
 
@@ -333,7 +333,10 @@ export class FakeBackend implements Backend {
 
   readonly queueSchedules: Backend['queueSchedules'] = { of: async () => undefined };
 
-  readonly selection: Backend['selection'] = { scan: async () => undefined, review: (nowMs, options) => new RetryReview({ get: () => undefined } as unknown as DiskReader, nowMs, options) };
+  readonly selection: Backend['selection'] = {
+    scan: async () => undefined,
+    review: (nowMs, options) => new RetryReview({ get: () => undefined } as unknown as DiskReader, nowMs, options),
+  };
 
   readonly audit: Backend['audit'] = {
     list: async () => ({

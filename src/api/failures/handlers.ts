@@ -22,15 +22,15 @@ import {
 } from '../request.ts';
 import { repeatWarnings, skipWarnings } from '../runs/repair-warnings.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
-import type { RetryReview } from '../selection/retry-review.ts';
-import { checkRetries, startReview } from '../selection/start-review.ts';
 import { ALL_FAILURES, type FailureRange } from '../state/failure-rows.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { FAILURE_FILTERS, FAILURE_OPERATIONS, writeFailureCursor } from './definitions.ts';
 import type { FoundFailure, KeptFailureFilter } from './kept-failures.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { replayRuns } from './replay-runs.ts';
+import type { RetryReview } from './retry-review.ts';
 import { settleInParts, settleSome } from './settle.ts';
+import { checkRetries, startReview } from './start-review.ts';
 
 export const FAILURE_HANDLERS = {
   'queue-failures': listFailures,

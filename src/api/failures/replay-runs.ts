@@ -11,12 +11,12 @@ import { unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warningHeader } from '../request.ts';
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
-import { startReview } from '../selection/start-review.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { settleInParts } from './settle.ts';
+import { startReview } from './start-review.ts';
 
 const FAILED = 'failed,partially-failed,missed';
 /** Like a discarded run, a superseded one gets no item. */

@@ -14,7 +14,6 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
-import type { OmittedRuns } from '../selection/schemas.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../state/job-filters.ts';
@@ -24,6 +23,7 @@ import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
 import { finishedRuns, nextTryMs } from './job-runs.ts';
 import { withRepair } from './repair-view.ts';
 import { RUN_LISTS, type RunCursor } from './run-cursor.ts';
+import type { OmittedRuns } from './schemas.ts';
 
 export interface RunFilter extends JobScope {
   /** Null matches any state. */

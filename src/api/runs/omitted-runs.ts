@@ -2,9 +2,9 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import type { OmittedRuns } from '../selection/schemas.ts';
 import { jobNamed, type StoredState } from '../state/stored-state.ts';
 import { isListedJob, type RunFilter } from './list-runs.ts';
+import type { OmittedRuns } from './schemas.ts';
 
 const JOBS_PER_TURN = 200;
 

@@ -328,3 +328,13 @@ export const LOG_EVENT = oneOf(
 );
 
 export type LogEvent = ValueOf<typeof LOG_EVENT>;
+
+export const OMITTED_RUNS = object(
+  {
+    count: integer("the selected jobs' runs with the state `delayed`"),
+    behind_key: integer('those of them that wait for their concurrency key'),
+    include: text('the query field that lists them'),
+  },
+  'OmittedRuns',
+);
+export type OmittedRuns = ValueOf<typeof OMITTED_RUNS>;

@@ -2,6 +2,7 @@
 
 import { pluralize } from '../../base/text/pluralize.ts';
 import { RUN_PHASES, type RunPhase, type RunState } from '../../jobs/run.ts';
+import { checkRetries } from '../failures/start-review.ts';
 import { unknownJob } from '../problem.ts';
 import {
   type ApiContext,
@@ -18,7 +19,6 @@ import { LIST_SELECTOR } from './definitions.ts';
 import { matchesRun } from './run-fields.ts';
 import { readSelector } from './scan.ts';
 import { selectsAll } from './selector.ts';
-import { checkRetries } from './start-review.ts';
 import { visibilityFor } from './visibility.ts';
 
 export async function listRunsByTime(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

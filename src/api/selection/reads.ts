@@ -2,10 +2,10 @@
 
 import { CodedError } from '../../base/errors.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { type RetryOptions, RetryReview } from '../failures/retry-review.ts';
 import { hasMetadata, type JobScopeFields } from '../state/job-filters.ts';
 import { selectPage } from '../state/page.ts';
 import { type Indexed, jobNamed, type StoredState } from '../state/stored-state.ts';
-import { type RetryOptions, RetryReview } from './retry-review.ts';
 import { JOBS_PER_STEP, type ScannedJob, type ScanProgress, type ScanQuery, ScanStep } from './scan-step.ts';
 import type { ScanSources } from './text-search.ts';
 

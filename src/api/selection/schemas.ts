@@ -1,5 +1,5 @@
 import { as, integer, listOf, object, optional, orNull, text, type ValueOf } from '../../base/json/shape.ts';
-import { LISTED_RUN } from '../runs/schemas.ts';
+import { LISTED_RUN, OMITTED_RUNS } from '../runs/schemas.ts';
 
 /** The values of `by`, apart from `label:NAME` and `header:NAME`. */
 export const COUNT_FIELDS = [
@@ -33,16 +33,6 @@ export const FOUND_RUNS = object(
   'FoundRuns',
 );
 export type FoundRuns = ValueOf<typeof FOUND_RUNS>;
-
-const OMITTED_RUNS = object(
-  {
-    count: integer("the selected jobs' runs with the state `delayed`"),
-    behind_key: integer('those of them that wait for their concurrency key'),
-    include: text('the query field that lists them'),
-  },
-  'OmittedRuns',
-);
-export type OmittedRuns = ValueOf<typeof OMITTED_RUNS>;
 
 export const RUN_LIST = object({
   items: listOf(LISTED_RUN),

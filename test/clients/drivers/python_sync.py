@@ -88,7 +88,11 @@ def execute(command: dict[str, Any]) -> Any:
                 return [counted.count, counted.groups[0].value, counted.groups[0].count]
             reports: list[carillon.BulkResult] = []
             act = getattr(selection, "run_now" if verb == "now" else verb)
-            total = act(preview=command.get("preview", False), on_progress=reports.append)
+            total = act(
+                preview=command.get("preview", False),
+                as_scheduled=command.get("as_scheduled", False),
+                on_progress=reports.append,
+            )
             counts = {"matched": total.matched, "changed": total.changed}
             return {**counts, "sampled": len(total.sample), "progress": reports[-1].matched}
         case "work":

@@ -55,6 +55,7 @@ interface Command {
   readonly follow_up?: { readonly job: string };
   readonly by?: string;
   readonly preview?: boolean;
+  readonly as_scheduled?: boolean;
 }
 
 interface Task {
@@ -88,7 +89,7 @@ onLines(process.stdin, (line) => {
 await once(process.stdin, 'end');
 await carillon.close({ timeout: 0 });
 
-async function select({ selector, verb, by, preview }: Command): Promise<unknown> {
+async function select({ selector, verb, by, preview, as_scheduled }: Command): Promise<unknown> {
   const selection = carillon.runs(selector);
   if (verb === 'find') {
     const ids = [];
@@ -102,6 +103,7 @@ async function select({ selector, verb, by, preview }: Command): Promise<unknown
   const reports: number[] = [];
   const { matched, changed, sample } = await selection[verb === 'now' ? 'runNow' : verb]({
     preview,
+    asScheduled: as_scheduled,
     onProgress: (total) => reports.push(total.matched),
   });
   return { matched, changed, sampled: sample.length, progress: reports.at(-1) };

@@ -33,5 +33,7 @@ export const SELECTION_SCENARIOS: Scenarios = {
     for (const id of ids.slice(0, 2)) await context.untilRun(id, 'the run fails', ({ state }) => state === 'failed');
     assert.deepEqual(await select('discard', { header: 'tenant=b' }), changed(1));
     assert.deepEqual(await select('retry', { header: 'tenant=c' }), changed(1));
+    assert.deepEqual(await select('retry', { phase: 'cancelled' }, { as_scheduled: true }), changed(101));
+    assert.deepEqual(await select('cancel', { due_since: '30m', due_until: '2h' }), changed(101));
   },
 };

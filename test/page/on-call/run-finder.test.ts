@@ -51,6 +51,21 @@ test('the web UI shows which customer floods a queue, and cancels only their run
   assert.equal(await waitingRuns('export'), 3);
 });
 
+test('the retry dialog warns that cancelled runs would start early, and can keep their due times', async () => {
+  await enqueue('expire', 2, { delay: '720h' });
+  await node.call('POST', '/v1/runs/cancel?job=expire&timeout=20s');
+  await tab.goto(`${node.url}/ui/runs?job=expire&phase=cancelled`);
+
+  await button('Retry …').click();
+  await tab.getByRole('dialog').getByText('was due later, but its retry starts now.').waitFor();
+  await tab.getByText(', due ').first().waitFor();
+  await tab.getByLabel('Keep to the schedule').click();
+  await button('Retry').click();
+
+  await tab.getByText('Retried 2 runs.').waitFor();
+  assert.equal((await node.call('GET', '/v1/queues/expire')).body['delayed'], 2);
+});
+
 test('the web UI shows which worker fails', async (context) => {
   const carillon = await connect(node.url);
   context.after(() => carillon.close());

@@ -5,12 +5,12 @@ import type { Acted, ActOnRuns, BulkAction } from '../../../scheduler/state/mode
 import { runView } from '../../../scheduler/state/model/reader.ts';
 import { runsPerEntry } from '../../../scheduler/state/runs/settle-failures.ts';
 import { missingParentsError } from '../../failures/missing-parents.ts';
+import type { Obstacle, RetryReview } from '../../failures/retry-review.ts';
 import { shorten } from '../../json.ts';
 import { isItemRefusal, isRefusal } from '../../partial-write.ts';
 import type { ApiContext, ApiRequest, Query } from '../../request.ts';
 import { expectResult, submitPart } from '../../submit.ts';
 import type { ScanCursor } from '../cursor.ts';
-import type { Obstacle, RetryReview } from '../retry-review.ts';
 import type { Match } from '../scan-step.ts';
 import { SELECTOR_FIELDS } from '../selector.ts';
 

@@ -10,6 +10,7 @@ import { appliesTo, type BulkAction } from '../../../scheduler/state/model/bulk-
 import type { ListedRun } from '../../../scheduler/state/model/views.ts';
 import { shareOfEntry } from '../../../scheduler/state/runs/settle-failures.ts';
 import { droppedFailures } from '../../failures/replay-runs.ts';
+import { startReview } from '../../failures/start-review.ts';
 import { afterWrite, readAfterWrite } from '../../partial-write.ts';
 import { readFields } from '../../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../../request.ts';
@@ -19,7 +20,6 @@ import { keptFailureOf } from '../run-fields.ts';
 import { periodWarnings, readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
 import type { Match, ScanProgress } from '../scan-step.ts';
 import { ACTIVE_PHASES, FINISHED_PHASES, selectsAll } from '../selector.ts';
-import { startReview } from '../start-review.ts';
 import { BulkWriter } from './bulk-writer.ts';
 import { ACTION_OPERATIONS, ACTION_PARAMS } from './definitions.ts';
 

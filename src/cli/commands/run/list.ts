@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
-import type { Execution, ListedRun, WholeRun } from '../../../api/runs/schemas.ts';
-import type { OmittedRuns } from '../../../api/selection/schemas.ts';
+import type { Execution, ListedRun, OmittedRuns, WholeRun } from '../../../api/runs/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { parseReply } from '../../../client/client.ts';

@@ -148,7 +148,7 @@ for (const isKeyed of [false, true])
           await settle();
         };
         const save = async (timing: object, fields: object): Promise<void> => {
-          await put('queues/mail', { timezone: 'UTC', on_pause: 'skip', ...fields, ...(!isKeyed && timing) });
+          await put('queues/mail', { timezone: 'UTC', ...fields, ...(!isKeyed && timing) });
           if (isKeyed) await put('queues/mail/schedules', { schedules: [{ key: 'a', ...timing }] });
         };
         await put('calendars/bank', { closed: [day(3)] });

@@ -44,6 +44,7 @@ type command struct {
 	FollowUp    *carillon.FollowUp `json:"follow_up"`
 	Verb, By    string
 	Preview     bool
+	AsScheduled bool `json:"as_scheduled"`
 }
 
 type run struct {

@@ -29,6 +29,6 @@ func selectRuns(ctx context.Context, c command) (any, error) {
 		"cancel": selection.Cancel, "retry": selection.Retry, "now": selection.RunNow, "discard": selection.Discard,
 	}[c.Verb]
 	var last carillon.BulkResult
-	total, err := act(ctx, carillon.BulkOptions{Preview: c.Preview, OnProgress: func(r carillon.BulkResult) { last = r }})
+	total, err := act(ctx, carillon.BulkOptions{Preview: c.Preview, AsScheduled: c.AsScheduled, OnProgress: func(r carillon.BulkResult) { last = r }})
 	return object{"matched": total.Matched, "changed": total.Changed, "sampled": len(total.Sample), "progress": last.Matched}, err
 }
