@@ -174,8 +174,10 @@ async function attempt(
   const { name, run, isRead, level } = operation;
   try {
     const { context, call: request } = await authorizeRequest(fullContext, transport, operation, given);
-    if (name in SELECTORS)
-      rejectEmptySelectors(name as OperationName, operation.fields ? Object(jsonOf(request)) : request.query);
+    if (name in SELECTORS) {
+      const isInBody = SELECTORS[name as OperationName]?.some((field) => field in (operation.fields ?? {}));
+      rejectEmptySelectors(name as OperationName, isInBody ? Object(jsonOf(request)) : request.query);
+    }
     if (level !== undefined) await requireFeatureLevel(context, `'${name}'`, level);
     const answer =
       isRead === true
