@@ -16,11 +16,14 @@ export async function planWarnings(
   { view, wanted, period, omissions }: BackfillPlan,
 ): Promise<readonly string[]> {
   const { name, times, parallel, waitsForWorkflows } = wanted;
-  const warnings = [...backfillWarnings(fullJob(view.job), Math.min(parallel, times.length)), ...omissions];
+  const warnings = [
+    ...backfillWarnings(fullJob(view.job), Math.min(parallel, times.length)),
+    ...omissions,
+    ...(await rerunWarnings(context, wanted)),
+  ];
   // Calendars do not apply to listed times.
   if (period !== undefined && times[0] !== undefined)
     warnings.push(...context.backend.schedules.calendarStartWarnings(fullJob(view.job), view.zone, times[0]));
-  warnings.push(...(await rerunWarnings(context, wanted)));
   const isSerial = times.length <= 1 || (waitsForWorkflows && parallel === 1);
   const jobs = isSerial ? [] : await context.backend.backfills.skippingJobs(name);
   if (jobs.length === 0) return warnings;
