@@ -12,11 +12,11 @@ import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warni
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
 import { skipWarnings } from '../runs/repair-warnings.ts';
-import { startReview } from '../selection/start-review.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { missingParentsError } from './missing-parents.ts';
 import { settleInParts } from './settle.ts';
+import { startReview } from './start-review.ts';
 
 const FAILED = 'failed,partially-failed,missed';
 /** Like a discarded run, a superseded one gets no item. */
