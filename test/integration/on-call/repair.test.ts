@@ -71,8 +71,10 @@ test('retrying a function job with an edited payload also updates the inputs tha
   const id = await cli('queue', 'enqueue', 'greet', '--delay', '1h', '--payload', '{"a":1}', '--input', 'city=Rmoe');
   await cli('run', 'cancel', id);
 
-  const retry = JSON.parse(await cli('run', 'retry', id, '--payload', '{"a":1,"city":"Rome"}', '--json'));
+  const output = await cli('run', 'retry', id, '--payload', '{"a":1,"city":"Rome"}', '--json');
 
+  const [retry, { warning }] = output.split('\n').map((line) => JSON.parse(line));
+  assert.match(warning, /due|early/);
   assert.match(await cli('run', 'show', retry.id), /^payload \{"a":1,"city":"Rome"\}$/m);
 });
 
