@@ -175,11 +175,18 @@ export class RequestDraws {
         4,
         () =>
           post(
-            `/v1/runs/${this.#one('cancel', 'retry', 'now', 'discard')}?${this.#one('all=true', `job=${this.#name()}`, 'key=x', 'phase=waiting,cancelled', 'all=true&preview=true')}`,
+            `/v1/runs/${this.#one('cancel', 'retry', 'now', 'discard')}?${this.#one('all=true', `job=${this.#name()}`, 'key=x', 'phase=waiting,cancelled', 'all=true&preview=true', 'due_until=1h', 'due_since=1s', 'phase=failed,cancelled&as_scheduled=true')}`,
           ),
       ],
-      [4, () => post(`/v1/runs/${this.#runId()}/retry`, this.#one(undefined, { payload: 'c' }, { inputs: {} }))],
-      [2, () => ({ method: 'GET', url: this.#failuresUrl('') })],
+      [
+        4,
+        () =>
+          post(
+            `/v1/runs/${this.#runId()}/retry${this.#one('', '?as_scheduled=true')}`,
+            this.#one(undefined, { payload: 'c' }, { inputs: {} }),
+          ),
+      ],
+      [2, () => ({ method: 'GET', url: `${this.#failuresUrl('')}${this.#one('', '&check_retry=true')}` })],
       [1, () => ({ method: 'GET', url: this.#failuresUrl('').replace('/failures?', '/retrying?') })],
       [2, () => ({ method: 'GET', url: `/v1/attention?${this.#one('', 'limit=1', `job=${this.#name()}`)}` })],
       [4, () => post(this.#failuresUrl(this.#one('/retry', '/discard')))],
@@ -234,6 +241,7 @@ export class RequestDraws {
       wait_workflow: () => this.#one(true, false),
     });
     return post(`${this.#jobUrl()}/backfills`, {
+      missing: this.#one(true, false),
       ...this.#one({ times }, { from: '30s' }, { from: '2m', to: '90s' }),
       ...options,
     });
@@ -410,7 +418,7 @@ export class RequestDraws {
     const fire = pick(this.#random, this.#cluster.replica.fires(name).slice(-4));
     const atMs = fire && this.#one(fire.firstMs, fire.lastMs, fire.lastMs, fire.firstMs + 10_000, fire.lastMs - 2_000);
     const time = atMs === undefined ? this.#time(-MINUTE_MS) : new Date(atMs).toISOString();
-    return post(`/v1/jobs/${name}/run?wait=false`, { scheduled_at: time });
+    return post(`/v1/jobs/${name}/run?wait=false&missing=${this.#one(true, false)}`, { scheduled_at: time });
   }
 
   #time(offsetMs: number): string {

@@ -3,20 +3,24 @@ import { CodedError } from '../../base/errors.ts';
 import { isFinished } from '../../jobs/run.ts';
 import { retentionPolicy } from '../../jobs/runs/retention-policy.ts';
 import type { SettleOutcome } from '../../scheduler/state/model/intent.ts';
-import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
+import type { JobView } from '../../scheduler/state/model/views.ts';
 import type { JsonOut } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, jobWallClock, warningHeader } from '../request.ts';
 import { refusal, writeOutcome } from '../runs/bulk-handlers.ts';
 import { readRunsQuery, writeRunCursor } from '../runs/read-handlers.ts';
+import { skipWarnings } from '../runs/repair-warnings.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import { missingParentsError } from './missing-parents.ts';
-import { settleSome } from './settle.ts';
+import { settleInParts } from './settle.ts';
+import { startReview } from './start-review.ts';
 
 const FAILED = 'failed,partially-failed,missed';
+/** Like a discarded run, a superseded one gets no item. */
+const SUPERSEDED = {};
 
 export async function replayRuns(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { backend } = context;
@@ -28,6 +32,8 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
   const page = await backend.runs.list(filter);
   if (page === undefined) throw unknownJob(filter.job ?? '');
   const listed = page.items.map(({ run }) => run).filter(({ isDiscarded }) => isDiscarded !== true);
+  const review = await startReview(context, request);
+  await review.add(listed.map(({ id }) => id).reverse(), 'write');
   // The runs themselves record their retries, so the request needs no id to be idempotent.
   const { requestId: _requestId, ...own } = request;
   const outcomes = new Map<string, object>();
@@ -43,7 +49,16 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
         const missing = view && missingParentsError(run, view);
         if (missing !== undefined) outcomes.set(run.id, refusal(missing));
       }
-      await replayOfJob(context, own, { name, runs: left() }, outcomes);
+      const replay = {
+        name,
+        action: 'replay',
+        runs: left().map(({ id }) => id),
+        isBulk: true,
+        ...review.options,
+      } as const;
+      for await (const { settled, from } of settleInParts(context, own, replay))
+        for (const [at, outcome] of settled.outcomes.entries())
+          outcomes.set(replay.runs[from + at] ?? '', writeReplay(outcome));
     } catch (error) {
       const replayed = [...outcomes.values()].filter((outcome) => 'id' in outcome).length;
       // A disabled, deleted or full job must not block the other jobs.
@@ -53,9 +68,15 @@ export async function replayRuns(context: ApiContext, request: ApiRequest): Prom
       for (const { id } of left()) outcomes.set(id, refusal(error));
     }
   }
-  const items = listed.map(({ id, job }) => ({ of: id, job, ...outcomes.get(id) }));
+  const items = listed
+    .filter(({ id }) => outcomes.get(id) !== SUPERSEDED)
+    .map(({ id, job }) => ({ of: id, job, ...outcomes.get(id) }));
   const next = page.next === null ? null : writeRunCursor(page.next);
-  return { status: 202, headers: {}, body: { items, next, ...(dropped.length === 0 ? {} : { dropped }) } };
+  return {
+    status: 202,
+    headers: warningHeader([...skipWarnings(listed.length - items.length), ...review.warnings]),
+    body: { items, next, ...(dropped.length === 0 ? {} : { dropped }) },
+  };
 }
 
 /** Reports failures that a count limit has dropped in the requested period, or else in the job's retention period. */
@@ -64,26 +85,8 @@ export function droppedFailures({ job, dropped }: JobView, sinceMs: number | nul
   return [{ job: job.name, count: dropped.count, until: writeInstantOrNull(dropped.untilMs) }];
 }
 
-interface RunsOfJob {
-  readonly name: string;
-  readonly runs: readonly RunView[];
-}
-
-/** Adds each run's outcome to `outcomes`, under the ID of the original run. */
-async function replayOfJob(
-  context: ApiContext,
-  request: ApiRequest,
-  { name, runs }: RunsOfJob,
-  outcomes: Map<string, object>,
-): Promise<void> {
-  for (let ids = runs.map(({ id }) => id); ids.length > 0; ) {
-    const settled = await settleSome(context, request, { name, action: 'replay', runs: ids });
-    for (const [index, outcome] of settled.outcomes.entries()) outcomes.set(ids[index] ?? '', writeReplay(outcome));
-    ids = ids.slice(settled.outcomes.length);
-  }
-}
-
 function writeReplay(outcome: SettleOutcome): object {
+  if (outcome.type === 'superseded') return SUPERSEDED;
   if (outcome.type === 'refused') return writeOutcome(outcome);
   if (outcome.type !== 'retried') return refusal(new CodedError('not-found', 'the run is no longer retained'));
   return { id: outcome.run, state: outcome.state, repeated: outcome.isRepeated };

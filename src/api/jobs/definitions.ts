@@ -214,7 +214,10 @@ export const JOB_OPERATIONS = {
     role: 'runner',
     http: ['POST /v1/jobs/:job/run', 'POST /v1/jobs/:job'],
     nats: 'job.run',
-    query: START_PARAMS,
+    query: {
+      ...START_PARAMS,
+      missing: param(yesOrNo, '`true`, with `scheduled_at`: respond with 409 if that time is done or in progress'),
+    },
     fields: {
       ...OVERRIDE_PARAMS,
       ...ENQUEUE_PARAMS,
@@ -249,6 +252,10 @@ export const JOB_OPERATIONS = {
       also: param(
         missedKinds,
         'comma-separated kinds to include: `paused` (skipped by a pause), `restored` (between a backup and its restore, so they may have run), `skipped` (skipped for any other reason)',
+      ),
+      as_scheduled: param(
+        yesOrNo,
+        '`true`: omit days closed by a calendar, and times outside `starts_at` and `expires_at`',
       ),
       limit: param(numberUpTo(FIRES_MAX), 'ranges per job, at most 1000; default: 100'),
       times: param(numberUpTo(FIRES_MAX, 0), 'times to list individually per job, at most 1000; default: 0'),

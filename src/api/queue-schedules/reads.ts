@@ -23,13 +23,14 @@ function scheduleReads(reader: DiskReader, schedules: Schedules, queue: JobRow) 
   const summary = scheduleSummary(reader, queue.uid);
   const timesOf = (row: ScheduleRow, generation: number) =>
     historyOfSchedule(reader, schedules, queue, row).timesOf(generation);
-  const source = { reader, uid: queue.uid, timesOf };
+  const timelineOf = (row: ScheduleRow) => historyOfSchedule(reader, schedules, queue, row).undecided().timeline;
+  const source = { reader, uid: queue.uid, timesOf, timelineOf };
   return {
     queue: jobView(reader, queue),
     total: summary?.count ?? 0,
     isAllInheriting: summary !== undefined && summary.inheriting === summary.count,
     restoredMs: (): number => reader.get(keys.meta)?.restored?.untilMs ?? 0,
-    isBacklogFull: summary?.fullSinceMs !== undefined,
+    fullSinceMs: summary?.fullSinceMs,
     find: (key: string) => findSchedule(reader, queue.uid, key),
     list: (page: Parameters<typeof listSchedules>[2]) => listSchedules(reader, queue.uid, page),
     fires: (row: ScheduleRow, range: FireRange) =>

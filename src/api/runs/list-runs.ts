@@ -9,19 +9,21 @@ import { isFinished, type RunState } from '../../jobs/run.ts';
 import { decisiveAttempt } from '../../jobs/runs/describe-outcome.ts';
 import { matchesKey } from '../../jobs/runs/run-matching.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
-import { executionsOf, runView } from '../../scheduler/state/model/reader.ts';
+import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
-import { hasMetadata, hasText, type JobScope } from '../state/job-filters.ts';
+import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../state/job-filters.ts';
 import { selectPage } from '../state/page.ts';
 import { ActiveRuns } from './active-runs.ts';
 import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
 import { finishedRuns, nextTryMs } from './job-runs.ts';
+import { withRepair } from './repair-view.ts';
 import { RUN_LISTS, type RunCursor } from './run-cursor.ts';
+import type { OmittedRuns } from './schemas.ts';
 
 export interface RunFilter extends JobScope {
   /** Null matches any state. */
@@ -50,6 +52,7 @@ export interface RunsPage {
   readonly next: RunCursor | null;
   /** For a list without paging: there may be more runs. */
   readonly isCut?: boolean;
+  readonly omitted?: OmittedRuns | undefined;
 }
 
 interface Found {
@@ -166,10 +169,18 @@ async function* endedRunsOf(
   }
 }
 
+export function isListedJob(
+  job: Parameters<typeof hasText>[0] & JobScopeFields,
+  { metadata, text, fits }: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
+): boolean {
+  return hasMetadata(job, metadata) && hasText(job, text) && fits?.(job) !== false;
+}
+
 export function jobMatcher(
   reader: DiskReader,
-  { metadata, text, fits }: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
+  filter: Pick<RunFilter, 'metadata' | 'text' | 'fits'>,
 ): (run: string) => boolean {
+  const { metadata, text, fits } = filter;
   if (Object.keys(metadata).length === 0 && text === '' && fits === undefined) return () => true;
   const known = new Map<string, boolean>();
   return (run) => {
@@ -177,8 +188,7 @@ export function jobMatcher(
     let isWanted = known.get(uid);
     if (isWanted === undefined) {
       const row = reader.get(keys.job(uid));
-      isWanted =
-        row !== undefined && hasMetadata(row.job, metadata) && hasText(row.job, text) && fits?.(row.job) !== false;
+      isWanted = row !== undefined && isListedJob(row.job, filter);
       known.set(uid, isWanted);
     }
     return isWanted;
@@ -209,7 +219,11 @@ export function listedRunOf(reader: DiskReader, row: RunRow): ReadRun {
   const nodes = [...new Set(executions.map(({ nodeName }) => nodeName))];
   const isIdle = executions.every(({ state }) => state !== 'assigned');
   const telling = decisiveAttempt(executions, ({ state }) => state);
-  return { item: { run: runView(row), nodes, startedMs, tookMs, telling }, rows: 2 + executions.length, isIdle };
+  return {
+    item: { run: withRepair(reader, row), nodes, startedMs, tookMs, telling },
+    rows: 2 + executions.length,
+    isIdle,
+  };
 }
 
 /** Adds the retry time to a run that is between attempts, and so still `running`. */
@@ -238,13 +252,9 @@ export async function listNewestRuns(
   filter: RunFilter,
   rowsMax = NEWEST_ROWS_MAX,
 ): Promise<RunsPage | undefined> {
-  const { text, metadata, limit } = filter;
+  const { limit } = filter;
   const chosen = await selectPage(jobs, {
-    fits: (job) =>
-      (filter.job === null || job.name === filter.job) &&
-      hasText(job, text) &&
-      hasMetadata(job, metadata) &&
-      filter.fits?.(job) !== false,
+    fits: (job) => (filter.job === null || job.name === filter.job) && isListedJob(job, filter),
     compare: (left, right) => lastMsOf(right) - lastMsOf(left) || (left.name < right.name ? -1 : 1),
     start: 0,
     end: NEWEST_JOBS_MAX,

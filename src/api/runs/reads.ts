@@ -9,7 +9,7 @@ import type { LiveNode } from '../../jobs/job-check.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
-import { finishedRun, runView, type StateSource } from '../../scheduler/state/model/reader.ts';
+import { finishedRun, type StateSource } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobView, RunView } from '../../scheduler/state/model/views.ts';
 import type { Page } from '../state/page.ts';
@@ -18,6 +18,8 @@ import { type BatchRange, readBatch } from './batch-results.ts';
 import { LATE_MS } from './execution-reads.ts';
 import { jobOfExpiredRun, listJobRuns, nextTryMs, type RunsWanted } from './job-runs.ts';
 import { listNewestRuns, listRuns, type RunFilter, type RunsPage } from './list-runs.ts';
+import { countOmitted } from './omitted-runs.ts';
+import { withRepair } from './repair-view.ts';
 import { readBlocker } from './run-blocker.ts';
 import type { WaitingRuns } from './waiting-runs.ts';
 
@@ -43,8 +45,13 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
       const row = parts && reader.get(keys.run(parts.uid, `${parts.cause}${parts.key}`));
       const found = parts && row && finishedRun(reader, parts.uid, row);
       // A deleted job's runs are removed gradually, so they may outlive it.
-      if (found === undefined || found.job === null) return undefined;
-      return { ...found, run: await waiting.withRun(found.run), nextTryMs: await nextTryMs(reader, found.run), index };
+      if (row === undefined || found === undefined || found.job === null) return undefined;
+      return {
+        ...found,
+        run: await waiting.withRun(withRepair(reader, row)),
+        nextTryMs: await nextTryMs(reader, found.run),
+        index,
+      };
     },
     /** Waits for the run to finish, even if it is pruned at once. Undefined if it is unknown or the wait times out. */
     async untilEnded(run: string, waitMs: number): Promise<(FoundRun & { readonly job: JobView }) | undefined> {
@@ -57,7 +64,7 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
       ofJob(job, async ({ uid }): Promise<Page<RunView>> => {
         const page = await listJobRuns(reader, uid, wanted);
         const items: RunView[] = [];
-        for (const run of page.items) items.push(await waiting.withRun(runView(run)));
+        for (const run of page.items) items.push(await waiting.withRun(withRepair(reader, run)));
         return { ...page, items };
       }),
     /** Runs across jobs. Undefined if the filter names an unknown job. */
@@ -68,7 +75,7 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
         : await listRuns(reader, filter);
       if (page === undefined) return undefined;
       const items = page.items.map(async (item) => ({ ...item, run: await waiting.withRun(item.run) }));
-      return { ...page, items: await Promise.all(items), index };
+      return { ...page, items: await Promise.all(items), omitted: await countOmitted(state, filter, index), index };
     },
     batch: (id: string, range?: BatchRange) => stored().then(() => readBatch(reader, id, range)),
     /** What keeps a run that has just been read from starting, or from its next attempt; null if it is not waiting. */

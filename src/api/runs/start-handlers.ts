@@ -42,6 +42,7 @@ import {
 import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
+import { missingWarnings, RERUN_WARNING } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
 import { storePayload } from './store-payload.ts';
 
@@ -96,6 +97,8 @@ async function runWithOverrides(
   const { scheduled_at: scheduledAt, ...fields } = wanted;
   const clock = wallClockIn(context, view.zone);
   const time = scheduledAt === undefined ? {} : { scheduledAtMs: readBackfillTime(scheduledAt, clock) };
+  const isMissingOnly = scheduledAt !== undefined && readRunQuery(request.query).missing === 'true';
+  const warnings = isMissingOnly ? await missingWarnings(context) : [];
   const written = rawEnqueueOptions(wanted);
   const hasTerms = Object.keys(written).length > 0;
   const isKept = (field: string): boolean => KEPT_OPTIONS.some(([, { json }]) => json === field);
@@ -110,12 +113,21 @@ async function runWithOverrides(
   const job = fullJobOf(view);
   const { parsed, change } = prepareRun(context, request, job, { fields, payload, source: bodySource(request) });
   const stored = await storePayload(context, job, change);
-  return awaitRun(
+  const response = await awaitRun(
     context,
     request,
-    { type: 'run-job', name, ...changeField(stored), ...time, ...terms, ...version },
+    {
+      type: 'run-job',
+      name,
+      ...changeField(stored),
+      ...time,
+      ...terms,
+      ...version,
+      ...(isMissingOnly && { isMissingOnly }),
+    },
     { body, released: () => releasedBody(job, parsed, time.scheduledAtMs, written) },
   );
+  return withWarnings(response, warnings);
 }
 
 /** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */
@@ -205,6 +217,7 @@ async function runResponse(
 ): Promise<ApiResponse> {
   const { finished, isRepeated } = accepted;
   const { id, state, phase, job: name, beginsMs, workflow } = accepted.run;
+  const warnings = accepted.run.isRerun && !isRepeated ? [RERUN_WARNING] : [];
   // `run` must come last in the body, where our client looks for it.
   const job = {
     ...writeJob(finished?.job ?? accepted.job, clusterNow(context)),
@@ -214,10 +227,13 @@ async function runResponse(
   if (finished === undefined) {
     const headers = { Location: `${jobPath(name)}/runs/${id}` };
     const begins = state === 'delayed' && beginsMs !== undefined ? { begins_at: writeInstant(beginsMs) } : {};
-    return { status: 202, headers, body: { ...job, run: { id, state, phase, workflow: workflow?.id, ...begins } } };
+    return withWarnings(
+      { status: 202, headers, body: { ...job, run: { id, state, phase, workflow: workflow?.id, ...begins } } },
+      warnings,
+    );
   }
   const run = await readAfterWrite(writeFinishedRun(context, finished));
-  return { status: 200, headers: { Location: jobPath(name) }, body: { ...job, run } };
+  return withWarnings({ status: 200, headers: { Location: jobPath(name) }, body: { ...job, run } }, warnings);
 }
 
 /** The built-in job that owns and retains the runs of `exec`. */

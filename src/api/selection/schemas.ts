@@ -1,5 +1,5 @@
-import { integer, listOf, object, optional, orNull, text, type ValueOf } from '../../base/json/shape.ts';
-import { LISTED_RUN } from '../runs/schemas.ts';
+import { as, integer, listOf, object, optional, orNull, text, type ValueOf } from '../../base/json/shape.ts';
+import { LISTED_RUN, OMITTED_RUNS } from '../runs/schemas.ts';
 
 /** The values of `by`, apart from `label:NAME` and `header:NAME`. */
 export const COUNT_FIELDS = [
@@ -33,6 +33,12 @@ export const FOUND_RUNS = object(
   'FoundRuns',
 );
 export type FoundRuns = ValueOf<typeof FOUND_RUNS>;
+
+export const RUN_LIST = object({
+  items: listOf(LISTED_RUN),
+  next: orNull(text('the `cursor` for the next page; null on the last page')),
+  omitted: optional(as(OMITTED_RUNS, 'on the first page of a list with pending runs: the active runs that it omits')),
+});
 
 const COUNT_GROUP = object(
   {

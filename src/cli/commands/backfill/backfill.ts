@@ -103,6 +103,7 @@ async function runBackfill(session: Session, name: string | undefined, flags: Ba
   if (/^(\d{4}-\d\d-\d\d|yesterday|today)$/i.test(to ?? '') && !session.isJson)
     session.note(`--to ${to} means 00:00; to include that day, use --to '${to} 23:59'`);
   if (flags.key !== undefined && missing !== true) throw new CodedError('invalid', '--key requires --missing');
+  if (flags.asScheduled && missing !== true) throw new CodedError('invalid', '--as-scheduled requires --missing');
   const query = { ...flags, name, from: from ?? '24h' };
   if (name === undefined) {
     if (flags.detach === true) throw new CodedError('invalid', '--detach requires a job name');
@@ -145,7 +146,12 @@ async function backfillJob(
   const { waitWorkflow = false, detach = false, dryRun = false } = flags;
   const inputs = flags.input && pairs('--input', flags.input);
   const selection = missing === true ? { times } : { from: writeInstant(fromMs), to: writeInstant(period.toMs) };
-  const options = { parallel: parallel ?? 1, wait_workflow: waitWorkflow, ...(inputs && { inputs }) };
+  const options = {
+    parallel: parallel ?? 1,
+    wait_workflow: waitWorkflow,
+    ...(inputs && { inputs }),
+    ...(missing && { missing }),
+  };
   const isEmpty = missing === true ? times.length === 0 : fromMs > nowMs;
   const check = isEmpty ? undefined : await checkBackfill(session, name, { ...selection, ...options });
   // Otherwise the server warns when it starts the backfill.
@@ -191,6 +197,7 @@ async function backfillJob(
     parallel: parallel ?? 1,
     waitWorkflow,
     inputs,
+    isMissingOnly: missing === true,
     onFinished,
   });
   if (hasWorkflows && !waitWorkflow && !session.isJson) session.note(notAwaitedText(session, name));

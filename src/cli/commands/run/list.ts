@@ -1,8 +1,11 @@
 import type { Command } from 'commander';
 import { type JsonOut, writeJson } from '../../../api/json.ts';
-import type { Execution, ListedRun, WholeRun } from '../../../api/runs/schemas.ts';
+import type { Execution, ListedRun, OmittedRuns, WholeRun } from '../../../api/runs/schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
+import { pluralize } from '../../../base/text/pluralize.ts';
+import { parseReply } from '../../../client/client.ts';
 import { progressText } from '../../../jobs/runs/progress.ts';
+import { describeRepair } from '../../../jobs/runs/work-state.ts';
 import { duration, oneLine, relativeTime, table } from '../common/output.ts';
 import { fetchPages } from '../common/pages.ts';
 import { withProgress } from '../common/scan-progress.ts';
@@ -14,7 +17,7 @@ import {
   selectorQuery,
   stateQuery,
 } from '../common/selector-flags.ts';
-import { answerOf, cellText, itemsOf, noteMore, type Session, sessionAction, wholeNumber } from '../common/session.ts';
+import { answerOf, cellText, itemsOf, noteMore, sessionAction, wholeNumber } from '../common/session.ts';
 import { didYouMean } from '../common/suggestions.ts';
 import type { Ask } from '../common/typed-calls.ts';
 import { resultLine } from './finished-run.ts';
@@ -47,29 +50,31 @@ export function addRunList(run: Command): void {
     const limit = wholeNumber('--limit', flags.limit ?? LIMIT);
     // Only `run-list` has the newest runs of all jobs first, but it knows fewer filters.
     const isScan = hasFilterBeyond(flags, 'since', 'job', 'node', 'key', 'label');
+    let omitted: OmittedRuns | undefined;
+    const askList: Ask = async (call) => {
+      const reply = await ask(call);
+      omitted ??= (parseReply(reply) as { omitted?: OmittedRuns }).omitted;
+      return reply;
+    };
     const { items, next, text } = isScan
       ? await withProgress(session, (ask) =>
           fetchPages({ ask }, { operation: 'run-find', query: selectorQuery(flags) }, limit),
         )
-      : await fetchPages(session, { operation: 'run-list', query: stateQuery(flags) }, limit);
+      : await fetchPages({ ask: askList }, { operation: 'run-list', query: stateQuery(flags) }, limit);
     print(isJson ? `${text}\n` : runTable(items, Date.now()));
     if (!isJson && items.length === 0 && flags.node !== undefined) print(await unknownNodeText(ask, flags.node));
     if (!isJson && items.length === 0) noteNoMatch(session, flags);
-    if (!isJson && !isScan && flags.since !== undefined) await noteDelayedRuns(session, flags);
+    if (omitted !== undefined) session.note(omittedText(omitted));
     const hint = items.length < limit ? 'older runs were not searched; use --job to find them' : '--limit shows them';
     if (next !== null) noteMore(session, `there may be more: ${hint}`, flags.limit);
     return 0;
   });
 }
 
-/** `run-list` omits delayed runs by default, but a bulk action with the same flags selects them. */
-async function noteDelayedRuns(session: Session, flags: SelectorFlags): Promise<void> {
-  const query = stateQuery(flags);
-  if ((query['state'] ?? flags.key ?? flags.node) !== undefined) return;
-  const call = { operation: 'run-list', query: { ...query, state: 'delayed' } } as const;
-  const delayed = await fetchPages(session, call, 1).catch(() => undefined);
-  if (delayed?.items.length)
-    session.note('delayed runs are omitted: add --phase active to list the runs that carillon run cancel would select');
+/** A bulk action with the same flags selects these runs too. */
+function omittedText({ count, behind_key: behind }: OmittedRuns): string {
+  const keyed = behind === 0 ? '' : ` (${behind} behind a concurrency key)`;
+  return `${pluralize(count, 'delayed run')} ${count === 1 ? 'is' : 'are'} omitted${keyed}: use --delayed, or --phase active for all that carillon run cancel would select`;
 }
 
 async function unknownNodeText(ask: Ask, node: string): Promise<string> {
@@ -80,6 +85,7 @@ async function unknownNodeText(ask: Ask, node: string): Promise<string> {
 }
 
 function runTable(runs: readonly ListedRun[], nowMs: number): string {
+  const hasRepairs = runs.some(({ repair, discarded }) => repair?.run ?? repair?.backfill ?? discarded);
   const rows = runs.map((run) => [
     cellText(run.id),
     cellText(run.job),
@@ -88,8 +94,13 @@ function runTable(runs: readonly ListedRun[], nowMs: number): string {
     nodesText(run.nodes),
     relativeTime(run.started_at ?? run.begins_at ?? run.created_at, nowMs),
     typeof run.took_ms === 'number' ? duration(run.took_ms) : '-',
+    ...(hasRepairs ? [run.repair ? describeRepair(run.repair) : '-'] : []),
   ]);
-  return table(['RUN', 'JOB', 'STATE', 'CAUSE', 'NODES', 'WHEN', 'TOOK'], rows, 'no runs');
+  return table(
+    ['RUN', 'JOB', 'STATE', 'CAUSE', 'NODES', 'WHEN', 'TOOK', ...(hasRepairs ? ['REPAIR'] : [])],
+    rows,
+    'no runs',
+  );
 }
 
 function stateText(run: ListedRun, nowMs: number): string {
@@ -131,10 +142,11 @@ export function runText(run: WholeRun, nowMs: number): string {
   const results = executions.flatMap(({ result }) => (result === null ? [] : [resultLine(result)]));
   const attempts = rows.length === 0 ? '' : `\n${table(['NODE', 'ATTEMPT', 'STARTED', 'STATE'], rows, '')}`;
   const retried = run.retried_as === undefined ? '' : `retried as ${run.retried_as}\n`;
+  const repair = run.repair && (run.repair.run ?? run.repair.backfill) ? `${describeRepair(run.repair)}\n` : '';
   const updated = run.updated_by === undefined ? '' : `updated by ${run.updated_by}\n`;
   const workflow = run.workflow === undefined ? '' : `workflow run ${run.workflow}, logical time ${run.logical_time}\n`;
   const payload = run.payload === undefined ? '' : `payload ${oneLine(writeJson(run.payload as JsonOut))}\n`;
-  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${retried}${workflow}${updated}${eventLines(run)}${optionLines(run)}${payload}${attempts}${results.join('')}`;
+  return `run ${id} of ${job}: ${state}${why === '' ? '' : `: ${why}`}\n${retried}${repair}${workflow}${updated}${eventLines(run)}${optionLines(run)}${payload}${attempts}${results.join('')}`;
 }
 
 /** A run stays `running` between attempts, such as after a snooze or a worker's shutdown. */
