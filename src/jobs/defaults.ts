@@ -4,7 +4,7 @@
  */
 import { LATEST_DEFAULTS, RELEASED_DEFAULTS } from './fields/defaults-field.ts';
 import type { Job } from './job.ts';
-import { endsWithEarlyReader, suitsPipefail } from './options/pipelines.ts';
+import { endsWithEarlyReader, hiddenFailureWarning, suitsPipefail } from './options/pipelines.ts';
 import { lineForShell } from './options/shell-syntax.ts';
 import { countBits } from './schedule/cron/bits.ts';
 import { parseSchedule } from './schedule/schedule.ts';
@@ -130,8 +130,25 @@ export function hasPipefailOff({ defaults, pipefail, executor, executorConfig }:
 /** The shell options that go with a run's own command. */
 export function optionsForCommand(job: Job, command: string): Readonly<Record<string, string>> {
   if (job.defaults !== LATEST_DEFAULTS || hasPipefailOff(job)) return {};
-  const applies = TABLE.pipefail.appliesTo({ command, executor_config: job.executorConfig });
-  return applies ? { pipefail: 'true', allow_sigpipe: 'true' } : {};
+  const own = { executor: job.executor, executor_config: job.executorConfig };
+  if (TABLE.pipefail.appliesTo({ ...own, command })) return { pipefail: 'true', allow_sigpipe: 'true' };
+  return TABLE.pipefail.appliesTo(own) ? { pipefail: 'false' } : {};
+}
+
+export function pipelineWarnings({ defaults, pipefail, executor, executorConfig }: Job): readonly string[] {
+  if (defaults !== LATEST_DEFAULTS || !pipefail) return [];
+  return [hiddenFailureWarning(shellCommandOf({ executor, executor_config: executorConfig })) ?? []].flat();
+}
+
+/** For a job that was read, edited and sent back whole: the implied values that no longer suit it. */
+export function leftoverWarnings(before: JsonMap, after: JsonMap): readonly string[] {
+  return [TABLE.clockChange, TABLE.pipefail]
+    .filter(({ appliesTo }) => appliesTo(before) && !appliesTo(after))
+    .filter(({ option, values }) => option in after && !(option in withoutValues(after, values)))
+    .map(
+      ({ option }) =>
+        `${option} was a default for the previous version, but not for this one: remove it unless you want it`,
+    );
 }
 
 /** Whether a count in a run's own tags replaces the job's implied `targets`. */

@@ -288,11 +288,11 @@ test('after `refreshFacts()`, `facts()` lists the live nodes that have slots, wi
 test('`facts()` returns a new feature level as soon as it is stored, without a refresh', async () => {
   const rows = new Map<string, unknown>();
   const backend = backendWithRows(rows);
-  rows.set(keys.meta, { featureLevel: KNOWN_LEVEL - 1 });
+  rows.set(keys.meta, { cluster: 'dev', featureLevel: KNOWN_LEVEL - 1 });
   await backend.refreshFacts();
   const before = backend.cluster.facts().level;
 
-  rows.set(keys.meta, { featureLevel: KNOWN_LEVEL });
+  rows.set(keys.meta, { cluster: 'dev', featureLevel: KNOWN_LEVEL });
 
   assert.equal(backend.cluster.facts(before).level, before, 'a sufficient level is not re-read');
   assert.deepEqual([before, backend.cluster.facts().level], [KNOWN_LEVEL - 1, KNOWN_LEVEL]);

@@ -109,13 +109,34 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
       ['yes | head -1 && echo next', 'succeeded', 'y\nnext\n'],
       ['set -e; yes | head -1; echo next', 'succeeded', 'y\nnext\n'],
       ['if yes | grep -q y; then echo found; fi', 'succeeded', 'found\n'],
-      ['true | cat; exit 141', 'failed', 'exit status 141\n'],
       ['grep x /dev/null | sort || true', 'succeeded', ''],
     ]) {
       await save({ name: 'pipeline', ...MANUAL, command });
       const ended = await run(node, 'pipeline');
       assert.deepEqual([ended.state, ended.executions[0].output ?? ''], [state, output], command);
     }
+  });
+
+  test('a pipeline whose failure stays hidden, or whose SIGPIPE counts, names a remedy that works', async () => {
+    const tryOut = async (command: string, fields = {}) => {
+      const { warnings = [] } = await save({ name: 'remedy', ...MANUAL, command, ...fields });
+      const { state, executions } = await run(node, 'remedy');
+      return `${state} ${warnings} ${executions[0].output}`;
+    };
+    assert.match(await tryOut('false | cat; echo done'), /^succeeded .*set -e/);
+    assert.match(await tryOut('set -e; false | cat; echo done'), /^failed {2}/);
+    assert.match(await tryOut("bash -c 'false | cat'"), /^succeeded .*-o pipefail/);
+    assert.match(await tryOut("bash -o pipefail -c 'false | cat'"), /^failed {2}/);
+    assert.match(await tryOut('date | cat && seq 999999 | head -1'), /^failed .*SIGPIPE.*pipefail to false/s);
+    assert.match(await tryOut('date | cat && seq 999999 | head -1', { pipefail: false }), /^succeeded/);
+  });
+
+  test('an implied value does not silently outlive the schedule or command that it was for', async () => {
+    const read = await save({ name: 'edited', schedule: '0 2 29 2 *', command: 'date | cat' });
+    const condition = 'if yes | grep -q y; then echo found; fi';
+
+    assert.equal((await run(node, 'edited', { command: condition })).executions[0].output, 'found\n');
+    assert.match(String((await save({ ...read, schedule: '*/30 * 29 2 *' })).warnings), /clock_change was a default/);
   });
 
   test("a run's own command and tags follow the same defaults", async () => {

@@ -1,12 +1,13 @@
 /** Decides which set of defaults a job that is being saved gets, and adds their values to its document. */
 
 import { levelOf } from '../../base/features.ts';
-import { LATEST_DEFAULTS, RELEASED_DEFAULTS, resolveDefaults } from '../../jobs/defaults.ts';
+import { LATEST_DEFAULTS, leftoverWarnings, RELEASED_DEFAULTS, resolveDefaults } from '../../jobs/defaults.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import type { DesiredJob } from '../../scheduler/state/model/intent.ts';
 import { hasDefaultTargets } from '../../scheduler/state/model/settings.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import { notStoredWarning } from './dropped-fields.ts';
+import { writeDocument } from './job-diff.ts';
 import type { JobLookup } from './job-lookup.ts';
 import { withFieldNames } from './unknown-fields.ts';
 
@@ -40,9 +41,11 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
     { ...fields, defaults: defaults ?? null },
     { isSupported, hasDefaultTargets: !keepsOneTarget && hasDefaultTargets(settings) },
   );
-  if (isSupported) return { document, warnings: [], ...assumed };
+  const wasRead = stored?.defaults === LATEST_DEFAULTS && isExported(fields);
+  const leftovers = wasRead ? leftoverWarnings(writeDocument(stored) as JsonMap, fields) : [];
+  if (isSupported) return { document, warnings: leftovers, ...assumed };
   const warnings = [
-    notStoredWarning(context, 'defaults', levelOf('job-defaults')),
+    `${notStoredWarning(context, 'defaults', levelOf('job-defaults'))}, with --defaults ${LATEST_DEFAULTS}`,
     ...unset.map((what) => `cannot set the default "${what}"`),
   ];
   return { document: { ...document, defaults: RELEASED_DEFAULTS }, warnings: [warnings.join('; ')] };

@@ -350,6 +350,7 @@ export class ChildRun implements LaunchListener {
       const explanation = diagnoseScript(words, directory) ?? notStartedText(exitCode, this.#options.command);
       this.output.write(Buffer.from(`carillon: ${explanation}\n`));
     }
+    if (exitCode === SIGPIPE_STATUS && this.#options.command.allowsSigpipe === false) this.#note(SIGPIPE_ADVICE);
     const { kernelKills, killsBefore } = this.#options;
     const isKilled = exitCode === 137 || signalName === 'SIGKILL';
     if (isKilled && this.#stop === null && kernelKills() > killsBefore) this.#stop = OUT_OF_MEMORY;
@@ -389,6 +390,8 @@ function namesOf(processes: readonly ProcessInfo[]): string {
 }
 
 const SIGPIPE_STATUS = 141;
+const SIGPIPE_ADVICE =
+  'status 141 is SIGPIPE: if a reader such as head stopped early on purpose, set pipefail to false';
 
 function describeExit(exitCode: number | null, signalName: string | null): string {
   return signalName === null ? `exit status ${exitCode}` : `signal ${signalName}`;

@@ -21,7 +21,11 @@ export function configWithFields(job: Job): ExecutorConfig {
     ...config,
     ...(env === null && inputs === null ? {} : { env: joinVariables(...variables) }),
     ...(pipefail ? { pipefail: 'true' } : {}),
-    ...(pipefail && job.defaults > JOB_DEFAULTS.defaults && { allow_sigpipe: config['allow_sigpipe'] ?? 'true' }),
+    ...(pipefail &&
+      job.defaults > JOB_DEFAULTS.defaults && {
+        pipefail: config['pipefail'] ?? 'true',
+        allow_sigpipe: config['allow_sigpipe'] ?? 'true',
+      }),
     ...(processes === JOB_DEFAULTS.processes ? {} : { processes: String(processes) }),
   };
 }

@@ -3,6 +3,7 @@
  * `head` closes its input early, which kills the producer with SIGPIPE, and `pipefail` takes that for a failure. The
  * patterns also see pipelines inside `"$(…)"`.
  */
+import { findMaskedPipeFailure } from './shell-syntax.ts';
 
 const PIPE = /(?<![|>])\|(?!\|)/;
 const READERS = [
@@ -19,6 +20,7 @@ const EARLY_READER = new RegExp(
 const IN_CONDITION = new RegExp(`(?:^|[\\s;&(])(?:if|elif|while|until|!) [^;\\n]{0,500}?${PIPE.source}`);
 /** In the rest of the line, or in the next one. */
 const TESTS_STATUS = /^.*(?:&&|\|\|)|^(?:.*\n)?.*\$\?/;
+const IN_NESTED_SHELL = new RegExp(`\\b(?:ba|da|z)?sh -[a-z]{0,9}c ['"][^'"]{0,500}?${PIPE.source}`);
 const DEFINES_FUNCTION = /\w ?\(\)|\bfunction /;
 const EXITS_ON_ERROR = /(?:\bset|^#!)[^;\n]{0,80}?\s(?:-[a-z]{0,9}e|errexit)/;
 
@@ -39,6 +41,20 @@ export function endsWithEarlyReader(command: string): boolean {
     .split(/&&|[;\n](?!$)/)
     .slice(0, -1);
   return !(earlier.some((part) => PIPE.test(part)) && (/&&|\bexit\b/.test(text) || EXITS_ON_ERROR.test(text)));
+}
+
+/** Warns if a failure inside a pipeline would not fail the command, despite `pipefail`. */
+export function hiddenFailureWarning(command: string): string | undefined {
+  const text = joinLines(command);
+  if (IN_NESTED_SHELL.test(text) && !text.includes('pipefail'))
+    return 'pipefail does not reach a pipeline in another shell: start that shell with -o pipefail';
+  if (EXITS_ON_ERROR.test(text) || text.includes('$?')) return undefined;
+  const earlier = withoutQuoted(text)
+    .split(/[;\n](?!$)/)
+    .slice(0, -1);
+  return earlier.some((part) => findMaskedPipeFailure(part) !== undefined && !/\|\||\$\(|\bwhile\b/.test(part))
+    ? 'a later command hides the failure of a pipeline: join the commands with &&, or start with set -e'
+    : undefined;
 }
 
 function joinLines(command: string): string {

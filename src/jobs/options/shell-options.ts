@@ -24,8 +24,8 @@ export interface ShellOptions {
   /** The interpreter from the command's shebang line, or null. Even with one, `words` passes the script to a shell. */
   readonly interpreter: readonly string[] | null;
   readonly isPipefail: boolean;
-  /** Exit status 141 counts as 0. */
-  readonly allowsSigpipe?: true;
+  /** Whether exit status 141 counts as 0. Absent without `pipefail` and `allow_sigpipe`. */
+  readonly allowsSigpipe?: boolean;
   readonly environment: Variables;
   /** Empty for the node's working directory. */
   readonly directory: string;
@@ -58,7 +58,7 @@ export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptio
     words,
     interpreter,
     isPipefail,
-    ...(allowsSigpipe && isPipefail && endsWithEarlyReader(words[2] ?? '') && { allowsSigpipe }),
+    ...(allowsSigpipe && isPipefail && { allowsSigpipe: endsWithEarlyReader(words[2] ?? '') }),
     environment,
     directory,
     timeoutMs,

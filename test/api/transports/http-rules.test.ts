@@ -40,7 +40,7 @@ test('cluster settings can be read and partially updated', async () => {
   const retentionReply = await call('PATCH', '/v1/settings?keep_fires=48h');
 
   const retention = { keep_fires: '9600h0m0s', keep_audit: '2160h0m0s' };
-  const defaults = { cluster: 'dev', default_zone: 'UTC', default_targets: 'all', ...retention };
+  const defaults = { cluster: 'dev', default_zone: 'UTC', default_targets: 'all', defaults: 2026, ...retention };
   assert.deepEqual([status, json], [200, defaults]);
   const updatedSettings = { ...defaults, default_zone: 'Europe/Berlin', default_targets: 1 };
   assert.deepEqual([changed.status, changed.json], [200, updatedSettings]);

@@ -108,7 +108,7 @@ test('a response that cannot be serialised becomes a 500, and the cause is logge
 test('unknown fields cause a warning header', async () => {
   const { request } = await setup();
 
-  const reply = await request('job.put', { name: 'a', schedule: '@hourly', command: 'x', tags: { a: 'b' }, comand: 1 });
+  const reply = await request('job.put', { name: 'a', schedule: '@hourly', command: 'x', targets: 1, comand: 1 });
 
   assert.equal(reply.headers?.get('Carillon-Warning'), 'unknown fields were ignored: comand');
 });

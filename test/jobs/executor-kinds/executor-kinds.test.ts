@@ -33,7 +33,7 @@ test('each executor has a label and labelled main options for the web UI form', 
 
   assert.deepEqual(Object.fromEntries(forms), {
     shell: 'Command: command=Command',
-    http: 'HTTP request: url=URL, method=Method, headers=Headers, body=Body, expectCode=Statuses that are a success, timeout=Answered within',
+    http: 'HTTP request: url=URL, method=Method, headers=Headers, body=Body, expectCode=Statuses that are a success, redirectToGet=A redirect may change the method to GET, timeout=Answered within',
     function: 'Function: module=Module, input=Input',
     worker: 'Worker: input=Input',
     container: 'Container: image=Image, command=Command, env=Variables, volumes=Volumes',

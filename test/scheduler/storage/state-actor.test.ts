@@ -213,7 +213,7 @@ test('a job is read from memory once the required entries are applied, without w
   assert.deepEqual(responses, []);
   server.state.send({ type: 'committed', entries: entries(8), commitIndex: 9 });
   server.settle();
-  assert.deepEqual(responses, [{ type: 'job', job: null }]);
+  assert.deepEqual(responses, [{ type: 'job', job: null, cluster: null }]);
   server.state.send({ type: 'committed', entries: entries(1, 9), commitIndex: 9 });
   server.settle();
 
