@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ChangedRuns } from '../../../src/api/selection/actions/schemas.ts';
+import { sha256Hex } from '../../../src/base/hash.ts';
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { makeRuns, setup } from '../repairs/failing-queue.ts';
@@ -164,4 +165,32 @@ test('run now counts a run on several nodes once, and ends the backoffs of all i
 
   assert.deepEqual([preview.matched, matched, changed, started().length], [1, 1, 1, 4]);
   assert.ok(cluster.replica.check());
+});
+
+test("another team's idempotency key is refused, and a team's own outlasts its token", { slow: true }, async () => {
+  const { act, post, enqueue, token, get } = await setupActions();
+  const as = async (name: string, jobs: readonly string[]) => ({
+    ...(await token(name, { role: 'operator', jobs })),
+    'idempotency-key': 'cleanup',
+  });
+  await act('cancel?all=true', await as('red', ['mail', 'sms']));
+  await enqueue({ delay: '1h' });
+  const blue = await as('blue', ['mail']);
+
+  const { json } = await post('/v1/runs/cancel?all=true', undefined, blue);
+  await act('cancel?all=true', await as('red-2', ['sms', 'mail']));
+
+  assert.deepEqual([at(json, 'code'), await get('/v1/queues/mail', 'delayed')], ['request-id-reused', 1]);
+  assert.equal((await act('cancel?all=true', { ...blue, 'idempotency-key': 'new' })).changed, 1);
+});
+
+test('a bulk action whose key was stored by 0.13.0 still spares later runs', async () => {
+  const { cluster, act, enqueue, token } = await setupActions();
+  const intent = { type: 'act-on-runs', action: 'cancel', selector: 'all=true', name: '', runs: [] } as const;
+  const stored = { requestId: sha256Hex('["cleanup","cancel",[]]'), bodyHash: sha256Hex('all=true'), intent };
+  await cluster.settled(cluster.context.backend.submit(stored));
+  const red = await token('red', { role: 'operator', jobs: ['mail'] });
+  await enqueue({ delay: '1h' });
+
+  assert.equal((await act('cancel?all=true', { ...red, 'idempotency-key': 'cleanup' })).changed, 0);
 });

@@ -12,6 +12,7 @@ import { expectResult, submitPart } from '../../submit.ts';
 import type { ScanCursor } from '../cursor.ts';
 import type { Match } from '../scan-step.ts';
 import { SELECTOR_FIELDS } from '../selector.ts';
+import { claimKey } from './claim-key.ts';
 
 const SELECTOR_LENGTH_MAX = 1_000;
 
@@ -42,6 +43,7 @@ export class BulkWriter {
   /** Stores the start under the request ID, so that a repeated request spares later runs, such as its failed retries. */
   async fixStart(nowMs: number): Promise<ScanCursor | null> {
     if (this.#request.requestId === undefined) return null;
+    await claimKey(this.#context, this.#request, this.#shared);
     const { atMs: loggedMs } = await this.#submit({ name: '', runs: [] });
     return { job: '', run: '', ordinal: 0, attempt: 0, timeouts: 0, start: { nowMs, loggedMs, group: '' } };
   }
