@@ -6,6 +6,8 @@ export interface AttemptBehaviour {
   readonly runMs: number;
   readonly outcome: 'succeeded' | 'failed';
   readonly outputBytes: number;
+  /** Repeated to fill `outputBytes`. */
+  readonly output?: string;
   /** The attempt ignores SIGTERM and runs until SIGKILL. By default it exits halfway through its grace period. */
   readonly ignoresSigterm?: boolean;
 }
@@ -28,9 +30,15 @@ export class SimExecutor implements Executor {
   }
 
   start(task: Task, onResult: (result: Ending) => void): void {
-    const { runMs, outcome, outputBytes, ignoresSigterm = false } = this.#options.onStart(task);
+    const {
+      runMs,
+      outcome,
+      outputBytes,
+      output: text = 'done\n',
+      ignoresSigterm = false,
+    } = this.#options.onStart(task);
     if (ignoresSigterm) this.#ignoringSigterm.add(task.execution);
-    const output = Buffer.alloc(outputBytes, 'done\n');
+    const output = Buffer.alloc(outputBytes, text);
     this.#running.set(task.execution, onResult);
     this.#options.clock.after(runMs, () => {
       this.#end(task.execution, {

@@ -3,7 +3,7 @@
  *
  * - Most problems keep their start time while they last, so a later start time is a recurrence.
  * - A backlog or a list of failures dates from its oldest run, which changes. The entry that empties it ends it.
- * - A kept failure of another error group is a new problem, as is a queue schedule's miss on another day.
+ * - Another error group is a new problem (`new-errors.ts`), as is a queue schedule's miss on another day.
  * - The leader reports problems that have ended without a change to any row (`attention-notes.ts`).
  *
  * A maintenance period is the exception: it covers every problem until its end.
@@ -120,6 +120,22 @@ export function endEmptiedProblems(state: State, changed: Iterable<readonly [str
 export function endAcknowledgement(state: State, uid: string, kind: AttentionKind): void {
   const status = findStatus(state, uid);
   if (status !== undefined && acknowledgedKinds(status).includes(kind)) patchStatus(state, uid, without(status, kind));
+}
+
+/** Removes a group of kept failures from the acknowledgements. Returns whether one of them covers all the `others`. */
+export function uncoverGroup(state: State, uid: string, group: string, others: readonly string[]): boolean {
+  const status = statusRow(state, uid);
+  const kind = 'unretried-failures';
+  const narrow = (one: Occurrence): Occurrence =>
+    one.kind === kind && one.groups ? { ...one, groups: one.groups.filter((id) => id !== group) } : one;
+  const uncover = (one: Acknowledgement): Acknowledgement =>
+    one.problems ? { ...one, problems: one.problems.map(narrow) } : one;
+  const left = {
+    taken: status.taken && uncover(status.taken),
+    takenProblems: status.takenProblems?.map(uncover) ?? null,
+  };
+  patchStatus(state, uid, left);
+  return acknowledgementOf(left, { kind, sinceMs: 0, groups: others }, state.meta.loggedMs) !== undefined;
 }
 
 function listOf({ taken, takenProblems }: Acknowledgements): readonly Acknowledgement[] {

@@ -7,8 +7,9 @@ import type { State } from '../core/state.ts';
 import { lastExecutions } from '../history/large-run.ts';
 import type { ErrorGroup } from '../model/failure-rows.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import { type RowSource, runView } from '../model/reader.ts';
+import { executionView, type RowSource, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
+import type { ExecutionRow } from '../model/rows.ts';
 import type { RunRow } from '../model/run-row.ts';
 
 /** With this many groups, a new error is grouped without its line of output, which may differ for every run. */
@@ -30,6 +31,11 @@ export function errorGroupOf(
   const { error } = causeOfFailure(source, run);
   const pattern = errorPattern(error);
   return { group: hashKey(pattern).slice(0, ID_LENGTH), pattern, error };
+}
+
+export function groupOfAttempt(run: RunRow, attempt: ExecutionRow): string {
+  const { error } = failureCause({ state: 'running', reason: '' }, executionView(run, attempt));
+  return hashKey(errorPattern(error)).slice(0, ID_LENGTH);
 }
 
 /** Counts a failed run in its group, and returns the group's id. */

@@ -6,7 +6,7 @@ const EXCESS_MAX = 20;
 
 export function trendAfterFailure({ trend }: StatusRow, nowMs: number): FailureTrend {
   const { sinceMs = nowMs, failed = 0, excess = 0 } = trend ?? {};
-  return { sinceMs, failed: failed + 1, excess: Math.min(EXCESS_MAX, excess + 1) };
+  return { ...trend, sinceMs, failed: failed + 1, excess: Math.min(EXCESS_MAX, excess + 1) };
 }
 
 export function trendAfterSuccess({ trend, backoffRuns }: StatusRow): FailureTrend | null {

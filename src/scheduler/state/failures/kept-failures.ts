@@ -23,6 +23,7 @@ import type { PurgeRow } from '../model/rows.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import { joinGroup, leaveGroup } from './error-groups.ts';
+import { noteKeptError } from './new-errors.ts';
 
 /** Whether a caller or an event submitted the run as work for the job. A run with another command is only a trial. */
 export function isSubmitted({ cause, change }: RunRow): boolean {
@@ -64,6 +65,7 @@ export function addFailure(applying: ApplyContext, run: EndedRun, number: number
   const [uid, key] = partsOfRun(run.id);
   const { failedRuns, interruptedRuns, oldestFailure, newestFailure: older } = statusRow(state, uid);
   const group = joinGroup(applying, uid, run);
+  noteKeptError(state, uid, group);
   const row = { type: 'failure', run: key, atMs: loggedMs, group, ...keysOfRun(run), older, newer: null } as const;
   const isInterrupted = isEndedByRestore(state, run);
   state.create(keys.failure(uid, number), isInterrupted ? { ...row, isInterrupted } : row);

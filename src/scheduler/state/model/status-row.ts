@@ -122,6 +122,8 @@ export interface FailureTrend {
   readonly failed: number;
   /** Recent failures minus successes. */
   readonly excess: number;
+  /** The recent error groups, recorded only during an acknowledgement (`new-errors.ts`). */
+  readonly groups?: readonly { readonly id: string; readonly lastMs: number }[];
 }
 
 export interface LastFailure {

@@ -18,6 +18,7 @@ import {
 import { releaseResponse } from '../core/response-expiry.ts';
 import type { State } from '../core/state.ts';
 import { markEnded, markRunning } from '../core/transitions.ts';
+import { acknowledgedRunError, noteRunError } from '../failures/new-errors.ts';
 import { endBackfill, fireTimeOf, resolveFire } from '../history/fires.ts';
 import { affectsStatus, statusAfterRun } from '../history/job-status.ts';
 import { ATTEMPTS_PER_ENTRY_MAX, isLarge, lastOfTarget } from '../history/large-run.ts';
@@ -99,6 +100,7 @@ export function endRun(
     reason,
     number,
   });
+  const acknowledgedError = acknowledgedRunError(state, status);
   const run = settleUnit(applying, ended);
   if (run.request !== undefined) releaseResponse(applying, run.request);
   releaseUnits(state, run.holds);
@@ -108,6 +110,7 @@ export function endRun(
   recordOutcome(applying, uid, run);
   retainRun(applying, job, status, run);
   Object.assign(state.editStatus(uid, status), statusAfterRun(applying, job, status, run));
+  if (acknowledgedError !== undefined) noteRunError(state, uid, acknowledgedError);
   if (status.queued !== null) overtakeLongWaits(applying, job, true);
   leaveKey(applying, job, run);
   notifyEnd(applying, job, run);

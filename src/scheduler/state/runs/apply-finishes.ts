@@ -9,6 +9,7 @@ import { CATCH_UP_WINDOW_MS } from '../../../jobs/schedule/catch-up.ts';
 import { type ApplyContext, jobRow, statusRow } from '../core/apply-context.ts';
 import { storeAttempt } from '../core/run-store.ts';
 import { trendAfterFailure, trendAfterSuccess } from '../failures/failure-trend.ts';
+import { noteAttemptError } from '../failures/new-errors.ts';
 import { tallyAttempt } from '../history/activity.ts';
 import { fireTimeOf, resolveFire } from '../history/fires.ts';
 import { isOwnWork } from '../history/job-status.ts';
@@ -100,6 +101,8 @@ export function finishExecution(applying: ApplyContext, reported: Finish): void 
   };
   setWait(applying, job, releasesUnits ? withoutUnits : run, withRecheck(applying, job, run, wait));
   if (isRetry) watchWait(applying, job, fromMs, untilMs);
+  if (isRetry && free === null && isOwnWork(run.change))
+    noteAttemptError(applying, uid, run, { row: ended, ordinal: parts.ordinal, attempt: parts.attempt });
 }
 
 function finishedRow(before: ExecutionRow, finish: Finish): ExecutionRow {
