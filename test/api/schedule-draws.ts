@@ -37,6 +37,7 @@ export function drawScheduleRequest(
   const schedules = [...new Set([draw('key'), draw('key')])].map((scheduleKey) => ({
     ...Object.fromEntries(fields.filter(() => chance(random, 0.15)).map(([name, value]) => [name, value(queue)])),
     key: scheduleKey,
+    next: '2020-01-01T00:00:01Z',
     schedule: pick(random, [
       '@every 2s',
       `@every 7s from ${draw('at')}`,
@@ -46,5 +47,5 @@ export function drawScheduleRequest(
       `@at ${draw('at')}`,
     ]),
   }));
-  return { method: 'PUT', url, body: { schedules } };
+  return { method: 'PUT', url, body: { schedules, keep_next: chance(random, 0.2) } };
 }

@@ -52,6 +52,14 @@ const call = (operation: ClientCall['operation'], body: object, name?: string): 
 export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
   ['agent-fleets', call('join-token-create', { ephemeral: true })],
   ['anchored-intervals', call('queue-schedule', { schedules: [{ key: 'anchored', schedule: ANCHORED }] }, 'mail')],
+  [
+    'kept-intervals',
+    call(
+      'queue-schedule',
+      { keep_next: true, schedules: [{ key: 'kept', schedule: '@every 30d', next: '2020-01-01T00:00:00Z' }] },
+      'mail',
+    ),
+  ],
   ['pause-holds', { operation: 'pause', name: 'mail', query: { hold: 'true', until: '1m' } }],
   ['row-parts', call('restore', { backup: 'a', step: 'part', key: 'a', index: 0, count: 1, data: '' })],
   ['schedule-backfills', { operation: 'queue-schedule-backfill', name: 'mail', query: { from: '1h' } }],
@@ -73,6 +81,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'late-eviction',
   'list-order',
   'logical-recovery',
+  'new-errors',
   'omitted-inputs',
   'omitted-results',
   'owed-work',

@@ -116,3 +116,34 @@ test('--prune counts the schedules of a renamed queue, and restore --schedules b
   expectSuccess(await restore('--schedules', '--replace'));
   assert.match(JSON.stringify(await read('c7')), /@yearly/);
 });
+
+test('restored intervals keep their next times, also when they are saved again or replace newer ones', async (t) => {
+  const node = await startDevNode();
+  t.after(() => node.stop());
+  const path = '/v1/queues/renew/schedules';
+  const save = async (next?: string): Promise<void> => {
+    const timing = { schedule: '@every 36500d', next };
+    const keepsNext = next !== undefined;
+    await node.call('PUT', '/v1/queues/renew', { body: {} });
+    await node.call('PUT', path, { body: { keep_next: keepsNext, schedules: [{ key: 'c7', ...timing }] } });
+    await node.call('POST', `/v1/jobs?keep_next=${keepsNext}`, { body: { name: 'own', command: 'true', ...timing } });
+  };
+  const nextTimes = async () => [
+    (await node.call('GET', `${path}?consistent=true`)).items[0]?.['next'],
+    (await node.call('GET', '/v1/jobs/own')).body['next'],
+  ];
+  const [original, newer] = ['2110-01-02T03:04:05Z', '2111-01-01T00:00:00Z'];
+  const backup = join(await temporaryDirectory(), 'backup');
+  await save(original);
+  expectSuccess(await node.cli('backup', backup));
+  for (const name of ['renew', 'own']) await node.call('DELETE', `/v1/jobs/${name}`);
+
+  expectSuccess(await node.cli('restore', backup, '--jobs-only', '--schedules'));
+  await save();
+  assert.deepEqual(await nextTimes(), [original, original]);
+
+  await save(newer);
+  assert.deepEqual(await nextTimes(), [newer, newer]);
+  expectSuccess(await node.cli('restore', backup, '--jobs-only', '--schedules', '--replace'));
+  assert.deepEqual(await nextTimes(), [original, original]);
+});

@@ -41,7 +41,10 @@ import {
 } from '../query-parsers.ts';
 
 export const FIRES_MAX = 1_000;
-const RUN_ON_CREATE = { runoncreate: param(presence, 'if present, with any value, also runs each job') };
+export const PUT_PARAMS = {
+  runoncreate: param(presence, 'if present, with any value, also runs each job'),
+  keep_next: param(yesOrNo, "`true`: an `@every` interval is aligned with the time in the job's `next`"),
+};
 
 const WITH_SCHEDULES = { queue_schedules: param(yesOrNo, 'adds the field `queue_schedules`') };
 
@@ -60,7 +63,7 @@ export const JOB_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/jobs', 'PATCH /v1/jobs', 'PUT /v1/jobs/:job'],
     nats: 'job.put',
-    query: RUN_ON_CREATE,
+    query: PUT_PARAMS,
     body: JOB_DOCUMENT,
     answer: PUT_JOB,
     status: 201,
@@ -71,7 +74,7 @@ export const JOB_OPERATIONS = {
     role: 'operator',
     http: ['PUT /v1/jobs'],
     nats: 'job.put-list',
-    query: RUN_ON_CREATE,
+    query: PUT_PARAMS,
     body: listOf(JOB_DOCUMENT),
     answer: listOf(PUT_OUTCOME),
     changes: 'jobs',

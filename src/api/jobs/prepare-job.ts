@@ -22,14 +22,17 @@ import type { JobView } from '../../scheduler/state/model/views.ts';
 import { parseJson, shorten } from '../json.ts';
 import { channelWarnings } from '../notifications/handlers.ts';
 import { invalid, RefusalError } from '../problem.ts';
+import { readFields } from '../query.ts';
 import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
 import { withJobDefaults } from './choose-defaults.ts';
+import { PUT_PARAMS } from './definitions.ts';
 import { hasLocalTimes } from './document-times.ts';
 import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
+import { anchorOfNext, anchorWarnings } from './keep-next.ts';
 import { unknownFields, withFieldNames } from './unknown-fields.ts';
 
 export interface PreparedJob extends DesiredJob {
@@ -38,8 +41,8 @@ export interface PreparedJob extends DesiredJob {
   readonly unknownFieldCount: number;
 }
 
-export function desiredJob({ job, runOnCreate, expectedIndex, assumesDefaults }: PreparedJob): DesiredJob {
-  return { job, runOnCreate, ...definedFields({ expectedIndex, assumesDefaults }) };
+export function desiredJob({ job, runOnCreate, expectedIndex, assumesDefaults, anchorMs }: PreparedJob): DesiredJob {
+  return { job, runOnCreate, ...definedFields({ expectedIndex, assumesDefaults, anchorMs }) };
 }
 
 export async function readPreparedJob(context: ApiContext, request: ApiRequest): Promise<PreparedJob> {
@@ -80,7 +83,12 @@ export async function prepareJob(
   const isRunAsked = isPresent(request.query, 'runoncreate');
   const whyNot = isRunAsked ? whyNotRun(job) : undefined;
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];
+  const keepsNext =
+    readFields({ keep_next: PUT_PARAMS.keep_next }, request.query).keep_next === 'true' && isJsonMap(document);
+  const anchorMs = keepsNext ? anchorOfNext(job.schedule, document['next'], checking.nowMs) : undefined;
+  const notKept = anchorMs === undefined ? [] : await anchorWarnings(context);
   return {
+    ...(notKept.length === 0 && definedFields({ anchorMs })),
     job: shortJob(job),
     full: job,
     ...(resolved.assumesDefaults && { assumesDefaults: true }),
@@ -95,6 +103,7 @@ export async function prepareJob(
       ...(job.approveWithinMs === null ? [] : await newGateWarnings(context, job)),
       ...resolved.warnings,
       ...notRun,
+      ...notKept,
     ],
   };
 }

@@ -112,7 +112,7 @@ async function putBatch(
   let results: readonly JobResult[];
   try {
     // Hash the parsed jobs rather than the body, since a retry gets the remembered results in the order of these jobs.
-    const body = JSON.stringify(jobs.map(({ assumesDefaults: _varies, ...desired }) => desired));
+    const body = JSON.stringify(jobs.map(({ assumesDefaults: _varies, anchorMs: _anchor, ...desired }) => desired));
     results = expectResult(await submit(context, request, { type: 'put-jobs', jobs }, { body }), 'jobs').jobs;
   } catch (error) {
     // The batch is too large, but individual jobs may fit.

@@ -1,14 +1,16 @@
 /** Saves the schedules of a request, in as many log entries as they need. */
+import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
-import { isJsonMap } from '../../jobs/values/field-types.ts';
+import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
 import {
   type QueueSchedule,
   SCHEDULES_PER_ENTRY,
   type ScheduleOutcome,
 } from '../../scheduler/state/model/schedule-rows.ts';
+import { anchorOfNext, anchorWarnings } from '../jobs/keep-next.ts';
 import { parseJson, shorten } from '../json.ts';
 import { afterWrite } from '../partial-write.ts';
 import { invalid, quotedName, unknownJob } from '../problem.ts';
@@ -37,9 +39,22 @@ export async function putSchedules(context: ApiContext, request: ApiRequest): Pr
   if (schedules.some(({ timing }) => isAnchored(timing.schedule)))
     await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
   await requireCalendars(context, schedules);
-  const outcomes = await submitAll(context, { ...request, name }, schedules);
+  const anchored = withAnchors(schedules, sent, context.clock.now());
+  const notKept = anchored.some(({ anchorMs }) => anchorMs !== undefined) ? await anchorWarnings(context) : [];
+  const outcomes = await submitAll(context, { ...request, name }, notKept.length === 0 ? anchored : schedules);
   const body = { schedules: schedules.map(({ key }, at) => ({ key, outcome: outcomes[at] })) };
-  return { status: 200, headers: warningHeader(warnings), body };
+  return { status: 200, headers: warningHeader([...notKept, ...warnings]), body };
+}
+
+function withAnchors(schedules: readonly QueueSchedule[], sent: JsonMap, nowMs: number): readonly QueueSchedule[] {
+  const keepsNext = sent['keep_next'] ?? false;
+  if (typeof keepsNext !== 'boolean') throw invalidField('keep_next', keepsNext, 'true or false', 'is not a boolean');
+  if (!keepsNext) return schedules;
+  const items = sent['schedules'] as readonly JsonMap[];
+  return schedules.map((one, at) => ({
+    ...one,
+    ...definedFields({ anchorMs: anchorOfNext(one.timing.schedule, items[at]?.['next'], nowMs) }),
+  }));
 }
 
 /** The state machine checks this too, but only after it has saved the earlier parts. */

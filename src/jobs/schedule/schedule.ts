@@ -42,6 +42,13 @@ export function isAnchored(text: string): boolean {
   return parsed.type === 'schedule' && 'firstMs' in parsed.schedule;
 }
 
+/** The interval of an `@every` without `from`. */
+export function unanchoredIntervalMs(text: string): number | undefined {
+  const parsed = parseSchedule(text);
+  if (parsed.type !== 'schedule' || parsed.schedule.type !== 'every') return undefined;
+  return parsed.schedule.firstMs === undefined ? parsed.schedule.intervalMs : undefined;
+}
+
 /** Whether the schedule uses `H` or `~`, whose values are derived from the job name. */
 export function dependsOnName(text: string): boolean {
   return /~|(?<![a-z\d])H(?![a-z])/i.test(text);

@@ -153,11 +153,11 @@ const STALE_DEFAULTS: Completed = {
 function completePut(
   completing: CompletionContext,
   request: RequestKey,
-  { job: short, runOnCreate, expectedIndex }: DesiredJob,
+  { job: short, runOnCreate, expectedIndex, anchorMs }: DesiredJob,
 ): Completed {
   const { state, schedules, nowMs, roster, random } = completing;
   const job = fullJob(short);
-  const { row, opening: next } = openingOf(completing, job);
+  const { row, opening: next } = openingOf(completing, job, anchorMs);
   const closing = row === undefined ? null : closeChain(schedules, state, row, nowMs, job.disabled);
   if (closing === undefined) return { type: 'later', isCatchingUp: true };
   const opening = withRecentTime(schedules, state, job, { opening: next, closing, nowMs });
@@ -172,14 +172,14 @@ function completePut(
 
 function completeListItem(
   completing: CompletionContext,
-  { job: short, runOnCreate, expectedIndex }: DesiredJob,
+  { job: short, runOnCreate, expectedIndex, anchorMs }: DesiredJob,
 ): JobPut {
   const { state, schedules, nowMs } = completing;
   const job = fullJob(short);
-  const { row, opening: next } = openingOf(completing, job);
+  const { row, opening: next } = openingOf(completing, job, anchorMs);
   // If too many times are overdue to record in one entry, `closing` is null and `apply` answers `later`.
   const closing =
-    row === undefined || isUnchanged(row, job, next)
+    row === undefined || (isUnchanged(row, job, next) && row.anchorMs === next.anchorMs)
       ? null
       : (closeChain(schedules, state, row, nowMs, job.disabled) ?? null);
   const opening = withRecentTime(schedules, state, job, { opening: next, closing, nowMs });
@@ -188,13 +188,13 @@ function completeListItem(
   return { job: short, closing, opening, firstRun: runOnCreate ? [] : null, ...expected };
 }
 
-function openingOf({ state, schedules, nowMs }: CompletionContext, job: Job) {
+function openingOf({ state, schedules, nowMs }: CompletionContext, job: Job, anchorMs: number | undefined) {
   const row = jobNamed(state, job.name);
   const { defaultZone } = state.meta.settings;
   const opening =
     row === undefined
-      ? openChain(schedules, job, { nowMs, anchorMs: null, defaultZone })
-      : reopenChain(schedules, state, row, job, { nowMs, defaultZone });
+      ? openChain(schedules, job, { nowMs, anchorMs, defaultZone })
+      : reopenChain(schedules, state, { ...row, anchorMs: anchorMs ?? row.anchorMs }, job, { nowMs, defaultZone });
   return { row, opening };
 }
 

@@ -20,6 +20,7 @@ import { fetchList } from '../common/pages.ts';
 import { type Document, definedFields, itemsOf, type Session } from '../common/session.ts';
 import { putJobs } from '../job/put.ts';
 import { omittedSchedules } from './backup-text.ts';
+import { firstTime } from './first-time.ts';
 import { restoreSchedules } from './restore-schedules.ts';
 
 /** Keys of the backup rows needed to rebuild jobs and calendars. The `meta` row holds the limits and shared pauses. */
@@ -55,6 +56,7 @@ export async function restoreJobs(
   const documents: Document[] = [];
   const calendars = new Set(hasSchedules ? summaries.flatMap(({ calendarUses }) => Object.keys(calendarUses)) : []);
   let kept = 0;
+  let keepsNext = false;
   for (const row of rows.values()) {
     if (row.type !== 'job') continue;
     const isKept = !isReplacing && streams.has(row.job.name);
@@ -68,13 +70,23 @@ export async function restoreJobs(
       session.warn(
         `--jobs-only omits the position of job ${job} in stream ${natsStream}, so stored messages run again from the oldest: set starts_at to skip them`,
       );
+    const first = firstTime(row.job.schedule, row.anchorMs);
+    keepsNext ||= first !== undefined;
     // Without the field, a replaced job would keep its current defaults.
-    documents.push({ ...(withDefaults.has(job) && { defaults: RELEASED_DEFAULTS }), ...documentOf(source, row) });
+    documents.push({
+      ...(withDefaults.has(job) && { defaults: RELEASED_DEFAULTS }),
+      ...documentOf(source, row),
+      ...first,
+    });
     for (const name of calendarsOf(row.job)) calendars.add(name);
   }
   if (documents.length === 0)
     session.note(
       kept === 0 ? 'the backup has no jobs' : 'all jobs in the backup already exist: use --replace to overwrite them',
+    );
+  if (keepsNext && !/^https?:/i.test(session.client.url))
+    session.warn(
+      "over NATS, a job's @every interval counts from now: repeat this with --replace and an http:// address",
     );
   await restoreCalendars(
     session,
@@ -84,7 +96,7 @@ export async function restoreJobs(
   const code =
     documents.length === 0
       ? 0
-      : await putJobs(session, sortParentsFirst(documents), { runOnCreate: false, isPiped: false });
+      : await putJobs(session, sortParentsFirst(documents), { runOnCreate: false, keepsNext, isPiped: false });
   if (hasSchedules) await restoreSchedules(session, backup, source, isReplacing);
   return code;
 }

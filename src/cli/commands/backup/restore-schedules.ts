@@ -1,4 +1,5 @@
 /** `carillon restore --jobs-only --schedules`: streams a backup's queue schedules into a running cluster. */
+
 import { BODY_BYTES_MAX, writeJson } from '../../../api/json.ts';
 import { writeSchedule } from '../../../api/queue-schedules/schedule-json.ts';
 import { SCHEDULES_MAX } from '../../../api/queue-schedules/schemas.ts';
@@ -15,6 +16,7 @@ import type { JobRow } from '../../../scheduler/state/model/rows.ts';
 import type { ScheduleRow } from '../../../scheduler/state/model/schedule-rows.ts';
 import { everyItem } from '../common/pages.ts';
 import type { Session } from '../common/session.ts';
+import { firstTime } from './first-time.ts';
 
 /** Leaves room for the schedule that exceeds it. */
 const BATCH_BYTES = BODY_BYTES_MAX / 4;
@@ -79,6 +81,7 @@ class QueueRestore {
   #bytes = 0;
   #invalid = 0;
   #isRefused = false;
+  #keepsNext = false;
 
   constructor(session: Session, queue: JobRow, counts: Counts, isReplacing: boolean) {
     this.queue = queue;
@@ -91,7 +94,9 @@ class QueueRestore {
 
   async add(row: ScheduleRow): Promise<void> {
     if (this.#isRefused) return;
-    const json = writeJson(writeSchedule(row, this.queue.job));
+    const first = firstTime(row.timing.schedule, row.anchorMs);
+    this.#keepsNext ||= first !== undefined;
+    const json = writeJson({ ...(writeSchedule(row, this.queue.job) as object), ...first });
     this.#bytes += Buffer.byteLength(json);
     if (this.#batch.push({ key: row.key, json }) === SCHEDULES_MAX || this.#bytes >= BATCH_BYTES) await this.flush();
   }
@@ -127,7 +132,8 @@ class QueueRestore {
   async #save(schedules: readonly string[]): Promise<void> {
     const { name } = this.queue.job;
     try {
-      await this.#session.ask({ operation: 'queue-schedule', name, body: `{"schedules":[${schedules.join()}]}` });
+      const body = `{${this.#keepsNext ? '"keep_next":true,' : ''}"schedules":[${schedules.join()}]}`;
+      await this.#session.ask({ operation: 'queue-schedule', name, body });
       this.#counts.restored += schedules.length;
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'invalid' || this.#invalid === INVALID_MAX) throw error;

@@ -28,6 +28,7 @@ const BYTES_PER_CALL = 384 * 1024;
 
 export interface PutOptions {
   readonly runOnCreate: boolean;
+  readonly keepsNext?: boolean;
   /** The input is piped, for example from `carillon job get`, and must not overwrite concurrent changes. */
   readonly isPiped: boolean;
 }
@@ -36,11 +37,11 @@ export interface PutOptions {
 export async function putJobs(
   session: Session,
   documents: readonly Document[],
-  { runOnCreate, isPiped }: PutOptions,
+  { runOnCreate, keepsNext, isPiped }: PutOptions,
 ): Promise<number> {
   const isRead = isPiped && documents.length > 1 && documents.some((document) => 'modified_index' in document);
   const context: PutContext = {
-    ...(runOnCreate ? { query: { runoncreate: 'true' } } : {}),
+    query: { ...(runOnCreate && { runoncreate: 'true' }), ...(keepsNext && { keep_next: 'true' }) },
     isPiped,
     isLong: documents.length > LOOKUPS_MAX,
     ...(isRead ? { stored: await storedJobs(session, documents) } : {}),

@@ -85,6 +85,7 @@ export function workOf(schedule: QueueSchedule, links: readonly ScheduleLink[]):
 /** A schedule without a time zone gets its queue's current one whenever it is saved. */
 function hasTiming({ schedules, queue }: Planning, row: ScheduleRow | undefined, wanted: QueueSchedule): boolean {
   if (row === undefined || !isSameJson(row.timing, wanted.timing)) return false;
+  if ((wanted.anchorMs ?? row.anchorMs) !== row.anchorMs) return false;
   if (row.timing.inherit) return true;
   const job = jobOfSchedule(queue.job.name, wanted);
   return row.zone === zoneOf(schedules.of(job), job.timezone, queue.zone);
@@ -146,14 +147,19 @@ function linksUntil(
 
 function open(
   { schedules, queue }: Planning,
-  { key, timing }: QueueSchedule,
+  { key, timing, anchorMs }: QueueSchedule,
   before: ScheduleRow | undefined,
   fromMs: number,
   defaultZone: string,
 ): NextTime & Pick<ScheduleStep, 'opening'> {
   const inheriting = definedFields({ inherited: inheritedFrom(queue, timing) });
   const job = jobOfSchedule(queue.job.name, { key, timing, ...inheriting });
-  const settings = schedules.readingOf(job, { nowMs: fromMs, anchorMs: before?.anchorMs, defaultZone, before });
+  const settings = schedules.readingOf(job, {
+    nowMs: fromMs,
+    anchorMs: anchorMs ?? before?.anchorMs,
+    defaultZone,
+    before,
+  });
   return {
     opening: { fromMs, ...settings, ...inheriting },
     ...nextTime(job, schedules.sourceOf({ job, ...settings }, fromMs)),

@@ -127,7 +127,8 @@ function putOne(
   const job = fullJob(short);
   const known = state.get(keys.name(job.name));
   const before = known && jobRow(state, known.uid);
-  const isNoOp = skipsUnchanged && before !== undefined && isUnchanged(before, job, opening);
+  const movesAnchor = closing !== null && opening.anchorMs !== before?.anchorMs && hasFeature(state, 'kept-intervals');
+  const isNoOp = skipsUnchanged && !movesAnchor && before !== undefined && isUnchanged(before, job, opening);
   if (!isNoOp && (known?.uid ?? null) !== (closing?.uid ?? null)) throw new StaleCommand();
   const conflict = versionConflict(job.name, before, expectedIndex);
   if (conflict !== undefined) return conflict;

@@ -48,6 +48,8 @@ export interface DesiredJob extends VersionCondition {
   readonly runOnCreate: boolean;
   /** The job must keep its `defaults`, but the server could not confirm them with the leader. */
   readonly assumesDefaults?: true;
+  /** Replaces the origin of `@every`. From feature level 14. */
+  readonly anchorMs?: number;
 }
 
 export type Intent =

@@ -43,6 +43,8 @@ export interface Inheriting {
 export interface QueueSchedule {
   readonly key: string;
   readonly timing: Timing;
+  /** In a request, it replaces the origin of `@every`. From feature level 14. */
+  readonly anchorMs?: number;
   /** Never has a stored payload. */
   readonly change?: RunOverrides;
   readonly terms?: RunOptions & Pick<EnqueueOptions, 'priority' | 'concurrencyKey'>;
@@ -55,7 +57,12 @@ export interface NextTime {
 }
 
 /** `schedule/<uid>/<escaped key>`. `by` is the last editor. */
-export interface ScheduleRow extends QueueSchedule, ScheduleSettings, Inheriting, NextTime, Attributed {
+export interface ScheduleRow
+  extends Omit<QueueSchedule, 'anchorMs'>,
+    ScheduleSettings,
+    Inheriting,
+    NextTime,
+    Attributed {
   readonly type: 'schedule';
   readonly createdMs: number;
   /** The index of the entry that last changed its timing or calendar versions, so a recreated key never repeats it. */

@@ -91,7 +91,8 @@ function putSchedule(
     return 'updated';
   };
   const keepsZone = step === undefined || step.opening?.zone === before?.zone;
-  if (before !== undefined && keepsZone && isSameJson(before.timing, wanted.timing)) {
+  const keepsAnchor = wanted.anchorMs === undefined || wanted.anchorMs === before?.anchorMs;
+  if (before !== undefined && keepsZone && keepsAnchor && isSameJson(before.timing, wanted.timing)) {
     const isSame = isSameJson(before.change, wanted.change) && isSameJson(before.terms, wanted.terms);
     return isSame ? 'unchanged' : replace(before);
   }
