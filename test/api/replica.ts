@@ -1,4 +1,5 @@
 /** A second state machine that applies the server's log, so that rows can be inspected without touching the server's cache. */
+
 import assert from 'node:assert/strict';
 import type { Entry } from '../../src/raft/model/raft-protocol.ts';
 import { apply } from '../../src/scheduler/state/apply.ts';
@@ -6,6 +7,7 @@ import type { State } from '../../src/scheduler/state/core/state.ts';
 import { decodeCommand } from '../../src/scheduler/state/model/command.ts';
 import type { StateEvent } from '../../src/scheduler/state/model/event.ts';
 import type { FireRow } from '../../src/scheduler/state/model/rows.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import type { StateRow } from '../../src/scheduler/state/model/state-row.ts';
 import { checkState } from '../scheduler/invariants.ts';
 import { Machine } from '../scheduler/machine.ts';
@@ -13,6 +15,9 @@ import { Machine } from '../scheduler/machine.ts';
 export class Replica {
   /** Every run that was ever created, oldest first. */
   readonly runIds: string[] = [];
+  readonly createdRuns: RunRow[] = [];
+  /** How each run has ended, and in which entry. */
+  readonly ends = new Map<string, { readonly state: string; readonly index: number }>();
   readonly #machine = new Machine();
   readonly #violations: string[] = [];
 
@@ -26,6 +31,7 @@ export class Replica {
         if (seenRunIds.has(row.id)) this.#violations.push(`run id ${row.id} was used twice`);
         seenRunIds.add(row.id);
         this.runIds.push(row.id);
+        this.createdRuns.push(row);
       }
       create(key, row);
     };
@@ -49,6 +55,8 @@ export class Replica {
     apply(state, entry, entry.kind === 'command' ? decodeCommand(entry.data) : null);
     assert.deepEqual(this.#violations, []);
     for (const event of events) if (event.type === 'apply-failed') assert.fail(`apply threw: ${event.stack}`);
+    for (const event of events)
+      if (event.type === 'run-ended') this.ends.set(event.run, { state: event.state, index: entry.index });
     assert.equal(server.rowHash(), state.rowHash(), `the replicas differ after entry ${entry.index}`);
   }
 

@@ -1,4 +1,5 @@
 /** One seed: starts a cluster, applies load and faults, waits for recovery, checks the results, and restores the backups. */
+
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -28,6 +29,7 @@ import type { Coverage } from './workload/coverage.ts';
 import { readFinalState, runRemainingWork } from './workload/drain.ts';
 import { readOutsideScope } from './workload/isolation.ts';
 import { ManualRuns } from './workload/manual-runs.ts';
+import { RepairLoad } from './workload/mixed-repairs.ts';
 import { QueueSchedules } from './workload/queue-schedules.ts';
 import { CLIENTS, RegisterLoad } from './workload/register-load.ts';
 import { MANUAL_JOB, Schedules } from './workload/schedules.ts';
@@ -91,6 +93,8 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
   const applications = teams.map((team) => team.options.application);
   const approvals = new ApprovalLoad(world);
   await approvals.put();
+  const repairs = new RepairLoad(world, streamFor(seed, FIRST_CLIENT_STREAM + CLIENTS + 2));
+  await repairs.put();
   const disturbances = new Disturbances();
   void disturbances.watch(servers, cluster.agents);
   const schedules = new Schedules(directory, servers);
@@ -130,6 +134,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       load.run(),
       manualRuns.run(),
       approvals.run(shouldStop),
+      repairs.run(shouldStop),
       teamLoad.run(shouldStop),
       ...plan.map((fault) =>
         at(fault.atMs, fault.kind, () => disturbances.during(fault.kind, () => faults.inject(fault))),
@@ -148,7 +153,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     for (const name of await injectAimedFaults({ cluster, teams, disturbances }, log)) coverage.add('aimed', name);
     const faultsEndMs = Date.now();
     log(`taking the remaining steps: ${teamLoad.uncoveredSteps().join(' ') || 'none'}`);
-    await Promise.all([teamLoad.complete(), approvals.run(() => true)]);
+    await Promise.all([teamLoad.complete(), approvals.run(() => true), repairs.run(() => true)]);
     log('reading outside the scopes');
     await Promise.all(teams.map((team, index) => readOutsideScope(team, teams.at(index - 1) ?? team)));
     await queueSchedules.end(faultsEndMs);
@@ -192,7 +197,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     world.witness.endFailures();
     await runRemainingWork(admin, teams, ledger);
     state = await readFinalState(admin, teams, ledger);
-    findings.push(...checkLedger(ledger, state), ...(await approvals.check()));
+    findings.push(...checkLedger(ledger, state), ...(await approvals.check()), ...(await repairs.check()));
     for (const application of applications) application.kill();
     await cluster.close();
     const hasFailed = (): boolean =>

@@ -162,6 +162,7 @@ export type Rule =
   | 'result'
   | 'order'
   | 'repeat'
+  | 'repair'
   | 'idempotency'
   | 'backup'
   | 'resumes';

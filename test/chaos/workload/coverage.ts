@@ -62,6 +62,7 @@ const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readon
   result: { checked: ['results'] },
   order: { checked: ['ordered'], aimed: ['refuse-some-calls'] },
   repeat: { checked: ['attempts'], aimed: ['lose-reply'] },
+  repair: { checked: ['repaired-units'] },
   idempotency: { checked: ['replays', 'restored-replays'], compared: ['idempotency'] },
   schedules: { checked: ['queue-fires-under-faults', 'queue-fires-after-faults'] },
   misses: { checked: ['undisturbed-times'] },
