@@ -84,6 +84,7 @@ export function scopedBackend(
         const page = await unscoped.jobs.list({ ...filter, ...own });
         return { ...page, items: await Promise.all(page.items.map(view)) };
       },
+      defaultRisks: (jobs) => unscoped.jobs.defaultRisks(jobs.filter((one) => own.fits(one.job))),
       failures: (filter) => unscoped.jobs.failures({ ...filter, ...own }),
       subjectsIndex: () => 0,
       restoredMs: () => 0,
@@ -148,6 +149,8 @@ export function scopedBackend(
     },
     queueSchedules: { of: scopedRead(unscoped.queueSchedules.of) },
     selection: {
+      // It receives only runs that a scoped read has returned.
+      review: (nowMs, options) => unscoped.selection.review(nowMs, options),
       async scan(query) {
         if (query.selector.job !== undefined) await job(query.selector.job);
         return unscoped.selection.scan({ ...query, ...own });

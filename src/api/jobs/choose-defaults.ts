@@ -4,6 +4,7 @@ import { levelOf } from '../../base/features.ts';
 import { LATEST_DEFAULTS, RELEASED_DEFAULTS, resolveDefaults } from '../../jobs/defaults.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import type { DesiredJob } from '../../scheduler/state/model/intent.ts';
+import { hasDefaultTargets } from '../../scheduler/state/model/settings.ts';
 import { type ApiContext, type ApiRequest, untilLevel } from '../request.ts';
 import type { JobLookup } from './job-lookup.ts';
 import { withFieldNames } from './unknown-fields.ts';
@@ -34,10 +35,9 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
 
   const isSupported = featureLevel >= levelOf('job-defaults');
   const keepsOneTarget = stored?.defaults === LATEST_DEFAULTS && stored.targets === 1;
-  const hasDefaultTargets = !keepsOneTarget && (settings.defaultTargets !== 'all' || settings.isAllExplicit === true);
   const { document, unset } = resolveDefaults(
     { ...fields, defaults: defaults ?? null },
-    { isSupported, hasDefaultTargets },
+    { isSupported, hasDefaultTargets: !keepsOneTarget && hasDefaultTargets(settings) },
   );
   if (isSupported) return { document, warnings: [], ...assumed };
   const until = untilLevel(context, levelOf('job-defaults'));

@@ -1,5 +1,6 @@
 /** A row's share of the state's row hash, by which servers verify their disk and compare their states. */
-import { crc32Of, mix32 } from '../../../base/hash.ts';
+import { crc32Of } from '../../../base/hash.ts';
+import { mix32 } from '../../../base/portable-hash.ts';
 
 const [QUOTE, BACKSLASH, COMMA] = [0x22, 0x5c, 0x2c];
 const [OPEN_OBJECT, CLOSE_OBJECT, OPEN_ARRAY, CLOSE_ARRAY] = [0x7b, 0x7d, 0x5b, 0x5d];
