@@ -58,6 +58,7 @@ export class Incident {
     const timing = { schedule: '30 12-15 * * *', catch_up: 'none' };
     const common = { command: 'true', timezone: 'UTC', targets: 1, retries: 0 };
     const fields = { ...common, ...pick(random, [{}, {}, { keep_runs: 1, keep_failures_for: '1d' }]) };
+    this.log.push(JSON.stringify(fields));
     if (subject === 'job' || subject === 'workflow')
       await this.ok('POST', '/v1/jobs', { name: 'bill', ...fields, ...timing });
     else await this.ok('PUT', '/v1/queues/bill', fields);
@@ -69,6 +70,7 @@ export class Incident {
       else await this.restart(Date.parse(unit) - cluster.nowMs + (chance(random, 0.4) ? 10 * MINUTE_MS : 0));
       await this.untilIdle();
     }
+    this.log.length = 1;
   }
 
   /** Oldest first. Runs that end after `index` count as active. */
