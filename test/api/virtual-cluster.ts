@@ -37,6 +37,8 @@ export interface ClusterOptions {
   readonly moreAgents?: number;
   /** Of each node. Default: 3. */
   readonly slots?: number;
+  /** Keeps generated request IDs apart from those in a restored backup. */
+  readonly firstRequestId?: number;
   readonly notifier?: Notifier;
   /** Replaces the simulated `shell` executor of each node. */
   readonly executors?: Required<Pick<NodeEnvironment, 'executor' | 'executorKinds'>>;
@@ -60,12 +62,13 @@ export class VirtualCluster {
   readonly #executorKinds: readonly string[];
   readonly #failures: unknown[] = [];
   #http: Setup | undefined;
-  #requestIds = 0;
+  #requestIds: number;
   #boots = 0;
   #isReset = false;
 
-  constructor(seed: number, { moreAgents = 0, slots = 3, notifier = NOOP_NOTIFIER, executors }: ClusterOptions = {}) {
+  constructor(seed: number, { moreAgents = 0, slots = 3, firstRequestId = 0, notifier = NOOP_NOTIFIER, executors }: ClusterOptions = {}) {
     this.#random = seededRandom(seed);
+    this.#requestIds = firstRequestId;
     const environment = { ...this.#environment(notifier), ...executors };
     this.#executorKinds = [...(executors?.executorKinds ?? ['shell', 'http']), 'worker'];
     const node = (id: string, nodeName: string) => {

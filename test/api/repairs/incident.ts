@@ -57,7 +57,7 @@ export class Incident {
     await cluster.start();
     const timing = { schedule: '30 12-15 * * *', catch_up: 'none' };
     const common = { command: 'true', timezone: 'UTC', targets: 1, retries: 0 };
-    const fields = { ...common, ...pick(random, [{}, {}, { keep_runs: 1, keep_failures_for: '1d' }]) };
+    const fields = { ...common, ...pick(random, [{}, {}, { keep_runs: 1, keep_failures: 100 }]) };
     this.log.push(JSON.stringify(fields));
     if (subject === 'job' || subject === 'workflow')
       await this.ok('POST', '/v1/jobs', { name: 'bill', ...fields, ...timing });
@@ -159,7 +159,7 @@ export class Incident {
   }
 
   #newCluster(): VirtualCluster {
-    const cluster = new VirtualCluster(1, { slots: pick(this.random, [1, 3]) });
+    const cluster = new VirtualCluster(1, { slots: pick(this.random, [1, 3]), firstRequestId: this.log.length * 1_000 });
     cluster.server.knownLevel = this.#level ?? cluster.server.knownLevel;
     cluster.replica.startAtLevel(cluster.server.knownLevel);
     cluster.fateOf = ({ job }) => ({

@@ -78,7 +78,7 @@ class RepairSequence {
     const incident = this.#incident;
     if (incident.subject === 'schedule') await incident.ok('POST', `/v1/queues/bill/schedules/backfill?${ALL_MISSES}`);
     const missed = await incident.ok('GET', `/v1/jobs/bill/missed?times=10&consistent=true&${ALL_MISSES}`);
-    for (const { times } of at(missed, 'jobs') as { times: string[] }[])
+    for (const { times } of missed as { times: string[] }[])
       if (times.length > 0) await incident.ok('POST', '/v1/jobs/bill/backfills', { times, missing: true });
     await incident.untilIdle();
   }
