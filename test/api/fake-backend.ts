@@ -384,7 +384,7 @@ export class FakeBackend implements Backend {
 
   backfills: Backend['backfills'] = {
     overlaps: async () => [],
-    reruns: async () => 0,
+    reruns: async () => ({ count: 0, unknown: 0, doneTimes: [] }),
     skippingJobs: async () => [],
     list: async () => ({ items: [], next: null, index: this.index }),
     get: async () => undefined,

@@ -145,8 +145,8 @@ export class AttentionReader implements AttentionReads {
     if (status === undefined) return { taken: null, takenProblems: null };
     const { taken, takenProblems } = status;
     const examined = { ...(await readSymptoms(reader, job.uid, status)), taken, takenProblems };
-    // The repair of a step changes only rows of the workflow's root.
-    if (examined.lastRun?.workflow === undefined) this.#examined.set(job, examined);
+    // The repair of a step changes only rows of the workflow's root, and its discard only those of its own job.
+    if ((examined.lastRun?.workflow ?? examined.workflow) === undefined) this.#examined.set(job, examined);
     return examined;
   }
 }

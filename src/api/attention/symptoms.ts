@@ -1,5 +1,6 @@
 /** Reads a job's symptoms from its counters and a few rows, however many runs it has. */
 
+import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { causeOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
@@ -13,11 +14,14 @@ import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
 import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/model/status-row.ts';
-import { findWorkflow, ownStateOf } from '../../scheduler/state/model/workflow-views.ts';
+import { findWorkflow, ownStateOf, stepsOf } from '../../scheduler/state/model/workflow-views.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
 import { oldestWaitingRun } from '../runs/waiting-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { Symptoms } from './rule.ts';
+
+/** A larger workflow run needs attention until it is retried, or its failed steps are marked. */
+const STEPS_MAX = 100;
 
 export async function readSymptoms(reader: DiskReader, uid: string, status: StatusRow): Promise<Symptoms> {
   const { quarantine, natsProblem, natsProblemMs, approvals } = status;
@@ -63,8 +67,23 @@ function keptFailures(reader: DiskReader, uid: string, status: StatusRow): Sympt
 function failedWorkflow(reader: DiskReader, uid: string): Symptoms['workflow'] {
   const { latest } = reader.get(keys.workflows(uid)) ?? {};
   const row = latest && findWorkflow(reader, latest.id);
-  if (row === undefined || ownStateOf(row) !== 'failed') return undefined;
+  if (row === undefined || ownStateOf(row) !== 'failed' || isSettled(reader, row)) return undefined;
   return { count: 1, sinceMs: row.endedMs ?? row.createdMs, workflow: row.id };
+}
+
+/** Whether every failed step has been discarded, or repaired outside the workflow run. */
+function isSettled(reader: DiskReader, row: WorkflowRow): boolean {
+  let [examined, settled] = [0, 0];
+  for (const step of stepsOf(reader, row)) {
+    if (++examined > STEPS_MAX) return false;
+    if (stepKindOf(step) !== 'failed' || step.state === 'upstream-failed') continue;
+    const run = step.run === undefined ? undefined : findRun(reader, step.run);
+    const state = run && workOfRun(reader, run).state;
+    // A repair elsewhere does not run the steps that this failure has held back.
+    if (state !== 'dismissed' && !(state === 'done' && row.counts.failed === 1)) return false;
+    settled += 1;
+  }
+  return settled > 0;
 }
 
 async function failedRun(reader: DiskReader, uid: string, status: StatusRow): Promise<Symptoms['lastRun']> {

@@ -25,7 +25,7 @@ import { stateOfBackfill, writeBackfill, writeBackfillTime } from './backfill-js
 import { BACKFILL_OPERATIONS } from './definitions.ts';
 import { type BackfillPlan, readBackfillRequest } from './read-request.ts';
 import type { BackfillReads } from './reads.ts';
-import { overlapWarning, planWarnings, rerunWarnings } from './warnings.ts';
+import { overlapWarning, planWarnings, raceWarnings, rerunWarnings } from './warnings.ts';
 
 export const BACKFILL_HANDLERS = {
   'backfill-start': startBackfill,
@@ -66,6 +66,7 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
   }
   if (wanted.change !== undefined)
     await requireFeatureLevel(context, 'inputs in a backfill', levelOf('backfill-repairs'));
+  const { count, doneTimes } = await context.backend.backfills.reruns(wanted);
   const warnings = await planWarnings(context, plan);
   // The fields as sent: by the time of a retry, `24h` means other times. Released builds hash no inputs.
   const fields = Object.keys(BACKFILL_OPERATIONS['backfill-start'].fields).filter(
@@ -75,7 +76,7 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
   const result = await submit(
     context,
     request,
-    { type: 'start-backfill', ...wanted },
+    { type: 'start-backfill', ...wanted, ...(wanted.isMissingOnly && doneTimes.length > 0 && { doneTimes }) },
     { body, callerKey: request.requestId },
   );
   const { backfill } = expectResult(result, 'backfill');
@@ -83,7 +84,8 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
   const overlaps = (await readAfterWrite(context.backend.backfills.overlaps(wanted))).filter(
     ({ id }) => id !== backfill,
   );
-  return changed(context, backfill, 202, [...warnings, ...overlaps.map(overlapWarning)]);
+  const raced = count + overlaps.length > 0 ? [] : await readAfterWrite(raceWarnings(context, backfill));
+  return changed(context, backfill, 202, [...warnings, ...raced, ...overlaps.map(overlapWarning)]);
 }
 
 async function resumeBackfill(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -92,8 +94,12 @@ async function resumeBackfill(context: ApiContext, request: ApiRequest): Promise
   const { id, cancelled } = row;
   const warnings = cancelled === undefined ? [] : (await context.backend.backfills.overlaps(row)).map(overlapWarning);
   if (cancelled !== undefined && warnings.length === 0) warnings.push(...(await rerunWarnings(context, row)));
-  if (cancelled?.isRestored) warnings.push('the cluster that made the backup may have run the remaining times');
   const { times } = expectResult(await submit(context, request, { type: 'resume-backfill', backfill: id }), 'backfill');
+  if (times > 0 && warnings.length === 0) {
+    const overlaps = (await readAfterWrite(context.backend.backfills.overlaps(row))).filter((one) => one.id !== id);
+    warnings.push(...overlaps.map(overlapWarning), ...(await readAfterWrite(raceWarnings(context, id))));
+  }
+  if (cancelled?.isRestored) warnings.push('the cluster that made the backup may have run the remaining times');
   return changed(
     context,
     id,

@@ -49,6 +49,14 @@ export interface Overlap {
   readonly count: number;
 }
 
+export interface Reruns {
+  /** The times that have run, or have an active run that `overlaps` does not report. */
+  readonly count: number;
+  /** Those whose run is no longer kept. */
+  readonly unknown: number;
+  readonly doneTimes: readonly number[];
+}
+
 const RESULTS_MAX = 1_000;
 /** More distant descendants cause no warning. */
 const DESCENDANTS_MAX = 1_000;
@@ -126,25 +134,30 @@ export function backfillReads({ reader, stored }: StoredState) {
         return count === 0 ? [] : { id, count };
       });
     },
-    /** How many of the times that have yet to start are done, or have an active run that `overlaps` does not report. */
-    async reruns(wanted: BackfillRequest | BackfillRow): Promise<number> {
+    /** Examines the times that have yet to start. */
+    async reruns(wanted: BackfillRequest | BackfillRow): Promise<Reruns> {
       await stored();
       const uid = jobNamed(reader, 'name' in wanted ? wanted.name : wanted.job)?.uid;
-      if (uid === undefined) return 0;
-      const timesOf = (row: BackfillRow): number[] => partsOf(reader, row).flatMap((part) => part.times);
-      const times = 'name' in wanted ? wanted.times : timesOf(wanted).slice(wanted.started);
+      const found = { count: 0, unknown: 0, doneTimes: [] as number[] };
+      if (uid === undefined) return found;
+      const times = 'name' in wanted ? wanted.times : partsOf(reader, wanted).flatMap((part) => part.times);
       const reported = new Set(activeBackfills(reader, uid).flatMap(({ active }) => active.map(({ run }) => run)));
       const fires = newestFires(reader, uid, times.at(-1) ?? 0)[Symbol.asyncIterator]();
-      let [fire, count] = [await fires.next(), 0];
-      for (const atMs of times.toReversed()) {
+      let fire = await fires.next();
+      for (const [position, atMs] of [...times.entries()].reverse()) {
         while (!fire.done && fire.value.firstMs > atMs) fire = await fires.next();
         const range = fire.done || fire.value.lastMs < atMs || fire.value.isTrigger ? undefined : fire.value;
         const unit = unitOfTime(reader, uid, atMs, wanted);
         const work = workOfTime(reader, uid, unit, range);
-        if (isRerun(unit, work, range) && work.backfill === undefined && !reported.has(work.run ?? '')) count += 1;
+        if (!isRerun(unit, work, range)) continue;
+        // An active backfill moves on meanwhile, and must not find its own runs.
+        if ('id' in wanted && position < (findBackfill(reader, wanted.id) ?? wanted).started) break;
+        if (work.backfill === undefined && !reported.has(work.run ?? '')) found.count += 1;
+        if (work.state === 'owed') found.unknown += 1;
+        if (work.state === 'done') found.doneTimes.push(atMs);
       }
       await fires.return?.(undefined);
-      return count;
+      return found;
     },
     /** The job's descendants whose `concurrency` drops overlapping runs. Those outside the scope are null. */
     async skippingJobs(name: string, { fits }: JobScope = {}): Promise<readonly (string | null)[]> {

@@ -5,7 +5,7 @@ import { fullJob } from '../../jobs/job.ts';
 import type { BackfillRow } from '../../scheduler/state/model/backfill-rows.ts';
 import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import type { ApiContext } from '../request.ts';
-import { missingWarnings } from '../runs/repair-warnings.ts';
+import { missingWarnings, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../runs/repair-warnings.ts';
 import type { BackfillPlan } from './read-request.ts';
 import type { Overlap } from './reads.ts';
 
@@ -37,13 +37,21 @@ export async function rerunWarnings(
   context: ApiContext,
   wanted: BackfillRequest | BackfillRow,
 ): Promise<readonly string[]> {
-  if (wanted.isMissingOnly) return missingWarnings(context);
-  const count = await context.backend.backfills.reruns(wanted);
+  const { count, unknown } = await context.backend.backfills.reruns(wanted);
+  if (wanted.isMissingOnly) return [...(await missingWarnings(context)), ...(unknown > 0 ? [UNKNOWN_RESULT_WARNING] : [])];
   return count === 0
     ? []
     : [
         `this backfill repeats ${pluralize(count, 'time')} that already ran or started: to skip those, use --missing (missing in the API)`,
       ];
+}
+
+/** After a plain backfill was stored without a warning of repeats: another repair may have come in between. */
+export async function raceWarnings({ backend }: ApiContext, id: string): Promise<readonly string[]> {
+  const row = (await backend.backfills.get(id))?.row;
+  if (row === undefined || row.isMissingOnly) return [];
+  const { count } = await backend.backfills.reruns(row);
+  return count > 0 || (await backend.backfills.get(id))?.row.hasRerun ? [RERUN_WARNING] : [];
 }
 
 export function overlapWarning({ id, count }: Overlap): string {

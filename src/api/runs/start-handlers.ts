@@ -41,7 +41,7 @@ import {
 import { bodySource, changeField, prepareRun } from './prepare-run.ts';
 import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
-import { missingWarnings, RERUN_WARNING } from './repair-warnings.ts';
+import { missingWarnings, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
 import { storePayload } from './store-payload.ts';
 
@@ -175,15 +175,15 @@ async function awaitRun(
   };
   if (!isWaiting) {
     const accepted = await send();
-    return withWarnings(await runResponse(context, accepted), jumpWarnings(context, accepted));
+    return withWarnings(await runResponse(context, intent, accepted), jumpWarnings(context, accepted));
   }
   return whileWaiting(context, async () => {
     const startedMs = clock.monotonic();
     const result = await send(timeoutMs);
-    if (result.finished !== undefined || clock.monotonic() - startedMs < timeoutMs) return runResponse(context, result);
+    if (result.finished !== undefined || clock.monotonic() - startedMs < timeoutMs) return runResponse(context, intent, result);
     // The wait timed out. The run may have started since it was accepted, so try to refresh its state.
     const newest = await backend.runs.get(result.run.id).catch(() => undefined);
-    return runResponse(context, { ...result, run: newest?.run ?? result.run });
+    return runResponse(context, intent, { ...result, run: newest?.run ?? result.run });
   }).catch((error: unknown) => {
     const isRevoked = error instanceof CodedError && error.code === 'unauthorized';
     throw isRevoked
@@ -212,11 +212,12 @@ async function isDelayed({ backend }: ApiContext, intent: Intent): Promise<boole
 
 async function runResponse(
   context: ApiContext,
+  intent: Intent,
   accepted: Extract<Submitted, { readonly type: 'run' }>,
 ): Promise<ApiResponse> {
   const { finished, isRepeated } = accepted;
   const { id, state, phase, job: name, beginsMs, workflow } = accepted.run;
-  const warnings = accepted.run.isRerun && !isRepeated ? [RERUN_WARNING] : [];
+  const warnings = intent.type === 'run-job' && accepted.run.isRerun && !isRepeated ? [intent.isMissingOnly || intent.scheduledAtMs === undefined ? UNKNOWN_RESULT_WARNING : RERUN_WARNING] : [];
   // `run` must come last in the body, where our client looks for it.
   const job = {
     ...writeJob(finished?.job ?? accepted.job, clusterNow(context)),

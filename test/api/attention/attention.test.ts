@@ -328,3 +328,15 @@ test('the list of failures finds a failed run behind more than 250 newer runs, w
 
   assert.deepEqual([typeof run, whileKept, await latest()], ['string', run, run]);
 });
+
+test('a failed workflow run needs attention until each of its failures is discarded', { slow: true }, async () => {
+  const { ok, failing, run } = await workflowFixture({ a: {}, b: { after: 'a' }, c: { after: 'a' } });
+  failing.add('b').add('c');
+  await run('a');
+  const afterDiscard = async (job: string) => {
+    await ok('POST', `/v1/queues/${job}/failures/discard?all=true`);
+    return ((await ok('GET', '/v1/attention')) as Attention).items.map(({ kind }) => kind);
+  };
+
+  assert.deepEqual([await afterDiscard('b'), await afterDiscard('c')], [['failed-workflow'], []]);
+});

@@ -1,4 +1,5 @@
 /** An incident on a virtual cluster: four units of work, each of which succeeds, fails or is missed. */
+import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import assert from 'node:assert/strict';
 import type { Random } from '../../../src/base/random.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../src/base/time-units.ts';
@@ -57,7 +58,7 @@ export class Incident {
     await cluster.start();
     const timing = { schedule: '30 12-15 * * *', catch_up: 'none' };
     const common = { command: 'true', timezone: 'UTC', targets: 1, retries: 0 };
-    const fields = { ...common, ...pick(random, [{}, {}, { keep_runs: 1, keep_failures: 100 }]) };
+    const fields = { ...common, ...pick(random, [{}, {}, { keep_runs: 1, keep_failures_for: '1d' }]) };
     this.log.push(JSON.stringify(fields));
     if (subject === 'job' || subject === 'workflow')
       await this.ok('POST', '/v1/jobs', { name: 'bill', ...fields, ...timing });
@@ -71,6 +72,11 @@ export class Incident {
       await this.untilIdle();
     }
     this.log.length = 1;
+  }
+
+  /** Whether the short history of some seeds has dropped the run. */
+  isDropped({ id, end }: SeenRun): boolean {
+    return end !== undefined && !this.cluster.replica.rows().has(keys.runById(id));
   }
 
   /** Oldest first. Runs that end after `index` count as active. */

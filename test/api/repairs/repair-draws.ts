@@ -7,6 +7,8 @@ import { enqueueRequest, type Incident, type Subject, UNITS } from './incident.t
 export interface Repair extends ApiRequest {
   /** The units that it may repeat if it warns. Without any, it promises to run only what is owed. */
   readonly mayRepeat?: readonly string[];
+  /** The units that it runs only if they are owed, or, with a warning, if their runs have been dropped. */
+  readonly ifOwed?: readonly string[];
   /** The units that need not succeed once it is accepted. */
   readonly dismisses?: readonly string[];
 }
@@ -19,8 +21,8 @@ const post = (path: string, fields: Partial<Repair> = {}): Repair => ({
   ...fields,
 });
 
-/** `backfills` has the times of each backfill so far, or none if it runs only missing times. */
-export function drawRepair(incident: Incident, backfills: ReadonlyMap<string, readonly string[]>): Repair {
+/** `backfills` has the request that started each backfill so far. */
+export function drawRepair(incident: Incident, backfills: ReadonlyMap<string, Repair>): Repair {
   const { random, subject } = incident;
   const oneOf = <Item>(items: readonly Item[]): Item[] => (items.length === 0 ? [] : [pick(random, items)]);
   const [job, unit] = [pick(random, incident.jobs), pick(random, UNITS)];
@@ -45,19 +47,19 @@ export function drawRepair(incident: Incident, backfills: ReadonlyMap<string, re
     ]),
   ];
   const ofTimes = [
-    post('jobs/bill/backfills', { body: { times, parallel, missing: true } }),
+    post('jobs/bill/backfills', { body: { times, parallel, missing: true }, ifOwed: times }),
     post('jobs/bill/backfills', { body: { times, parallel }, mayRepeat: times }),
-    post('jobs/bill/run?wait=false&missing=true', { body: { scheduled_at: unit } }),
+    post('jobs/bill/run?wait=false&missing=true', { body: { scheduled_at: unit }, ifOwed: [unit] }),
     post('jobs/bill/run?wait=false', { body: { scheduled_at: unit }, mayRepeat: [unit] }),
-    ...oneOf([...backfills]).flatMap(([id, mayRepeat]) => [
+    ...oneOf([...backfills]).flatMap(([id, { mayRepeat = [], ifOwed = [] }]) => [
       post(`backfills/${id}/cancel`),
-      post(`backfills/${id}/resume`, { mayRepeat }),
+      post(`backfills/${id}/resume`, { mayRepeat, ifOwed }),
     ]),
   ];
   const ofSubject: Readonly<Record<Subject, readonly Repair[]>> = {
     job: ofTimes,
     schedule: ['', ALL_MISSES, `from=${unit}`].map((query) => post(`queues/bill/schedules/backfill?${query}`)),
-    request: [enqueueRequest(unit), ...failed.map((run) => enqueueRequest(run.unit, `&again=${run.id}`))].slice(-1),
+    request: failed.length === 0 ? [enqueueRequest(unit)] : failed.map((run) => ({ ...enqueueRequest(run.unit, `&again=${run.id}`), ifOwed: [run.unit] })),
     workflow: [
       ...ofTimes,
       post(`jobs/bill/workflows/retry?date=${unit.slice(0, 10)}`),

@@ -32,7 +32,7 @@ class RepairSequence {
   /** A unit occurs once for each warning. */
   readonly #warned: string[] = [];
   readonly #dismissed = new Set<string>();
-  readonly #backfills = new Map<string, readonly string[]>();
+  readonly #backfills = new Map<string, Repair>();
 
   constructor(incident: Incident) {
     this.#incident = incident;
@@ -66,11 +66,12 @@ class RepairSequence {
       await incident.untilIdle();
     }
     await this.#check();
-    for (const unit of UNITS.filter((one) => !this.#dismissed.has(one)))
+    const forgotten = UNITS.filter((unit) => this.#isForgotten(unit));
+    for (const unit of UNITS.filter((one) => !this.#dismissed.has(one) && !forgotten.includes(one)))
       for (const job of incident.jobs)
         assert.ok(this.#successes(job, unit) > 0, `${job} ${unit} is owed, but no list shows it`);
     const problems = await incident.items<{ job: string; kind: string }>('/v1/attention?limit=10');
-    assert.ok(problems.length === 0, `nothing is owed, but ${problems.map(({ job, kind }) => `${job} has ${kind}`)}`);
+    assert.ok(problems.length === 0 || forgotten.length > 0, `nothing is owed, but ${problems.map(({ job, kind }) => `${job} has ${kind}`)}`);
     incident.cluster.replica.check();
   }
 
@@ -83,11 +84,15 @@ class RepairSequence {
     await incident.untilIdle();
   }
 
-  #record({ url, mayRepeat = [], dismisses = [] }: Repair, { status, headers, json }: Reply): void {
+  #record(repair: Repair, { status, headers, json }: Reply): void {
     if (status >= 300) return;
-    if (REPEAT_WARNING.test(String(headers['carillon-warning']))) this.#warned.push(...mayRepeat);
+    const { url, mayRepeat = [], ifOwed = [], dismisses = [] } = repair;
+    const warning = String(headers['carillon-warning']);
+    const dropped = this.#incident.runs().filter((run) => this.#incident.isDropped(run));
+    if (REPEAT_WARNING.test(warning)) this.#warned.push(...mayRepeat);
+    if (/no longer kept/.test(warning)) this.#warned.push(...ifOwed.filter((unit) => dropped.some((run) => run.unit === unit)));
     for (const unit of dismisses) this.#dismissed.add(unit);
-    if (url.endsWith('/backfills')) this.#backfills.set(String(at(json, 'id')), mayRepeat);
+    if (url.endsWith('/backfills')) this.#backfills.set(String(at(json, 'id')), repair);
   }
 
   /** Returns the unsuccessful runs that are listed. */
@@ -101,6 +106,14 @@ class RepairSequence {
       assert.ok(successes > 0 || !isShownDone, `${job} ${unit} is owed, but ${id} is shown as done`);
     }
     return listed;
+  }
+
+  /** The failures of a job's own schedule are kept only as long as its `keep_runs` says. */
+  #isForgotten(unit: string): boolean {
+    const incident = this.#incident;
+    const last = incident.runs().findLast((run) => run.job === 'bill' && run.unit === unit && run.end !== 'cancelled');
+    const isScheduled = incident.subject === 'job' || incident.subject === 'workflow';
+    return isScheduled && last !== undefined && last.end !== 'succeeded' && incident.isDropped(last);
   }
 
   #successes(job: string, unit: string): number {

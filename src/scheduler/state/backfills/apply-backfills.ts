@@ -41,8 +41,12 @@ export function startBackfill(applying: ApplyContext, command: Extract<Command, 
   if (active.length + ended.length >= KEPT_BACKFILLS_MAX) dropBackfill(applying, uid);
   const id = backfillIdOf(uid, nextRunOrder(applying, uid));
   state.put(keys.backfills(uid), { ...backfillsOf(state, uid), active: [...active, id] });
-  for (let at = 0; at < times.length; at += TIMES_PER_PART)
-    state.put(keyOfPart(id, at), { type: 'backfill-part', times: times.slice(at, at + TIMES_PER_PART), results: [] });
+  const done = new Set(hasFeature(state, 'owed-work') ? command.doneTimes : []);
+  for (let at = 0; at < times.length; at += TIMES_PER_PART) {
+    const part = { type: 'backfill-part', times: times.slice(at, at + TIMES_PER_PART), results: [] } as const;
+    const doneTimes = part.times.filter((atMs) => done.has(atMs));
+    state.put(keyOfPart(id, at), doneTimes.length === 0 ? part : { ...part, doneTimes });
+  }
   const row: BackfillRow = {
     type: 'backfill',
     id,
@@ -93,7 +97,7 @@ export function resumeBackfill(applying: ApplyContext, id: string): Applied {
   if (!hasFeature(state, 'backfill-repairs')) return refused('conflict', 'the cluster cannot resume backfills yet');
   const [stored, [uid]] = [findBackfill(state, id), partsOfRun(id)];
   if (stored === undefined || jobRow(state, uid) === undefined) return refused('not-found', noSuch('backfill', id));
-  const { cancelled, request, ...row } = stored;
+  const { cancelled, request, hasRerun: _earlier, ...row } = stored;
   if (cancelled === undefined) return backfillChanged(row, 0);
   const quarantined = refusedByQuarantine(state, row.job);
   if (quarantined !== undefined) return { result: quarantined, answer: quarantined };
@@ -153,7 +157,9 @@ function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step
   if (step === undefined || step.scheduledAtMs !== atMs) return row;
   if (step.place !== undefined && !isRangeUnchanged(state, job.uid, step.place)) return row;
   const fire = step.place && state.get(keys.fire(job.uid, step.place.firstMs));
-  if (row.isMissingOnly && isClaimed(workOfTime(state, job.uid, unitOfTime(state, job.uid, atMs, row), fire)))
+  const work = hasFeature(state, 'owed-work') && workOfTime(state, job.uid, unitOfTime(state, job.uid, atMs, row), fire);
+  const isTaken = work && isClaimed(work) && work.backfill !== row.id;
+  if (row.isMissingOnly && (isTaken || state.get(keyOfPart(row.id, row.started))?.doneTimes?.includes(atMs)))
     return { ...row, started: row.started + 1, skipped: (row.skipped ?? 0) + 1 };
   const outcome = submitRun({ ...applying, signature: definedFields({ by: row.by }) }, job, {
     ...step,
@@ -162,5 +168,5 @@ function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step
   });
   if (outcome.type === 'refused') return { ...row, blocker: { code: outcome.code, message: outcome.message } };
   const time = { atMs, run: outcome.run.id, ...definedFields({ workflow: outcome.run.workflow?.id }) };
-  return { ...row, started: row.started + 1, active: [...row.active, time] };
+  return { ...row, started: row.started + 1, active: [...row.active, time], ...(isTaken && { hasRerun: true }) };
 }

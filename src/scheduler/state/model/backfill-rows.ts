@@ -37,6 +37,8 @@ export interface BackfillRow extends Attributed {
   readonly incomplete?: number;
   /** It runs only the times that are still owed. From feature level 14, as is the next field. */
   readonly isMissingOnly?: true;
+  /** Since it was started or resumed, it has run a time that was done or in progress. */
+  readonly hasRerun?: true;
   /** How many of the `started` times were not owed, and so have neither a run nor a result. */
   readonly skipped?: number;
 }
@@ -58,6 +60,8 @@ export interface BackfillPartRow {
   readonly type: 'backfill-part';
   readonly times: readonly number[];
   readonly results: readonly BackfillTime[];
+  /** See `BackfillRequest`. */
+  readonly doneTimes?: readonly number[];
 }
 
 /** `backfills/<uid>`: the IDs of a job's backfills, oldest first. */

@@ -187,6 +187,8 @@ export interface BackfillRequest {
   readonly waitsForWorkflows: boolean;
   /** Run only what is still owed. Ignored below feature level 14. */
   readonly isMissingOnly?: true;
+  /** With `isMissingOnly`: the times that were done at the start. Retention may remove their runs before their turn. */
+  readonly doneTimes?: readonly number[];
   /** The inputs of every run. From feature level 13. */
   readonly change?: RunOverrides;
 }

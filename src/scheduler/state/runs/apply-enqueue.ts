@@ -110,8 +110,9 @@ function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): Run
     return { type: 'refused', code: 'conflict', message: `run ${again} is already ${describeRepair(work)}` };
   }
   const repeats = repeatsTime(applying, command);
-  if (repeats && command.isMissingOnly) return { type: 'refused', code: 'conflict', message: NOT_MISSING };
-  const outcome = submitRun(applying, row, { ...command, scope, isRerun: repeats });
+  if (repeats === 'yes' && command.isMissingOnly) return { type: 'refused', code: 'conflict', message: NOT_MISSING };
+  const isGone = answer?.type === 'run' && answer.run === again && failed === undefined;
+  const outcome = submitRun(applying, row, { ...command, scope, isRerun: repeats !== 'no' || isGone });
   if (outcome.type === 'run' && !outcome.isRepeated && work?.run !== undefined && isOpenFailure(state, work.run)) {
     markRetried(applying, work.run, outcome.run.id, 'supersededBy');
     scheduleRetention(applying, row);
@@ -121,14 +122,15 @@ function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): Run
 
 function repeatsTime(
   { state }: ApplyContext,
-  { uid, scheduledAtMs, place, change, terms, isMissingOnly }: RunJob,
-): boolean {
-  if (scheduledAtMs === undefined) return false;
+  { uid, scheduledAtMs, place, change, terms }: RunJob,
+): 'yes' | 'probably' | 'no' {
+  if (scheduledAtMs === undefined) return 'no';
   if (place !== undefined && !isRangeUnchanged(state, uid, place)) throw new StaleCommand();
   const unit = unitOfTime(state, uid, scheduledAtMs, { change, ...runOptionsOf(terms) });
   const fire = place && state.get(keys.fire(uid, place.firstMs));
   const work = workOfTime(state, uid, unit, fire);
-  return isMissingOnly ? isClaimed(work) : isRerun(unit, work, fire);
+  if (isClaimed(work)) return 'yes';
+  return isRerun(unit, work, fire) ? 'probably' : 'no';
 }
 
 /** Each run succeeds or fails independently. */

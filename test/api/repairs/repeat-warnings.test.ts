@@ -1,0 +1,60 @@
+/** Repairs that race with each other, or with retention. */
+import assert from 'node:assert/strict';
+import { test } from '../../helpers/slow.ts';
+import { at, type Reply } from '../http-transport.ts';
+import { workflowFixture } from '../workflow-fixture.ts';
+
+const [EARLIER, TIME] = ['2026-01-01T11:30:00Z', '2026-01-01T12:30:00Z'];
+const [RUN, BACKFILL] = ['/v1/jobs/bill/run?wait=false', '/v1/jobs/bill/backfills'];
+const warningOf = (reply: Reply | undefined) => String(reply?.headers['carillon-warning'] ?? '');
+
+/** The job has run for `TIME`, and keeps one run. */
+async function setup(outcome: 'failed' | 'succeeded') {
+  const fixture = await workflowFixture({ bill: { schedule: '30 * * * *', keep_runs: 1 } });
+  const { cluster, failing, call } = fixture;
+  if (outcome === 'failed') failing.add('bill');
+  cluster.crash(cluster.server);
+  cluster.jump(Date.parse(TIME) - cluster.nowMs);
+  await cluster.start();
+  await cluster.runFor(2_000);
+  const post = async (url: string, body?: object, headers?: Record<string, string>) => {
+    const reply = await call('POST', url, body, headers);
+    await cluster.runFor(500);
+    return reply;
+  };
+  return { ...fixture, post };
+}
+
+test('a plain backfill warns of a repair that wins the race for its time', { slow: true }, async () => {
+  const { cluster, slow } = await setup('failed');
+  slow.add('bill');
+
+  const [, backfill] = await cluster.send([
+    { method: 'POST', url: '/v1/runs/retry?job=bill' },
+    { method: 'POST', url: BACKFILL, body: { times: [TIME] } },
+  ]);
+
+  assert.match(warningOf(backfill), /already/);
+});
+
+test('missing spares a success that its own runs displace, and warns once the result is unknown', { slow: true }, async () => {
+  const { cluster, post } = await setup('succeeded');
+
+  await post(BACKFILL, { times: [EARLIER, TIME], missing: true });
+
+  assert.equal(cluster.replica.runIds.length, 2);
+  assert.match((await post(`${BACKFILL}/check`, { times: [TIME], missing: true })).text, /no longer kept/);
+  assert.match(warningOf(await post(`${RUN}&missing=true`, { scheduled_at: TIME })), /no longer kept/);
+});
+
+test('repeating a request whose run is gone warns, but cancelling the new run does not', { slow: true }, async () => {
+  const { post } = await setup('succeeded');
+  const key = { 'idempotency-key': 'order' };
+  const first = at((await post(RUN, {}, key)).json, 'run.id');
+  await post(RUN);
+
+  const again = await post(`${RUN}&again=${first}`, {}, key);
+
+  assert.match(warningOf(again), /no longer kept/);
+  assert.equal(warningOf(await post(`/v1/runs/${at(again.json, 'run.id')}/stop`)), '');
+});
