@@ -38,6 +38,8 @@ import { unknownFields, withFieldNames } from './unknown-fields.ts';
 export interface PreparedJob extends DesiredJob {
   readonly full: Job;
   readonly warnings: readonly string[];
+  /** The warnings about defaults that the cluster cannot provide. */
+  readonly unsetDefaults: readonly string[];
   readonly unknownFieldCount: number;
 }
 
@@ -91,6 +93,7 @@ export async function prepareJob(
     ...(notKept.length === 0 && definedFields({ anchorMs })),
     job: shortJob(job),
     full: job,
+    unsetDefaults: resolved.warnings,
     ...(resolved.assumesDefaults && { assumesDefaults: true }),
     unknownFieldCount: isJsonMap(document) ? unknownFields(withFieldNames(document)).length : 0,
     runOnCreate: isRunAsked && whyNot === undefined,

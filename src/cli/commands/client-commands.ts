@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 
 /** The top-level client commands. Each is loaded on demand. */
 const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> = {
-  job: async (typed) => (await import('./job/job-commands.ts')).jobCommands(typed),
+  job: async (typed) => (await import('./job-commands.ts')).jobCommands(typed),
   plan: async () => (await import('./apply/plan-commands.ts')).planCommand(),
   apply: async () => (await import('./apply/plan-commands.ts')).applyCommand(),
   rehearse: async () => (await import('./rehearse/rehearse-command.ts')).rehearseCommand(),
@@ -69,6 +69,8 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   queues: 'carillon queue list lists queues',
   failures: 'carillon run failures lists recent failures',
   why: 'carillon job why NAME explains the outcome of a scheduled run',
+  add: 'carillon job add NAME creates a job',
+  export: 'carillon job export prints jobs as YAML',
   put: 'carillon job put creates or replaces a job',
   get: 'carillon job get NAME shows a job',
   stop: 'carillon job stop NAME cancels the runs of a job; Ctrl-C stops a node',
