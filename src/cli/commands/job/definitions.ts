@@ -33,7 +33,10 @@ export async function readServerDefaults({ ask }: Session): Promise<ServerDefaul
 }
 
 /** The job without its state, and without the values that it would get anyway. It always has `defaults`. */
-export function definitionOf(job: JsonMap): JsonMap {
+export function definitionOf(stored: JsonMap, edited: JsonMap = {}): JsonMap {
+  // A return to the released defaults keeps all values, since some may have been the user's own.
+  const job =
+    Number(edited['defaults']) === RELEASED_DEFAULTS ? ({ ...stored, defaults: RELEASED_DEFAULTS } as JsonMap) : stored;
   const fields = DOCUMENT_FIELDS.flatMap(({ json, kind, standard }) => {
     const value = job[json] ?? '';
     // An empty `notify` still selects the owner.
@@ -63,6 +66,9 @@ export function forServer(
     { isSupported: false, hasDefaultTargets },
   );
   const { defaults: _defaults, ...known } = resolved;
-  const warnings = unset.map((what) => `cannot set the default "${what}" until the servers are upgraded`);
-  return { document: known, warnings };
+  const warnings = [
+    'defaults is not stored until the servers are upgraded',
+    ...unset.map((what) => `cannot set the default "${what}"`),
+  ];
+  return { document: known, warnings: [warnings.join('; ')] };
 }
