@@ -129,7 +129,7 @@ test('restored intervals keep their next times, also when they are saved again o
     await node.call('POST', `/v1/jobs?keep_next=${keepsNext}`, { body: { name: 'own', command: 'true', ...timing } });
   };
   const nextTimes = async () => [
-    (await node.call('GET', `${path}?consistent=true`)).items[0]?.['next'],
+    ((await node.call('GET', `${path}?consistent=true`)).body['items'] as { next: string }[])[0]?.next,
     (await node.call('GET', '/v1/jobs/own')).body['next'],
   ];
   const [original, newer] = ['2110-01-02T03:04:05Z', '2111-01-01T00:00:00Z'];

@@ -1,5 +1,6 @@
 /** Reads a job's symptoms from its counters and a few rows, however many runs it has. */
 
+import type { MissView } from '../../scheduler/state/model/views.ts';
 import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { causeOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
@@ -22,6 +23,7 @@ import type { Symptoms } from './rule.ts';
 
 /** A larger workflow run needs attention until it is retried, or its failed steps are marked. */
 const STEPS_MAX = 100;
+const RECENT_RUNS_MAX = 20;
 
 export async function readSymptoms(reader: DiskReader, uid: string, status: StatusRow): Promise<Symptoms> {
   const { quarantine, natsProblem, natsProblemMs, approvals } = status;
@@ -30,7 +32,7 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
     quarantine: quarantine === null ? undefined : { count: 1, sinceMs: quarantine.sinceMs },
     source: natsProblem === null ? undefined : { count: 1, sinceMs: natsProblemMs },
     ranges: visibleRanges(status.streamLedger),
-    missed: miss && { count: miss.count, sinceMs: miss.firstMs },
+    missed: miss && !(await areTriggersSettled(reader, uid, status, miss)) ? { count: miss.count, sinceMs: miss.firstMs } : undefined,
     scheduleMisses: scheduleMisses(reader, uid),
     attempts: failedAttempts(reader, uid, status),
     kept: keptFailures(reader, uid, status),
@@ -43,6 +45,18 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
     lastRun: await failedRun(reader, uid, status),
     backlog: await backlog(reader, uid, status),
   };
+}
+
+/** Retrying or discarding the missed runs of a dependent job leaves the outcomes of their triggers unchanged. */
+async function areTriggersSettled(reader: DiskReader, uid: string, status: StatusRow, miss: MissView): Promise<boolean> {
+  if (reader.get(keys.fire(uid, miss.firstMs))?.isTrigger !== true) return false;
+  let [examined, settled] = [0, 0];
+  for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) {
+    const isInRange = run.phase === 'missed' && (run.triggeredMs ?? 0) >= miss.firstMs;
+    if (isInRange && ['done', 'dismissed'].includes(workOfRun(reader, run).state)) settled += 1;
+    if (settled === miss.count || ++examined === RECENT_RUNS_MAX) break;
+  }
+  return settled === miss.count;
 }
 
 function failedAttempts(reader: DiskReader, uid: string, { trend }: StatusRow): Symptoms['attempts'] {

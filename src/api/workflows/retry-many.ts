@@ -74,7 +74,7 @@ async function supersededBy(
   { run, backfill = '' }: Work,
 ): Promise<Pick<RetriedWorkflow, 'refused' | 'superseded_by'>> {
   const id = run === undefined ? backfill : ((await backend.runs.get(run))?.run.workflow?.id ?? run);
-  return { refused: `superseded by ${id}`, superseded_by: id };
+  return { refused: `superseded by ${id || 'a backfill'}`, superseded_by: id || null };
 }
 
 /** Newest first. Unlike `apply`, this also finds backfills from below feature level 14. */

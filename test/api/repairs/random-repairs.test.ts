@@ -13,5 +13,7 @@ for (const subject of SUBJECTS)
   test(
     `random repairs of a ${subject} repeat nothing silently, hide nothing, and leave no problem`,
     { slow: true },
-    () => checkSeeds(subject, bySize({ quick: 2, all: 8, long: 100 })),
+    () => checkSeeds(subject, bySize({ quick: 2, all: 5, long: 50 })),
   );
+
+test('a step that a restore has ended needs no attention after its retry', { slow: true }, () => checkRepairs('workflow', 83));

@@ -32,6 +32,7 @@ class RepairSequence {
   /** A unit occurs once for each warning. */
   readonly #warned: string[] = [];
   readonly #dismissed = new Set<string>();
+  readonly #cancelled = new Set<string>();
   readonly #backfills = new Map<string, Repair>();
 
   constructor(incident: Incident) {
@@ -70,7 +71,10 @@ class RepairSequence {
     for (const unit of UNITS.filter((one) => !this.#dismissed.has(one) && !forgotten.includes(one)))
       for (const job of incident.jobs)
         assert.ok(this.#successes(job, unit) > 0, `${job} ${unit} is owed, but no list shows it`);
-    const problems = await incident.items<{ job: string; kind: string }>('/v1/attention?limit=10');
+    // A workflow run stays failed if its repair was cancelled halfway.
+    const isUnfinished = [...this.#cancelled].some((unit) => this.#successes('send', unit) === 0);
+    const listed = await incident.items<{ job: string; kind: string }>('/v1/attention?limit=10');
+    const problems = listed.filter(({ kind }) => !(isUnfinished && kind === 'failed-workflow'));
     assert.ok(problems.length === 0 || forgotten.length > 0, `nothing is owed, but ${problems.map(({ job, kind }) => `${job} has ${kind}`)}`);
     incident.cluster.replica.check();
   }
@@ -92,6 +96,7 @@ class RepairSequence {
     if (REPEAT_WARNING.test(warning)) this.#warned.push(...mayRepeat);
     if (/no longer kept/.test(warning)) this.#warned.push(...ifOwed.filter((unit) => dropped.some((run) => run.unit === unit)));
     for (const unit of dismisses) this.#dismissed.add(unit);
+    for (const unit of url.includes('discard') ? [] : dismisses) this.#cancelled.add(unit);
     if (url.endsWith('/backfills')) this.#backfills.set(String(at(json, 'id')), repair);
   }
 

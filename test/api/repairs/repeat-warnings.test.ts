@@ -58,3 +58,32 @@ test('repeating a request whose run is gone warns, but cancelling the new run do
   assert.match(warningOf(again), /no longer kept/);
   assert.equal(warningOf(await post(`/v1/runs/${at(again.json, 'run.id')}/stop`)), '');
 });
+
+test('a bulk workflow retry spares a missed root that succeeded in a cancelled backfill', { slow: true }, async () => {
+  const jobs = { bill: { schedule: '30 * * * *', catch_up: 'none' }, send: { after: 'bill' } };
+  const { cluster, slow, start, ok } = await workflowFixture(jobs);
+  cluster.crash(cluster.server);
+  cluster.jump(3_000_000);
+  await cluster.start();
+  await cluster.runFor(2_000);
+  slow.add('send');
+  const backfill = await start('bill', { scheduled_at: TIME });
+  await cluster.runFor(500);
+  await ok('POST', `/v1/workflows/${backfill}/cancel`);
+  await cluster.runFor(20_000);
+
+  const retried = await ok('POST', '/v1/jobs/bill/workflows/retry?date=2026-01-01');
+
+  assert.equal(at(retried, 'items.0.superseded_by'), backfill);
+});
+
+test('a workflow retry warns of a step that succeeded while it was being cancelled', { slow: true }, async () => {
+  const { cluster, start, ok, call } = await workflowFixture({ bill: {}, send: { after: 'bill' } });
+  cluster.fateOf = () => ({ runMs: 900, outcome: 'succeeded', outputBytes: 0 });
+  const id = await start('bill');
+  await cluster.runFor(300);
+  await ok('POST', `/v1/workflows/${id}/cancel`);
+  await cluster.runFor(1_000);
+
+  assert.match(warningOf(await call('POST', `/v1/workflows/${id}/retry`)), /runs twice/);
+});

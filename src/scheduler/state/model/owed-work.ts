@@ -70,11 +70,16 @@ export function isRerun(unit: string, work: Work, fire: FireRow | undefined): bo
 }
 
 /** The later backfill or rerun that has taken over the work of a workflow run, if any. */
-export function successorOfWorkflow(source: IndexSource, id: string, job: string): Work | undefined {
+export function successorOfWorkflow(source: IndexSource, id: string, job: string, fire?: FireRow): Work | undefined {
   const unit = unitOfWorkflow(source, id);
   const later = unit === undefined ? undefined : laterWorkflow(source, id, unit);
   const rootId = source.get(keys.step(id, job))?.run;
   const root = rootId === undefined ? undefined : findRun(source, rootId);
+  if (later === undefined && unit !== undefined && rootId === undefined) {
+    // The time was missed. Its backfill may have succeeded in a workflow run that is cancelled, or no longer kept.
+    const ofTime = workOfTime(source, partsOfRun(id)[0], unit, fire);
+    return isClaimed(ofTime) ? ofTime : undefined;
+  }
   if (later !== undefined || root === undefined || !isSuperseded(source, root)) return later;
   const work = workOfRun(source, root);
   // Of a time's failed workflow runs, the latest is retried, whichever has failed last.

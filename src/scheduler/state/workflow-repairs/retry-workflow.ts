@@ -1,4 +1,7 @@
 /** Retries a workflow run. It keeps its id, logical time and inputs, and the results of the jobs that are not retried. */
+import { findRun } from '../model/run-lookup.ts';
+import type { Work } from '../../../jobs/runs/work-state.ts';
+import { locateTime } from '../history/fires.ts';
 import { noSuch } from '../../../base/errors.ts';
 import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
@@ -40,7 +43,8 @@ export function retryWorkflow(
       'conflict',
       `no job of workflow run ${id} has failed: specify the job to run again with --from, or from in the API`,
     );
-  const repeats = hasFeature(state, 'owed-work') ? successorOfWorkflow(state, id, workflow.job) : undefined;
+  const time = locateTime(state, partsOfRun(id)[0], workflow.logicalMs, places?.[workflow.logicalMs]);
+  const repeats = hasFeature(state, 'owed-work') ? successorOfWorkflow(state, id, workflow.job, time?.fire) ?? successAmong(state, from === undefined ? steps : []) : undefined;
   // Only the retry of many workflow runs queues its steps.
   if (repeats !== undefined && queuesSteps) return workflowChanged(workflow, 0, repeats);
   const root = steps.find(({ job, branch }) => job === workflow.job && branch === undefined);
@@ -54,6 +58,12 @@ export function retryWorkflow(
     putStep(applying, id, { ...(stepRow(state, id, job, branch) as StepRow), isAlone: true });
   continueReview(applying, id);
   return workflowChanged(workflow, new Set(steps.map(({ job }) => job)).size, repeats);
+}
+
+/** A run that succeeds while it is being cancelled leaves its step unsuccessful. */
+function successAmong(state: ApplyContext['state'], steps: readonly StepRow[]): Work | undefined {
+  const run = steps.find((step) => step.run !== undefined && findRun(state, step.run)?.phase === 'succeeded')?.run;
+  return run === undefined ? undefined : { state: 'done', run };
 }
 
 export function notReached(id: string, job: string): Applied {
