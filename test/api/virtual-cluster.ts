@@ -66,7 +66,10 @@ export class VirtualCluster {
   #boots = 0;
   #isReset = false;
 
-  constructor(seed: number, { moreAgents = 0, slots = 3, firstRequestId = 0, notifier = NOOP_NOTIFIER, executors }: ClusterOptions = {}) {
+  constructor(
+    seed: number,
+    { moreAgents = 0, slots = 3, firstRequestId = 0, notifier = NOOP_NOTIFIER, executors }: ClusterOptions = {},
+  ) {
     this.#random = seededRandom(seed);
     this.#requestIds = firstRequestId;
     const environment = { ...this.#environment(notifier), ...executors };

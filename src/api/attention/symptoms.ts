@@ -1,7 +1,5 @@
 /** Reads a job's symptoms from its counters and a few rows, however many runs it has. */
 
-import type { MissView } from '../../scheduler/state/model/views.ts';
-import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { causeOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
@@ -15,6 +13,8 @@ import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
 import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/model/status-row.ts';
+import type { MissView } from '../../scheduler/state/model/views.ts';
+import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, ownStateOf, stepsOf } from '../../scheduler/state/model/workflow-views.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
 import { oldestWaitingRun } from '../runs/waiting-runs.ts';
@@ -32,7 +32,10 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
     quarantine: quarantine === null ? undefined : { count: 1, sinceMs: quarantine.sinceMs },
     source: natsProblem === null ? undefined : { count: 1, sinceMs: natsProblemMs },
     ranges: visibleRanges(status.streamLedger),
-    missed: miss && !(await areTriggersSettled(reader, uid, status, miss)) ? { count: miss.count, sinceMs: miss.firstMs } : undefined,
+    missed:
+      miss && !(await areTriggersSettled(reader, uid, status, miss))
+        ? { count: miss.count, sinceMs: miss.firstMs }
+        : undefined,
     scheduleMisses: scheduleMisses(reader, uid),
     attempts: failedAttempts(reader, uid, status),
     kept: keptFailures(reader, uid, status),
@@ -48,7 +51,12 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
 }
 
 /** Retrying or discarding the missed runs of a dependent job leaves the outcomes of their triggers unchanged. */
-async function areTriggersSettled(reader: DiskReader, uid: string, status: StatusRow, miss: MissView): Promise<boolean> {
+async function areTriggersSettled(
+  reader: DiskReader,
+  uid: string,
+  status: StatusRow,
+  miss: MissView,
+): Promise<boolean> {
   if (reader.get(keys.fire(uid, miss.firstMs))?.isTrigger !== true) return false;
   let [examined, settled] = [0, 0];
   for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) {

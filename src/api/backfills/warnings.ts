@@ -38,7 +38,8 @@ export async function rerunWarnings(
   wanted: BackfillRequest | BackfillRow,
 ): Promise<readonly string[]> {
   const { count, unknown } = await context.backend.backfills.reruns(wanted);
-  if (wanted.isMissingOnly) return [...(await missingWarnings(context)), ...(unknown > 0 ? [UNKNOWN_RESULT_WARNING] : [])];
+  if (wanted.isMissingOnly)
+    return [...(await missingWarnings(context)), ...(unknown > 0 ? [UNKNOWN_RESULT_WARNING] : [])];
   return count === 0
     ? []
     : [

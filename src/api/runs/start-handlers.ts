@@ -181,7 +181,8 @@ async function awaitRun(
   return whileWaiting(context, async () => {
     const startedMs = clock.monotonic();
     const result = await send(timeoutMs);
-    if (result.finished !== undefined || clock.monotonic() - startedMs < timeoutMs) return runResponse(context, intent, result);
+    if (result.finished !== undefined || clock.monotonic() - startedMs < timeoutMs)
+      return runResponse(context, intent, result);
     // The wait timed out. The run may have started since it was accepted, so try to refresh its state.
     const newest = await backend.runs.get(result.run.id).catch(() => undefined);
     return runResponse(context, intent, { ...result, run: newest?.run ?? result.run });
@@ -218,7 +219,10 @@ async function runResponse(
 ): Promise<ApiResponse> {
   const { finished, isRepeated } = accepted;
   const { id, state, phase, job: name, beginsMs, workflow } = accepted.run;
-  const warnings = intent.type === 'run-job' && accepted.run.isRerun && !isRepeated ? [intent.isMissingOnly || intent.scheduledAtMs === undefined ? UNKNOWN_RESULT_WARNING : RERUN_WARNING] : [];
+  const warnings =
+    intent.type === 'run-job' && accepted.run.isRerun && !isRepeated
+      ? [intent.isMissingOnly || intent.scheduledAtMs === undefined ? UNKNOWN_RESULT_WARNING : RERUN_WARNING]
+      : [];
   // `run` must come last in the body, where our client looks for it.
   const job = {
     ...writeJob(finished?.job ?? accepted.job, clusterNow(context)),

@@ -1,8 +1,9 @@
 /** An incident on a virtual cluster: four units of work, each of which succeeds, fails or is missed. */
-import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
+
 import assert from 'node:assert/strict';
 import type { Random } from '../../../src/base/random.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../src/base/time-units.ts';
+import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { pick } from '../../helpers/seed.ts';
 import { NOON_MS } from '../../scheduler/machine.ts';
 import { chance } from '../../sim/draw.ts';
@@ -165,7 +166,10 @@ export class Incident {
   }
 
   #newCluster(): VirtualCluster {
-    const cluster = new VirtualCluster(1, { slots: pick(this.random, [1, 3]), firstRequestId: this.log.length * 1_000 });
+    const cluster = new VirtualCluster(1, {
+      slots: pick(this.random, [1, 3]),
+      firstRequestId: this.log.length * 1_000,
+    });
     cluster.server.knownLevel = this.#level ?? cluster.server.knownLevel;
     cluster.replica.startAtLevel(cluster.server.knownLevel);
     cluster.fateOf = ({ job }) => ({

@@ -16,4 +16,6 @@ for (const subject of SUBJECTS)
     () => checkSeeds(subject, bySize({ quick: 2, all: 5, long: 50 })),
   );
 
-test('a step that a restore has ended needs no attention after its retry', { slow: true }, () => checkRepairs('workflow', 83));
+test('a step that a restore has ended needs no attention after its retry', { slow: true }, () =>
+  checkRepairs('workflow', 83),
+);

@@ -59,7 +59,10 @@ export function drawRepair(incident: Incident, backfills: ReadonlyMap<string, Re
   const ofSubject: Readonly<Record<Subject, readonly Repair[]>> = {
     job: ofTimes,
     schedule: ['', ALL_MISSES, `from=${unit}`].map((query) => post(`queues/bill/schedules/backfill?${query}`)),
-    request: failed.length === 0 ? [enqueueRequest(unit)] : failed.map((run) => ({ ...enqueueRequest(run.unit, `&again=${run.id}`), ifOwed: [run.unit] })),
+    request:
+      failed.length === 0
+        ? [enqueueRequest(unit)]
+        : failed.map((run) => ({ ...enqueueRequest(run.unit, `&again=${run.id}`), ifOwed: [run.unit] })),
     workflow: [
       ...ofTimes,
       post(`jobs/bill/workflows/retry?date=${unit.slice(0, 10)}`),

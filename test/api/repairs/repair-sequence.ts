@@ -75,7 +75,10 @@ class RepairSequence {
     const isUnfinished = [...this.#cancelled].some((unit) => this.#successes('send', unit) === 0);
     const listed = await incident.items<{ job: string; kind: string }>('/v1/attention?limit=10');
     const problems = listed.filter(({ kind }) => !(isUnfinished && kind === 'failed-workflow'));
-    assert.ok(problems.length === 0 || forgotten.length > 0, `nothing is owed, but ${problems.map(({ job, kind }) => `${job} has ${kind}`)}`);
+    assert.ok(
+      problems.length === 0 || forgotten.length > 0,
+      `nothing is owed, but ${problems.map(({ job, kind }) => `${job} has ${kind}`)}`,
+    );
     incident.cluster.replica.check();
   }
 
@@ -94,7 +97,8 @@ class RepairSequence {
     const warning = String(headers['carillon-warning']);
     const dropped = this.#incident.runs().filter((run) => this.#incident.isDropped(run));
     if (REPEAT_WARNING.test(warning)) this.#warned.push(...mayRepeat);
-    if (/no longer kept/.test(warning)) this.#warned.push(...ifOwed.filter((unit) => dropped.some((run) => run.unit === unit)));
+    if (/no longer kept/.test(warning))
+      this.#warned.push(...ifOwed.filter((unit) => dropped.some((run) => run.unit === unit)));
     for (const unit of dismisses) this.#dismissed.add(unit);
     for (const unit of url.includes('discard') ? [] : dismisses) this.#cancelled.add(unit);
     if (url.endsWith('/backfills')) this.#backfills.set(String(at(json, 'id')), repair);

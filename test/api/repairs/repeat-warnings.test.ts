@@ -37,7 +37,9 @@ test('a plain backfill warns of a repair that wins the race for its time', { slo
   assert.match(warningOf(backfill), /already/);
 });
 
-test('missing spares a success that its own runs displace, and warns once the result is unknown', { slow: true }, async () => {
+test('missing spares a success that its own runs displace, and warns once the result is unknown', {
+  slow: true,
+}, async () => {
   const { cluster, post } = await setup('succeeded');
 
   await post(BACKFILL, { times: [EARLIER, TIME], missing: true });

@@ -157,7 +157,8 @@ function withNextRun(applying: ApplyContext, job: JobRow, row: BackfillRow, step
   if (step === undefined || step.scheduledAtMs !== atMs) return row;
   if (step.place !== undefined && !isRangeUnchanged(state, job.uid, step.place)) return row;
   const fire = step.place && state.get(keys.fire(job.uid, step.place.firstMs));
-  const work = hasFeature(state, 'owed-work') && workOfTime(state, job.uid, unitOfTime(state, job.uid, atMs, row), fire);
+  const work =
+    hasFeature(state, 'owed-work') && workOfTime(state, job.uid, unitOfTime(state, job.uid, atMs, row), fire);
   const isTaken = work && isClaimed(work) && work.backfill !== row.id;
   if (row.isMissingOnly && (isTaken || state.get(keyOfPart(row.id, row.started))?.doneTimes?.includes(atMs)))
     return { ...row, started: row.started + 1, skipped: (row.skipped ?? 0) + 1 };

@@ -1,18 +1,19 @@
 /** Retries a workflow run. It keeps its id, logical time and inputs, and the results of the jobs that are not retried. */
-import { findRun } from '../model/run-lookup.ts';
-import type { Work } from '../../../jobs/runs/work-state.ts';
-import { locateTime } from '../history/fires.ts';
+
 import { noSuch } from '../../../base/errors.ts';
 import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
+import type { Work } from '../../../jobs/runs/work-state.ts';
 import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
 import { refusedByQuarantine } from '../core/quarantine.ts';
+import { locateTime } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { RetryPlaces } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Intent, Refusal } from '../model/intent.ts';
 import { successorOfWorkflow } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
+import { findRun } from '../model/run-lookup.ts';
 import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
@@ -44,7 +45,9 @@ export function retryWorkflow(
       `no job of workflow run ${id} has failed: specify the job to run again with --from, or from in the API`,
     );
   const time = locateTime(state, partsOfRun(id)[0], workflow.logicalMs, places?.[workflow.logicalMs]);
-  const repeats = hasFeature(state, 'owed-work') ? successorOfWorkflow(state, id, workflow.job, time?.fire) ?? successAmong(state, from === undefined ? steps : []) : undefined;
+  const repeats = hasFeature(state, 'owed-work')
+    ? (successorOfWorkflow(state, id, workflow.job, time?.fire) ?? successAmong(state, from === undefined ? steps : []))
+    : undefined;
   // Only the retry of many workflow runs queues its steps.
   if (repeats !== undefined && queuesSteps) return workflowChanged(workflow, 0, repeats);
   const root = steps.find(({ job, branch }) => job === workflow.job && branch === undefined);
