@@ -13,11 +13,17 @@ import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
 import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/model/status-row.ts';
-import { findWorkflow, ownStateOf } from '../../scheduler/state/model/workflow-views.ts';
+import type { MissView } from '../../scheduler/state/model/views.ts';
+import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import { findWorkflow, ownStateOf, stepsOf } from '../../scheduler/state/model/workflow-views.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
 import { oldestWaitingRun } from '../runs/waiting-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { Symptoms } from './rule.ts';
+
+/** A larger workflow run needs attention until it is retried, or its failed steps are marked. */
+const STEPS_MAX = 100;
+const RECENT_RUNS_MAX = 20;
 
 export async function readSymptoms(reader: DiskReader, uid: string, status: StatusRow): Promise<Symptoms> {
   const { quarantine, natsProblem, natsProblemMs, approvals } = status;
@@ -26,7 +32,10 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
     quarantine: quarantine === null ? undefined : { count: 1, sinceMs: quarantine.sinceMs },
     source: natsProblem === null ? undefined : { count: 1, sinceMs: natsProblemMs },
     ranges: visibleRanges(status.streamLedger),
-    missed: miss && { count: miss.count, sinceMs: miss.firstMs },
+    missed:
+      miss && !(await areTriggersSettled(reader, uid, status, miss))
+        ? { count: miss.count, sinceMs: miss.firstMs }
+        : undefined,
     scheduleMisses: scheduleMisses(reader, uid),
     attempts: failedAttempts(reader, uid, status),
     kept: keptFailures(reader, uid, status),
@@ -39,6 +48,23 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
     lastRun: await failedRun(reader, uid, status),
     backlog: await backlog(reader, uid, status),
   };
+}
+
+/** Retrying or discarding the missed runs of a dependent job leaves the outcomes of their triggers unchanged. */
+async function areTriggersSettled(
+  reader: DiskReader,
+  uid: string,
+  status: StatusRow,
+  miss: MissView,
+): Promise<boolean> {
+  if (reader.get(keys.fire(uid, miss.firstMs))?.isTrigger !== true) return false;
+  let [examined, settled] = [0, 0];
+  for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) {
+    const isInRange = run.phase === 'missed' && (run.triggeredMs ?? 0) >= miss.firstMs;
+    if (isInRange && ['done', 'dismissed'].includes(workOfRun(reader, run).state)) settled += 1;
+    if (settled === miss.count || ++examined === RECENT_RUNS_MAX) break;
+  }
+  return settled === miss.count;
 }
 
 function failedAttempts(reader: DiskReader, uid: string, { trend }: StatusRow): Symptoms['attempts'] {
@@ -63,8 +89,23 @@ function keptFailures(reader: DiskReader, uid: string, status: StatusRow): Sympt
 function failedWorkflow(reader: DiskReader, uid: string): Symptoms['workflow'] {
   const { latest } = reader.get(keys.workflows(uid)) ?? {};
   const row = latest && findWorkflow(reader, latest.id);
-  if (row === undefined || ownStateOf(row) !== 'failed') return undefined;
+  if (row === undefined || ownStateOf(row) !== 'failed' || isSettled(reader, row)) return undefined;
   return { count: 1, sinceMs: row.endedMs ?? row.createdMs, workflow: row.id };
+}
+
+/** Whether every failed step has been discarded, or repaired outside the workflow run. */
+function isSettled(reader: DiskReader, row: WorkflowRow): boolean {
+  let [examined, settled] = [0, 0];
+  for (const step of stepsOf(reader, row)) {
+    if (++examined > STEPS_MAX) return false;
+    if (stepKindOf(step) !== 'failed' || step.state === 'upstream-failed') continue;
+    const run = step.run === undefined ? undefined : findRun(reader, step.run);
+    const state = run && workOfRun(reader, run).state;
+    // A repair elsewhere does not run the steps that this failure has held back.
+    if (state !== 'dismissed' && !(state === 'done' && row.counts.failed === 1)) return false;
+    settled += 1;
+  }
+  return settled > 0;
 }
 
 async function failedRun(reader: DiskReader, uid: string, status: StatusRow): Promise<Symptoms['lastRun']> {
