@@ -199,7 +199,7 @@ function codeSpansIn(text: string): string[] {
 /** Collects commands from code blocks and inline code. */
 function commandLines(text: string): string[] {
   const blocks = [...text.matchAll(/^```[a-z]*\n([\s\S]*?)^```/gm)].flatMap(([, block = '']) =>
-    block.replace(/\\\n\s*/g, '').split('\n'),
+    block.split(/(?: \\)?\n/),
   );
   const inline = codeSpansIn(text.replace(/^```[\s\S]*?^```/gm, ''));
   const start = /^(?:[A-Z_]+=\S* |[a-z]+=\$\()*(?:npx )?carillon (?=[a-z-])/;

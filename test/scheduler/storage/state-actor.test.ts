@@ -217,7 +217,7 @@ test('a job is read from memory once the required entries are applied, without w
   server.state.send({ type: 'committed', entries: entries(1, 9), commitIndex: 9 });
   server.settle();
 
-  assert.deepEqual(responses, Array(2).fill({ type: 'job', job: null }));
+  assert.deepEqual(responses, Array(2).fill({ type: 'job', job: null, cluster: null }));
 });
 
 test('reads that arrive during a read index request share the next request', () => {

@@ -15,7 +15,7 @@ export function addPut(job: Command): void {
   put.option('--run-on-create', 'also run the job once immediately').addHelpText(
     'after',
     `
-To create one job, or to change some of its fields, see the commands add and update.
+To create one job or change its fields, see the commands add and update.
 
 Examples:
   carillon job put backup.yaml
