@@ -44,9 +44,11 @@ export function retryWorkflow(
       'conflict',
       `no job of workflow run ${id} has failed: specify the job to run again with --from, or from in the API`,
     );
+  // A bulk retry is the remedy for steps that an overlap has replaced, however their runs ended.
+  const undone = steps.filter((step) => isUndone(step) && (!queuesSteps || step.job === workflow.job));
   const time = locateTime(state, partsOfRun(id)[0], workflow.logicalMs, places?.[workflow.logicalMs]);
   const repeats = hasFeature(state, 'owed-work')
-    ? (successorOfWorkflow(state, id, workflow.job, time?.fire) ?? successAmong(state, from === undefined ? steps : []))
+    ? (successorOfWorkflow(state, id, workflow.job, time?.fire) ?? successAmong(state, undone))
     : undefined;
   // Only the retry of many workflow runs queues its steps.
   if (repeats !== undefined && queuesSteps) return workflowChanged(workflow, 0, repeats);
