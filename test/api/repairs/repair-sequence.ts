@@ -11,6 +11,7 @@ interface Listed {
   readonly repair?: { readonly state: string; readonly run?: string };
 }
 
+const RATES = { restart: 0.1, restore: 0.1 };
 const STEPS_MAX = 12;
 const REPEAT_WARNING = /already|twice/;
 
@@ -46,8 +47,8 @@ class RepairSequence {
     const repairs = Array.from({ length: pick(random, [1, 1, 2, 3]) }, () => drawRepair(incident, this.#backfills));
     for (const [index, reply] of (await incident.send(repairs)).entries())
       this.#record(repairs[index] as Repair, reply);
-    if (chance(random, 0.1)) await incident.restart();
-    else if (chance(random, 0.1)) await incident.restore();
+    if (chance(random, RATES.restart)) await incident.restart();
+    else if (chance(random, RATES.restore)) await incident.restore();
     await incident.cluster.runFor(pick(random, [0, 0, 100, 1_500]));
     await this.#check();
   }
