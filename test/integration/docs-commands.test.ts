@@ -32,9 +32,10 @@ const NEEDS_ROOT = 'needs root and systemd: test/systemd installs the package';
 const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
   'README.md': [
     { prefix: 'npm ci && npm start', skipped: 'builds the program under test: covered by .ci/run' },
-    { prefix: 'docker compose', skipped: NEEDS_DOCKER },
+    { prefix: 'echo CARILLON_DEFAULTS', skipped: NEEDS_DOCKER },
   ],
   'docs/compose.md': [
+    { prefix: 'echo CARILLON_DEFAULTS', skipped: NEEDS_DOCKER },
     { prefix: 'docker compose', skipped: NEEDS_DOCKER },
     { prefix: 'mkdir', skipped: NEEDS_DOCKER },
     { prefix: 'deploy/roll.sh', skipped: NEEDS_DOCKER },
