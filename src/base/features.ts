@@ -31,7 +31,7 @@ export const FEATURES = {
   'metrics-role': [12, 'The token role `metrics`'],
   'nats-logins': [12, 'New tokens can log in to the built-in NATS'],
   'nats-streams': [12, '`nats_stream`, and the problems of its consumer'],
-  'new-errors': [14, 'A new or returning error group reopens an acknowledged problem'],
+  'new-errors': [14, 'A new or returning error group reopens an acknowledged problem; groups ignore dates'],
   'omitted-inputs': [13, 'A workflow run counts the inputs that are too large to pass on'],
   'omitted-results': [12, 'A step records that its result was too large for its children'],
   'overlapping-subjects': [12, "A job's NATS subjects may overlap"],

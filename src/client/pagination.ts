@@ -123,18 +123,21 @@ export async function fetchPages(
   call: ClientCall,
   limit: number,
   isWanted: (cursor: string) => boolean = () => true,
+  isCounted: (item: Document) => boolean = () => true,
 ): Promise<CursorPage & { readonly text: string }> {
   const items: Document[] = [];
   const texts: string[] = [];
   let next: string | null = null;
+  let left = limit;
   const pages = new Pages(ask);
   // A scan by selector has a fixed end, and its only match may be on the last page.
   const pagesMax = call.operation === 'run-find' ? Number.POSITIVE_INFINITY : PAGES_MAX;
   const countMax = () => Math.max(pagesMax, Math.ceil(limit / pages.sizeMax));
-  for (let count = 0; count === 0 || (count < countMax() && items.length < limit && next !== null); count += 1) {
-    const reply = await pages.ask(call, next, limit - items.length);
+  for (let count = 0; count === 0 || (count < countMax() && left > 0 && next !== null); count += 1) {
+    const reply = await pages.ask(call, next, left);
     const page = parseReply(reply) as unknown as CursorPage;
     items.push(...page.items);
+    left -= page.items.filter(isCounted).length;
     if (page.items.length > 0) texts.push(insideOf(reply));
     next = page.next ?? null;
     if (next !== null && !isWanted(next)) break;

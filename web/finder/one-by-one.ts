@@ -56,7 +56,9 @@ function appliesTo(verb: Verb, run: ListedRun, { phase }: Selector): boolean {
   if (verb === 'cancel') return run.finished_at === null;
   if (verb === 'now') return run.phase === 'delayed' || run.phase === 'retrying';
   const isWanted =
-    isProblem(run.state) || (verb === 'retry' && run.state === 'cancelled' && /cancelled/i.test(phase ?? ''));
+    isProblem(run.state) ||
+    (run.repair?.state === 'owed' && /owed/i.test(phase ?? '')) ||
+    (verb === 'retry' && run.state === 'cancelled' && /cancelled/i.test(phase ?? ''));
   const repair = verb === 'retry' ? (run.repair?.run ?? run.repair?.backfill) : undefined;
   return isWanted && (run.retried_as ?? run.discarded ?? repair) === undefined;
 }
@@ -64,8 +66,8 @@ function appliesTo(verb: Verb, run: ListedRun, { phase }: Selector): boolean {
 /** Resolves to the reason if the run was not changed. */
 async function change(verb: Verb, { id, job, state }: ListedRun): Promise<string | undefined> {
   try {
-    // A cancelled run is not a kept failure, so it is retried by its own route.
-    if (verb === 'cancel' || verb === 'now' || state === 'cancelled') {
+    // A cancelled run may not be a kept failure, so it is retried by its own route.
+    if (verb === 'cancel' || verb === 'now' || (verb === 'retry' && state === 'cancelled')) {
       await fetchJson(`/v1/runs/${encodeSegment(id)}/${verb === 'cancel' ? 'stop?wait=false' : verb}`, {
         method: 'POST',
       });

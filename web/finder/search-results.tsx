@@ -7,7 +7,7 @@ import { encodeSegment, query } from '../api/client.ts';
 import { capitalize } from '../format/text.ts';
 import { formatTime, useZone } from '../format/time.ts';
 import { displayNameOf } from '../jobs/job-list.ts';
-import { phaseText, RunStatus } from '../runs/run-status.tsx';
+import { phaseText, RepairLink, RunStatus } from '../runs/run-status.tsx';
 import { ScanProgress } from './scan-progress.tsx';
 import type { Selector } from './selector.ts';
 import { useScan } from './use-scan.ts';
@@ -63,6 +63,7 @@ function Hit({ run, field, attempt, excerpt }: SearchHit): ReactNode {
           </code>
         </span>
       </Link>
+      <RepairLink run={run} />
     </li>
   );
 }

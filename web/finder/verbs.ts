@@ -25,7 +25,7 @@ export const VERBS = {
     done: 'Retried #.',
     effect: 'Each run is retried once, with its payload and keys.',
     none: 'No matching run is left to retry.',
-    phases: ['finished', 'failed', 'partially-failed', 'missed', 'cancelled'],
+    phases: ['finished', 'failed', 'partially-failed', 'missed', 'cancelled', 'owed'],
   },
   discard: {
     button: 'Discard',
@@ -33,7 +33,7 @@ export const VERBS = {
     done: 'Discarded #.',
     effect: 'Discarded runs cannot be retried. This cannot be undone.',
     none: 'No matching run is a kept failure.',
-    phases: ['finished', 'failed', 'partially-failed', 'missed'],
+    phases: ['finished', 'failed', 'partially-failed', 'missed', 'owed'],
   },
 } as const;
 

@@ -23,6 +23,7 @@ import {
 } from '../format/status.ts';
 import { capitalize, withLocalTimes } from '../format/text.ts';
 import { duration, formatTime, formatTimeWithZone, precisionOf, timeColumnLabel } from '../format/time.ts';
+import { RepairLink, repairText } from '../runs/run-status.tsx';
 
 interface HistoryProps {
   readonly job: string;
@@ -52,10 +53,10 @@ export function History({ job, isExplained, line, runs, executions, zone }: Hist
   const [shown, setShown] = useState(SHOWN);
   const attempts = new Map<string, Execution[]>();
   for (const execution of executions) attempts.set(execution.run, [...(attempts.get(execution.run) ?? []), execution]);
-  const durations = new Map(runs.map((run) => [run.id, run.took_ms]));
+  const byId = new Map<string | undefined, ListedRun>(runs.map((run) => [run.id, run]));
   const rows = [
     ...(line?.past ?? []).map((fire) =>
-      rowOfFire(fire, attempts.get(fire.run ?? '') ?? [], durations.get(fire.run ?? '') ?? null),
+      rowOfFire(fire, attempts.get(fire.run ?? '') ?? [], byId.get(fire.run)?.took_ms ?? null),
     ),
     ...runs.filter(({ cause }) => cause !== 'schedule').map((run) => rowOfRun(run, attempts.get(run.id) ?? [], zone)),
   ].sort((left, right) => right.atMs - left.atMs);
@@ -91,9 +92,14 @@ export function History({ job, isExplained, line, runs, executions, zone }: Hist
                   )}
                 </td>
                 <td>
-                  <StatusLabel kind={row.kind}>{row.word}</StatusLabel>
+                  <StatusLabel kind={row.kind}>
+                    {row.word}
+                    {repairText(byId.get(row.run)?.repair)}
+                  </StatusLabel>
                 </td>
-                <td className="soft why">{row.why}</td>
+                <td className="soft why">
+                  {row.why} <RepairLink run={byId.get(row.run)} />
+                </td>
                 <td className="num soft">{row.tookMs === null ? '' : duration(row.tookMs)}</td>
               </tr>
             ))}

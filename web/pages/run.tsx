@@ -26,6 +26,7 @@ import { Output } from '../runs/output.tsx';
 import { RepairButtons } from '../runs/repair-buttons.tsx';
 import { hasOwnInput, isFailure, runPath, useRunAgain } from '../runs/run-again.ts';
 import { errorOf, fetchRun, RunData } from '../runs/run-data.tsx';
+import { RepairLink } from '../runs/run-status.tsx';
 import { stepsOf } from '../runs/run-steps.ts';
 import { workflowPath } from '../workflows/workflow-text.ts';
 
@@ -85,10 +86,7 @@ export function RunPage({ job, id }: { readonly job: string; readonly id: string
         {run.repair?.run !== undefined && run.repair.run !== run.retried_as && (
           <p>
             {run.repair.state === 'done' ? 'Another run has repaired it.' : 'Another run has taken over its work.'}{' '}
-            {/* The repair of a workflow step may be a run of its root job. */}
-            {run.repair.run.startsWith(id.replace(/[^-]+$/, '')) && (
-              <Link href={`/jobs/${encodeSegment(job)}/runs/${encodeSegment(run.repair.run)}`}>View the repair</Link>
-            )}
+            <RepairLink run={run} />
           </p>
         )}
         {run.event !== undefined && (

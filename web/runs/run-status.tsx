@@ -1,6 +1,8 @@
 /** A run's state in a list, with what the server says blocks it. */
 import type { ReactNode } from 'react';
+import { Link } from 'wouter';
 import type { ListedRun } from '../../src/api/runs/schemas.ts';
+import { encodeSegment } from '../api/client.ts';
 import { StatusLabel } from '../components/status-icon.tsx';
 import { labelOfRun, statusOfRun } from '../format/status.ts';
 
@@ -13,8 +15,7 @@ export function RunStatus({ run, text = labelOfRun(run.state) }: RunStatusProps)
   return (
     <StatusLabel kind={statusOfRun(run.state)}>
       {text}
-      {run.repair?.state === 'done' && ', repaired'}
-      {run.repair?.state === 'in-progress' && ', being repaired'}
+      {repairText(run.repair)}
       {/* The state of a delayed run already says that it waits for its time. */}
       {run.blocked_by !== undefined && run.blocked_by !== 'time' && (
         <small className="blocker" title={`Blocked by: ${run.blocked_by}`}>
@@ -23,6 +24,18 @@ export function RunStatus({ run, text = labelOfRun(run.state) }: RunStatusProps)
       )}
     </StatusLabel>
   );
+}
+
+/** Follows the label of a state. */
+export function repairText(repair: ListedRun['repair']): string {
+  if (repair?.state === 'done') return ', repaired';
+  return repair?.state === 'in-progress' ? ', being repaired' : '';
+}
+
+export function RepairLink({ run }: { readonly run: Pick<ListedRun, 'id' | 'job' | 'repair'> | undefined }): ReactNode {
+  // The repair of a workflow step may be a run of its root job.
+  if (!run?.repair?.run?.startsWith(run.id.replace(/[^-]+$/, ''))) return null;
+  return <Link href={`/jobs/${encodeSegment(run.job)}/runs/${encodeSegment(run.repair.run)}`}>View the repair</Link>;
 }
 
 /** Uses the names of the selector's phases and of a queue's counts. */

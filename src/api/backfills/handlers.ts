@@ -66,8 +66,9 @@ async function startBackfill(context: ApiContext, request: ApiRequest): Promise<
   }
   if (wanted.change !== undefined)
     await requireFeatureLevel(context, 'inputs in a backfill', levelOf('backfill-repairs'));
-  const { count, doneTimes } = await context.backend.backfills.reruns(wanted);
-  const warnings = await planWarnings(context, plan);
+  const reruns = await context.backend.backfills.reruns(wanted);
+  const { count, doneTimes } = reruns;
+  const warnings = await planWarnings(context, plan, reruns);
   // The fields as sent: by the time of a retry, `24h` means other times. Released builds hash no inputs.
   const fields = Object.keys(BACKFILL_OPERATIONS['backfill-start'].fields).filter(
     (field) => (field !== 'inputs' || wanted.change !== undefined) && field !== 'missing',

@@ -1,6 +1,7 @@
 /** Reads backfills and their results. */
 
 import { isSameJson } from '../../base/json/same-json.ts';
+import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { forbidsOverlap } from '../../jobs/job.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
@@ -57,6 +58,7 @@ export interface Reruns {
   readonly doneTimes: readonly number[];
 }
 
+const TIMES_PER_TURN = 100;
 const RESULTS_MAX = 1_000;
 /** More distant descendants cause no warning. */
 const DESCENDANTS_MAX = 1_000;
@@ -145,6 +147,7 @@ export function backfillReads({ reader, stored }: StoredState) {
       const fires = newestFires(reader, uid, times.at(-1) ?? 0)[Symbol.asyncIterator]();
       let fire = await fires.next();
       for (const [position, atMs] of [...times.entries()].reverse()) {
+        if (position % TIMES_PER_TURN === TIMES_PER_TURN - 1) await pause();
         while (!fire.done && fire.value.firstMs > atMs) fire = await fires.next();
         const range = fire.done || fire.value.lastMs < atMs || fire.value.isTrigger ? undefined : fire.value;
         const unit = unitOfTime(reader, uid, atMs, wanted);

@@ -7,20 +7,21 @@ import type { BackfillRequest } from '../../scheduler/state/model/intent.ts';
 import type { ApiContext } from '../request.ts';
 import { missingWarnings, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from '../runs/repair-warnings.ts';
 import type { BackfillPlan } from './read-request.ts';
-import type { Overlap } from './reads.ts';
+import type { Overlap, Reruns } from './reads.ts';
 
 const NAMES_MAX = 3;
 
 export async function planWarnings(
   context: ApiContext,
   { view, wanted, period, omissions }: BackfillPlan,
+  reruns?: Reruns,
 ): Promise<readonly string[]> {
   const { name, times, parallel, waitsForWorkflows } = wanted;
   const warnings = [...backfillWarnings(fullJob(view.job), Math.min(parallel, times.length)), ...omissions];
   // Calendars do not apply to listed times.
   if (period !== undefined && times[0] !== undefined)
     warnings.push(...context.backend.schedules.calendarStartWarnings(fullJob(view.job), view.zone, times[0]));
-  warnings.push(...(await rerunWarnings(context, wanted)));
+  warnings.push(...(await rerunWarnings(context, wanted, reruns)));
   const isSerial = times.length <= 1 || (waitsForWorkflows && parallel === 1);
   const jobs = isSerial ? [] : await context.backend.backfills.skippingJobs(name);
   if (jobs.length === 0) return warnings;
@@ -36,8 +37,9 @@ export async function planWarnings(
 export async function rerunWarnings(
   context: ApiContext,
   wanted: BackfillRequest | BackfillRow,
+  reruns?: Reruns,
 ): Promise<readonly string[]> {
-  const { count, unknown } = await context.backend.backfills.reruns(wanted);
+  const { count, unknown } = reruns ?? (await context.backend.backfills.reruns(wanted));
   if (wanted.isMissingOnly)
     return [...(await missingWarnings(context)), ...(unknown > 0 ? [UNKNOWN_RESULT_WARNING] : [])];
   return count === 0

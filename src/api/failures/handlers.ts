@@ -203,6 +203,7 @@ async function settleAll(context: ApiContext, request: ApiRequest, selection: Se
   const { backend, clock } = context;
   const { name } = request;
   const { view, review, action, filter, cursor, timeoutMs } = selection;
+  const job = fullJob(view.job);
   const untilMs = clock.monotonic() + timeoutMs;
   // An empty first entry fixes the end of the range, also for a repeated request. Retries that fail again lie beyond it.
   const first = await settleSome(context, request, { name, action, runs: [] });
@@ -216,7 +217,7 @@ async function settleAll(context: ApiContext, request: ApiRequest, selection: Se
       tally.remaining = page.status.failedRuns;
       const runs = page.items.map(({ run }) => run);
       // Reading each run would slow down the retry of an ordinary queue.
-      if (action === 'retry' && forbidsOverlap(fullJob(view.job))) await review.add(runs, 'write');
+      if (action === 'retry' && (forbidsOverlap(job) || job.targets !== 1)) await review.add(runs, 'write');
       for await (const { settled, from } of settleInParts(context, request, {
         name,
         action,

@@ -4,7 +4,7 @@ import { cacheLast } from '../../base/cache-last.ts';
 import { pause } from '../../base/system-clock.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
-import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
+import { type Surprise, surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { unescapeKey } from '../../jobs/runs/repeat-key.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
@@ -41,8 +41,7 @@ export class RetryReview {
   /** The deduplication keys and serial queues of the retries so far, each after its job's UID. */
   readonly #keys = new Set<string>();
   readonly #queues = new Set<string>();
-  readonly #early = new Set<string>();
-  readonly #overlapping = new Set<string>();
+  readonly #surprises = new Map<Surprise, Set<string>>();
 
   constructor(reader: DiskReader, nowMs: number, options: RetryOptions) {
     this.options = options;
@@ -52,8 +51,7 @@ export class RetryReview {
   }
 
   get warnings(): readonly string[] {
-    if (this.options.isAsScheduled) return [];
-    return [...surpriseWarnings('early', [...this.#early]), ...surpriseWarnings('overlap', [...this.#overlapping])];
+    return [...this.#surprises].flatMap(([surprise, jobs]) => surpriseWarnings(surprise, [...jobs]));
   }
 
   /**
@@ -65,26 +63,35 @@ export class RetryReview {
     mode: 'preview' | 'write' | 'by-id',
   ): Promise<ReadonlyMap<string, Obstacle>> {
     const obstacles = new Map<string, Obstacle>();
+    const skipsRepaired = hasFeature({ meta: this.#meta }, 'owed-work');
     let reads = 0;
     for (const given of runs) {
       const run = typeof given === 'string' ? findRun(this.#reader, given) : given;
       const row = run && this.#jobOf(partsOfRun(run.id)[0]);
       if (run === undefined || row === undefined || !hasEnded(run)) continue;
       const timing = retryTiming(this.#reader, row, run, this.#nowMs);
-      const isExamined = mode === 'preview' || (timing.atMs ?? timing.concurrencyKey) !== undefined;
+      const isPartial = run.phase === 'partially-failed';
+      const mayRepeat = !skipsRepaired && run.cause === CAUSE.schedule;
+      const isExamined =
+        mode === 'preview' || isPartial || mayRepeat || (timing.atMs ?? timing.concurrencyKey) !== undefined;
       if ((isExamined || run !== given) && ++reads % RUNS_PER_TURN === 0) await pause();
       if (!isExamined) continue;
-      const isDone = run.retriedAs !== undefined || (mode !== 'by-id' && (await this.#isSettled(row, run)));
+      const isTaken = (skipsRepaired || mayRepeat) && (await this.#isSuperseded(row, run));
+      const isDone =
+        run.retriedAs !== undefined || (mode !== 'by-id' && (run.isDiscarded || (skipsRepaired && isTaken)));
       const obstacle = isDone ? { code: 'already-done' } : this.#refusalOf(row, run, timing);
-      if (obstacle === undefined) this.#note(row, timing);
-      else obstacles.set(run.id, obstacle);
+      if (obstacle !== undefined) {
+        obstacles.set(run.id, obstacle);
+        continue;
+      }
+      if (isPartial) this.#warn('partial', row);
+      if (mayRepeat && isTaken) this.#warn('repeated', row);
+      if (!this.options.isAsScheduled) this.#noteTiming(row, timing);
     }
     return obstacles;
   }
 
-  async #isSettled({ uid }: JobRow, run: RunRow): Promise<boolean> {
-    if (run.isDiscarded) return true;
-    if (!hasFeature({ meta: this.#meta }, 'owed-work')) return false;
+  async #isSuperseded({ uid }: JobRow, run: RunRow): Promise<boolean> {
     const atMs = run.cause === CAUSE.schedule ? run.scheduledAtMs : null;
     if (atMs !== null)
       for await (const fire of newestFires(this.#reader, uid, atMs))
@@ -107,12 +114,17 @@ export class RetryReview {
     return undefined;
   }
 
-  #note({ uid, job }: JobRow, { atMs, concurrencyKey }: RetryTiming): void {
-    if (atMs !== undefined) this.#early.add(job.name);
+  #warn(surprise: Surprise, { job }: JobRow): void {
+    this.#surprises.set(surprise, (this.#surprises.get(surprise) ?? new Set<string>()).add(job.name));
+  }
+
+  #noteTiming(row: JobRow, { atMs, concurrencyKey }: RetryTiming): void {
+    const { uid } = row;
+    if (atMs !== undefined) this.#warn('early', row);
     if (concurrencyKey === undefined) return;
     const queue = `${uid} ${concurrencyKey}`;
     if (this.#queues.has(queue) || (concurrencyKey === '' && this.#reader.get(keys.status(uid))?.openRuns))
-      this.#overlapping.add(job.name);
+      this.#warn('overlap', row);
     this.#queues.add(queue);
   }
 }

@@ -1,6 +1,5 @@
 /** A search is a scan by selector that also shows where the text matched. Its period includes every overlapping run. */
 
-import { runView } from '../../scheduler/state/model/reader.ts';
 import { stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { JsonOut } from '../json.ts';
 import { invalidField, readFields } from '../query.ts';
@@ -12,6 +11,7 @@ import {
   jobWallClock,
   withWarnings,
 } from '../request.ts';
+import { withRepair } from '../runs/repair-view.ts';
 import { writeScanCursor } from '../selection/cursor.ts';
 import { periodWarnings, readSelector, STEP_MS, scanRuns } from '../selection/scan.ts';
 import { visibilityFor } from '../selection/visibility.ts';
@@ -38,7 +38,7 @@ async function searchRuns(context: ApiContext, request: ApiRequest): Promise<Api
     timeoutMs: STEP_MS,
     where: (row) =>
       row.createdMs <= untilMs && (row.finishedMs ?? sinceMs) >= sinceMs && states?.includes(stateOf(row)) !== false,
-    visit: ({ row, hit }) => items.push({ run: writeRun(runView(row)), ...hit }) < limit,
+    visit: ({ reader, row, hit }) => items.push({ run: writeRun(withRepair(reader, row)), ...hit }) < limit,
   });
   const body = {
     items,

@@ -10,7 +10,9 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
 import { attemptOf } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow } from '../../scheduler/state/model/run-row.ts';
+import type { IndexSource } from '../../scheduler/state/model/sorted-index.ts';
 import type { RowLookup } from '../../scheduler/state/model/state-row.ts';
+import { repairOf } from '../runs/repair-view.ts';
 import type { RunSelector } from './selector.ts';
 
 /** Masks the secrets that the caller may not read. */
@@ -21,7 +23,7 @@ export interface Visibility {
 }
 
 /** Tests all fields but the job, its labels and the text. Those that read further rows come last. */
-export function matchesRun(source: RowLookup, row: RunRow, selector: RunSelector, visible: Visibility): boolean {
+export function matchesRun(source: IndexSource, row: RunRow, selector: RunSelector, visible: Visibility): boolean {
   const { phases, due, key, concurrencyKey, scheduleKey, batch, header, node, group } = selector;
   return (
     (phases === undefined || phases.includes(row.phase)) &&
@@ -33,8 +35,16 @@ export function matchesRun(source: RowLookup, row: RunRow, selector: RunSelector
     matchesKey(key, row.key) &&
     (header === undefined || headerOf(row, header[0], visible) === header[1]) &&
     (node === undefined || attemptsOf(source, row).some(({ nodeName }) => nodeName === node)) &&
-    (group === undefined || errorGroupIdOf(source, row) === group)
+    (group === undefined || errorGroupIdOf(source, row) === group) &&
+    (selector.owedOnly?.includes(row.phase) !== true || isOwed(source, row))
   );
+}
+
+/** Of the runs of a unit of work, only the latest is its open failure. */
+function isOwed(source: IndexSource, row: RunRow): boolean {
+  if ((row.retriedAs ?? row.supersededBy) !== undefined) return false;
+  const { state, run } = repairOf(source, row);
+  return run === row.id && (state === 'owed' || keptFailureOf(source, row) !== undefined);
 }
 
 export function timeOf({ finishedMs, createdMs }: RunRow): number {
@@ -78,10 +88,10 @@ export function keptFailureOf(source: RowLookup, { id, failure }: RunRow): Failu
   return row?.isPurged === true ? undefined : row;
 }
 
-/** Failed and missed runs have an error group, and so do runs between attempts. */
+/** Failed and missed runs have an error group, and so do kept failures and runs between attempts. */
 export function errorGroupIdOf(source: RowLookup, row: RunRow): string | undefined {
   const isBetweenAttempts = row.phase === 'retrying' || (row.phase === 'waiting' && row.hasStarted === true);
-  if (!(hasEnded(row) ? isProblem(row.phase) : isBetweenAttempts)) return undefined;
+  if (!(hasEnded(row) ? isProblem(row.phase) : isBetweenAttempts)) return keptFailureOf(source, row)?.group;
   // The stored group is coarser if the job has very many.
   return keptFailureOf(source, row)?.group ?? errorGroupOf(source, row).group;
 }

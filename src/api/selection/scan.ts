@@ -60,7 +60,7 @@ export function readSelector(query: Query, clock: WallClock): RunSelector {
   return {
     ...fields,
     labels: Object.keys(labels).length === 0 ? undefined : labels,
-    phases: phase,
+    ...phase,
     ...readPeriod(query, clock, [since, until]),
     due: (due_since ?? due_until) && readPeriod(query, clock, [due_since, due_until], 'due_'),
     concurrencyKey: concurrency_key,

@@ -9,6 +9,8 @@ export interface RunSelector {
   readonly job?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly phases?: readonly RunPhase[] | undefined;
+  /** In these phases, only open failures match. */
+  readonly owedOnly?: readonly RunPhase[] | undefined;
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
   readonly due?: Period | undefined;
@@ -32,13 +34,19 @@ const PHASES_BY_NAME = new Map<string, readonly RunPhase[]>([
   ...RUN_PHASES.map((phase) => [phase, [phase]] as const),
   ['active', ACTIVE_PHASES],
   ['finished', FINISHED_PHASES],
+  ['owed', []],
 ]);
 
-const phases: QueryParser<readonly RunPhase[]> = {
+const phases: QueryParser<Pick<RunSelector, 'phases' | 'owedOnly'>> = {
   allowed: `one or more of ${[...PHASES_BY_NAME.keys()].join(', ')}, separated by commas`,
   read(text) {
-    const lists = text.split(',').map((name) => PHASES_BY_NAME.get(name.trim().toLowerCase()));
-    return lists.every((list) => list !== undefined) ? [...new Set(lists.flat())] : undefined;
+    const names = text.split(',').map((name) => name.trim().toLowerCase());
+    const lists = names.map((name) => PHASES_BY_NAME.get(name));
+    if (!lists.every((list) => list !== undefined)) return undefined;
+    const listed = [...new Set(lists.flat())];
+    if (!names.includes('owed')) return { phases: listed };
+    const owedOnly = FINISHED_PHASES.filter((phase) => phase !== 'succeeded' && !listed.includes(phase));
+    return { phases: [...listed, ...owedOnly], owedOnly };
   },
 };
 
@@ -60,7 +68,10 @@ const searchText: QueryParser<string> = {
 export const SELECTOR_PARAMS = {
   job: param(plain, 'an exact job name; default: all jobs'),
   metadata: LABELS,
-  phase: param(phases, 'comma-separated phases, `active` or `finished`'),
+  phase: param(
+    phases,
+    'comma-separated phases, `active`, `finished`, or `owed` for open failures, including cancelled repairs',
+  ),
   since: param(past, 'runs that finished, and active runs that were created, since this time'),
   until: param(past, 'runs that finished, and active runs that were created, by this time'),
   due_since: param(upcoming, 'runs that are or were due at or after this time'),

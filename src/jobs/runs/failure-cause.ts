@@ -62,7 +62,9 @@ function errorLine(output: string, readsTraces: boolean): string {
 }
 
 /** Applied in order. */
-const PLACEHOLDERS: readonly (readonly [variable: RegExp, placeholder: string])[] = [
+type Placeholders = readonly (readonly [variable: RegExp, placeholder: string])[];
+
+const PLACEHOLDERS: Placeholders = [
   [/\b(https?:\/\/)(?:[^\s/@]*@)?([^\s/?"']+)[^\s"']*/g, '$1$2'],
   [/[\w.+-]+@[\w-]+(?:\.[\w-]+)+/g, '<email>'],
   [/\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?(?:Z|[+-]\d\d:?\d\d)?/g, '<time>'],
@@ -76,7 +78,24 @@ const PLACEHOLDERS: readonly (readonly [variable: RegExp, placeholder: string])[
   [/\s+/g, ' '],
 ];
 
-/** Replaces the parts of an error that differ between runs, such as IDs and numbers, with placeholders. */
-export function errorPattern(error: string): string {
-  return PLACEHOLDERS.reduce((text, [variable, placeholder]) => text.replace(variable, placeholder), error);
+const REFINED_PLACEHOLDERS: Placeholders = [
+  [/\b(?:(?:Mon|Tues|Wednes|Thurs|Fri|Satur|Sun)day|Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b/g, '<day>'],
+  [/\b(?:January|February|March|April|June|July|August|September|October|November|December)\b/g, '<month>'],
+  [/\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b/g, '<month>'],
+  // The random part of a temporary name may have no digit.
+  [/(\btmp\.|\/tmp(?=\w)|\/tmp\/[\w-]+[.-])\w{6,}/g, '$1<id>'],
+  // A count, as in `returned 450 rows`, is no status.
+  [
+    /\b(replied|responded|returned|answered|response|returned error|HTTP\/[\d.]+)(?: with)?:? ([45]\d\d)\b(?! [a-z]+s\b)/gi,
+    '$1 status $2',
+  ],
+  ...PLACEHOLDERS,
+];
+
+/** Replaces the parts of an error that differ between runs, such as IDs and numbers, with placeholders. `isRefined`: from level 14. */
+export function errorPattern(error: string, isRefined = false): string {
+  return (isRefined ? REFINED_PLACEHOLDERS : PLACEHOLDERS).reduce(
+    (text, [variable, placeholder]) => text.replace(variable, placeholder),
+    error,
+  );
 }

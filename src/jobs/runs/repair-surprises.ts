@@ -1,17 +1,30 @@
-/** The rules of a job that a repair breaks by default. Each causes a warning, and `as_scheduled` avoids them all. */
+/** What a repair does by default, although its user may not expect it. Each causes a warning with a remedy. */
+
+const AS_SCHEDULED = 'use --as-scheduled (as_scheduled in the API) to';
 
 const SURPRISES = {
-  early: ['a cancelled run of # was due later, but its retry starts now', 'keep its due time'],
-  overlap: ['retries of # can overlap with its other runs, although its concurrency forbids that', 'run one at a time'],
+  early: ['a cancelled run of # was due later, but its retry starts now', `${AS_SCHEDULED} keep its due time`],
+  overlap: [
+    'retries of # can overlap with its other runs, although its concurrency forbids that',
+    `${AS_SCHEDULED} run one at a time`,
+  ],
   excluded: [
     'the selected times of # include days closed by a calendar, or times outside starts_at and expires_at',
-    'omit them',
+    `${AS_SCHEDULED} omit them`,
+  ],
+  partial: [
+    'the retry of a partially failed run of # also runs on the nodes that succeeded',
+    'to avoid that, use run retry --phase failed,missed, and job run --node for each failed node',
+  ],
+  repeated: [
+    'a backfill has already taken over a scheduled time of #, so its work runs twice',
+    'until the cluster reaches feature level 14, retry only the runs of --phase owed',
   ],
 } as const satisfies Record<string, readonly [effect: string, remedy: string]>;
 
 export type Surprise = keyof typeof SURPRISES;
 
-const REMEDY = ': use --as-scheduled (as_scheduled in the API) to ';
+const REMEDY = `: ${AS_SCHEDULED} `;
 const NAMES_MAX = 3;
 
 /** The warning has no count, so that a command prints it once however many requests it takes. */
@@ -19,10 +32,10 @@ export function surpriseWarnings(surprise: Surprise, jobs: readonly string[]): r
   if (jobs.length === 0) return [];
   const [effect, remedy] = SURPRISES[surprise];
   const names = `${jobs.slice(0, NAMES_MAX).join(', ')}${jobs.length > NAMES_MAX ? ' and others' : ''}`;
-  return [`${effect.replace('#', () => names)}${REMEDY}${remedy}`];
+  return [`${effect.replace('#', () => names)}: ${remedy}`];
 }
 
-/** Returns the effects that a `Carillon-Warning` header describes, without their remedies. */
+/** Returns the effects in a `Carillon-Warning` header that `as_scheduled` avoids, without their remedies. */
 export function surprisesIn(header: string): readonly string[] {
   return header.split('; ').flatMap((part) => (part.includes(REMEDY) ? part.slice(0, part.indexOf(REMEDY)) : []));
 }

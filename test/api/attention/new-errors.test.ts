@@ -95,3 +95,22 @@ test('attempts whose errors all differ can be acknowledged, with a bounded row',
 
   assert.deepEqual([await isOpen(), status()?.trend?.groups?.length], [false, RECENT_GROUPS_MAX]);
 });
+
+for (const [kind, level] of [
+  ['failing-attempts', 14],
+  ['failed-run', 14],
+  ['unretried-failures', 14],
+  ['unretried-failures', 13],
+] as const)
+  test(`at level ${level}, ${level === 14 ? 'a status, but no date or temporary name,' : 'a date, but no status,'} reopens ${kind}`, {
+    slow: true,
+  }, async () => {
+    const first = 'Thu Dec 31 03:00:01 /tmp/tmp.aXbQzk: server replied 404';
+    const [dated, status] = ['Fri Jan 1 03:00:02 /tmp/tmp.Pq3ErtUv1x: server replied 404', first.replace('404', '503')];
+    const { fail, isOpen } = await acknowledged(kind, Array<string>(5).fill(first), level);
+
+    await fail(level === 14 ? dated : status);
+    assert.equal(await isOpen(), false);
+    await fail(level === 14 ? status : dated);
+    assert.equal(await isOpen(), true);
+  });

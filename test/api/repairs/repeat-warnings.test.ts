@@ -1,5 +1,6 @@
 /** Repairs that race with each other, or with retention. */
 import assert from 'node:assert/strict';
+import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { test } from '../../helpers/slow.ts';
 import { at, type Reply } from '../http-transport.ts';
 import { workflowFixture } from '../workflow-fixture.ts';
@@ -8,9 +9,9 @@ const [EARLIER, TIME] = ['2026-01-01T11:30:00Z', '2026-01-01T12:30:00Z'];
 const [RUN, BACKFILL] = ['/v1/jobs/bill/run?wait=false', '/v1/jobs/bill/backfills'];
 const warningOf = (reply: Reply | undefined) => String(reply?.headers['carillon-warning'] ?? '');
 
-/** The job has run for `TIME`, and keeps one run. */
-async function setup(outcome: 'failed' | 'succeeded') {
-  const fixture = await workflowFixture({ bill: { schedule: '30 * * * *', keep_runs: 1 } });
+/** The job has run for `TIME`. */
+async function setup(outcome: 'failed' | 'succeeded', keptRuns = 1, level?: number) {
+  const fixture = await workflowFixture({ bill: { schedule: '30 * * * *', keep_runs: keptRuns } }, level);
   const { cluster, failing, call } = fixture;
   if (outcome === 'failed') failing.add('bill');
   cluster.crash(cluster.server);
@@ -88,4 +89,33 @@ test('a workflow retry warns of a step that succeeded while it was being cancell
   await cluster.runFor(1_000);
 
   assert.match(warningOf(await call('POST', `/v1/workflows/${id}/retry`)), /runs twice/);
+});
+
+test('at level 13, a backfilled failure shows as done, and its retry warns', { slow: true }, async () => {
+  const { failing, post, ok } = await setup('failed', 10, 13);
+  failing.clear();
+  await post(BACKFILL, { times: [TIME] });
+
+  const state = at(await ok('GET', '/v1/runs?state=failed'), 'items.0.repair.state');
+  assert.equal(at((await post('/v1/runs/retry?phase=owed')).json, 'matched'), 0);
+  const warning = warningOf(await post('/v1/runs/retry?job=bill'));
+
+  assert.deepEqual([state, /runs twice.*feature level 14/.test(warning)], ['done', true]);
+});
+
+test('the start of a backfill examines its times once, in several turns', { slow: true }, async (context) => {
+  const { cluster, call } = await setup('succeeded');
+  const times = Array.from({ length: 500 }, (_, at) => new Date(Date.parse(TIME) - at * 3_600_000).toISOString());
+  const reruns = context.mock.method(cluster.context.backend.backfills, 'reruns');
+  const { get } = DiskReader.prototype;
+  let [reads, readsMax] = [0, 0];
+  context.mock.method(DiskReader.prototype, 'get', function (this: DiskReader, key: string) {
+    if (key.startsWith('job/') && reads++ === 0) setImmediate(() => (reads = 0));
+    readsMax = Math.max(readsMax, reads);
+    return get.call(this, key);
+  });
+
+  await call('POST', BACKFILL, { times });
+
+  assert.deepEqual([reruns.mock.callCount(), readsMax < times.length], [1, true]);
 });

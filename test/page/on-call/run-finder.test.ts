@@ -66,6 +66,25 @@ test('the retry dialog warns that cancelled runs would start early, and can keep
   assert.equal((await node.call('GET', '/v1/queues/expire')).body['delayed'], 2);
 });
 
+test('the job page and search link a failure to its repair, which can be retried after a cancellation', async () => {
+  await node.call('PUT', '/v1/queues/bill', { body: { command: 'false', retries: 0 } });
+  await node.call('POST', '/v1/jobs/bill/run', { body: { payload: 'invoice' } });
+  await until(async () => (await node.call('GET', '/v1/queues/bill/failures')).body['count'] === 1);
+  await node.call('POST', '/v1/jobs/bill/pause?hold=true');
+  await node.call('POST', '/v1/runs/retry?job=bill&timeout=20s');
+
+  for (const path of ['jobs/bill', 'runs?job=bill&text=invoice']) {
+    await tab.goto(`${node.url}/ui/${path}`);
+    await tab.getByText('being repaired').waitFor();
+    await tab.getByRole('link', { name: 'View the repair' }).waitFor();
+  }
+  await node.call('POST', '/v1/runs/cancel?job=bill&timeout=20s');
+  await tab.goto(`${node.url}/ui/queues/bill`);
+  await button('Retry …').click();
+  await tab.getByRole('dialog').getByRole('button', { name: 'Retry', exact: true }).click();
+  await tab.getByText('Retried 1 failed run.').waitFor();
+});
+
 test('the web UI shows which worker fails', async (context) => {
   const carillon = await connect(node.url);
   context.after(() => carillon.close());

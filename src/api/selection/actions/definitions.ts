@@ -26,7 +26,7 @@ export const ACTION_OPERATIONS = {
     ...ACTION,
   },
   'runs-retry': {
-    does: 'retries the failed and missed runs that match a selector, oldest first, each at most once; cancelled runs only if `phase` lists `cancelled`. Follow `next` until it is null',
+    does: 'retries the failed and missed runs that match a selector, oldest first, each at most once; cancelled runs only if `phase` lists `cancelled` or `owed`. Follow `next` until it is null',
     http: ['POST /v1/runs/retry'],
     nats: 'runs.retry',
     ...ACTION,

@@ -51,10 +51,11 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     throw new CodedError('invalid', 'select runs with a filter such as job, phase or header, or set all to true');
   // Retrying a tenant's finished runs must not bring back the flood that was just cancelled.
   const sparesCancelled = action === 'retry' && !/cancelled/i.test(String(request.query['phase']));
+  const owedOnly = given.selector.owedOnly?.concat(sparesCancelled ? 'cancelled' : []);
   const phases = (given.selector.phases ?? DEFAULT_PHASES[action]).filter(
-    (phase) => !(sparesCancelled && phase === 'cancelled'),
+    (phase) => owedOnly !== undefined || !(sparesCancelled && phase === 'cancelled'),
   );
-  const selection = { ...given, selector: { ...given.selector, phases } };
+  const selection = { ...given, selector: { ...given.selector, phases, owedOnly } };
   const sample: ListedRun[] = [];
   const { job, sinceMs = null, untilMs = given.nowMs } = given.selector;
   const jobs = new Set(job === undefined ? [] : [job]);

@@ -5,6 +5,7 @@ import { CodedError, messageOf } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { isRequestError } from '../../../client/client.ts';
 import { CLIENT_FAILED, JOB_FAILED } from '../../exit-codes.ts';
+import { noteOpenFailures } from '../common/open-failures.ts';
 import { oneLine } from '../common/output.ts';
 import { answerOf, type Session } from '../common/session.ts';
 import { skippedText } from './backfill-runs.ts';
@@ -30,6 +31,7 @@ export async function backfillMissing(
   backfillJobs: () => Promise<number>,
 ): Promise<number> {
   const lines = await fetchWithSchedules(session, flags, 1);
+  await noteOpenFailures(session, flags);
   let [exitCode, found] = [0, 0];
   for (const line of lines.filter(({ schedules }) => schedules !== undefined)) {
     try {

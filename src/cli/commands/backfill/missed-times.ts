@@ -7,6 +7,7 @@ import { warningOf } from '../../../client/client.ts';
 import { isTooLarge } from '../../../client/pagination.ts';
 import { retryQuery } from '../common/bulk-action.ts';
 import { metadataQuery } from '../common/name-values.ts';
+import { noteOpenFailures } from '../common/open-failures.ts';
 import { oneLine, pastTime, relativeTime, table } from '../common/output.ts';
 import {
   type ClientFlags,
@@ -186,6 +187,7 @@ async function listMissed(
   const others = excludedText([...own, ...keyed.values()]);
   if (others !== '' && !isJson) note(others);
   for (const [job, misses] of keyed) noteUnlisted(session, job, misses, '--since');
+  await noteOpenFailures(session, query);
   return 0;
 }
 

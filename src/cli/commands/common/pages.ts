@@ -16,6 +16,7 @@ export const fetchPages = untyped.fetchPages as <Name extends OperationName>(
   call: Call<Name>,
   limit: number,
   isWanted?: (cursor: string) => boolean,
+  isCounted?: (item: ItemOf<Name>) => boolean,
 ) => Promise<{ readonly items: readonly ItemOf<Name>[]; readonly next: string | null; readonly text: string }>;
 
 export const everyItem = untyped.everyItem as <Name extends OperationName>(

@@ -10,7 +10,7 @@ const FLAGS = {
   job: ['--job <name>', 'filter by job or queue'],
   phase: [
     '--phase <phases>',
-    'filter by phase; a comma-separated list of delayed, waiting, running, retrying, succeeded, failed, partially-failed, missed, cancelled, active or finished',
+    'filter by phase; a comma-separated list of delayed, waiting, running, retrying, succeeded, failed, partially-failed, missed, cancelled, active, finished or owed (open failures)',
   ],
   since: ['--since <time>', 'start of the period: 1h, 18:00 (time zone of --job, or of the cluster) or RFC 3339'],
   concurrencyKey: ['--concurrency-key <key>', 'filter by concurrency key'],

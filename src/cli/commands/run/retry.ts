@@ -13,6 +13,7 @@ import {
   printPreview,
   retryQuery,
 } from '../common/bulk-action.ts';
+import { noteCancelledRepairs } from '../common/open-failures.ts';
 import {
   addPayloadFlags,
   overridesOf,
@@ -60,7 +61,11 @@ Examples:
   sessionAction<RetryFlags>(retry, async (session, flags, ...ids) => {
     if (ids.length !== 1 && (flags.payload ?? flags.payloadFile ?? flags.input) !== undefined)
       throw new CodedError('invalid', '--payload, --payload-file and --input require exactly one run ID');
-    if (ids.length === 0) return retryMatching(session, flags);
+    if (ids.length === 0) {
+      const exitCode = await retryMatching(session, flags);
+      await noteCancelledRepairs(session, flags);
+      return exitCode;
+    }
     if (hasBulkFlags(flags) || flags.limit !== undefined)
       throw new CodedError('invalid', 'specify either run IDs or filters');
     return forEachItem(session, ids, (id) => retryOne(session, id, withPayloadFile(flags)));
@@ -104,7 +109,10 @@ async function previewNewest(session: Session, flags: RetryFlags, limit: number)
     check_retry: 'true',
     consistent: 'true',
   };
-  const { items, next } = await fetchPages(session, { operation: 'run-list', query }, limit);
+  // The write returns no item for a discarded or superseded run.
+  const isCounted = (run: ItemOf<'run-list'>): boolean =>
+    !run.discarded && (run.retried_as !== undefined || run.retry_obstacle !== 'already-done');
+  const { items, next } = await fetchPages(session, { operation: 'run-list', query }, limit, undefined, isCounted);
   const open = items.filter((run) => run.retried_as === undefined && !run.discarded);
   if (next !== null) noteMore(session, 'there may be more: raise --limit, or replace it with --all', flags.limit);
   if (next !== null) await noteOlder(session, flags, next);

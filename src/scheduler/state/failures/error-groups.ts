@@ -25,28 +25,30 @@ export function causeOfFailure(source: Pick<RowSource, 'get'>, run: RunRow, read
 
 /** The error of a run's last attempt, and the ID of the group to which that error belongs. */
 export function errorGroupOf(
-  source: Pick<RowSource, 'get'>,
+  source: Pick<RowSource, 'get'> & Partial<Pick<State, 'meta'>>,
   run: RunRow,
 ): Readonly<Record<'group' | 'pattern' | 'error', string>> {
   const { error } = causeOfFailure(source, run);
-  const pattern = errorPattern(error);
+  const meta = source.meta ?? source.get(keys.meta);
+  const pattern = errorPattern(error, meta !== undefined && hasFeature({ meta }, 'new-errors'));
   return { group: hashKey(pattern).slice(0, ID_LENGTH), pattern, error };
 }
 
 export function groupOfAttempt(run: RunRow, attempt: ExecutionRow): string {
   const { error } = failureCause({ state: 'running', reason: '' }, executionView(run, attempt));
-  return hashKey(errorPattern(error)).slice(0, ID_LENGTH);
+  return hashKey(errorPattern(error, true)).slice(0, ID_LENGTH);
 }
 
 /** Counts a failed run in its group, and returns the group's id. */
 export function joinGroup({ state, loggedMs }: ApplyContext, uid: string, run: RunRow): string {
   const groups = groupsOf(state, uid);
   const cause = causeOfFailure(state, run, hasFeature(state, 'exception-groups'));
+  const isRefined = hasFeature(state, 'new-errors');
   const ifAllowed = (pattern: string, max: number): string | undefined =>
     groups.length < max || groups.some(({ error }) => error === pattern) ? pattern : undefined;
   const error =
-    ifAllowed(errorPattern(cause.error), DETAILED_GROUPS_MAX) ??
-    ifAllowed(errorPattern(cause.ending), GROUPS_MAX) ??
+    ifAllowed(errorPattern(cause.error, isRefined), DETAILED_GROUPS_MAX) ??
+    ifAllowed(errorPattern(cause.ending, isRefined), GROUPS_MAX) ??
     OTHER_ERRORS;
   const known = groups.find((group) => group.error === error);
   const { id = hashKey(error).slice(0, ID_LENGTH), count = 0, firstMs = loggedMs } = known ?? {};
