@@ -38,7 +38,7 @@ test('a repaired failure takes no part of the limit of a dry run, and search sho
 
   assert.match(await ok('run retry --limit 1 --dry-run'), /1 run would/);
   assert.match(await ok('run retry --limit 1'), /^.* is retried as .*\n$/);
-  assert.equal(await get('/v1/runs/search?text=newer&state=failed', 'items.0.run.repair.run'), repair);
+  assert.equal(await get('/v1/search?text=newer&state=failed', 'items.0.run.repair.run'), repair);
 });
 
 test('the commands for missed times point to open failures', SLOW, async () => {
