@@ -105,8 +105,8 @@ for (const [kind, level] of [
   test(`at level ${level}, ${level === 14 ? 'a status, but no date or temporary name,' : 'a date, but no status,'} reopens ${kind}`, {
     slow: true,
   }, async () => {
-    const first = 'Thu Dec 31 03:00:01 /tmp/tmp.aXbQzk: server replied 404';
-    const [dated, status] = ['Fri Jan 1 03:00:02 /tmp/tmp.Pq3ErtUv1x: server replied 404', first.replace('404', '503')];
+    const first = 'Thu Dec 31 03:00:01 tmp.aXbQzk: server replied 404';
+    const [dated, status] = ['Fri Jan 1 03:00:02 tmp.Pq3ErtUv1x: server replied 404', first.replace('404', '503')];
     const { fail, isOpen } = await acknowledged(kind, Array<string>(5).fill(first), level);
 
     await fail(level === 14 ? dated : status);
