@@ -81,6 +81,8 @@ test('`run again` exits with status 1 if retention has dropped failed runs, but 
   const items = Array.from({ length: 100 }, () => ({ of: 'r0', job: 'mail', id: 'r1' }));
   const { cli } = await scriptedServer(
     { items: [], next: null, dropped: [{ job: 'mail', count: 4_800, until: TIMESTAMP }] },
+    // An older server refuses to count the open failures.
+    { status: 400 },
     { items, next: 'more' },
   );
 
