@@ -175,7 +175,7 @@ export class RequestDraws {
         4,
         () =>
           post(
-            `/v1/runs/${this.#one('cancel', 'retry', 'now', 'discard')}?${this.#one('all=true', `job=${this.#name()}`, 'key=x', 'phase=waiting,cancelled', 'all=true&preview=true', 'due_until=1h', 'due_since=1s', 'phase=failed,cancelled&as_scheduled=true')}`,
+            `/v1/runs/${this.#one('cancel', 'retry', 'now', 'discard')}?${this.#one('all=true', `job=${this.#name()}`, 'key=x', 'phase=waiting,cancelled', 'all=true&preview=true', 'due_until=1h', 'due_since=1s', 'phase=owed', 'phase=failed,cancelled&as_scheduled=true')}`,
           ),
       ],
       [
