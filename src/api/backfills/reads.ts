@@ -149,7 +149,7 @@ export function backfillReads({ reader, stored }: StoredState) {
         const range = fire.done || fire.value.lastMs < atMs || fire.value.isTrigger ? undefined : fire.value;
         const unit = unitOfTime(reader, uid, atMs, wanted);
         const work = workOfTime(reader, uid, unit, range);
-        if (!isRerun(unit, work, range)) continue;
+        if (!isRerun(work)) continue;
         // An active backfill moves on meanwhile, and must not find its own runs.
         if ('id' in wanted && position < (findBackfill(reader, wanted.id) ?? wanted).started) break;
         if (work.backfill === undefined && !reported.has(work.run ?? '')) found.count += 1;

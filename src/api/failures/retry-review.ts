@@ -11,7 +11,7 @@ import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
 import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { SettleFailures } from '../../scheduler/state/model/intent.ts';
-import { isSuperseded } from '../../scheduler/state/model/owed-work.ts';
+import { failedRepairOf, isSuperseded } from '../../scheduler/state/model/owed-work.ts';
 import { overlapRefusal, type RetryTiming, retryTiming } from '../../scheduler/state/model/retry-timing.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
@@ -41,6 +41,8 @@ export class RetryReview {
   /** The deduplication keys and serial queues of the retries so far, each after its job's UID. */
   readonly #keys = new Set<string>();
   readonly #queues = new Set<string>();
+  /** The failed repairs that are retried for an earlier run. */
+  readonly #repairs = new Set<string>();
   readonly #early = new Set<string>();
   readonly #overlapping = new Set<string>();
 
@@ -85,6 +87,12 @@ export class RetryReview {
   async #isSettled({ uid }: JobRow, run: RunRow): Promise<boolean> {
     if (run.isDiscarded) return true;
     if (!hasFeature({ meta: this.#meta }, 'owed-work')) return false;
+    const repair = failedRepairOf(this.#reader, run);
+    if (this.#repairs.has((repair ?? run).id)) return true;
+    if (repair !== undefined) {
+      this.#repairs.add(repair.id);
+      return false;
+    }
     const atMs = run.cause === CAUSE.schedule ? run.scheduledAtMs : null;
     if (atMs !== null)
       for await (const fire of newestFires(this.#reader, uid, atMs))

@@ -11,7 +11,7 @@ import { type Listing, lanePrefix, listingsOfRun, listingsOfWait } from '../stat
 import { hasEnded, isFannedOut, type RunRow, stateOf, type WaitRow, waitsOn } from '../state/model/run-row.ts';
 import type { StatusRow } from '../state/model/status-row.ts';
 import { timerId } from '../state/model/timer-kinds.ts';
-import { unitEntry } from '../state/model/unit-index.ts';
+import { unitEntries } from '../state/model/unit-index.ts';
 import { countInBatches } from './batch-checks.ts';
 import { type Checks, type Inspection, owned } from './inspection.ts';
 import { checkPayloadsOfRun } from './payload-checks.ts';
@@ -39,8 +39,7 @@ export function claimRuns(inspection: Inspection, status: StatusRow): void {
 function checkRun(inspection: Inspection, run: RunRow, uid: string): void {
   inspection.expect(inspection.key === keys.runById(run.id), 'has the ID of another run');
   checkListings(inspection, listingsOfRun(run), uid);
-  const entry = unitEntry(run);
-  if (entry !== undefined) inspection.expectEntry(keys.units(uid), entry);
+  for (const entry of unitEntries(run)) inspection.expectEntry(keys.units(uid), entry);
   checkTargets(inspection, run, uid);
   checkPayloadsOfRun(inspection, run, uid);
   // An ended run is in one of its job's lists (`history-checks.ts`).

@@ -9,7 +9,7 @@ import { hasFeature } from '../state/model/feature-level.ts';
 import type { Intent } from '../state/model/intent.ts';
 import { findRun } from '../state/model/run-lookup.ts';
 import { findWorkflow } from '../state/model/workflow-views.ts';
-import { backfillPositionOf } from './planning/chain.ts';
+import { backfillPositionOf, fireFinder } from './planning/chain.ts';
 import type { Schedules } from './planning/schedules.ts';
 
 type Retry = Extract<Intent, { type: 'settle-failures' | 'act-on-runs' | 'retry-workflow' }>;
@@ -18,8 +18,11 @@ export function retryPlaces(schedules: Schedules, state: State, intent: Retry): 
   if (!hasFeature(state, 'owed-work')) return {};
   const [name, times] = retriedTimes(state, intent);
   const job = times.length === 0 ? undefined : jobNamed(state, name);
-  const places = times.flatMap((atMs) => {
-    const place = job && backfillPositionOf(schedules, state, job, atMs);
+  if (job === undefined) return {};
+  const fireAt = fireFinder(state, job.uid);
+  const newestFirst = times.toSorted((left, right) => right - left);
+  const places = newestFirst.flatMap((atMs) => {
+    const place = backfillPositionOf(schedules, state, job, atMs, fireAt);
     return place === undefined ? [] : [[atMs, place] as const];
   });
   return places.length === 0 ? {} : { places: Object.fromEntries(places) };

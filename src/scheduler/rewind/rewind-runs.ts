@@ -10,6 +10,7 @@ import { keys } from '../state/model/row-keys.ts';
 import { NEVER_MS } from '../state/model/rows.ts';
 import { historyText, parseHistoryEntry } from '../state/model/run-history.ts';
 import { hasEnded, isBackoff, isFannedOut, type RunRow, type Wait } from '../state/model/run-row.ts';
+import { timeOfUnit } from '../state/model/unit-index.ts';
 import type { FalseFuture } from './false-future.ts';
 
 export function rewindRun(writing: Writing, future: FalseFuture, before: RunRow): void {
@@ -56,6 +57,10 @@ function rewoundRun(future: FalseFuture, before: RunRow): RunRow {
   if (run.id !== before.id) Object.assign(run, { cause: CAUSE.hand, scheduledAtMs: null });
   // Its outcome has left the job's schedule history.
   if (triggeredMs > nowMs) delete run.triggeredMs;
+  // A time that came early runs again.
+  const isPast = (unit: string): boolean => timeOfUnit(unit) <= nowMs;
+  if (run.unit !== undefined && !isPast(run.unit)) delete run.unit;
+  if (run.aliases !== undefined) run.aliases = run.aliases.filter(isPast);
   if (beginsMs !== undefined)
     run.beginsMs =
       run.phase === 'delayed' ? future.deadline(beginsMs, delayStartMs(before)) : Math.min(beginsMs, nowMs);

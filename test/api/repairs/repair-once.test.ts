@@ -50,3 +50,24 @@ test('a backfill of a repaired time warns, or skips it with missing', async () =
     /run again/,
   );
 });
+
+test('a repeated request succeeds after retention has removed the retry of its failure', async () => {
+  const { failed, again, retryAll, get, post, settle, call } = await failedRequest();
+  await call('PUT', '/v1/queues/mail', { command: 'send', keep_runs: 1, keep_results_for: '0s' }).then(
+    ({ status, text }) => assert.equal(status, 200, text),
+  );
+  await retryAll();
+  await settle();
+  await post('/v1/jobs/mail/run', { payload: 8 });
+  await settle();
+  const retry = await get(`/v1/runs/${failed}`, 'retried_as');
+  assert.equal((await call('GET', `/v1/runs/${retry}?consistent=true`)).status, 404);
+
+  assert.equal(await again(), retry);
+  const { status, json } = await post(
+    `/v1/jobs/mail/run?again=${failed}`,
+    { payload: 7 },
+    { 'idempotency-key': 'order' },
+  );
+  assert.deepEqual([status, at(json, 'repeated'), at(json, 'run.state')], [200, true, 'succeeded']);
+});

@@ -242,8 +242,9 @@ export function backfillPositionOf(
   state: State,
   row: JobRow,
   scheduledMs: number,
+  fireAt: FireFinder = fireFinder(state, row.uid),
 ): BackfillPosition | undefined {
-  const fire = fireAt(state, row.uid, scheduledMs);
+  const fire = fireAt(scheduledMs);
   if (fire === undefined || fire.outcome === 'open' || fire.lastMs < scheduledMs) return undefined;
   const { firstMs, lastMs, count } = fire;
   if (count === 1) return firstMs === scheduledMs ? { firstMs, count, before: null, after: null } : undefined;
@@ -269,14 +270,20 @@ export function backfillPositionOf(
   };
 }
 
-function fireAt(state: State, uid: string, scheduledMs: number): FireRow | undefined {
-  const own = state.get(keys.fire(uid, scheduledMs));
-  if (own !== undefined) return own;
+type FireFinder = (scheduledMs: number) => FireRow | undefined;
+
+/** Walks the history once, so ask for the newest time first. */
+export function fireFinder(state: State, uid: string): FireFinder {
   let key = statusRow(state, uid).fireHead;
-  for (let examined = 0; key !== null && examined < ROWS_MAX; examined += 1) {
-    const fire: FireRow | undefined = state.get(keys.fire(uid, key));
-    if (fire === undefined || fire.firstMs <= scheduledMs) return fire;
-    key = fire.older;
-  }
-  return undefined;
+  let examined = 0;
+  return (scheduledMs) => {
+    const own = state.get(keys.fire(uid, scheduledMs));
+    if (own !== undefined) return own;
+    for (; key !== null && examined < ROWS_MAX; examined += 1) {
+      const fire: FireRow | undefined = state.get(keys.fire(uid, key));
+      if (fire === undefined || fire.firstMs <= scheduledMs) return fire;
+      key = fire.older;
+    }
+    return undefined;
+  };
 }

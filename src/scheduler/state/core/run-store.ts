@@ -19,7 +19,7 @@ import {
   type WaitRow,
   waitsOn,
 } from '../model/run-row.ts';
-import { unitEntry } from '../model/unit-index.ts';
+import { unitEntries } from '../model/unit-index.ts';
 import { countInMeta, findStatus, type Writing } from './apply-context.ts';
 import type { State } from './state.ts';
 import { changeTimer } from './timers.ts';
@@ -50,7 +50,7 @@ export function storeTargetWait(applying: Writing, run: Run, ordinal: number, wa
 type Patch = RunNotes &
   Partial<
     Pick<Run, 'targets' | 'attempts' | 'attempt'> &
-      Pick<Ending, 'failure' | 'retriedAs' | 'supersededBy' | 'isDiscarded'>
+      Pick<Ending, 'failure' | 'retriedAs' | 'supersededBy' | 'isRetryTracked' | 'isDiscarded'>
   >;
 
 /** Changes fields that no index but `units/<uid>` depends on. */
@@ -110,11 +110,10 @@ function reindex(applying: Writing, before: RunRow | undefined, after: RunRow | 
 }
 
 function relistUnit(state: State, uid: string, before: RunRow | undefined, after: RunRow | undefined): void {
-  const removed = unitEntry(before);
-  const added = unitEntry(after);
-  if (removed === added) return;
-  if (added !== undefined) state.index(keys.units(uid)).add(added);
-  if (removed !== undefined) state.index(keys.units(uid)).delete(removed);
+  const removed = unitEntries(before);
+  const added = unitEntries(after);
+  for (const entry of added) if (!removed.includes(entry)) state.index(keys.units(uid)).add(entry);
+  for (const entry of removed) if (!added.includes(entry)) state.index(keys.units(uid)).delete(entry);
 }
 
 function isActive(run: RunRow | undefined): boolean {

@@ -34,7 +34,7 @@ export function isSubmitted({ cause, change }: RunRow): boolean {
 export function isWorthKeeping(state: State, job: Job, run: EndedRun): boolean {
   // Cancelling a retry undoes the retry. Only a discard dismisses the failure.
   const isReopened = run.retriesFailure === true && run.phase !== 'succeeded' && hasFeature(state, 'owed-work');
-  const isFailure = isReopened || (isProblem(run.phase) && run.isStopped !== true);
+  const isFailure = (isReopened && run.isRedundant !== true) || (isProblem(run.phase) && run.isStopped !== true);
   if (!isFailure || run.supersededBy !== undefined || !isOwed(run) || !isOwnWork(run.change)) return false;
   const { ephemeral } = job;
   const isInterrupted = isEndedByRestore(state, run);

@@ -15,9 +15,19 @@ import { activeBackfills, isTimeLeft } from './backfill-lookup.ts';
 import { keys } from './row-keys.ts';
 import type { FireRow } from './rows.ts';
 import { findRun } from './run-lookup.ts';
-import { hasEnded, type RunRow } from './run-row.ts';
+import { type EndedRun, hasEnded, isWithdrawn, type RunRow } from './run-row.ts';
 import type { IndexSource } from './sorted-index.ts';
-import { isPlainTime, runOfUnit, scheduledRunOf, unitOfRun, unitOfTime, unitOfWorkflow } from './unit-index.ts';
+import {
+  hasVariants,
+  isPlainTime,
+  listedUnits,
+  runOfUnit,
+  scheduledRunOf,
+  timeOfUnit,
+  unitNotes,
+  unitOfTime,
+  unitOfWorkflow,
+} from './unit-index.ts';
 import { findWorkflow, ownStateOf } from './workflow-views.ts';
 
 /** A longer chain of failed repairs counts as owed. */
@@ -29,9 +39,10 @@ export function workOfRun(source: IndexSource, first: RunRow): Work {
   for (let links = 0; links < LINKS_MAX; links += 1) {
     if (!hasEnded(run)) return { state: 'in-progress', run: run.id };
     if (run.phase === 'succeeded') return { state: 'done', run: run.id };
-    const id = run.retriedAs ?? run.supersededBy;
+    const id = repairOf(source, run);
     if (id === undefined) {
-      const isDismissed = run.isDiscarded === true || (run.phase === 'cancelled' && run === first && !run.isRepair);
+      const isCancelled = run.phase === 'cancelled' && run === first && !run.isRepair;
+      const isDismissed = run.isDiscarded === true || isCancelled || isWithdrawn(run);
       return otherRepairOf(source, run) ?? { state: isDismissed ? 'dismissed' : 'owed', run: run.id };
     }
     const next = findRun(source, id);
@@ -43,7 +54,7 @@ export function workOfRun(source: IndexSource, first: RunRow): Work {
 }
 
 /**
- * Whether a bulk retry skips the run, because something other than its own retry has taken over its work. `fire` is
+ * Whether something other than the run's own retry has taken over its work. `fire` is
  * the range with its scheduled time.
  */
 export function isSuperseded(source: IndexSource, run: RunRow, fire?: FireRow): boolean {
@@ -51,22 +62,57 @@ export function isSuperseded(source: IndexSource, run: RunRow, fire?: FireRow): 
   if ((run.supersededBy ?? otherRepairOf(source, run)) !== undefined) return true;
   // Below feature level 14, a backfill left only this trace, which does not record its inputs.
   const isBackfilled = run.cause === CAUSE.schedule && (fire?.isMadeUp ?? fire?.fills) !== undefined;
-  return isBackfilled && source.get(keys.job(partsOfRun(run.id)[0]))?.job.inputs === null;
+  return isBackfilled && !hasVariants(source, partsOfRun(run.id)[0], run.scheduledAtMs ?? 0);
+}
+
+/** The unsuccessful repair that has taken over the run's work, and has not been retried. */
+export function failedRepairOf(source: IndexSource, run: RunRow): RunRow | undefined {
+  if (run.supersededBy === undefined || run.retriedAs !== undefined) return undefined;
+  const { state, run: id } = workOfRun(source, run);
+  const last = state === 'owed' && id !== undefined ? findRun(source, id) : undefined;
+  return last?.job === run.job && (last.retriedAs ?? last.supersededBy) === undefined ? last : undefined;
+}
+
+export interface TimeWork extends Work {
+  /** It counts as owed, but a run that is gone may have done it. */
+  readonly isUncertain?: boolean;
 }
 
 /** `fire` is the range with the unit's time, which outlives its runs. */
-export function workOfTime(source: IndexSource, uid: string, unit: string, fire?: FireRow): Work {
-  const claim = claimOf(source, uid, unit, 0);
-  if (claim !== undefined || !isPlainTime(unit)) return claim ?? { state: 'owed' };
-  if (fire?.isMadeUp === true) return { state: 'done' };
-  if (fire?.fills !== undefined) return { state: 'in-progress' };
+export function workOfTime(source: IndexSource, uid: string, unit: string, fire?: FireRow): TimeWork {
+  const claim = claimOf(source, uid, unit, 0) ?? removedSuccessOf(source, uid, unit);
+  if (claim !== undefined || !isPlainTime(source, uid, unit)) return claim ?? { state: 'owed' };
+  const isBackfilled = (fire?.isMadeUp ?? fire?.fills) !== undefined;
+  if (isBackfilled && !hasVariants(source, uid, timeOfUnit(unit)))
+    return { state: fire?.isMadeUp ? 'done' : 'in-progress' };
   const original = scheduledRunOf(source, uid, unit) ?? runOfUnit(source, uid, unit, 'owed');
-  return original === undefined ? { state: 'owed' } : workOfRun(source, original);
+  const work: Work = original === undefined ? { state: 'owed' } : workOfRun(source, original);
+  const isGone = original === undefined ? fire?.outcome === 'ran' && !fire.isTrigger : hasUnknownRetry(source, work);
+  return isClaimed(work) ? work : { ...work, isUncertain: isBackfilled || isGone };
 }
 
-/** Whether a plain backfill of the unit warns. A time that ran, and whose run is gone, has probably succeeded. */
-export function isRerun(unit: string, work: Work, fire: FireRow | undefined): boolean {
-  return isClaimed(work) || (work.run === undefined && fire?.outcome === 'ran' && !fire.isTrigger && isPlainTime(unit));
+/** Whether a plain backfill of the time warns. */
+export function isRerun(work: TimeWork): boolean {
+  return isClaimed(work) || work.isUncertain === true;
+}
+
+/** Whether the work's last run was retried below feature level 14, by a run that is gone. */
+export function hasUnknownRetry(source: IndexSource, { run }: Work): boolean {
+  return run !== undefined && findRun(source, run)?.retriedAs !== undefined;
+}
+
+/** A retry says nothing about the work if it was withdrawn, or is gone with an unknown result. */
+function repairOf(source: IndexSource, { retriedAs, supersededBy, isRetryTracked }: EndedRun): string | undefined {
+  const retry = retriedAs === undefined ? undefined : findRun(source, retriedAs);
+  if (retry === undefined) return isRetryTracked ? retriedAs : supersededBy;
+  return isWithdrawn(retry) ? (supersededBy ?? retriedAs) : retriedAs;
+}
+
+/** A failure can outlive the run that repaired it. */
+function removedSuccessOf(source: IndexSource, uid: string, unit: string): Work | undefined {
+  const failed = runOfUnit(source, uid, unit, 'passed');
+  const work = failed && workOfRun(source, failed);
+  return work?.state === 'done' && work.run !== undefined && findRun(source, work.run) === undefined ? work : undefined;
 }
 
 /** The later backfill or rerun that has taken over the work of a workflow run, if any. */
@@ -89,13 +135,11 @@ export function successorOfWorkflow(source: IndexSource, id: string, job: string
 /** Finds a repair to which an unsuccessful run has no link. */
 function otherRepairOf(source: IndexSource, run: RunRow): Work | undefined {
   const [uid] = partsOfRun(run.id);
-  // A dependent job is backfilled for the time of its trigger.
-  const ofTrigger =
-    run.triggeredMs === undefined ? undefined : claimOf(source, uid, String(run.triggeredMs), run.createdMs);
-  const unit = unitOfRun(source, run);
-  if (unit === undefined || ofTrigger !== undefined) return ofTrigger;
+  const units = listedUnits(unitNotes(source, run));
+  const [unit] = units;
+  if (unit === undefined) return undefined;
   // An earlier success does not count: the rerun was requested in spite of it.
-  const claim = claimOf(source, uid, unit, run.createdMs);
+  const [claim] = units.flatMap((one) => claimOf(source, uid, one, run.createdMs) ?? []);
   const [rootUnit = unit] = unit.split('+');
   if (claim !== undefined || rootUnit === unit || run.workflow === undefined) return claim;
   const later = laterWorkflow(source, run.workflow.id, rootUnit);
@@ -112,7 +156,7 @@ function claimOf(source: IndexSource, uid: string, unit: string, afterMs: number
 
 /** A plain backfill will run its remaining times whatever happens to them, so it has claimed them all. */
 function plannedWork(source: IndexSource, uid: string, unit: string): Work | undefined {
-  const atMs = Number.parseInt(unit, 10);
+  const atMs = timeOfUnit(unit);
   const planned = activeBackfills(source, uid).find(
     (row) => row.isMissingOnly !== true && isTimeLeft(source, row, atMs) && unitOfTime(source, uid, atMs, row) === unit,
   );
@@ -130,7 +174,10 @@ function laterWorkflow(source: IndexSource, id: string, unit: string): Work | un
   const [uid] = partsOfRun(id);
   const found = (['done', 'in-progress', 'owed'] as const).flatMap((listed) => {
     const root = runOfUnit(source, uid, unit, listed);
-    const row = root?.workflow && root.workflow.id > id ? findWorkflow(source, root.workflow.id) : undefined;
+    const row =
+      root?.workflow?.id.startsWith(`${uid}-`) && root.workflow.id > id
+        ? findWorkflow(source, root.workflow.id)
+        : undefined;
     const state = row && WORK_OF_WORKFLOW[ownStateOf(row)];
     return root && state ? [{ state, run: root.id }] : [];
   });

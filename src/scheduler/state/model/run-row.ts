@@ -80,10 +80,14 @@ export interface RunNotes {
   readonly resultRows?: number;
   /** It retries a kept failure, so its own failure is kept too. */
   readonly retriesFailure?: true;
-  /** It has taken over the work of an unsuccessful run. From feature level 14, as are the next three. */
+  /** It has taken over the work of an unsuccessful run. From feature level 14, as are the next five. */
   readonly isRepair?: true;
   /** Lists the run in `units/<uid>`, which `patchRun` keeps up to date. */
   readonly unit?: string;
+  /** The units of the backfills that do the same work as this run of a dependent job. */
+  readonly aliases?: readonly string[];
+  /** Cancelling this repair reopens nothing: another run has its work, or has replaced it. */
+  readonly isRedundant?: true;
   /** Its scheduled time was already done or in progress when it was requested. */
   readonly isRerun?: true;
   readonly position?: HistoryPosition;
@@ -150,6 +154,8 @@ export interface Ending {
   readonly retriedAs?: string;
   /** The run that has taken over its work in another way. From feature level 14. */
   readonly supersededBy?: string;
+  /** Retention removes its retry before it only after a success. From feature level 14. */
+  readonly isRetryTracked?: true;
   readonly isDiscarded?: true;
   /** Selects the encoding of `packed-run.ts`. It is part of the row, so that a restored row keeps its hash. */
   readonly isPacked?: true;
@@ -208,6 +214,11 @@ export interface WaitRow extends Wait {
 
 export function hasEnded(run: RunRow): run is EndedRun {
   return run.finishedMs !== undefined;
+}
+
+/** Whether the run is a redundant repair that was cancelled. */
+export function isWithdrawn(run: RunRow): boolean {
+  return run.isRedundant === true && run.isStopped === true && hasEnded(run) && run.phase !== 'succeeded';
 }
 
 export function waitsOn(run: RunRow, what: Extract<Phase, { readonly phase: 'waiting' }>['on']): boolean {

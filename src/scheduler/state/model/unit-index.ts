@@ -3,27 +3,72 @@
  * `<unit>/<state>/<run's key>`. It lists repairs and unsuccessful runs, so other runs never touch it.
  */
 
+import { definedFields } from '../../../base/defined-fields.ts';
 import { sha256Hex } from '../../../base/hash.ts';
 import { causeOfRun, partsOfRun, runIdOf } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { isOnlyTrace } from '../../../jobs/runs/enqueue-options.ts';
 import type { WorkState } from '../../../jobs/runs/work-state.ts';
+import { triggersOf } from '../../../jobs/triggers.ts';
 import { asVariables, defaultInputs } from '../../../jobs/values/inputs.ts';
 import { keys } from './row-keys.ts';
 import { findRun } from './run-lookup.ts';
-import { hasEnded, type Run, type RunRow } from './run-row.ts';
+import { hasEnded, isWithdrawn, type Run, type RunRow } from './run-row.ts';
 import { type IndexSource, readIndex } from './sorted-index.ts';
 
 /** What distinguishes runs for the same time. */
 export type Variant = { readonly [Field in 'change' | 'options']?: Run[Field] | undefined };
 
-/** `<ms>`, or `<ms>.<hash>` with overrides, headers, or inputs other than the job's defaults. */
+/** `passed`: another run has taken over its work. */
+type ListedState = Exclude<WorkState, 'dismissed'> | 'passed';
+
+const NONE: readonly string[] = [];
+/** Each retry of a workflow run adds a trigger. */
+const ALIASES_MAX = 4;
+
+/** `<ms>`, or `<ms>.<hash>` with overrides, headers or inputs. Defaults are included, since they may change. */
 export function unitOfTime(source: IndexSource, uid: string, atMs: number, { change = {}, options }: Variant): string {
-  const { inputValues = {}, acceptedFor: _acceptedFor, scope: _scope, ...overrides } = change;
-  const defaults = asVariables(defaultInputs(source.get(keys.job(uid))?.job.inputs ?? null));
-  const inputs = Object.entries(asVariables(inputValues)).filter(([name, value]) => defaults[name] !== value);
+  const { inputValues, node, acceptedFor: _acceptedFor, scope: _scope, ...overrides } = change;
+  const job = source.get(keys.job(uid))?.job;
+  const inputs = asVariables({ ...defaultInputs(job?.inputs ?? null), ...inputValues });
   const headers = options?.headers === undefined || isOnlyTrace(options.headers) ? undefined : options.headers;
-  return withHash(atMs, { overrides, inputs: Object.fromEntries(inputs), headers });
+  const isWhole = node === undefined || job?.targets === 1 || onlyNodeOf(source, uid, atMs) === node;
+  return withHash(atMs, { overrides, inputs, headers, node: isWhole ? undefined : node });
+}
+
+function onlyNodeOf(source: IndexSource, uid: string, atMs: number): string | undefined {
+  const run = findRun(source, runIdOf(uid, CAUSE.schedule, atMs));
+  return run?.targets === 1 ? run.attempt?.nodeName : undefined;
+}
+
+/** The fields that list a run in the index. A repair keeps the aliases of the `earlier` run. */
+export function unitNotes(source: IndexSource, run: Run, earlier?: Run): Pick<Run, 'unit' | 'aliases'> {
+  const inherited = earlier === undefined ? NONE : aliasesOf(source, earlier);
+  const aliases = [...new Set([...inherited, ...aliasesOf(source, run)])].slice(0, ALIASES_MAX);
+  const unit = unitOfRun(source, run) ?? aliases[0];
+  return definedFields({ unit, aliases: aliases.length === 0 ? undefined : aliases });
+}
+
+export function listedUnits({ unit, aliases = NONE }: Pick<Run, 'unit' | 'aliases'>): readonly string[] {
+  return unit === undefined ? NONE : [...new Set([unit, ...aliases])];
+}
+
+/** A dependent job is backfilled for the time of its trigger, or for the scheduled time of its workflow run. */
+function aliasesOf(source: IndexSource, { id, aliases, triggeredMs, workflow }: Run): readonly string[] {
+  if (aliases !== undefined || triggeredMs === undefined) return aliases ?? NONE;
+  const [uid] = partsOfRun(id);
+  const job = source.get(keys.job(uid))?.job;
+  if (job === undefined) return NONE;
+  const { isOneEnough, parents } = triggersOf(job);
+  // Otherwise several steps with different work may share the scheduled time.
+  const isOnlyStep =
+    workflow !== undefined &&
+    workflow.branch === undefined &&
+    !(isOneEnough && parents.length > 1) &&
+    isPlainTime(source, partsOfRun(workflow.id)[0], unitOfWorkflow(source, workflow.id));
+  const inputs = Object.entries(workflow?.inputs ?? {}).filter(([name]) => Object.hasOwn(job.inputs ?? {}, name));
+  const times = isOnlyStep ? [workflow.logicalMs, triggeredMs] : [triggeredMs];
+  return times.map((atMs) => unitOfTime(source, uid, atMs, { change: { inputValues: Object.fromEntries(inputs) } }));
 }
 
 /** Undefined for a request, whose runs are linked directly. A workflow step has `<root's unit>+<root's uid>`. */
@@ -47,12 +92,12 @@ export function unitOfWorkflow(source: IndexSource, id: string): string | undefi
   if (cause !== CAUSE.schedule && cause !== CAUSE.backfill) return undefined;
   const root = step.run === undefined ? undefined : findRun(source, step.run);
   if (root !== undefined) return root.unit ?? unitOfTime(source, step.uid, row.logicalMs, root);
-  return step.hasOverrides === true ? undefined : String(row.logicalMs);
+  return step.hasOverrides === true ? undefined : unitOfTime(source, step.uid, row.logicalMs, {});
 }
 
-export function unitEntry(run: RunRow | undefined): string | undefined {
+export function unitEntries(run: RunRow | undefined): readonly string[] {
   const state = run?.unit === undefined ? undefined : listedState(run);
-  return run && state && `${run.unit}/${state}/${partsOfRun(run.id)[1]}`;
+  return run && state ? listedUnits(run).map((unit) => `${unit}/${state}/${partsOfRun(run.id)[1]}`) : NONE;
 }
 
 /** Returns the unit's newest retained run in this state. */
@@ -60,7 +105,7 @@ export function runOfUnit(
   source: IndexSource,
   uid: string,
   unit: string,
-  state: WorkState,
+  state: ListedState,
   except = '',
 ): RunRow | undefined {
   const prefix = `${unit}/${state}/`;
@@ -75,17 +120,30 @@ export function runOfUnit(
 
 /** A scheduled run needs no entry, because its time is its ID. */
 export function scheduledRunOf(source: IndexSource, uid: string, unit: string): RunRow | undefined {
-  return isPlainTime(unit) ? findRun(source, runIdOf(uid, CAUSE.schedule, Number(unit))) : undefined;
+  if (!isPlainTime(source, uid, unit)) return undefined;
+  return findRun(source, runIdOf(uid, CAUSE.schedule, timeOfUnit(unit)));
 }
 
-export function isPlainTime(unit: string): boolean {
-  return /^\d+$/.test(unit);
+/** Whether the unit is what the job's schedule would run today. */
+export function isPlainTime(source: IndexSource, uid: string, unit: string | undefined): boolean {
+  return unit !== undefined && unit === unitOfTime(source, uid, timeOfUnit(unit), {});
 }
 
-function listedState(run: RunRow): WorkState | undefined {
+export function timeOfUnit(unit: string): number {
+  return Number.parseInt(unit, 10);
+}
+
+/** Whether the time's backfills may differ in what they ran, which the schedule history does not record. */
+export function hasVariants(source: IndexSource, uid: string, atMs: number): boolean {
+  if (source.get(keys.job(uid))?.job.inputs !== null) return true;
+  return readIndex(source, keys.units(uid), (index) => index.last(`${atMs}.`)) !== undefined;
+}
+
+function listedState(run: RunRow): ListedState | undefined {
   if (!hasEnded(run)) return 'in-progress';
   if (run.phase === 'succeeded') return 'done';
-  return (run.retriedAs ?? run.supersededBy ?? run.isDiscarded) === undefined ? 'owed' : undefined;
+  if ((run.retriedAs ?? run.supersededBy) !== undefined) return 'passed';
+  return run.isDiscarded || isWithdrawn(run) ? undefined : 'owed';
 }
 
 function withHash(start: number | string, values: object): string {

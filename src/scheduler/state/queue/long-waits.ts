@@ -13,7 +13,15 @@ import type { StateSource } from '../model/reader.ts';
 import type { JobRow } from '../model/rows.ts';
 import { openRunIds } from '../model/run-index.ts';
 import { findRun, waitOf } from '../model/run-lookup.ts';
-import { isFannedOut, type RunRequest, type RunRow, stateOf, type Wait, waitsOn } from '../model/run-row.ts';
+import {
+  isFannedOut,
+  type RunNotes,
+  type RunRequest,
+  type RunRow,
+  stateOf,
+  type Wait,
+  waitsOn,
+} from '../model/run-row.ts';
 import { LONG_WAIT_MS } from '../notifications/sla-deadlines.ts';
 
 /** Maximum rows examined, since the scan blocks every server. */
@@ -35,6 +43,15 @@ export function hasBlockingRun(
     left -= 1;
   }
   return left > 0;
+}
+
+/** Whether the run is a retry in the job's serial queue, as with `as_scheduled`. Never true below feature level 14. */
+export function isSerialRetry(run: RunRequest & RunNotes): boolean {
+  return run.line === '' && run.isRepair === true;
+}
+
+export function hasSerialRetry(state: State, uid: string): boolean {
+  return statusRow(state, uid).backfills > 0 && [...openRuns(state, uid)].some(isSerialRetry);
 }
 
 /** Returns the job's runs that are in a long wait. */
@@ -78,7 +95,7 @@ export function mustStartAlone(state: StateSource, job: Job, run: RunRequest | R
   if (!(forbidsOverlap(job) || queuesAllRuns(job))) return false;
   const isStarted = 'phase' in run && stateOf(run) === 'running';
   // The job's serial queue has neither runs with a concurrency key, nor those from before an edit.
-  if (queuesAllRuns(job)) return !isStarted;
+  if (queuesAllRuns(job) || isSerialRetry(run)) return !isStarted;
   // Manual runs and backfills always start.
   if (run.cause === CAUSE.hand || run.cause === CAUSE.backfill || isBootRun(run)) return false;
   // A run that skips busy nodes (`leftOut`) cannot overlap: it goes only to nodes that the others do not use.
@@ -90,7 +107,8 @@ export function isAnyRunning(state: StateSource, uid: string): boolean {
   const countsAll = queuesAllRuns((jobRow(state, uid) as JobRow).job);
   for (const run of openRuns(state, uid)) {
     if (stateOf(run) !== 'running') return false;
-    if (countsAll || (run.cause !== CAUSE.backfill && longWaits(state, run).length === 0)) return true;
+    if (countsAll || ((run.cause !== CAUSE.backfill || isSerialRetry(run)) && longWaits(state, run).length === 0))
+      return true;
   }
   return false;
 }

@@ -25,6 +25,7 @@ import { freeNodesFor, openNodes, type PartialPlacement } from '../queue/busy-no
 import { isKeyBusy } from '../queue/key-turns.ts';
 import { cancelActiveRun } from './apply-ends.ts';
 import { isBusyFor, isOverlapping, makeWay, takesOver } from './overlaps.ts';
+import { asReplaced } from './record-repairs.ts';
 
 export type Admission =
   | { readonly type: 'delay'; readonly untilMs: number }
@@ -83,7 +84,7 @@ export function admit(applying: ApplyContext, row: JobRow, run: RunRequest, offe
 
   const isExclusive = partial === undefined && !isDeferred(admission) && takesOver(row.job, run, isAccepted);
   if (!isExclusive && replaces === undefined) return admission;
-  if (replaces !== undefined) cancelActiveRun(applying, replaces);
+  if (replaces !== undefined) cancelActiveRun(applying, asReplaced(state, replaces));
   if (isExclusive && makeWay(applying, row)) return { type: 'wait', on: 'overlap' };
   // The cancelled runs may have freed its key, or units of a shared limit.
   return positionFor(applying, row, run, { targets });

@@ -43,7 +43,7 @@ import { notifyEnd } from '../notifications/run-notifications.ts';
 import { countInBatch } from '../queue/batches.ts';
 import { endTargetWait, requeue, startWaiting } from '../queue/job-queue.ts';
 import { leaveKey } from '../queue/key-turns.ts';
-import { hasBlockingRun } from '../queue/long-waits.ts';
+import { hasBlockingRun, hasSerialRetry, isSerialRetry } from '../queue/long-waits.ts';
 import { releaseKey } from '../queue/run-keys.ts';
 import { onBackfillRunEnded } from '../stores/backfill-store.ts';
 import { correctFire } from '../stores/schedule-history.ts';
@@ -111,8 +111,11 @@ export function endRun(
   retainRun(applying, job, status, run);
   Object.assign(state.editStatus(uid, status), statusAfterRun(applying, job, status, run));
   if (acknowledgedError !== undefined) noteRunError(state, uid, acknowledgedError);
+  // The next serial retry takes its turn first, so that the queued run sees it.
+  const isSerial = isSerialRetry(run) && forbidsOverlap(job.job);
+  if (isSerial) leaveKey(applying, job, run);
   if (status.queued !== null) overtakeLongWaits(applying, job, true);
-  leaveKey(applying, job, run);
+  if (!isSerial) leaveKey(applying, job, run);
   notifyEnd(applying, job, run);
   events.push(endEvent(state, job, status, run));
   scheduleRemoval(state, job);
@@ -152,7 +155,8 @@ export function overtakeLongWaits(applying: ApplyContext, row: JobRow, isAfterEn
   if (queued === null) return;
   // If the job has come to allow overlap, the queued run still waits for one run to end.
   const mayOverlap = isAfterEnd && !forbidsOverlap(job);
-  if (mayOverlap || !hasBlockingRun(state, uid, { ignoresQueued: true, ignoresBackfills: isAfterEnd }))
+  const ignoresBackfills = isAfterEnd && !hasSerialRetry(state, uid);
+  if (mayOverlap || !hasBlockingRun(state, uid, { ignoresQueued: true, ignoresBackfills }))
     startWaiting(applying, row, runRow(state, `${uid}-${queued}`));
 }
 

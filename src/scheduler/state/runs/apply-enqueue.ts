@@ -36,7 +36,7 @@ import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { Command, UtcOffset } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { EventRun, RunOutcome, StreamRun } from '../model/intent.ts';
-import { isRerun, workOfRun, workOfTime } from '../model/owed-work.ts';
+import { hasUnknownRetry, isRerun, workOfRun, workOfTime } from '../model/owed-work.ts';
 import { jobView, runView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -44,6 +44,7 @@ import { findRun } from '../model/run-lookup.ts';
 import type { RunNotes, RunRequest, RunRow } from '../model/run-row.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { unitOfTime } from '../model/unit-index.ts';
+import type { RunView } from '../model/views.ts';
 import { addToBatch, joinBatch, newBatch } from '../queue/batches.ts';
 import { acquireKey, runWithKey } from '../queue/run-keys.ts';
 import { approvalRefusal } from '../workflows/approvals.ts';
@@ -90,10 +91,12 @@ export function runJob(applying: ApplyContext, command: RunJob): Applied {
     : submitRun(applying, found, { ...command, scope: command.request.scope });
   if (outcome.type === 'refused') return { result: outcome, answer: outcome };
   const { run, isRepeated } = outcome;
+  // Only the failure still proves the success of a removed repair.
+  const failure = isRepair && findRun(applying.state, run.id) === undefined ? command.request.again : undefined;
   return {
     result: { type: 'run', job: jobView(applying.state, found), run, ...(isRepeated === true ? { isRepeated } : {}) },
     // With an empty `callId`, a server that resends this request gets `isRepeated` too.
-    answer: { type: 'run', run: run.id, ...(isRepeated === true ? { callId: '' } : {}) },
+    answer: { type: 'run', run: failure ?? run.id, ...(isRepeated === true ? { callId: '' } : {}) },
   };
 }
 
@@ -104,20 +107,28 @@ function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): Run
   const answer = again === undefined ? undefined : unexpiredRow(state, scope, loggedMs)?.answer;
   const failed = answer?.type === 'run' && answer.run === again ? findRun(state, answer.run) : undefined;
   const work = failed && workOfRun(state, failed);
-  if (work !== undefined && isClaimed(work)) {
-    const repair = work.run === undefined ? undefined : findRun(state, work.run);
-    if (repair !== undefined) return { type: 'run', run: runView(repair), isRepeated: true };
+  if (failed !== undefined && work !== undefined && isClaimed(work)) {
+    if (work.run !== undefined) return { type: 'run', run: viewOfRepair(applying, failed, work.run), isRepeated: true };
     return { type: 'refused', code: 'conflict', message: `run ${again} is already ${describeRepair(work)}` };
   }
   const repeats = repeatsTime(applying, command);
   if (repeats === 'yes' && command.isMissingOnly) return { type: 'refused', code: 'conflict', message: NOT_MISSING };
-  const isGone = answer?.type === 'run' && answer.run === again && failed === undefined;
+  const isGone = answer?.type === 'run' && answer.run === again && (work === undefined || hasUnknownRetry(state, work));
   const outcome = submitRun(applying, row, { ...command, scope, isRerun: repeats !== 'no' || isGone });
   if (outcome.type === 'run' && !outcome.isRepeated && work?.run !== undefined && isOpenFailure(state, work.run)) {
     markRetried(applying, work.run, outcome.run.id, 'supersededBy');
     scheduleRetention(applying, row);
   }
   return outcome;
+}
+
+/** Of a repair that retention has removed, only its ID and its success are known. The times are those of the failure. */
+function viewOfRepair({ state }: ApplyContext, failed: RunRow, id: string): RunView {
+  const repair = findRun(state, id);
+  if (repair !== undefined) return runView(repair);
+  const { job, cause, scheduledAtMs, createdMs, finishedMs, group, targets } = runView(failed);
+  const end = { phase: 'succeeded', state: 'succeeded', reason: '' } as const;
+  return { id, job, cause, scheduledAtMs, createdMs, finishedMs, group, targets, ...end };
 }
 
 function repeatsTime(
@@ -130,7 +141,7 @@ function repeatsTime(
   const fire = place && state.get(keys.fire(uid, place.firstMs));
   const work = workOfTime(state, uid, unit, fire);
   if (isClaimed(work)) return 'yes';
-  return isRerun(unit, work, fire) ? 'probably' : 'no';
+  return isRerun(work) ? 'probably' : 'no';
 }
 
 /** Each run succeeds or fails independently. */

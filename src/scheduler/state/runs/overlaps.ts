@@ -15,6 +15,7 @@ import { hasBlockingRun, isBootRun, isEventWaiting, longWaitingRuns, longWaits }
 import { noteReplacement } from '../stores/backfill-skips.ts';
 import { cancelActiveRun, overtakeLongWaits } from './apply-ends.ts';
 import { abandonWait } from './apply-expiries.ts';
+import { asReplaced } from './record-repairs.ts';
 
 /** Maximum runs that `concurrency: replace` cancels per entry. The new run waits for any others to end. */
 const REPLACED_MAX = 100;
@@ -83,7 +84,7 @@ export function makeWay(applying: ApplyContext, { uid, job }: JobRow): boolean {
 
 function replaceRun(applying: ApplyContext, run: RunRow): void {
   noteReplacement(applying.state, run);
-  cancelActiveRun(applying, run);
+  cancelActiveRun(applying, asReplaced(applying.state, run));
 }
 
 /** Normally the leader has just expired these waits, unless it is new or the schedule has changed. */

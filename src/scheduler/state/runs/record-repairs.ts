@@ -1,17 +1,18 @@
 /** Records in the rows of runs what `model/owed-work.ts` decides by, so that its answers outlive the repairs. */
 
-import { definedFields } from '../../../base/defined-fields.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
+import { isClaimed } from '../../../jobs/runs/work-state.ts';
 import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
 import { hasFeature } from '../model/feature-level.ts';
+import { workOfRun } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import { findRun } from '../model/run-lookup.ts';
-import type { EndedRun, Ending, RunRow } from '../model/run-row.ts';
-import { runOfUnit, unitOfRun } from '../model/unit-index.ts';
+import { type EndedRun, type Ending, isWithdrawn, type RunRow } from '../model/run-row.ts';
+import { listedUnits, runOfUnit, unitNotes } from '../model/unit-index.ts';
 import { releaseFailure } from './retention.ts';
 
 /** Per ended run. Each failure supersedes the one before, so only cancelled runs can add up to more. */
@@ -27,18 +28,26 @@ export function markRetried(
   const { state } = applying;
   const [earlier, created] = [findRun(state, run), findRun(state, repair)];
   const isTracked = created !== undefined && earlier?.phase !== 'succeeded' && hasFeature(state, 'owed-work');
+  const other = earlier?.supersededBy === undefined ? undefined : workOfRun(state, earlier);
+  const isRedundant = other !== undefined && isClaimed(other) && other.run !== repair;
   if (created !== undefined && (isTracked || earlier?.failure !== undefined))
     patchRun(state, ...partsOfRun(repair), {
       ...(earlier?.failure !== undefined && { retriesFailure: true }),
-      ...(isTracked && definedFields({ isRepair: true as const, unit: unitOfRun(state, created) })),
+      ...(isTracked && { isRepair: true, ...unitNotes(state, created, earlier) }),
+      ...(isRedundant && { isRedundant }),
     });
-  markSettled(applying, run, { [link]: repair });
+  markSettled(applying, run, { [link]: repair, ...(isTracked && link === 'retriedAs' && { isRetryTracked: true }) });
+}
+
+/** Returns the row with which to cancel a run that a newer one replaces. */
+export function asReplaced(state: State, run: RunRow): RunRow {
+  return (run.isRepair ?? run.retriesFailure) && hasFeature(state, 'owed-work') ? { ...run, isRedundant: true } : run;
 }
 
 export function markSettled(
   applying: ApplyContext,
   id: string,
-  mark: Pick<Ending, 'retriedAs' | 'supersededBy' | 'isDiscarded'>,
+  mark: Pick<Ending, 'retriedAs' | 'supersededBy' | 'isRetryTracked' | 'isDiscarded'>,
 ): void {
   const { state } = applying;
   const [uid, key] = partsOfRun(id);
@@ -55,16 +64,18 @@ export function settleUnit(applying: ApplyContext, ended: EndedRun): EndedRun {
   const { id, phase } = ended;
   if ((phase === 'succeeded' && ended.unit === undefined) || !hasFeature(state, 'owed-work')) return ended;
   const [uid, key] = partsOfRun(id);
-  const unit = unitOfRun(state, ended);
-  if (unit === undefined) return ended;
-  const done = phase === 'succeeded' ? undefined : runOfUnit(state, uid, unit, 'done');
-  if (done !== undefined && (done.finishedMs ?? 0) > ended.createdMs)
-    return patchRun(state, uid, key, { supersededBy: done.id }) as EndedRun;
+  const notes = unitNotes(state, ended);
+  const units = listedUnits(notes);
+  if (units.length === 0) return ended;
+  const successes = phase === 'succeeded' ? [] : units.map((unit) => runOfUnit(state, uid, unit, 'done'));
+  const done = successes.find((run) => (run?.finishedMs ?? 0) > ended.createdMs);
+  if (done !== undefined) return patchRun(state, uid, key, { supersededBy: done.id }) as EndedRun;
   if (ended.cause === CAUSE.schedule) return ended;
-  const others = phase === 'cancelled' ? [] : supersedeOthers(applying, id, unit);
+  const others =
+    phase === 'cancelled' || isWithdrawn(ended) ? [] : units.flatMap((unit) => supersedeOthers(applying, id, unit));
   if (phase === 'succeeded') return ended;
   const isKept = others.some(({ failure }) => failure !== undefined);
-  return patchRun(state, uid, key, { unit, ...(isKept && { retriesFailure: true }) }) as EndedRun;
+  return patchRun(state, uid, key, { ...notes, ...(isKept && { retriesFailure: true }) }) as EndedRun;
 }
 
 function supersedeOthers(applying: ApplyContext, id: string, unit: string): readonly RunRow[] {

@@ -14,7 +14,7 @@ import type { BulkAction } from '../model/bulk-action.ts';
 import { COMMAND_ITEMS_MAX, type RetryPlaces } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { FailureAction, SettleFailures, SettleOutcome } from '../model/intent.ts';
-import { isSuperseded, workOfRun } from '../model/owed-work.ts';
+import { failedRepairOf, isSuperseded, workOfRun } from '../model/owed-work.ts';
 import { overlapRefusal, type RetryTiming, retryTiming } from '../model/retry-timing.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -27,7 +27,7 @@ import { retryStepRun } from '../workflows/retry-step.ts';
 import { jobToRun, submitRun, unpurgedRunWithKey } from './apply-enqueue.ts';
 import { editRetrying } from './edit-retrying.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
-import { isOpenFailure, markRetried, markSettled } from './record-repairs.ts';
+import { markRetried, markSettled } from './record-repairs.ts';
 import { hasDropBudget, scheduleRetention } from './retention.ts';
 
 /** An entry stops after runs with this much payload, since it rewrites or copies each of them. */
@@ -100,13 +100,16 @@ export function settle(
   }
   const isTaken =
     hasFeature(state, 'owed-work') && isSuperseded(state, run, located(state, row.uid, run, request)?.fire);
-  if (isTaken && (action === 'retry' || isBulk)) return skipSuperseded(applying, run, isKept);
-  const work = isTaken ? workOfRun(state, run) : undefined;
-  const outcome = edit ? retryEdited(applying, row, run, edit, request) : retry(applying, row, run, request);
+  const failedRepair = failedRepairOf(state, run);
+  const isOwedOnly = action === 'retry' || isBulk;
+  if (isTaken && isOwedOnly && failedRepair === undefined) return skipSuperseded(applying, run, isKept);
+  const work = isTaken && !isOwedOnly ? workOfRun(state, run) : undefined;
+  // The latest failure has any edits, and the latest workflow run. But a backfill lacks the results of parents.
+  const retried = isOwedOnly && failedRepair && (failedRepair.parents || !run.parents) ? failedRepair : run;
+  const outcome = edit ? retryEdited(applying, row, retried, edit, request) : retry(applying, row, retried, request);
   if (outcome.type !== 'retried') return outcome;
-  // The other repair has failed too, and must not be retried as well.
-  if (run.supersededBy !== undefined && work?.run?.startsWith(`${row.uid}-`) && isOpenFailure(state, work.run))
-    markRetried(applying, work.run, outcome.run, 'supersededBy');
+  if (failedRepair !== undefined)
+    markRetried(applying, failedRepair.id, outcome.run, retried === run ? 'supersededBy' : 'retriedAs');
   markRetried(applying, run.id, outcome.run);
   return work === undefined ? outcome : { ...outcome, repeats: work.run === run.id ? { state: 'done' } : work };
 }
@@ -185,7 +188,7 @@ export function submitRetry(
   const fills =
     time !== undefined &&
     time.fire.outcome !== 'ran' &&
-    (run.type !== 'run' || run.isFilling || isPlainTime(unitOfRun(applying.state, run) ?? ''));
+    (run.type !== 'run' || run.isFilling || isPlainTime(applying.state, row.uid, unitOfRun(applying.state, run)));
   // The job's current default key does not apply: a retry has the keys of the original run.
   const outcome = submitRun(
     applying,

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Job } from '../../../../src/jobs/job.ts';
+import { FalseFuture } from '../../../../src/scheduler/rewind/false-future.ts';
+import { rewindRun } from '../../../../src/scheduler/rewind/rewind-runs.ts';
 import { findBackfill } from '../../../../src/scheduler/state/model/backfill-lookup.ts';
-import { workOfRun } from '../../../../src/scheduler/state/model/owed-work.ts';
+import { workOfRun, workOfTime } from '../../../../src/scheduler/state/model/owed-work.ts';
 import { newestMiss } from '../../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../../../src/scheduler/state/model/run-lookup.ts';
@@ -23,6 +25,8 @@ function setup(fields: Partial<Job> = {}, children: Record<string, string> = {})
     workflow: fixture.fire('a'),
     backfill: (inputValues?: Record<string, string>) =>
       fixture.start('a', { scheduledAtMs: TIME, ...(inputValues && { change: { inputValues } }) }),
+    missing: (scheduledAtMs = TIME, name = 'a') =>
+      submit({ type: 'run-job', name, scheduledAtMs, isMissingOnly: true }).type,
     cancel: () => submit({ type: 'stop-run', run: active('a')[0]?.id ?? '' }),
     work: ({ id }: { id: string }) => workOfRun(machine.state, findRun(machine.state, id) ?? assert.fail(id)).state,
     kept: (name = 'a') => machine.state.get(keys.status(uid(name)))?.failedRuns,
@@ -54,7 +58,7 @@ test('a bulk retry skips a backfilled time, even after retention, and a retry by
 });
 
 test('after a cancelled and a failed backfill, a time is owed once', () => {
-  const { end, backfill, retry, work, cancel } = setup();
+  const { end, backfill, retry, work, cancel, active } = setup();
   const first = end('a', 'failed');
   backfill();
   cancel();
@@ -62,7 +66,9 @@ test('after a cancelled and a failed backfill, a time is owed once', () => {
   backfill();
   const second = end('a', 'failed');
 
-  assert.deepEqual([work(first), retry(first), retry(second)], ['owed', 'superseded', 'retried']);
+  assert.deepEqual([work(first), retry(first), active('a').length], ['owed', 'retried', 1]);
+  retry(second);
+  assert.equal(active('a').length, 1);
   end('a');
   assert.equal(work(first), 'done');
 });
@@ -192,4 +198,131 @@ test('level 13 stores no units, and its failures are still recognised afterwards
   backfill({ city: 'Paris' });
   end('a');
   assert.deepEqual([retry(scheduled), retry(failed), kept()], ['superseded', 'superseded', 0]);
+});
+
+const cityIs = (city: string): Partial<Job> => ({ inputs: { city: { type: 'text', default: city } } });
+
+test('a new default input is other work', () => {
+  const { end, backfill, put, work, retry } = setup(cityIs('Rome'));
+  end('a');
+  backfill({ city: 'Rome' });
+  const rome = end('a', 'failed');
+  put('a', cityIs('Paris'));
+  backfill();
+  end('a');
+  assert.deepEqual([work(rome), retry(rome)], ['owed', 'retried']);
+});
+
+test('a backfill with other inputs leaves the time missing', () => {
+  const { end, submit, missing, work } = setup(cityIs('Rome'));
+  const failed = end('a', 'failed');
+  submit({ ...BACKFILL, times: [TIME], change: { inputValues: { city: 'Paris' } } });
+  end('a');
+  assert.equal(missing(), 'run');
+  end('a');
+  assert.deepEqual([work(failed), missing()], ['done', 'refused']);
+});
+
+for (const by of ['key', 'concurrency'])
+  test(`a retry that is replaced by ${by} does not reopen its failure`, () => {
+    const { end, start, retry, kept, work } = setup({ concurrency: 'replace' });
+    end('a');
+    start('a', { terms: { key: 'k' } });
+    const failed = end('a', 'failed');
+    retry(failed);
+    start('a', by === 'key' ? { terms: { key: 'k', onSameKey: 'replace' } } : { isEvent: true });
+    assert.deepEqual([kept(), work(failed)], [0, 'dismissed']);
+  });
+
+test('cancelling the retry of repaired work leaves it done', () => {
+  const { end, backfill, retry, cancel, kept, work } = setup();
+  end('a');
+  backfill({ city: 'Rome' });
+  const failed = end('a', 'failed');
+  backfill({ city: 'Rome' });
+  end('a');
+  retry(failed, false);
+  cancel();
+  assert.deepEqual([kept(), work(failed)], [0, 'done']);
+});
+
+test('a removed retry from level 13 is not taken for a success', () => {
+  const { machine, end, retry, cancel, start, work, missing, active } = setup({ keepRuns: 1, keepResults: 0 });
+  const { featureLevel } = machine.state.meta;
+  machine.state.meta = { ...machine.state.meta, featureLevel: 13 };
+  const failed = end('a', 'failed');
+  retry(failed);
+  cancel();
+  start('a');
+  end('a');
+  machine.state.meta = { ...machine.state.meta, featureLevel };
+  assert.deepEqual([work(failed), missing(), active('a')[0]?.isRerun], ['owed', 'run', true]);
+});
+
+for (const time of ['trigger', 'logical'])
+  for (const first of ['backfill', 'retry'])
+    test(`a dependent job is repaired once for its ${time} time, by a ${first}`, () => {
+      const { end, retry, missing, kept } = setup({}, { b: 'a' });
+      end('a');
+      const failed = end('b', 'failed');
+      const backfill = () => missing(time === 'trigger' ? failed.triggeredMs : TIME, 'b');
+      if (first === 'retry') retry(failed);
+      else backfill();
+      end('b');
+      assert.deepEqual([kept('b'), backfill()], [0, 'refused']);
+      if (first === 'backfill') assert.equal(retry(failed), 'superseded');
+    });
+
+test('a backfill on a chosen node repairs only a job with one target', () => {
+  const states = ([1, 2] as const).map((targets) => {
+    const { end, start, work, put } = setup();
+    const failed = end('a', 'failed');
+    put('a', { targets });
+    start('a', { scheduledAtMs: TIME, change: { node: 'n1' } });
+    return work(failed);
+  });
+  assert.deepEqual(states, ['in-progress', 'owed']);
+});
+
+test('a time whose retained failure is repaired is not missing', () => {
+  const { end, start, missing } = setup({ keepRuns: 1, keepResults: 0 });
+  end('a');
+  for (const outcome of ['failed', 'succeeded'] as const) {
+    missing(TIME - DAY_MS);
+    end('a', outcome);
+  }
+  start('a');
+  end('a');
+  assert.equal(missing(TIME - DAY_MS), 'refused');
+});
+
+test('a scheduled run waits for all serial retries', () => {
+  const { machine, end, missing, submit, fire, uid } = setup({ concurrency: 'forbid' });
+  const runs = [end('a', 'failed').id];
+  missing(TIME - DAY_MS);
+  runs.push(end('a', 'failed').id);
+  machine.nowMs = TIME + DAY_MS;
+  submit({ type: 'settle-failures', name: 'a', action: 'replay', runs, isAsScheduled: true });
+  fire('a');
+  const isQueued = runs.map((id) => {
+    end('a', 'succeeded', machine.run(id)?.retriedAs);
+    return machine.state.get(keys.status(uid('a')))?.queued !== null;
+  });
+  assert.deepEqual(isQueued, [true, false]);
+});
+
+test('a clock reset drops the claims of future times', () => {
+  const { machine, end, missing, uid } = setup();
+  const { state } = machine;
+  end('a');
+  const states = [TIME - DAY_MS, TIME - MINUTE_MS]
+    .map((atMs) => {
+      missing(atMs);
+      return [atMs, findRun(state, end('a').id) ?? assert.fail()] as const;
+    })
+    .map(([atMs, run]) => {
+      rewindRun({ state, events: [] }, new FalseFuture(NOON_MS, machine.nowMs), run);
+      return workOfTime(state, uid('a'), String(atMs)).state;
+    });
+  assert.deepEqual(states, ['done', 'owed']);
 });
