@@ -18,7 +18,6 @@ import { findRun } from './run-lookup.ts';
 import { type EndedRun, hasEnded, isWithdrawn, type RunRow } from './run-row.ts';
 import type { IndexSource } from './sorted-index.ts';
 import {
-  hasVariants,
   isPlainTime,
   listedUnits,
   runOfUnit,
@@ -62,7 +61,7 @@ export function isSuperseded(source: IndexSource, run: RunRow, fire?: FireRow): 
   if ((run.supersededBy ?? otherRepairOf(source, run)) !== undefined) return true;
   // Below feature level 14, a backfill left only this trace, which does not record its inputs.
   const isBackfilled = run.cause === CAUSE.schedule && (fire?.isMadeUp ?? fire?.fills) !== undefined;
-  return isBackfilled && !hasVariants(source, partsOfRun(run.id)[0], run.scheduledAtMs ?? 0);
+  return isBackfilled && !hasInputs(source, partsOfRun(run.id)[0]);
 }
 
 /** The unsuccessful repair that has taken over the run's work, and has not been retried. */
@@ -83,7 +82,7 @@ export function workOfTime(source: IndexSource, uid: string, unit: string, fire?
   const claim = claimOf(source, uid, unit, 0) ?? removedSuccessOf(source, uid, unit);
   if (claim !== undefined || !isPlainTime(source, uid, unit)) return claim ?? { state: 'owed' };
   const isBackfilled = (fire?.isMadeUp ?? fire?.fills) !== undefined;
-  if (isBackfilled && !hasVariants(source, uid, timeOfUnit(unit)))
+  if (isBackfilled && !hasInputs(source, uid))
     return { state: fire?.isMadeUp ? 'done' : 'in-progress' };
   const original = scheduledRunOf(source, uid, unit) ?? runOfUnit(source, uid, unit, 'owed');
   const work: Work = original === undefined ? { state: 'owed' } : workOfRun(source, original);
@@ -106,6 +105,11 @@ function repairOf(source: IndexSource, { retriedAs, supersededBy, isRetryTracked
   const retry = retriedAs === undefined ? undefined : findRun(source, retriedAs);
   if (retry === undefined) return isRetryTracked ? retriedAs : supersededBy;
   return isWithdrawn(retry) ? (supersededBy ?? retriedAs) : retriedAs;
+}
+
+/** The schedule history does not record the inputs of a backfill. */
+function hasInputs(source: IndexSource, uid: string): boolean {
+  return source.get(keys.job(uid))?.job.inputs !== null;
 }
 
 /** A failure can outlive the run that repaired it. */

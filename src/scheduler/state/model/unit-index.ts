@@ -120,8 +120,8 @@ export function runOfUnit(
 
 /** A scheduled run needs no entry, because its time is its ID. */
 export function scheduledRunOf(source: IndexSource, uid: string, unit: string): RunRow | undefined {
-  if (!isPlainTime(source, uid, unit)) return undefined;
-  return findRun(source, runIdOf(uid, CAUSE.schedule, timeOfUnit(unit)));
+  const run = findRun(source, runIdOf(uid, CAUSE.schedule, timeOfUnit(unit)));
+  return run !== undefined && isPlainTime(source, uid, unit) ? run : undefined;
 }
 
 /** Whether the unit is what the job's schedule would run today. */
@@ -131,12 +131,6 @@ export function isPlainTime(source: IndexSource, uid: string, unit: string | und
 
 export function timeOfUnit(unit: string): number {
   return Number.parseInt(unit, 10);
-}
-
-/** Whether the time's backfills may differ in what they ran, which the schedule history does not record. */
-export function hasVariants(source: IndexSource, uid: string, atMs: number): boolean {
-  if (source.get(keys.job(uid))?.job.inputs !== null) return true;
-  return readIndex(source, keys.units(uid), (index) => index.last(`${atMs}.`)) !== undefined;
 }
 
 function listedState(run: RunRow): ListedState | undefined {

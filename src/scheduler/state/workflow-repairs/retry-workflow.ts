@@ -3,7 +3,7 @@
 import { noSuch } from '../../../base/errors.ts';
 import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
-import type { Work } from '../../../jobs/runs/work-state.ts';
+import { isClaimed, type Work } from '../../../jobs/runs/work-state.ts';
 import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
 import { refusedByQuarantine } from '../core/quarantine.ts';
 import { locateTime } from '../history/fires.ts';
@@ -11,7 +11,7 @@ import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { RetryPlaces } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Intent, Refusal } from '../model/intent.ts';
-import { successorOfWorkflow } from '../model/owed-work.ts';
+import { isSuperseded, successorOfWorkflow, workOfRun } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
@@ -48,7 +48,7 @@ export function retryWorkflow(
   const undone = steps.filter((step) => isUndone(step) && (!queuesSteps || step.job === workflow.job));
   const time = locateTime(state, partsOfRun(id)[0], workflow.logicalMs, places?.[workflow.logicalMs]);
   const repeats = hasFeature(state, 'owed-work')
-    ? (successorOfWorkflow(state, id, workflow.job, time?.fire) ?? successAmong(state, undone))
+    ? (successorOfWorkflow(state, id, workflow.job, time?.fire) ?? successAmong(state, undone) ?? backfillAmong(state, steps, queuesSteps === true))
     : undefined;
   // Only the retry of many workflow runs queues its steps.
   if (repeats !== undefined && queuesSteps) return workflowChanged(workflow, 0, repeats);
@@ -69,6 +69,15 @@ export function retryWorkflow(
 function successAmong(state: ApplyContext['state'], steps: readonly StepRow[]): Work | undefined {
   const run = steps.find((step) => step.run !== undefined && findRun(state, step.run)?.phase === 'succeeded')?.run;
   return run === undefined ? undefined : { state: 'done', run };
+}
+
+/** A step may have been backfilled on its own. A bulk retry is skipped only if that leaves it nothing to run. */
+function backfillAmong(state: ApplyContext['state'], steps: readonly StepRow[], isBulk: boolean): Work | undefined {
+  const claims = steps.flatMap((step) => {
+    const run = step.run === undefined ? undefined : findRun(state, step.run);
+    return run !== undefined && isSuperseded(state, run) ? [workOfRun(state, run)].filter(isClaimed) : [];
+  });
+  return isBulk && claims.length < steps.length ? undefined : claims[0];
 }
 
 export function notReached(id: string, job: string): Applied {

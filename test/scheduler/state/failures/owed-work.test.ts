@@ -262,7 +262,7 @@ test('a removed retry from level 13 is not taken for a success', () => {
 for (const time of ['trigger', 'logical'])
   for (const first of ['backfill', 'retry'])
     test(`a dependent job is repaired once for its ${time} time, by a ${first}`, () => {
-      const { end, retry, missing, kept } = setup({}, { b: 'a' });
+      const { end, retry, missing, kept, submit, workflow, active } = setup({}, { b: 'a' });
       end('a');
       const failed = end('b', 'failed');
       const backfill = () => missing(time === 'trigger' ? failed.triggeredMs : TIME, 'b');
@@ -271,17 +271,28 @@ for (const time of ['trigger', 'logical'])
       end('b');
       assert.deepEqual([kept('b'), backfill()], [0, 'refused']);
       if (first === 'backfill') assert.equal(retry(failed), 'superseded');
+      submit({ type: 'retry-workflow', workflow, queuesSteps: true });
+      assert.deepEqual(active('b'), []);
     });
 
-test('a backfill on a chosen node repairs only a job with one target', () => {
+test('a backfill on a chosen node repairs a backfill only if the job has one target', () => {
   const states = ([1, 2] as const).map((targets) => {
-    const { end, start, work, put } = setup();
+    const { end, start, work, put, missing } = setup();
+    end('a');
+    missing(TIME - DAY_MS);
     const failed = end('a', 'failed');
     put('a', { targets });
-    start('a', { scheduledAtMs: TIME, change: { node: 'n1' } });
+    start('a', { scheduledAtMs: TIME - DAY_MS, change: { node: 'n1' } });
     return work(failed);
   });
   assert.deepEqual(states, ['in-progress', 'owed']);
+});
+
+test('a backfill on the only node of a scheduled run repairs it', () => {
+  const { end, start, work } = setup();
+  const failed = end('a', 'failed');
+  start('a', { scheduledAtMs: TIME, change: { node: 'n1' } });
+  assert.equal(work(failed), 'in-progress');
 });
 
 test('a time whose retained failure is repaired is not missing', () => {
