@@ -9,6 +9,7 @@
  * and request ID), so it takes effect once. Rejections go through the log too, because a copy of the request may still
  * reach another leader that would accept it. A membership change is sent only once.
  */
+
 import type { Actor, ActorContext, ActorRef, AskOutcome, Reply } from '../actors/actor.ts';
 import type { Timer } from '../base/clock.ts';
 import { type Random, randomInteger } from '../base/random.ts';
@@ -26,6 +27,7 @@ import type {
   Submission,
   WriteCall,
 } from '../scheduler/state/model/intent.ts';
+import { findRun } from '../scheduler/state/model/run-lookup.ts';
 import { Autopilot } from './autopilot.ts';
 import type { CallsAnswer, CallsMessage, SubmitAnswer } from './calls-message.ts';
 import {
@@ -336,8 +338,14 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
         reply(answer);
         continue;
       }
+      const { run, job } = answer.result;
+      // A repeated request can return a success that retention has removed, for which no event will come.
+      if (run.state === 'succeeded' && findRun(this.#options.state, run.id) === undefined) {
+        reply({ ...answer, finished: { run, job, executions: [] } });
+        continue;
+      }
       // Register the watcher before handling the next event, so that the end of a new run is not missed.
-      this.#watch(answer.result.run.id, isNew, waitMs, (finished) =>
+      this.#watch(run.id, isNew, waitMs, (finished) =>
         reply(finished === undefined ? answer : { ...answer, finished }),
       );
     }

@@ -82,8 +82,7 @@ export function workOfTime(source: IndexSource, uid: string, unit: string, fire?
   const claim = claimOf(source, uid, unit, 0) ?? removedSuccessOf(source, uid, unit);
   if (claim !== undefined || !isPlainTime(source, uid, unit)) return claim ?? { state: 'owed' };
   const isBackfilled = (fire?.isMadeUp ?? fire?.fills) !== undefined;
-  if (isBackfilled && !hasInputs(source, uid))
-    return { state: fire?.isMadeUp ? 'done' : 'in-progress' };
+  if (isBackfilled && !hasInputs(source, uid)) return { state: fire?.isMadeUp ? 'done' : 'in-progress' };
   const original = scheduledRunOf(source, uid, unit) ?? runOfUnit(source, uid, unit, 'owed');
   const work: Work = original === undefined ? { state: 'owed' } : workOfRun(source, original);
   const isGone = original === undefined ? fire?.outcome === 'ran' && !fire.isTrigger : hasUnknownRetry(source, work);

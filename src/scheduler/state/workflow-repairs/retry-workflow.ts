@@ -48,7 +48,9 @@ export function retryWorkflow(
   const undone = steps.filter((step) => isUndone(step) && (!queuesSteps || step.job === workflow.job));
   const time = locateTime(state, partsOfRun(id)[0], workflow.logicalMs, places?.[workflow.logicalMs]);
   const repeats = hasFeature(state, 'owed-work')
-    ? (successorOfWorkflow(state, id, workflow.job, time?.fire) ?? successAmong(state, undone) ?? backfillAmong(state, steps, queuesSteps === true))
+    ? (successorOfWorkflow(state, id, workflow.job, time?.fire) ??
+      successAmong(state, undone) ??
+      backfillAmong(state, steps, queuesSteps === true))
     : undefined;
   // Only the retry of many workflow runs queues its steps.
   if (repeats !== undefined && queuesSteps) return workflowChanged(workflow, 0, repeats);
