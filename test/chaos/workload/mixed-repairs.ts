@@ -78,8 +78,7 @@ export class RepairLoad {
     const name = time.slice(0, 10);
     const route = `POST /v1/jobs/${job}/run?wait=false`;
     const body = job === 'invoice' ? { payload: name } : { scheduled_at: time };
-    const { id } = (await untilAccepted(route, () => this.#api.send<{ run: { id: string } }>(route, body, name))).body
-      .run;
+    const { id, requestId } = await this.#start(route, body, name);
     await this.#finished(id);
     await writeFile(join(this.#folder, name), '');
 
@@ -91,7 +90,7 @@ export class RepairLoad {
     ];
     const others: Request[] =
       job === 'invoice'
-        ? [[`${route}&again=${id}`, body, name]]
+        ? [[`${route}&again=${id}`, body, requestId]]
         : [
             [`${route}&missing=true`, body],
             [`POST /v1/jobs/${job}/backfills`, { times: [time], missing: true }],
@@ -114,6 +113,18 @@ export class RepairLoad {
       if ((await this.#finished(run)).state === 'succeeded') successes.push(run);
     const { items } = await this.#api.read<Attention>(`/v1/attention?job=${job}`);
     return { name: `${job} ${name}`, repairs, successes, problems: items.map(({ kind }) => kind) };
+  }
+
+  /** A manual run is refused while faults leave it no node, and its request ID then keeps that answer. */
+  async #start(route: string, body: unknown, name: string): Promise<{ id: string; requestId: string }> {
+    let refusals = 0;
+    const accepted = await untilAccepted(route, async () => {
+      const response = await this.#api.send<{ run: { id: string } }>(route, body, `${name}.${refusals}`);
+      if (response.status !== 404 || !response.text.includes('no live node')) return response;
+      refusals += 1;
+      return { ...response, outcome: 'unknown' as const };
+    });
+    return { id: accepted.body.run.id, requestId: `${name}.${refusals}` };
   }
 
   /** A fault can refuse the repairs, or lose their runs. */
