@@ -120,7 +120,7 @@ export class RepairLoad {
     let refusals = 0;
     const accepted = await untilAccepted(route, async () => {
       const response = await this.#api.send<{ run: { id: string } }>(route, body, `${name}.${refusals}`);
-      if (response.status !== 404 || !response.text.includes('no live node')) return response;
+      if (response.status !== 404) return response;
       refusals += 1;
       return { ...response, outcome: 'unknown' as const };
     });
