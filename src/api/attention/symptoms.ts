@@ -100,12 +100,20 @@ function isSettled(reader: DiskReader, row: WorkflowRow): boolean {
     if (++examined > STEPS_MAX) return false;
     if (stepKindOf(step) !== 'failed' || step.state === 'upstream-failed') continue;
     const run = step.run === undefined ? undefined : findRun(reader, step.run);
-    const state = run && workOfRun(reader, run).state;
-    // A repair elsewhere does not run the steps that this failure has held back.
-    if (state !== 'dismissed' && !(state === 'done' && row.counts.failed === 1)) return false;
+    const work = run && workOfRun(reader, run);
+    // Only another run of the whole workflow also runs the steps that this failure has held back.
+    const isDone = work?.state === 'done' && (row.counts.failed === 1 || isInSuccessOf(reader, row.job, work.run));
+    if (work?.state !== 'dismissed' && !isDone) return false;
     settled += 1;
   }
   return settled > 0;
+}
+
+/** Whether the run belongs to a successful workflow run of the job `root`. */
+function isInSuccessOf(reader: DiskReader, root: string, run: string | undefined): boolean {
+  const workflow = run === undefined ? undefined : findRun(reader, run)?.workflow;
+  const row = workflow && findWorkflow(reader, workflow.id);
+  return row?.job === root && ownStateOf(row) === 'succeeded';
 }
 
 async function failedRun(reader: DiskReader, uid: string, status: StatusRow): Promise<Symptoms['lastRun']> {

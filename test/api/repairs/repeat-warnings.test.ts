@@ -119,3 +119,27 @@ test('the start of a backfill examines its times once, in several turns', { slow
 
   assert.deepEqual([reruns.mock.callCount(), readsMax < times.length], [1, true]);
 });
+
+for (const outcome of ['succeeded', 'failed'] as const)
+  test(`a failed workflow run needs attention unless a concurrent one succeeded: ${outcome}`, {
+    slow: true,
+  }, async () => {
+    const { cluster, call, ok } = await workflowFixture({ bill: { schedule: '30 * * * *' }, send: { after: 'bill' } });
+    for (const root of ['succeeded', 'failed'] as const) {
+      cluster.fateOf = ({ job }) => ({
+        runMs: job === 'bill' ? 900 : 0,
+        outcome: job === 'bill' ? root : outcome,
+        outputBytes: 0,
+      });
+      await call('POST', RUN, { scheduled_at: EARLIER });
+      await cluster.runFor(300);
+    }
+    await cluster.runFor(5_000);
+
+    assert.equal(at(await ok('GET', '/v1/runs?job=bill&state=failed'), 'items.0.repair.state'), 'done');
+    const problems = at(await ok('GET', '/v1/attention'), 'items') as { kind: string }[];
+    assert.equal(
+      problems.some(({ kind }) => kind === 'failed-workflow'),
+      outcome === 'failed',
+    );
+  });

@@ -40,15 +40,16 @@ export function keyOfPart(id: string, position: number): KeyOfKind<'backfillPart
   return keys.backfillPart(id, Math.floor(position / TIMES_PER_PART));
 }
 
-/** A binary search of the parts. */
-export function isTimeLeft(source: RowLookup, row: BackfillRow, atMs: number): boolean {
-  if (!hasTimesLeft(row) || atMs < row.firstMs || atMs > row.lastMs) return false;
+/** Undefined unless the time has yet to start. A binary search of the parts. */
+export function pendingPosition(source: RowLookup, row: BackfillRow, atMs: number): number | undefined {
+  if (!hasTimesLeft(row) || atMs < row.firstMs || atMs > row.lastMs) return undefined;
   for (let [low, high] = [0, Math.floor((row.total - 1) / TIMES_PER_PART)]; low <= high; ) {
     const middle = (low + high) >>> 1;
     const times = source.get(keys.backfillPart(row.id, middle))?.times ?? [];
-    if (times.includes(atMs)) return middle * TIMES_PER_PART + times.indexOf(atMs) >= row.started;
+    const position = middle * TIMES_PER_PART + times.indexOf(atMs);
+    if (times.includes(atMs)) return position >= row.started ? position : undefined;
     if (atMs < (times[0] ?? 0)) high = middle - 1;
     else low = middle + 1;
   }
-  return false;
+  return undefined;
 }

@@ -60,7 +60,7 @@ export interface BackfillPartRow {
   readonly type: 'backfill-part';
   readonly times: readonly number[];
   readonly results: readonly BackfillTime[];
-  /** See `BackfillRequest`. */
+  /** See `BackfillRequest`. Later successful repairs add their times. */
   readonly doneTimes?: readonly number[];
 }
 

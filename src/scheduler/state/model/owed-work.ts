@@ -11,7 +11,7 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { isClaimed, type Work } from '../../../jobs/runs/work-state.ts';
-import { activeBackfills, isTimeLeft } from './backfill-lookup.ts';
+import { activeBackfills, pendingPosition } from './backfill-lookup.ts';
 import { keys } from './row-keys.ts';
 import type { FireRow } from './rows.ts';
 import { findRun } from './run-lookup.ts';
@@ -146,8 +146,10 @@ function otherRepairOf(source: IndexSource, run: RunRow): Work | undefined {
   const [rootUnit = unit] = unit.split('+');
   if (claim !== undefined || rootUnit === unit || run.workflow === undefined) return claim;
   const later = laterWorkflow(source, run.workflow.id, rootUnit);
-  // If it has succeeded without running this step, the step is still owed.
-  return later?.state === 'done' ? undefined : later;
+  if (later === undefined || later.state === 'in-progress') return later;
+  // If it has ended without running this step, the step is still owed here.
+  const step = later.state === 'owed' ? runOfUnit(source, uid, unit, 'owed', run.id) : undefined;
+  return step?.phase === 'failed' && step.createdMs > run.createdMs ? { state: 'owed', run: step.id } : undefined;
 }
 
 function claimOf(source: IndexSource, uid: string, unit: string, afterMs: number): Work | undefined {
@@ -161,7 +163,10 @@ function claimOf(source: IndexSource, uid: string, unit: string, afterMs: number
 function plannedWork(source: IndexSource, uid: string, unit: string): Work | undefined {
   const atMs = timeOfUnit(unit);
   const planned = activeBackfills(source, uid).find(
-    (row) => row.isMissingOnly !== true && isTimeLeft(source, row, atMs) && unitOfTime(source, uid, atMs, row) === unit,
+    (row) =>
+      row.isMissingOnly !== true &&
+      pendingPosition(source, row, atMs) !== undefined &&
+      unitOfTime(source, uid, atMs, row) === unit,
   );
   return planned && { state: 'in-progress', backfill: planned.id };
 }

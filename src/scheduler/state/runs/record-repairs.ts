@@ -7,12 +7,13 @@ import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
+import { activeBackfills, keyOfPart, pendingPosition } from '../model/backfill-lookup.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { workOfRun } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { type EndedRun, type Ending, isWithdrawn, type RunRow } from '../model/run-row.ts';
-import { listedUnits, runOfUnit, unitNotes } from '../model/unit-index.ts';
+import { listedUnits, runOfUnit, timeOfUnit, unitNotes, unitOfTime } from '../model/unit-index.ts';
 import { releaseFailure } from './retention.ts';
 
 /** Per ended run. Each failure supersedes the one before, so only cancelled runs can add up to more. */
@@ -67,6 +68,7 @@ export function settleUnit(applying: ApplyContext, ended: EndedRun): EndedRun {
   const notes = unitNotes(state, ended);
   const units = listedUnits(notes);
   if (units.length === 0) return ended;
+  if (phase === 'succeeded') for (const unit of units) markDoneInBackfills(state, uid, unit);
   const successes = phase === 'succeeded' ? [] : units.map((unit) => runOfUnit(state, uid, unit, 'done'));
   const done = successes.find((run) => (run?.finishedMs ?? 0) > ended.createdMs);
   if (done !== undefined) return patchRun(state, uid, key, { supersededBy: done.id }) as EndedRun;
@@ -76,6 +78,18 @@ export function settleUnit(applying: ApplyContext, ended: EndedRun): EndedRun {
   if (phase === 'succeeded') return ended;
   const isKept = others.some(({ failure }) => failure !== undefined);
   return patchRun(state, uid, key, { ...notes, ...(isKept && { retriesFailure: true }) }) as EndedRun;
+}
+
+/** Retention may drop a successful run before a backfill of missing times reaches its time. */
+function markDoneInBackfills(state: State, uid: string, unit: string): void {
+  const atMs = timeOfUnit(unit);
+  for (const row of activeBackfills(state, uid)) {
+    const position = row.isMissingOnly ? pendingPosition(state, row, atMs) : undefined;
+    if (position === undefined || unitOfTime(state, uid, atMs, row) !== unit) continue;
+    const key = keyOfPart(row.id, position);
+    const part = state.get(key);
+    if (part !== undefined) state.put(key, { ...part, doneTimes: [...new Set(part.doneTimes).add(atMs)] });
+  }
 }
 
 function supersedeOthers(applying: ApplyContext, id: string, unit: string): readonly RunRow[] {

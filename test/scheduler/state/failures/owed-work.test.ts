@@ -337,3 +337,28 @@ test('a clock reset drops the claims of future times', () => {
     });
   assert.deepEqual(states, ['done', 'owed']);
 });
+
+for (const outcome of ['succeeded', 'failed'] as const)
+  test(`missing remembers whether a retry ${outcome} that is dropped before the time's turn`, () => {
+    const { machine, end, retry, submit, active } = setup({ keepRuns: 1, keepResults: 0 });
+    const failed = end('a', 'failed');
+    retry(failed);
+    submit({ ...BACKFILL, times: [3, 2, 1, 0].map((days) => TIME - days * DAY_MS), isMissingOnly: true });
+    const repair = end('a', outcome, machine.run(failed.id)?.retriedAs);
+    for (const _time of [3, 2, 1]) end('a', 'failed');
+
+    assert.deepEqual([machine.run(failed.id), machine.run(repair.id)], [undefined, undefined]);
+    assert.equal(active('a').length, outcome === 'failed' ? 1 : 0);
+  });
+
+test('a failed step is still owed after a backfill of its root has failed without running it', () => {
+  const { end, backfill, retry, kept, work } = setup({}, { b: 'a' });
+  end('a');
+  const failed = end('b', 'failed');
+  backfill();
+  end('a', 'failed');
+
+  assert.equal(retry(failed), 'retried');
+  end('b');
+  assert.deepEqual([work(failed), kept('b')], ['done', 0]);
+});
