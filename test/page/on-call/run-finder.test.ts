@@ -69,7 +69,10 @@ test('the retry dialog warns that cancelled runs would start early, and can keep
 test('the job page and search link a failure to its repair, which can be retried after a cancellation', async () => {
   await node.call('PUT', '/v1/queues/bill', { body: { command: 'false', retries: 0 } });
   await node.call('POST', '/v1/jobs/bill/run', { body: { payload: 'invoice' } });
-  await until('the failure', async () => (await node.call('GET', '/v1/queues/bill/failures')).body['count'] || undefined);
+  await until(
+    'the failure',
+    async () => (await node.call('GET', '/v1/queues/bill/failures')).body['count'] || undefined,
+  );
   await node.call('POST', '/v1/jobs/bill/pause?hold=true');
   await node.call('POST', '/v1/runs/retry?job=bill&timeout=20s');
 
