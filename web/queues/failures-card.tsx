@@ -26,8 +26,7 @@ export function FailuresCard({ queue: { name } }: { readonly queue: Queue }): Re
     // Runs that fail while the dialog is open are not in its count, so they are left alone.
     const selector = {
       job: name,
-      // A kept failure may be a cancelled retry.
-      phase: `${FAILED},missed,owed`,
+      phase: `${FAILED},missed`,
       ...(group && { group: group.id }),
       until: String(Date.parse(items[0]?.failed_at ?? '')),
     };

@@ -75,9 +75,8 @@ function checkFailure(inspection: Inspection, row: FailureRow, uid: string): voi
   const run = inspection.need(runKey);
   if (run === undefined) return;
   const isUnsettled = (run.retriedAs ?? run.supersededBy ?? run.isDiscarded) === undefined;
-  const isCancelledRetry = run.phase === 'cancelled' && run.retriesFailure === true;
   inspection.expect(
-    run.failure === number && (isProblem(stateOf(run)) || isCancelledRetry) && isUnsettled,
+    run.failure === number && isProblem(stateOf(run)) && isUnsettled,
     'has a run that is no kept failure',
   );
 }

@@ -82,10 +82,10 @@ test('the job page and search link a failure to its repair, which can be retried
     await tab.getByRole('link', { name: 'View the repair' }).waitFor();
   }
   await node.call('POST', '/v1/runs/cancel?job=bill&timeout=20s');
-  await tab.goto(`${node.url}/ui/queues/bill`);
-  await tab.getByRole('button', { name: /^Retry: / }).click();
+  await tab.goto(`${node.url}/ui/runs?job=bill&phase=cancelled`);
+  await button('Retry …').click();
   await tab.getByRole('dialog').getByRole('button', { name: 'Retry', exact: true }).click();
-  await tab.getByText('Retried 1 failed run.').waitFor();
+  await tab.getByText('Retried 1 run.').waitFor();
 });
 
 test('the web UI shows which worker fails', async (context) => {

@@ -32,9 +32,7 @@ export function isSubmitted({ cause, change }: RunRow): boolean {
 
 /** Whether the run has failed, and holds something that running the job again would not bring back. */
 export function isWorthKeeping(state: State, job: Job, run: EndedRun): boolean {
-  // Cancelling a retry undoes the retry. Only a discard dismisses the failure.
-  const isReopened = run.retriesFailure === true && run.phase !== 'succeeded' && hasFeature(state, 'owed-work');
-  const isFailure = (isReopened && run.isRedundant !== true) || (isProblem(run.phase) && run.isStopped !== true);
+  const isFailure = isProblem(run.phase) && run.isStopped !== true;
   if (!isFailure || run.supersededBy !== undefined || !isOwed(run) || !isOwnWork(run.change)) return false;
   const { ephemeral } = job;
   const isInterrupted = isEndedByRestore(state, run);

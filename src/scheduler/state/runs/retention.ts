@@ -83,7 +83,7 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   const isResult = resultUntilMs(job, status, end) > loggedMs;
   if ((count <= job.keepRuns && !isOld) || (isResult && count <= job.keepResults)) return null;
   // A cancelled repair must outlive the run that it was to repair, which would otherwise seem done.
-  const isUndone = run?.phase === 'cancelled' && (run.isRepair ?? run.failure) !== undefined;
+  const isUndone = run?.phase === 'cancelled' && run.isRepair === true;
   const hasFailed = run !== undefined && (isProblem(stateOf(run)) || isUndone);
   // Runs dropped below feature level 7 may have been failures.
   const sinceMs = status.failuresSinceMs ?? (number === 0 ? 0 : (end?.finishedMs ?? loggedMs));

@@ -19,8 +19,7 @@ test('`run retry` counts purged retries, and `--phase owed` retries no other can
 
   for (const flags of ['', ' --all', ' --dry-run'])
     assert.match((await cli(`run retry --job mail${flags}`)).error, /omits 2 cancelled repairs .*--phase owed/);
-  const group = await get('/v1/queues/mail/failures', 'groups.0.id');
-  assert.match(await ok(`run discard --group ${group} --dry-run`), /2 runs would/);
+  assert.equal(await get('/v1/queues/mail/failures', 'count'), 0);
   assert.equal((await ok('run list --phase owed')).match(/ mail /g)?.length, 2);
   assert.equal(await ok('run retry --phase owed'), '2 runs retried\n');
   assert.equal(await ok('run count --phase owed'), '0\n');

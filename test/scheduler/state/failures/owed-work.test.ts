@@ -99,7 +99,7 @@ test('a backfill releases only the kept failure with its inputs, also after an e
   assert.deepEqual([work(failed), kept()], ['done', 0]);
 });
 
-test('the cancelled retry of a kept failure is kept in its place', () => {
+test('the cancelled retry of a kept failure stays owed, but is no kept failure', () => {
   const { end, start, retry, cancel, kept, work, active } = setup({ keepRuns: 2, keepResults: 0 });
   end('a');
   start('a', { change: { payload: '7' } });
@@ -111,7 +111,7 @@ test('the cancelled retry of a kept failure is kept in its place', () => {
     start('a');
     end('a');
   }
-  assert.deepEqual([work(failed), kept(), retry(cancelled), kept()], ['owed', 1, 'retried', 0]);
+  assert.deepEqual([work(failed), kept(), retry(cancelled), kept()], ['owed', 0, 'retried', 0]);
 });
 
 test('concurrent backfills of missing times run each once', () => {
