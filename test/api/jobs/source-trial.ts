@@ -142,7 +142,8 @@ export class SourceTrial {
 
   async #play(): Promise<void> {
     const { cluster } = this;
-    const { isBlocked, runsOvernight, secondDay, settleMs = 1_000, unblocks } = this.#scenario;
+    // The restarted agent starts its @reboot runs after about a second.
+    const { isBlocked, runsOvernight, secondDay, settleMs = 1_500, unblocks } = this.#scenario;
     cluster.jump(DUE_MS - 3 * HOUR_MS - cluster.nowMs);
     await cluster.start();
     for (const day of ['sun', 'mon']) await this.ok('PUT', `/v1/calendars/${day}`, { closed: [day] });
