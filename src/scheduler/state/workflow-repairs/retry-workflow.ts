@@ -73,11 +73,17 @@ function successAmong(state: ApplyContext['state'], steps: readonly StepRow[]): 
   return run === undefined ? undefined : { state: 'done', run };
 }
 
+/** A finished backfill has marked the run that it repaired. Finding an active one takes many reads for each step. */
+const SEARCHES_MAX = 60;
+
 /** A step may have been backfilled on its own. A bulk retry is skipped only if that leaves it nothing to run. */
 function backfillAmong(state: ApplyContext['state'], steps: readonly StepRow[], isBulk: boolean): Work | undefined {
+  let searches = 0;
   const claims = steps.flatMap((step) => {
     const run = step.run === undefined ? undefined : findRun(state, step.run);
-    return run !== undefined && isSuperseded(state, run) ? [workOfRun(state, run)].filter(isClaimed) : [];
+    if (run === undefined || run.phase === 'succeeded') return [];
+    if (run.supersededBy === undefined && ++searches > SEARCHES_MAX) return [];
+    return isSuperseded(state, run) ? [workOfRun(state, run)].filter(isClaimed) : [];
   });
   return isBulk && claims.length < steps.length ? undefined : claims[0];
 }
