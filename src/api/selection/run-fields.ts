@@ -40,7 +40,7 @@ export function matchesRun(source: IndexSource, row: RunRow, selector: RunSelect
   );
 }
 
-/** Of the runs of a unit of work, only the latest is its open failure. */
+/** Only the latest run of a unit of work is its open failure. */
 function isOwed(source: IndexSource, row: RunRow): boolean {
   if ((row.retriedAs ?? row.supersededBy) !== undefined) return false;
   const { state, run } = repairOf(source, row);

@@ -131,7 +131,7 @@ export function successorOfWorkflow(source: IndexSource, id: string, job: string
   }
   if (later !== undefined || root === undefined || !isSuperseded(source, root)) return later;
   const work = workOfRun(source, root);
-  // Of a time's failed workflow runs, the latest is retried, whichever has failed last.
+  // Retry the time's newest failed workflow run, even if an older one failed later.
   return unit === undefined || isClaimed(work) ? work : undefined;
 }
 

@@ -16,7 +16,7 @@ import { findRun } from './run-lookup.ts';
 import { hasEnded, isWithdrawn, type Run, type RunRow } from './run-row.ts';
 import { type IndexSource, readIndex } from './sorted-index.ts';
 
-/** What distinguishes runs for the same time. */
+/** The fields that distinguish runs for the same scheduled time. */
 export type Variant = { readonly [Field in 'change' | 'options']?: Run[Field] | undefined };
 
 /** `passed`: another run has taken over its work. */

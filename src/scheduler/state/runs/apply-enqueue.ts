@@ -122,7 +122,7 @@ function submitRepair(applying: ApplyContext, row: JobRow, command: RunJob): Run
   return outcome;
 }
 
-/** Of a repair that retention has removed, only its ID and its success are known. The times are those of the failure. */
+/** If retention has removed the repair, only its ID and success are known, so this uses the failure's times. */
 function viewOfRepair({ state }: ApplyContext, failed: RunRow, id: string): RunView {
   const repair = findRun(state, id);
   if (repair !== undefined) return runView(repair);
