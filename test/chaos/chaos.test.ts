@@ -27,7 +27,7 @@ test('accepted work survives faults, limits, slips and restores, through every i
 
   assert.notEqual(stdout, '', stderr);
   const report = JSON.parse(stdout) as ChaosReport;
-  assert.equal(status, 0, `${stderr}\n${writeReport(report)}`);
+  assert.equal(status, 0, [...report.violations.slice(0, 5), stderr, writeReport(report)].join('\n'));
   t.diagnostic(`exercised: ${report.exercisedRules.join(' ')}`);
   t.diagnostic(JSON.stringify(report.coverage['checked']));
   assert.equal(report.coverage['checked']?.['restores'], 2);

@@ -43,7 +43,9 @@ async function getRun(context: ApiContext, request: ApiRequest): Promise<ApiResp
   const waitMs = readRunWait(request.query);
   const ended =
     waitMs === null ? undefined : await whileWaiting(context, () => backend.runs.untilEnded(request.id, waitMs));
-  const found = ended ?? (await backend.runs.get(request.id));
+  // Only the stored run says what has become of its work after a failure.
+  const stored = ended?.run.state === 'succeeded' ? undefined : await backend.runs.get(request.id);
+  const found = stored?.run.repair === undefined ? (ended ?? stored) : stored;
   if (found === undefined || (request.name !== '' && found.run.job !== request.name))
     throw await unknownRun(context, request.id, request.name);
   const executions = await writeExecutions(context, found.executions, null, ended && ARRIVAL_MS);

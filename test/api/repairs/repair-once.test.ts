@@ -24,6 +24,7 @@ test('a repeated request repairs its failure: lists link to it, and only a retry
   const run = await again();
 
   assert.deepEqual([await retryAll(), await repair()], [0, { state: 'done', run }]);
+  assert.deepEqual(await get(`/v1/runs/${failed}?wait=1s`, 'repair'), { state: 'done', run });
   assert.deepEqual([await get('/v1/attention', 'items'), await get('/v1/failures', 'items.0.repaired')], [[], 1]);
   assert.match(String((await post('/v1/runs/again')).headers['carillon-warning']), /skipped 1 run/);
   assert.match(String((await post(`/v1/runs/${failed}/retry`)).headers['carillon-warning']), /already repaired by/);

@@ -20,7 +20,7 @@ import { type IndexSource, readIndex } from './sorted-index.ts';
 export type Variant = { readonly [Field in 'change' | 'options']?: Run[Field] | undefined };
 
 /** `passed`: another run has taken over its work. */
-type ListedState = Exclude<WorkState, 'dismissed'> | 'passed';
+type ListedState = WorkState | 'passed';
 
 const NONE: readonly string[] = [];
 /** Each retry of a workflow run adds a trigger. */
@@ -100,6 +100,17 @@ export function unitEntries(run: RunRow | undefined): readonly string[] {
   return run && state ? listedUnits(run).map((unit) => `${unit}/${state}/${partsOfRun(run.id)[1]}`) : NONE;
 }
 
+/** Whether the index lists any run of this run's unit. */
+export function hasListedRuns(source: IndexSource, run: Run): boolean {
+  return readIndex(
+    source,
+    keys.units(partsOfRun(run.id)[0]),
+    // The first test saves the hash.
+    (index) =>
+      index.last(`${run.scheduledAtMs}`) !== undefined && index.last(`${unitOfRun(source, run)}/`) !== undefined,
+  );
+}
+
 /** Returns the unit's newest retained run in this state. */
 export function runOfUnit(
   source: IndexSource,
@@ -133,11 +144,11 @@ export function timeOfUnit(unit: string): number {
   return Number.parseInt(unit, 10);
 }
 
-function listedState(run: RunRow): ListedState | undefined {
+function listedState(run: RunRow): ListedState {
   if (!hasEnded(run)) return 'in-progress';
   if (run.phase === 'succeeded') return 'done';
   if ((run.retriedAs ?? run.supersededBy) !== undefined) return 'passed';
-  return run.isDiscarded || isWithdrawn(run) ? undefined : 'owed';
+  return run.isDiscarded || isWithdrawn(run) ? 'dismissed' : 'owed';
 }
 
 function withHash(start: number | string, values: object): string {

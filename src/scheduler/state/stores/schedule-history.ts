@@ -4,7 +4,6 @@
  *   [ran Mon…Fri, 5] [skipped Sat…Sun, 2] [ran Mon, run] [ran Tue, run]
  */
 
-import { definedFields } from '../../../base/defined-fields.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { isClaimed } from '../../../jobs/runs/work-state.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
@@ -18,7 +17,7 @@ import { type HistoryPosition, hasEnded, type RunRow } from '../model/run-row.ts
 import { findSchedule } from '../model/schedule-lookup.ts';
 import type { BackfillSlice } from '../model/schedule-misses.ts';
 import type { ScheduleFire, ScheduleRow } from '../model/schedule-rows.ts';
-import { unitOfRun } from '../model/unit-index.ts';
+import { hasListedRuns, unitNotes } from '../model/unit-index.ts';
 import { isOwed } from './miss-tally.ts';
 import { storeSchedule } from './schedule-store.ts';
 
@@ -76,12 +75,18 @@ function append(fires: ScheduleFire[], fire: ScheduleFire): void {
 
 /** Replaces a range with its parts. The history gets extra room, so that a backfill does not push out other misses. */
 export function replaceFire(applying: ApplyContext, uid: string, key: string, parts: readonly ScheduleFire[]): void {
-  const row = findSchedule(applying.state, uid, key) as ScheduleRow;
+  const stored = findSchedule(applying.state, uid, key) as ScheduleRow;
+  const row = countingDrops(applying.state, stored);
   const fires: ScheduleFire[] = [];
   for (const fire of row.fires.flatMap((one) => (one.lastMs === parts.at(-1)?.lastMs ? parts : one)))
     append(fires, fire);
   const history = fires.length > 2 * RANGES_MAX ? compactHistory(applying, { ...row, fires }) : { fires };
-  storeSchedule(applying.state, uid, row, { ...row, ...history });
+  storeSchedule(applying.state, uid, stored, { ...row, ...history });
+}
+
+/** Positions stay valid only if the history counts the times that it drops. */
+function countingDrops(state: State, row: ScheduleRow): ScheduleRow {
+  return row.droppedTimes === undefined && hasFeature(state, 'owed-work') ? { ...row, droppedTimes: 0 } : row;
 }
 
 /** Whether the outcome of the run's scheduled time is still `open`. */
@@ -104,7 +109,7 @@ export function correctFire(applying: ApplyContext, uid: string, ended: RunRow, 
   if (linked === undefined) return;
   const corrected = ({ isMadeUp: _isMadeUp, ...fire }: ScheduleFire): ScheduleFire => ({ ...fire, ...decision });
   const fires = row.fires.map((fire) => (fire.run === id ? corrected(fire) : fire));
-  storeSchedule(state, uid, row, { ...row, fires });
+  storeSchedule(state, uid, row, { ...countingDrops(state, row), fires });
   notePositions(state, uid, row.key, linked, [id]);
 }
 
@@ -125,7 +130,7 @@ export function notePositions(
   state: State,
   uid: string,
   key: string,
-  { firstMs }: ScheduleFire,
+  { firstMs, reason }: ScheduleFire,
   runs: readonly string[],
   slice?: BackfillSlice,
 ): void {
@@ -144,13 +149,11 @@ export function notePositions(
       previousMs: times[at] as number,
       nextMs: times[at + 2] as number,
     };
-    patchRun(
-      state,
-      ...partsOfRun(id),
-      definedFields({ position, unit: unitOfRun(state, findRun(state, id) as RunRow) }),
-    );
+    const run = patchRun(state, ...partsOfRun(id), { position });
+    // A time that passed during an outage has no earlier run that could look for this one.
+    if (reason !== 'window-passed' || hasListedRuns(state, run))
+      patchRun(state, ...partsOfRun(id), unitNotes(state, run));
   }
-  if (row.droppedTimes === undefined) storeSchedule(state, uid, row, { ...row, droppedTimes: 0 });
 }
 
 function countTimes({ droppedTimes = 0 }: ScheduleRow, fires: readonly ScheduleFire[]): number {
