@@ -23,3 +23,12 @@ for (const [name, [fields, ...texts]] of Object.entries(CASES)) {
     );
   });
 }
+
+test('the restore checker compares failures by job, since their order depends on the current time', () => {
+  const reading = (...items: object[]) => [{ ...ORIGINAL, operation: 'failures', body: { items } }];
+  const original = reading({ job: 'a', failed: 1 }, { job: 'b', failed: 2 });
+  const count = (failed: number) =>
+    [...checkRestoredView(original, reading({ job: 'b', failed }, { job: 'a', failed: 1 }))].length;
+
+  assert.deepEqual([count(2), count(3)], [0, 1]);
+});

@@ -30,10 +30,16 @@ export function* checkRestoredView(original: readonly Reading[], restored: reado
     const other = byPath.get(path);
     const texts =
       other?.status === status
-        ? differences(operation, body, other.body)
+        ? differences(operation, inStableOrder(operation, body), inStableOrder(operation, other.body))
         : [`status ${status} became ${other?.status}`];
     for (const text of texts) yield { rule: 'restore', text: `${text} (${path})`, circumstances: [] };
   }
+}
+
+/** Failures are sorted by `interval_ms`, so two jobs can swap places as time passes. */
+function inStableOrder(operation: string, body: unknown): unknown {
+  if (operation !== 'failures' || !isObject(body) || !Array.isArray(body['items'])) return body;
+  return { ...body, items: body['items'].toSorted((left, right) => left.job.localeCompare(right.job)) };
 }
 
 function* differences(field: string, before: unknown, after: unknown): Iterable<string> {
