@@ -35,6 +35,8 @@ export interface ApiRequest {
 export interface ClusterOptions {
   /** Agents in addition to `agent`. */
   readonly moreAgents?: number;
+  /** Servers in addition to `server`. */
+  readonly moreServers?: number;
   /** Of each node. Default: 3. */
   readonly slots?: number;
   /** Keeps generated request IDs apart from those in a restored backup. */
@@ -51,7 +53,9 @@ const RUN_MS = [0, 0, 10, 300, 2_000, 20_000];
 
 export class VirtualCluster {
   readonly replica = new Replica();
-  readonly server: SimNode;
+  readonly servers: readonly SimNode[];
+  /** The leader, which gets the requests. */
+  server: SimNode;
   readonly agent: SimNode;
   /** Replaces the random duration and outcome of attempts. */
   fateOf: ((task: Task) => AttemptBehaviour) | undefined;
@@ -68,16 +72,24 @@ export class VirtualCluster {
 
   constructor(
     seed: number,
-    { moreAgents = 0, slots = 3, firstRequestId = 0, notifier = NOOP_NOTIFIER, executors }: ClusterOptions = {},
+    {
+      moreAgents = 0,
+      moreServers = 0,
+      slots = 3,
+      firstRequestId = 0,
+      notifier = NOOP_NOTIFIER,
+      executors,
+    }: ClusterOptions = {},
   ) {
     this.#random = seededRandom(seed);
     this.#requestIds = firstRequestId;
     const environment = { ...this.#environment(notifier), ...executors };
     this.#executorKinds = [...(executors?.executorKinds ?? ['shell', 'http']), 'worker'];
+    const voters = Array.from({ length: 1 + moreServers }, (_, at) => `${at}${SERVER_ID.slice(1)}`);
     const node = (id: string, nodeName: string) => {
       const config = {
-        ...{ nodeName, cluster: 'test', isServer: id === SERVER_ID, tags: { role: nodeName }, slots },
-        ...{ formation: { clusterUuid: CLUSTER_UUID, voters: [SERVER_ID] }, minFreeBytes: 0, version: '', address: '' },
+        ...{ nodeName, cluster: 'test', isServer: voters.includes(id), tags: { role: nodeName }, slots },
+        ...{ formation: { clusterUuid: CLUSTER_UUID, voters }, minFreeBytes: 0, version: '', address: '' },
       };
       // Each start of a node is a reboot of its machine.
       const configWithBootId = Object.defineProperty(config, 'machineBoot', {
@@ -93,7 +105,8 @@ export class VirtualCluster {
         world: environment,
       });
     };
-    this.server = node(SERVER_ID, 's1');
+    this.servers = voters.map((id, at) => node(id, `s${at + 1}`));
+    this.server = this.servers[0] as SimNode;
     this.agent = node(AGENT_ID, 'a1');
     this.#agents = [this.agent];
     for (let agentNumber = 2; agentNumber <= 1 + moreAgents; agentNumber += 1)
@@ -112,18 +125,18 @@ export class VirtualCluster {
     return stateOf(this.server);
   }
 
-  /** Starts the nodes that are down, and waits until the server leads at its highest feature level and has registered. */
+  /** Starts the nodes that are down, and waits until a server leads at its highest feature level and has registered. */
   async start(): Promise<void> {
     const isServerNew = !this.server.isUp;
-    this.server.start();
-    for (const agent of this.#agents) agent.start();
-    await this.#until(
-      () =>
-        this.#agents.every(({ running }) => running !== undefined) && this.server.running?.progress()?.isReady === true,
-    );
-    for (const agent of this.#agents) agent.recordBoot(this.server);
+    const nodes = [...this.servers, ...this.#agents];
+    for (const node of nodes) node.start();
+    await this.#until(() => nodes.every(({ running }) => running !== undefined));
+    for (const server of this.servers) for (const peer of this.servers) if (peer !== server) peer.recordBoot(server);
+    await this.#until(() => this.#leader() !== undefined);
+    this.server = this.#leader() as SimNode;
+    for (const agent of this.#agents) for (const server of this.servers) agent.recordBoot(server);
     await this.#until(() => this.state.meta.featureLevel === this.server.knownLevel);
-    await this.#until(() => this.state.get(keys.node(SERVER_ID)) !== undefined);
+    await this.#until(() => this.state.get(keys.node(this.server.id)) !== undefined);
     if (!isServerNew) return;
     const { backend, system, work } = this.server.running ?? {};
     assert.ok(backend != null && system !== undefined && work !== undefined);
@@ -138,6 +151,19 @@ export class VirtualCluster {
       makeRequestId: () => `generated-${++this.#requestIds}`,
     });
     await this.settled(backend.catchUp().then(() => backend.refreshFacts()));
+  }
+
+  /** Crashes the leader, and starts it again once another server leads. */
+  async failOver(): Promise<void> {
+    const old = this.server;
+    this.crash(old);
+    await this.#until(() => this.#leader() !== undefined);
+    await this.start();
+    assert.notEqual(this.server.id, old.id);
+  }
+
+  #leader(): SimNode | undefined {
+    return this.servers.find(({ id, running }) => running?.progress()?.isReady && running.progress()?.leader === id);
   }
 
   crash(node: SimNode): void {
@@ -174,7 +200,7 @@ export class VirtualCluster {
 
   /** Skips idle time, which is much cheaper than running its timers. For a wrong clock, set a node's `skewMs`. */
   jump(wallMs: number): void {
-    for (const node of [this.server, ...this.#agents]) {
+    for (const node of [...this.servers, ...this.#agents]) {
       node.skewMs += wallMs;
       node.skippedMs += wallMs;
     }
@@ -230,7 +256,7 @@ export class VirtualCluster {
       turns: this.#turns,
       network: new MemoryNetwork({ clock, cluster: CLUSTER_UUID }),
       zonesOf: () => schedules.zones,
-      serverIds: () => [SERVER_ID],
+      serverIds: () => this.servers.map(({ id }) => id),
       writeDelayMs: () => 1,
       hopMs: () => 0,
       isThreaded: false,

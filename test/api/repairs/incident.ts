@@ -39,13 +39,13 @@ export class Incident {
   readonly log: string[] = [];
   cluster: VirtualCluster;
   failureRate = 0.75;
-  readonly #level: number | undefined;
+  readonly #servers: number;
   readonly #runs = new Map<string, SeenRun>();
 
-  constructor(subject: Subject, random: Random, level?: number) {
+  constructor(subject: Subject, random: Random, servers: number) {
     this.subject = subject;
     this.random = random;
-    this.#level = level;
+    this.#servers = servers;
     this.cluster = this.#newCluster();
   }
 
@@ -69,7 +69,7 @@ export class Incident {
       await this.ok('PUT', '/v1/queues/bill/schedules', { schedules: [{ key: 'c7', ...timing }] });
     for (const unit of UNITS) {
       if (subject === 'request') await this.send([enqueueRequest(unit)]);
-      else await this.restart(Date.parse(unit) - cluster.nowMs + (chance(random, 0.4) ? 10 * MINUTE_MS : 0));
+      else await this.#restart(Date.parse(unit) - cluster.nowMs + (chance(random, 0.4) ? 10 * MINUTE_MS : 0));
       await this.untilIdle();
     }
     this.log.length = 1;
@@ -129,10 +129,14 @@ export class Incident {
     assert.fail('the runs do not end');
   }
 
-  /** The next leader has only the log and the rows. */
-  async restart(downtimeMs = 0): Promise<void> {
-    this.log.push('restart');
-    this.cluster.crash(this.cluster.server);
+  /** A single server succeeds itself. */
+  failOver(): Promise<void> {
+    this.log.push('failover');
+    return this.#servers === 1 ? this.#restart(0) : this.cluster.failOver();
+  }
+
+  async #restart(downtimeMs: number): Promise<void> {
+    for (const server of this.cluster.servers) this.cluster.crash(server);
     this.cluster.jump(downtimeMs);
     await this.cluster.start();
   }
@@ -167,10 +171,10 @@ export class Incident {
 
   #newCluster(): VirtualCluster {
     const cluster = new VirtualCluster(1, {
+      moreServers: this.#servers - 1,
       slots: pick(this.random, [1, 3]),
       firstRequestId: this.log.length * 1_000,
     });
-    cluster.server.knownLevel = this.#level ?? cluster.server.knownLevel;
     cluster.replica.startAtLevel(cluster.server.knownLevel);
     cluster.fateOf = ({ job }) => ({
       runMs: pick(this.random, [0, 50, 900]),

@@ -17,5 +17,5 @@ for (const subject of SUBJECTS)
   );
 
 test('a step that a restore has ended needs no attention after its retry', { slow: true }, () =>
-  checkRepairs('workflow', 83),
+  checkRepairs('workflow', 83, 1),
 );

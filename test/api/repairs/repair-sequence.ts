@@ -1,5 +1,6 @@
 /** Repairs an incident at random. The oracle only counts each unit's successful runs, and the warnings that callers got. */
 import assert from 'node:assert/strict';
+import type { RetriedWorkflow } from '../../../src/api/workflows/schemas.ts';
 import { pick } from '../../helpers/seed.ts';
 import { chance, streamFor } from '../../sim/draw.ts';
 import { at, type Reply } from '../http-transport.ts';
@@ -11,12 +12,12 @@ interface Listed {
   readonly repair?: { readonly state: string; readonly run?: string };
 }
 
-const RATES = { restart: 0.1, restore: 0.1 };
+const RATES = { failover: 0.1, restore: 0.1 };
 const STEPS_MAX = 12;
 const REPEAT_WARNING = /already|twice/;
 
-export async function checkRepairs(subject: Subject, seed: number, level?: number): Promise<void> {
-  const incident = new Incident(subject, streamFor(seed, 1), level);
+export async function checkRepairs(subject: Subject, seed: number, servers = 3): Promise<void> {
+  const incident = new Incident(subject, streamFor(seed, 1), servers);
   try {
     await incident.begin();
     const sequence = new RepairSequence(incident);
@@ -33,7 +34,6 @@ class RepairSequence {
   /** A unit occurs once for each warning. */
   readonly #warned: string[] = [];
   readonly #dismissed = new Set<string>();
-  readonly #cancelled = new Set<string>();
   readonly #backfills = new Map<string, Repair>();
 
   constructor(incident: Incident) {
@@ -47,7 +47,7 @@ class RepairSequence {
     const repairs = Array.from({ length: pick(random, [1, 1, 2, 3]) }, () => drawRepair(incident, this.#backfills));
     for (const [index, reply] of (await incident.send(repairs)).entries())
       this.#record(repairs[index] as Repair, reply);
-    if (chance(random, RATES.restart)) await incident.restart();
+    if (chance(random, RATES.failover)) await incident.failOver();
     else if (chance(random, RATES.restore)) await incident.restore();
     await incident.cluster.runFor(pick(random, [0, 0, 100, 1_500]));
     await this.#check();
@@ -67,20 +67,30 @@ class RepairSequence {
       await incident.send([{ method: 'POST', url: `/v1/runs/${repair.run ?? id}/retry` }]);
       await incident.untilIdle();
     }
+    await this.#finishWorkflow();
     await this.#check();
     const forgotten = UNITS.filter((unit) => this.#isForgotten(unit));
     for (const unit of UNITS.filter((one) => !this.#dismissed.has(one) && !forgotten.includes(one)))
       for (const job of incident.jobs)
         assert.ok(this.#successes(job, unit) > 0, `${job} ${unit} is owed, but no list shows it`);
-    // A workflow run stays failed if its repair was cancelled halfway.
-    const isUnfinished = [...this.#cancelled].some((unit) => this.#successes('send', unit) === 0);
-    const listed = await incident.items<{ job: string; kind: string }>('/v1/attention?limit=10');
-    const problems = listed.filter(({ kind }) => !(isUnfinished && kind === 'failed-workflow'));
+    const problems = await incident.items<{ job: string; kind: string }>('/v1/attention?limit=10');
     assert.ok(
       problems.length === 0 || forgotten.length > 0,
       `nothing is owed, but ${problems.map(({ job, kind }) => `${job} has ${kind}`)}`,
     );
     incident.cluster.replica.check();
+  }
+
+  /** A workflow run needs attention while its repair is cancelled halfway. The bulk retry points to that repair. */
+  async #finishWorkflow(): Promise<void> {
+    const incident = this.#incident;
+    const problems = await incident.items<{ kind: string; workflow?: string }>('/v1/attention?limit=10');
+    const failed = problems.find(({ kind }) => kind === 'failed-workflow')?.workflow;
+    if (failed === undefined) return;
+    const preview = await incident.ok('POST', '/v1/jobs/bill/workflows/retry?date=2000-01-01..&preview=true');
+    const item = (at(preview, 'items') as RetriedWorkflow[]).find(({ id }) => id === failed);
+    await incident.send([{ method: 'POST', url: `/v1/workflows/${item?.superseded_by ?? failed}/retry` }]);
+    await incident.untilIdle();
   }
 
   async #backfillMisses(): Promise<void> {
@@ -101,7 +111,6 @@ class RepairSequence {
     if (/no longer kept/.test(warning))
       this.#warned.push(...ifOwed.filter((unit) => dropped.some((run) => run.unit === unit)));
     for (const unit of dismisses) this.#dismissed.add(unit);
-    for (const unit of url.includes('discard') ? [] : dismisses) this.#cancelled.add(unit);
     if (url.endsWith('/backfills')) this.#backfills.set(String(at(json, 'id')), repair);
   }
 
