@@ -6,6 +6,7 @@
  * so only the latest counts.
  */
 
+import { pause } from '../../base/system-clock.ts';
 import { HOUR_MS } from '../../base/time-units.ts';
 import type { FireReason, MissedKind } from '../../jobs/fire.ts';
 import { CAUSE, hasFailed } from '../../jobs/run.ts';
@@ -14,15 +15,18 @@ import type { ScheduleInContext } from '../../jobs/schedule/catch-up.ts';
 import { countInstants, dayStartOf, previousInstant } from '../../jobs/schedule/next.ts';
 import { missingParents, triggersOf } from '../../jobs/triggers.ts';
 import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
+import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { fireTimeOf } from '../../scheduler/state/history/fires.ts';
 import { activeBackfills, timesLeft } from '../../scheduler/state/model/backfill-lookup.ts';
+import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import { RESTORED } from '../../scheduler/state/model/meta-fields.ts';
-import { workOfRun } from '../../scheduler/state/model/owed-work.ts';
+import { workOfRun, workOfTime } from '../../scheduler/state/model/owed-work.ts';
 import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
+import { isPlainTime, unitOfTime, type Variant } from '../../scheduler/state/model/unit-index.ts';
 import { runsOfJob } from '../runs/job-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { allowedPeriods, countTimes } from './allowed-periods.ts';
@@ -74,27 +78,34 @@ export async function readMissed(
 ): Promise<MissedTimes> {
   const { fireHead, lastErrorMs, arrived } = reader.get(keys.status(row.uid)) as StatusRow;
   const found: Found[] = [];
+  /** Backfilled, but perhaps with other inputs. */
+  const covered: Found[] = [];
+  const tellsInputs = tellsInputsApart(reader, row);
   const backfilledFires: FireRow[] = [];
   for await (const fire of newestFires(reader, row.uid, toMs)) {
     if (fire.lastMs < fromMs) break;
     if (fire.isMadeUp === true) backfilledFires.push(fire);
-    const kind = kindOf(fire);
+    const kind = kindOf(tellsInputs ? { outcome: fire.outcome, reason: fire.reason } : fire);
     const isPast = fire.isTrigger === true && fire.firstMs !== fireHead;
     if (kind === undefined || isPast) continue;
     const { firstMs, lastMs, count, reason, lastIndex: index } = fire;
     const outcome = fire.outcome === 'missed' ? 'missed' : 'skipped';
     const reading = fire.isTrigger === true ? null : schedules.timesOf(reader, row, fire.generation);
     const period = { firstMs, lastMs, count, outcome, reason, index, kind, reading } as const;
-    found.push(...within(period, fromMs, toMs));
+    (kindOf(fire) === undefined ? covered : found).push(...within(period, fromMs, toMs));
   }
   // Lost runs count as errors. Allow an hour for clock skew between nodes.
   const isAnyLost = lastErrorMs !== null && lastErrorMs + HOUR_MS >= fromMs;
-  if (found.length === 0 && !isAnyLost) return NOTHING;
-  const { backfilled, lost } = await readRuns(reader, row, fromMs, toMs);
+  if (found.length + covered.length === 0 && !isAnyLost) return NOTHING;
+  const { backfilled, lost, owed } = await readRuns(reader, row, fromMs, toMs);
   const isMadeUp = (atMs: number) => backfilledFires.some(({ firstMs, lastMs }) => firstMs <= atMs && atMs <= lastMs);
   const open = found.flatMap((period) => without(period, backfilled));
+  for (const period of covered)
+    for (const atMs of owed)
+      if (period.firstMs <= atMs && atMs <= period.lastMs) open.push(...within(period, atMs, atMs));
   for (const atMs of lost) {
-    if (!backfilled.includes(atMs) && !isMadeUp(atMs)) open.push({ ...LOST, firstMs: atMs, lastMs: atMs });
+    if (owed.includes(atMs) || (!backfilled.includes(atMs) && !isMadeUp(atMs)))
+      open.push({ ...LOST, firstMs: atMs, lastMs: atMs });
   }
   open.sort((left, right) => right.lastMs - left.lastMs);
   const selected = open.filter(({ kind }) => kind === 'missed' || also.includes(kind));
@@ -127,6 +138,7 @@ function lackingParents({ job }: JobRow, arrived: StatusRow['arrived'], stretche
 
 /** An active backfill behind this many newer active runs is overlooked. */
 const ACTIVE_MAX = 100_000;
+const TIMES_PER_TURN = 100;
 const LOST = { count: 1, outcome: 'lost', reason: '', index: null, kind: 'missed', reading: null } as const;
 const NOTHING: MissedTimes = {
   stretches: [],
@@ -186,14 +198,27 @@ function timesIn(stretches: readonly Found[], timesMax: number): readonly number
   return times;
 }
 
-/** Returns the backfilled times and the times whose run was lost, each in ascending order. */
-async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toMs: number) {
+/** Below feature level 14, only this list keeps `--missing` from repeating a backfill with inputs. */
+function tellsInputsApart(reader: DiskReader, { job }: JobRow): boolean {
+  const meta = reader.get(keys.meta) ?? EMPTY_META;
+  return job.inputs !== null && triggersOf(job).isScheduled && hasFeature({ meta }, 'owed-work');
+}
+
+/** Returns the backfilled times, those whose run was lost, and those `owed` despite a backfill, each in ascending order. */
+async function readRuns(reader: DiskReader, row: JobRow, fromMs: number, toMs: number) {
+  const { uid } = row;
+  const tellsInputs = tellsInputsApart(reader, row);
+  const hasOtherInputs = ({ change: { inputValues } = {} }: Variant): boolean =>
+    tellsInputs &&
+    inputValues !== undefined &&
+    !isPlainTime(reader, uid, unitOfTime(reader, uid, 0, { change: { inputValues } }));
+  const varied = new Set<number>();
   const backfilled = new Set<number>();
   const lost = new Set<number>();
   const note = (times: Set<number>, atMs: number | null) => {
     if (atMs !== null && atMs >= fromMs && atMs <= toMs) times.add(atMs);
   };
-  for (const backfill of activeBackfills(reader, uid))
+  for (const backfill of activeBackfills(reader, uid).filter((one) => !hasOtherInputs(one)))
     for (const atMs of timesLeft(reader, backfill)) note(backfilled, atMs);
   // Of the active runs, only backfills matter.
   const hasBackfills = (reader.get(keys.status(uid))?.backfills ?? 0) > 0;
@@ -201,13 +226,19 @@ async function readRuns(reader: DiskReader, { uid }: JobRow, fromMs: number, toM
     // A run never finishes before its scheduled time.
     if (hasEnded(run) && run.finishedMs < fromMs) break;
     if (run.cause === CAUSE.backfill && run.phase !== 'missed' && run.phase !== 'cancelled')
-      note(backfilled, run.scheduledAtMs);
+      note(run.unit !== undefined && hasOtherInputs(run) ? varied : backfilled, run.scheduledAtMs);
     else if ((run.retriedAs ?? run.supersededBy) !== undefined && isClaimed(workOfRun(reader, run)))
       note(backfilled, fireTimeOf(run));
     else if (isLost(reader, run)) note(lost, fireTimeOf(run));
   }
   const inOrder = (times: ReadonlySet<number>) => [...times].sort((left, right) => left - right);
-  return { backfilled: inOrder(backfilled), lost: inOrder(lost) };
+  const owed: number[] = [];
+  for (const [position, atMs] of inOrder(varied).entries()) {
+    if (position % TIMES_PER_TURN === TIMES_PER_TURN - 1) await pause();
+    if (!backfilled.has(atMs) && !isClaimed(workOfTime(reader, uid, unitOfTime(reader, uid, atMs, {}))))
+      owed.push(atMs);
+  }
+  return { backfilled: inOrder(backfilled), lost: inOrder(lost), owed };
 }
 
 /** Whether an attempt was lost on some node and not retried there. */
