@@ -123,7 +123,8 @@ async function failedRun(reader: DiskReader, uid: string, status: StatusRow): Pr
   if (lastFailure?.isKept === true) return undefined;
   const run = lastFailure === null ? await newestFailure(reader, uid, status) : findRun(reader, lastFailure.run);
   if (run !== undefined && (run.failure !== undefined || isStepRepaired(reader, run))) return undefined;
-  if (run !== undefined && workOfRun(reader, run).state === 'done') return undefined;
+  const work = run && workOfRun(reader, run);
+  if (work?.state === 'done' || (work?.run !== undefined && findRun(reader, work.run)?.isDiscarded)) return undefined;
   const sinceMs = lastFailure?.sinceMs ?? run?.finishedMs ?? lastErrorMs ?? status.cursorMs;
   return { count: 1, sinceMs, run: run?.id, workflow: run?.workflow?.id };
 }

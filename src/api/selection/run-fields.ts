@@ -41,7 +41,7 @@ export function matchesRun(source: IndexSource, row: RunRow, selector: RunSelect
 }
 
 /** Only the latest run of a unit of work is its open failure. */
-function isOwed(source: IndexSource, row: RunRow): boolean {
+export function isOwed(source: IndexSource, row: RunRow): boolean {
   if ((row.retriedAs ?? row.supersededBy) !== undefined) return false;
   const { state, run } = repairOf(source, row);
   return run === row.id && (state === 'owed' || keptFailureOf(source, row) !== undefined);

@@ -35,7 +35,7 @@ export class BulkWriter {
   constructor(
     context: ApiContext,
     request: ApiRequest,
-    shared: Pick<ActOnRuns, 'action' | 'phases'>,
+    shared: Pick<ActOnRuns, 'action' | 'phases' | 'includesOwed'>,
     { review, isPreview }: { readonly review: RetryReview | undefined; readonly isPreview: boolean },
   ) {
     this.isPreview = isPreview;

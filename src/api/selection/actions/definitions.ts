@@ -39,7 +39,7 @@ export const ACTION_OPERATIONS = {
     ...ACTION,
   },
   'runs-discard': {
-    does: 'discards the kept failures that match a selector. Follow `next` until it is null',
+    does: 'discards the kept failures that match a selector; if `phase` lists `owed`, other open failures too. Follow `next` until it is null',
     http: ['POST /v1/runs/discard'],
     nats: 'runs.discard',
     ...ACTION,

@@ -4,6 +4,7 @@
  */
 
 import { CodedError } from '../../../base/errors.ts';
+import { levelOf } from '../../../base/features.ts';
 import type { RunPhase } from '../../../jobs/run.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { appliesTo, type BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
@@ -13,10 +14,16 @@ import { droppedFailures } from '../../failures/replay-runs.ts';
 import { startReview } from '../../failures/start-review.ts';
 import { afterWrite, readAfterWrite } from '../../partial-write.ts';
 import { readFields } from '../../query.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  requireFeatureLevel,
+  warningHeader,
+} from '../../request.ts';
 import { writeListedRuns } from '../../runs/listed-json.ts';
 import { listedMatch } from '../handlers.ts';
-import { keptFailureOf } from '../run-fields.ts';
+import { isOwed, keptFailureOf } from '../run-fields.ts';
 import { periodWarnings, readSelection, type Selection, scanRuns, writeProgress } from '../scan.ts';
 import type { Match, ScanProgress } from '../scan-step.ts';
 import { ACTIVE_PHASES, FINISHED_PHASES, selectsAll } from '../selector.ts';
@@ -55,6 +62,8 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
   const phases = (given.selector.phases ?? DEFAULT_PHASES[action]).filter(
     (phase) => owedOnly !== undefined || !(sparesCancelled && phase === 'cancelled'),
   );
+  const includesOwed = action === 'discard' && owedOnly !== undefined;
+  if (includesOwed) await requireFeatureLevel(context, "discarding the phase 'owed'", levelOf('owed-work'));
   const selection = { ...given, selector: { ...given.selector, phases, owedOnly } };
   const sample: ListedRun[] = [];
   const { job, sinceMs = null, untilMs = given.nowMs } = given.selector;
@@ -67,7 +76,8 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
       isByDueTime: action === 'now',
       visit(match) {
         const { reader, row } = match;
-        if (!appliesTo(action, row, action === 'discard' && keptFailureOf(reader, row) !== undefined)) return true;
+        const isKept = action === 'discard' && keptFailureOf(reader, row) !== undefined;
+        if (!appliesTo(action, row, isKept) && !(includesOwed && isOwed(reader, row))) return true;
         if (sample.length < SAMPLE_MAX) sample.push(listedMatch(match, context.clock.now()));
         jobs.add(match.job.name);
         return visit(match);
@@ -75,7 +85,12 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     });
   const review = action === 'retry' ? await startReview(context, request) : undefined;
   const isPreview = preview === 'true';
-  const writer = new BulkWriter(context, request, { action, phases }, { review, isPreview });
+  const writer = new BulkWriter(
+    context,
+    request,
+    { action, phases, ...(includesOwed && { includesOwed }) },
+    { review, isPreview },
+  );
   const progress = await scanAndWrite(context, selection, scan, writer).catch((error: unknown) => {
     throw writer.changed === 0 ? error : afterWrite(error, `the request has changed ${writer.changed} of the runs`);
   });

@@ -6,7 +6,7 @@ import { sessionAction } from '../common/session.ts';
 export function addRunDiscard(run: Command): void {
   const discard = run
     .command('discard')
-    .description('discard kept failures by filter, so that they are not retried')
+    .description('discard kept failures by filter, so that they are not retried; with --phase owed, any open failure')
     .addHelpText(
       'after',
       '\nExamples:\n  carillon run discard --header tenant=acme --dry-run\n  carillon run discard --job mail --all',

@@ -18,6 +18,8 @@ export interface ActOnRuns {
   readonly floorMs?: number;
   /** For the audit log. */
   readonly selector: string;
+  /** A discard also dismisses open failures that are not kept. From feature level 14. */
+  readonly includesOwed?: true;
   /** See `retry-timing.ts`. From feature level 14. */
   readonly isAsScheduled?: true;
 }

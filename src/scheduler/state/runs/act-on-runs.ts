@@ -8,6 +8,7 @@ import { isPurged } from '../core/purged-runs.ts';
 import { keptFailure } from '../failures/kept-failures.ts';
 import { type ActOnRuns, appliesTo, type BulkAction } from '../model/bulk-action.ts';
 import type { RetryPlaces } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Refusal } from '../model/intent.ts';
 import type { JobRow } from '../model/rows.ts';
 import { backoffsOf, findRun } from '../model/run-lookup.ts';
@@ -17,6 +18,7 @@ import { cancelActiveRun } from './apply-ends.ts';
 import { jobToRun } from './apply-enqueue.ts';
 import { cancelIfPurged } from './apply-queue-purge.ts';
 import { scheduleRemoval } from './ephemeral-jobs.ts';
+import { isOpenFailure, markSettled } from './record-repairs.ts';
 import { scheduleRetention } from './retention.ts';
 import { isEntryFull, runsPerEntry, settle } from './settle-failures.ts';
 
@@ -81,6 +83,11 @@ function actOnRun(
   }
   if (phases?.includes(run.phase) === false) return 'phase-changed';
   const isKept = keptFailure(state, row.uid, statusRow(state, row.uid), run.failure) !== undefined;
+  if (action === 'discard' && request.includesOwed && !isKept && hasFeature(state, 'owed-work')) {
+    if (run.isDiscarded || !isOpenFailure(state, run.id)) return 'already-done';
+    markSettled(applying, run.id, { isDiscarded: true });
+    return 'changed';
+  }
   if (!appliesTo(action, run, isKept)) return 'already-done';
   if (action === 'cancel') {
     const signed = signature.by === undefined ? run : { ...run, stoppedBy: signature.by };
