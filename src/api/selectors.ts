@@ -46,7 +46,7 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'queue-schedule-backfill': ['key', 'from', 'to', 'also', 'as_scheduled', 'cursor'],
   'ranges-dismiss': ['range'],
   'carillon job ranges': ['--run', '--dismiss'],
-  'workflow-retry': ['from', 'only'],
+  'workflow-retry': ['from', 'only', 'as_scheduled'],
   'carillon workflow retry': ['<id>', '--from', '--only', '--job', '--date', '--state'],
   'backfill-start': ['to', 'missing'],
   'backfill-check': ['to', 'missing'],

@@ -396,6 +396,7 @@ export class FakeBackend implements Backend {
     get: async () => undefined,
     affectedBy: async () => ({ jobs: [] }),
     job: async (name) => this.stored.get(name)?.job,
+    reviewRetry: async () => ({ steps: 0 }),
     recentSteps: async () => [],
   };
 

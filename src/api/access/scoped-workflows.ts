@@ -30,6 +30,7 @@ export function scopedWorkflows(unscoped: WorkflowReads, { fits, job, refuse }: 
       if (!affected.jobs.every(fits)) throw refuse(`job *** (which would be affected in workflow run ${id})`);
       return affected;
     },
+    reviewRetry: (request, review) => unscoped.reviewRetry(request, review, { fits }),
     async job(name) {
       const found = await unscoped.job(name);
       return found !== undefined && fits(found) ? found : undefined;

@@ -149,7 +149,9 @@ export function backfillReads({ reader, stored }: StoredState) {
       for (const [position, atMs] of [...times.entries()].reverse()) {
         if (position % TIMES_PER_TURN === TIMES_PER_TURN - 1) await pause();
         while (!fire.done && fire.value.firstMs > atMs) fire = await fires.next();
-        const range = fire.done || fire.value.lastMs < atMs || fire.value.isTrigger ? undefined : fire.value;
+        const around = fire.done || fire.value.lastMs < atMs ? undefined : fire.value;
+        // Only the first and last times of a range of triggers are known.
+        const range = around?.isTrigger && atMs !== around.firstMs && atMs !== around.lastMs ? undefined : around;
         const unit = unitOfTime(reader, uid, atMs, wanted);
         const work = workOfTime(reader, uid, unit, range);
         if (!isRerun(work)) continue;

@@ -17,6 +17,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow, MetaRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow } from '../../scheduler/state/model/run-row.ts';
+import type { StepRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { runWithKey } from '../../scheduler/state/queue/run-keys.ts';
 import { missingParentsError } from '../failures/missing-parents.ts';
 import { newestFires } from '../fires/fire-history.ts';
@@ -91,6 +92,25 @@ export class RetryReview {
       if (!this.options.isAsScheduled) this.#noteTiming(row, timing);
     }
     return obstacles;
+  }
+
+  /** For a step that the retry of its workflow run resets. `isSubmitted`: it starts like a manual run. */
+  addStep(row: JobRow, { state, run: id }: StepRow, isSubmitted: boolean): void {
+    if (state === 'partially-failed') this.#warn('partial', row);
+    if (!isSubmitted || this.options.isAsScheduled) return;
+    const run = id === undefined ? undefined : findRun(this.#reader, id);
+    this.#noteTiming(row, retryTiming(this.#reader, row, run, this.#nowMs));
+  }
+
+  /** For a request that is repeated with `again`. It brings its own due time, so it is never early. */
+  addRequest(job: string, id: string): void {
+    const run = findRun(this.#reader, id);
+    const row = run && this.#jobOf(partsOfRun(id)[0]);
+    if (run?.job !== job || row === undefined) return;
+    if (run.phase === 'partially-failed') this.#warn('partial', row);
+    const { atMs, concurrencyKey } = retryTiming(this.#reader, row, run, this.#nowMs);
+    if (atMs === undefined && concurrencyKey === '' && this.#reader.get(keys.status(row.uid))?.openRuns)
+      this.#warn('resubmitted', row);
   }
 
   async #isSuperseded({ uid }: JobRow, run: RunRow): Promise<boolean> {

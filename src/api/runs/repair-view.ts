@@ -27,7 +27,7 @@ export function repairOf(source: IndexSource, row: RunRow): Work {
 }
 
 /** A time that starts no range is found only in the newest ranges. */
-function rangeWith(source: IndexSource, uid: string, atMs: number): FireRow | undefined {
+export function rangeWith(source: IndexSource, uid: string, atMs: number): FireRow | undefined {
   const startingAt = (firstMs?: number | null): FireRow | undefined => source.get(keys.fire(uid, firstMs ?? 0));
   let fire = startingAt(atMs) ?? startingAt(source.get(keys.status(uid))?.fireHead);
   for (let left = RANGES_MAX; fire && fire.firstMs > atMs && left > 0; left -= 1) fire = startingAt(fire.older);

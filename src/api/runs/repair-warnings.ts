@@ -7,7 +7,7 @@ import { type ApiContext, hasFeatureLevel, untilLevel } from '../request.ts';
 /** Omits the time, so that a command prints it once. */
 export const RERUN_WARNING = 'a time that has already run or is in progress is run again';
 export const UNKNOWN_RESULT_WARNING =
-  'work whose earlier run is no longer kept is run again, although it may already be done';
+  'work whose earlier run is no longer kept, or cannot be found, is run again, although it may already be done';
 
 export function repeatWarnings(subject: string, work: Work | undefined): readonly string[] {
   if (work === undefined) return [];
@@ -15,8 +15,8 @@ export function repeatWarnings(subject: string, work: Work | undefined): readonl
   return [`${subject} is already superseded by ${work.run}, and runs again`];
 }
 
-export function skipWarnings(count: number): readonly string[] {
-  return count === 0 ? [] : [`skipped ${pluralize(count, 'run')} that another repair has taken over`];
+export function skipWarnings(count: number, noun = 'run'): readonly string[] {
+  return count === 0 ? [] : [`skipped ${pluralize(count, noun)} that another repair has taken over`];
 }
 
 /** For a request with `missing`. */

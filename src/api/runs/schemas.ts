@@ -35,6 +35,15 @@ export const ARRIVAL = object(
 
 const PHASE = optional(word(RUN_PHASES, 'what the run is doing, or its final state. Servers in data format 1 omit it'));
 
+export const REPAIR = object(
+  {
+    state: word(WORK_STATES, '`owed`: an open failure; `dismissed`: discarded or cancelled'),
+    run: optional(text('the latest retry or backfill run for the same work')),
+    backfill: optional(text('the backfill that has yet to start that run')),
+  },
+  'Repair',
+);
+
 const RUN_FIELDS = {
   id: text('the run ID'),
   job: text('the name of its job'),
@@ -65,19 +74,7 @@ const RUN_FIELDS = {
   ),
   priority: optional(integer('higher values go first among the waiting runs of the job')),
   by: optional(text('who started the run manually, if known')),
-  repair: optional(
-    as(
-      object(
-        {
-          state: word(WORK_STATES, '`owed`: an open failure; `dismissed`: discarded or cancelled'),
-          run: optional(text('the latest retry or backfill run for the same work')),
-          backfill: optional(text('the backfill that has yet to start that run')),
-        },
-        'Repair',
-      ),
-      'when an unsuccessful run is listed or read: what has become of its work',
-    ),
-  ),
+  repair: optional(as(REPAIR, 'when an unsuccessful run is listed or read: what has become of its work')),
   retried_as: optional(text('the run that retries it')),
   discarded: optional(bool('`true`: its failure was discarded')),
   stopped_by: optional(text('who cancelled it')),

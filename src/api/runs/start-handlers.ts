@@ -168,6 +168,8 @@ async function awaitRun(
   const isWaiting = wait === undefined ? !isLater && !(await isDelayed(context, intent)) : wait === 'true';
   const { backend, clock } = context;
   const callerKey = intent.type === 'run-job' ? request.requestId : undefined;
+  const surprises =
+    again !== undefined && intent.type === 'run-job' ? await surprisesOf(context, intent.name, again) : [];
   const send = async (waitMs?: number): Promise<Extract<Submitted, { readonly type: 'run' }>> => {
     const result = await submit(context, request, intent, { body, again, waitMs, callerKey });
     if (result.type !== 'refused' || result.code !== 'request-id-reused' || released === undefined)
@@ -176,22 +178,31 @@ async function awaitRun(
   };
   if (!isWaiting) {
     const accepted = await send();
-    return withWarnings(await runResponse(context, intent, accepted), jumpWarnings(context, accepted));
+    return withWarnings(await runResponse(context, intent, accepted, surprises), jumpWarnings(context, accepted));
   }
   return whileWaiting(context, async () => {
     const startedMs = clock.monotonic();
     const result = await send(timeoutMs);
     if (result.finished !== undefined || clock.monotonic() - startedMs < timeoutMs)
-      return runResponse(context, intent, result);
+      return runResponse(context, intent, result, surprises);
     // The wait timed out. The run may have started since it was accepted, so try to refresh its state.
     const newest = await backend.runs.get(result.run.id).catch(() => undefined);
-    return runResponse(context, intent, { ...result, run: newest?.run ?? result.run });
+    return runResponse(context, intent, { ...result, run: newest?.run ?? result.run }, surprises);
   }).catch((error: unknown) => {
     const isRevoked = error instanceof CodedError && error.code === 'unauthorized';
     throw isRevoked
       ? afterWrite(error, 'the request was submitted while the token was valid, and is not undone')
       : error;
   });
+}
+
+async function surprisesOf({ backend, clock }: ApiContext, job: string, failed: string): Promise<readonly string[]> {
+  await backend.catchUp();
+  // Unlike the review, this read waits until the state is on disk.
+  await backend.jobs.get(job);
+  const review = backend.selection.review(clock.now(), {});
+  review.addRequest(job, failed);
+  return review.warnings;
 }
 
 /** A new run that already looks old was created before cluster time followed a clock jump. */
@@ -216,13 +227,15 @@ async function runResponse(
   context: ApiContext,
   intent: Intent,
   accepted: Extract<Submitted, { readonly type: 'run' }>,
+  surprises: readonly string[],
 ): Promise<ApiResponse> {
   const { finished, isRepeated } = accepted;
   const { id, state, phase, job: name, beginsMs, workflow } = accepted.run;
-  const warnings =
+  const warnings: string[] =
     intent.type === 'run-job' && accepted.run.isRerun && !isRepeated
       ? [intent.isMissingOnly || intent.scheduledAtMs === undefined ? UNKNOWN_RESULT_WARNING : RERUN_WARNING]
       : [];
+  if (!isRepeated) warnings.push(...surprises);
   // `run` must come last in the body, where our client looks for it.
   const job = {
     ...writeJob(finished?.job ?? accepted.job, clusterNow(context)),

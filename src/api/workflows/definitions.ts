@@ -8,7 +8,7 @@ import {
   type WorkflowState,
 } from '../../jobs/workflows/workflow.ts';
 import { pageOf } from '../common-schemas.ts';
-import { type OperationDefinition, PREVIEW, param } from '../operation-definition.ts';
+import { type OperationDefinition, PREVIEW, param, RETRY_PARAMS } from '../operation-definition.ts';
 import { numberUpTo, oneOf, past, plain, type QueryParser, shortWait, wholeNumber, yesOrNo } from '../query-parsers.ts';
 import type { DateRange, WorkflowCursor } from './reads.ts';
 import { RETRIED_WORKFLOW, WHOLE_WORKFLOW_RUN, WORKFLOW_RUN } from './schemas.ts';
@@ -116,6 +116,7 @@ export const WORKFLOW_OPERATIONS = {
     query: {
       from: param(plain, 'run this job and its descendants again instead, whatever their outcome'),
       only: param(plain, 'run only this job again, without its descendants'),
+      ...RETRY_PARAMS,
     },
     answer: WHOLE_WORKFLOW_RUN,
     changes: 'runs',

@@ -1,12 +1,14 @@
 /** Handlers that list, show, cancel and retry workflow runs, and mark their steps. */
 
 import { pauseOn } from '../../base/clock.ts';
+import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { isJobName, parseRunId, parseWorkflowId } from '../../jobs/ids.ts';
 import { objectionsTo } from '../../jobs/workflows/describe-workflow.ts';
 import { isWorkflowFinished } from '../../jobs/workflows/workflow.ts';
 import type { Intent } from '../../scheduler/state/model/intent.ts';
+import { startReview } from '../failures/start-review.ts';
 import type { JsonOut } from '../json.ts';
 import { readAfterWrite } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
@@ -102,14 +104,18 @@ async function retryWorkflow(context: ApiContext, request: ApiRequest): Promise<
   for (const field of ['from', 'only'])
     if (request.query[field] === '') throw invalidField(field, '', 'the name of a job', 'is empty');
   const { from, only } = readFields(query, request.query);
-  if (only === undefined) {
-    const start = from === undefined ? {} : { from };
-    return changeWorkflow(context, request, (workflow) => ({ type: 'retry-workflow', workflow, ...start }), from);
-  }
-  if (from !== undefined) throw new CodedError('invalid', 'from and only cannot be used together');
-  await requireFeatureLevel(context, "'only'", levelOf('step-repairs'));
-  const intentFor = (workflow: string): Intent => ({ type: 'retry-workflow', workflow, from: only, isAlone: true });
-  return changeWorkflow(context, request, intentFor, `only ${only}`);
+  if (only !== undefined && from !== undefined)
+    throw new CodedError('invalid', 'from and only cannot be used together');
+  if (only !== undefined) await requireFeatureLevel(context, "'only'", levelOf('step-repairs'));
+  const review = await startReview(context, request);
+  const start = only === undefined ? definedFields({ from }) : ({ from: only, isAlone: true } as const);
+  const intentFor = async (workflow: string): Promise<Intent> => {
+    const intent = { type: 'retry-workflow', workflow, ...start, ...review.options } as const;
+    await context.backend.workflows.reviewRetry(intent, review);
+    return intent;
+  };
+  const response = await changeWorkflow(context, request, intentFor, only === undefined ? from : `only ${only}`);
+  return withWarnings(response, review.warnings);
 }
 
 async function markStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -143,12 +149,12 @@ async function approvalWarnings(context: ApiContext, id: string, job: string): P
 async function changeWorkflow(
   context: ApiContext,
   request: ApiRequest,
-  intentFor: (workflow: string) => Intent,
+  intentFor: (workflow: string) => Intent | Promise<Intent>,
   body = '',
 ): Promise<ApiResponse> {
   await context.backend.catchUp();
   const { id } = await readWorkflow(context, request.id, WITHOUT_STEPS);
-  const { steps, repeats } = expectResult(await submit(context, request, intentFor(id), { body }), 'workflow');
+  const { steps, repeats } = expectResult(await submit(context, request, await intentFor(id), { body }), 'workflow');
   const found = await readAfterWrite(readWorkflow(context, id, { stepsMax: CHANGE_STEPS_MAX }));
   const headers = warningHeader(repeatWarnings(`workflow run ${id}`, repeats));
   return { status: 200, headers, body: { ...writeWholeWorkflow(found), changed_steps: steps } as JsonOut };

@@ -10,15 +10,17 @@ import { HIDDEN_ROOT, logicalDateOf, NO_STEPS, stepKindOf, type WorkflowState } 
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
-import type { StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import type { StepRow, WorkflowRetry, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, type WorkflowView, workflowView } from '../../scheduler/state/model/workflow-views.ts';
 import { deletedJobAt, readVersions } from '../audit/list-audit.ts';
+import type { RetryReview } from '../failures/retry-review.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope, JobScopeFields } from '../state/job-filters.ts';
 import { type Indexed, jobNamed, type StoredState } from '../state/stored-state.ts';
 import { isApprovalStep, restrictedStep, restrictedView, supersedingWorkflow } from './approval-views.ts';
 import { byLogicalTime } from './logical-order.ts';
 import { type RecentStep, readRecentSteps } from './recent-steps.ts';
+import { type PredictedRetry, reviewRetry } from './review-retry.ts';
 import { type ExplainedStep, explainStep, stepRows } from './workflow-steps.ts';
 
 export interface WorkflowCursor {
@@ -151,6 +153,13 @@ export class WorkflowReader {
     const root = row && reader.get(keys.step(id, row.job));
     const isRetried = from === undefined ? root?.state !== 'succeeded' : from === root?.job;
     return { jobs, rootRun: isRetried ? root?.run : undefined };
+  }
+
+  async reviewRetry(request: WorkflowRetry, review: RetryReview, scope: JobScope = {}): Promise<PredictedRetry> {
+    await this.#stored();
+    // A preview asks for up to 100 workflow runs in a row.
+    await pause();
+    return reviewRetry(this.#reader, request, review, scope);
   }
 
   /** For following dependencies. A job outside the token's scope is undefined, instead of an error. */

@@ -1,12 +1,13 @@
 /** Retries a page of a root job's failed or incomplete workflow runs. Each is authorized, audited and refused alone. */
 import { sha256Hex } from '../../base/hash.ts';
-import { isSameJson } from '../../base/json/same-json.ts';
 import type { Work } from '../../jobs/runs/work-state.ts';
 import { logicalDateOf } from '../../jobs/workflows/workflow.ts';
+import { isLaterBackfill } from '../../scheduler/state/model/owed-work.ts';
 import { afterWrite, isItemRefusal } from '../partial-write.ts';
 import { quotedName, unknownJob } from '../problem.ts';
 import { invalidField, readFields } from '../query.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import { skipWarnings } from '../runs/repair-warnings.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
 import { rejectUnknownFilters } from '../unknown-filters.ts';
 import { WORKFLOW_OPERATIONS, writeWorkflowCursor } from './definitions.ts';
@@ -35,8 +36,11 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
     cursor,
   });
   if (page === undefined) throw unknownJob(job);
-  const backfills = await laterBackfills(context, job, date, state, page.items);
+  const candidates = await laterWorkflows(context, job, date, state, page.items);
   const items: RetriedWorkflow[] = [];
+  const review = context.backend.selection.review(context.clock.now(), {});
+  const repeating: string[] = [];
+  let spared = 0;
   for (const workflow of page.items.toSorted((one, other) => one.logicalMs - other.logicalMs)) {
     const { id } = workflow;
     const item = { id, logical_date: logicalDateOf(workflow), changed_steps: 0, refused: null, superseded_by: null };
@@ -44,21 +48,22 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
       items.push({ ...item, refused: `its root is job ${quotedName(workflow.job)}` });
       continue;
     }
-    const later = backfills.find((backfill) => supersedes(backfill, workflow));
+    const later = candidates.find((backfill) => isLaterBackfill(backfill, workflow));
     if (later !== undefined) {
       items.push({ ...item, refused: `superseded by backfill ${later.id} (${later.state})`, superseded_by: later.id });
-      continue;
-    }
-    if (preview === 'true') {
-      items.push(item);
       continue;
     }
     const intent = { type: 'retry-workflow', workflow: id, queuesSteps: true } as const;
     // A repeated request must not retry a workflow run that has failed again meanwhile.
     const own = { ...request, requestId: sha256Hex(`${requestId} ${id}`) };
     try {
-      const { steps, repeats } = expectResult(await submit(context, own, intent), 'workflow');
-      items.push({ ...item, changed_steps: steps, ...(repeats && (await supersededBy(context, repeats))) });
+      const predicted = await context.backend.workflows.reviewRetry(intent, review);
+      const result = preview === 'true' ? predicted : expectResult(await submit(context, own, intent), 'workflow');
+      const { steps, repeats } = result;
+      spared += result.spared ?? 0;
+      if (repeats && steps > 0) repeating.push(id);
+      if (repeats && steps === 0) items.push({ ...item, ...(await supersededBy(context, repeats)) });
+      else items.push({ ...item, changed_steps: preview === 'true' ? 0 : steps });
     } catch (error) {
       const retried = items.filter(({ refused }) => refused === null).length;
       if (!isItemRefusal(error))
@@ -66,19 +71,32 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
       items.push({ ...item, refused: error.message });
     }
   }
-  return { status: 200, headers: {}, body: { items, next: page.next && writeWorkflowCursor(page.next) } };
+  const headers = warningHeader([
+    ...skipWarnings(spared, 'step'),
+    ...repeatedStepWarnings(repeating),
+    ...review.warnings,
+  ]);
+  return { status: 200, headers, body: { items, next: page.next && writeWorkflowCursor(page.next) } };
+}
+
+function repeatedStepWarnings([first, ...others]: readonly string[]): readonly string[] {
+  if (first === undefined) return [];
+  const more = others.length === 0 ? '' : ` and ${others.length} more`;
+  return [`in workflow run ${first}${more}, a retried step is already done or in progress, so its work runs twice`];
 }
 
 async function supersededBy(
   { backend }: ApiContext,
   { run, backfill = '' }: Work,
 ): Promise<Pick<RetriedWorkflow, 'refused' | 'superseded_by'>> {
-  const id = run === undefined ? backfill : ((await backend.runs.get(run))?.run.workflow?.id ?? run);
+  // The run of a step may be outside the token's scope.
+  const found = run === undefined ? undefined : await backend.runs.get(run).catch(() => undefined);
+  const id = found?.run.workflow?.id ?? run ?? backfill;
   return { refused: `superseded by ${id || 'a backfill'}`, superseded_by: id || null };
 }
 
-/** Newest first. Unlike `apply`, this also finds backfills from below feature level 14. */
-async function laterBackfills(
+/** Newest first. */
+async function laterWorkflows(
   { backend }: ApiContext,
   job: string,
   date: DateRange,
@@ -96,9 +114,5 @@ async function laterBackfills(
     sinceMs,
     cursor: null,
   });
-  return page?.items.filter((workflow) => workflow.isBackfill === true && workflow.job === job) ?? [];
-}
-
-function supersedes({ logicalMs, createdMs, inputs }: ReadWorkflow, failed: ReadWorkflow): boolean {
-  return logicalMs === failed.logicalMs && createdMs > failed.createdMs && isSameJson(inputs, failed.inputs);
+  return page?.items ?? [];
 }

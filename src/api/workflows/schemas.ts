@@ -20,7 +20,7 @@ import {
   STEP_STATES,
   WORKFLOW_STATES,
 } from '../../jobs/workflows/workflow.ts';
-import { RUN_STATES } from '../runs/schemas.ts';
+import { REPAIR, RUN_STATES } from '../runs/schemas.ts';
 
 const STATES_OF_STEP = [...new Set([...RUN_STATES, ...STEP_STATES.filter((state) => state !== 'active')])];
 
@@ -69,6 +69,7 @@ export const WORKFLOW_STEP = object(
       listOf(STEP_MARK, `its last ${STEP_REJECTIONS_MAX} rejections besides \`mark\`, oldest first`),
     ),
     superseded_by: optional(text('while it awaits an approval: a later workflow run that has already started the job')),
+    repair: optional(as(REPAIR, 'if its trigger was missed without a run: what has become of its work')),
     history: optional(
       listOf(STEP_RUN, `its last ${STEP_HISTORY_MAX} runs, oldest first; retries and \`after_any\` add runs`),
     ),

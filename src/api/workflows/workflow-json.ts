@@ -60,6 +60,7 @@ export function writeStep(step: ExplainedStep): WorkflowStep {
     ...(step.mark && { mark: writeMark(step.mark) }),
     ...(step.rejections && { rejections: step.rejections.map(writeMark) }),
     ...(step.supersededBy && { superseded_by: step.supersededBy }),
+    ...(step.repair && { repair: step.repair }),
     history: step.history.map(({ run, state, sinceMs, endedMs = null, durationMs = null }) => ({
       run,
       state: state as RunState,

@@ -1,7 +1,9 @@
 /** Reads the steps of a workflow run, with what each is waiting for or why it could not run. */
 
 import { partsOfRun } from '../../jobs/ids.ts';
+import type { Work } from '../../jobs/runs/work-state.ts';
 import { logicalDayOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
+import { workOfStep } from '../../scheduler/state/model/owed-work.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { stateOfRun } from '../../scheduler/state/model/run-lookup.ts';
@@ -19,6 +21,7 @@ export interface ExplainedStep extends StepView {
   readonly blockers: readonly string[];
   /** The attempt that made its run fail, while the run is retained. */
   readonly failedAttempt?: ExecutionView | undefined;
+  readonly repair?: Work;
   readonly supersededBy?: string | undefined;
 }
 
@@ -51,6 +54,8 @@ export function explainStep(reader: DiskReader, workflow: WorkflowRow, merged: M
   if (state === 'waiting') return { ...step, state, blockers: awaitedParents(reader, workflow, step) };
   if ((state === 'failed' || state === 'partially-failed') && run !== undefined)
     return { ...step, state, blockers: [], failedAttempt: readListedRun(reader, run)?.item.telling };
+  if (state === 'missed' && step.triggeredMs !== undefined)
+    return { ...step, state, blockers: [], repair: workOfStep(reader, workflow, merged) };
   const hasFailed = (parent: string): boolean => {
     const own = reader.get(keys.step(workflow.id, parent, step.branch));
     return own !== undefined && ['failed', 'cancelled'].includes(stepKindOf(own));

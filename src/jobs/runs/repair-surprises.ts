@@ -8,6 +8,10 @@ const SURPRISES = {
     'retries of # can overlap with its other runs, although its concurrency forbids that',
     `${AS_SCHEDULED} run one at a time`,
   ],
+  resubmitted: [
+    'the new run of # can overlap with its other runs, although its concurrency forbids that',
+    'to run one at a time, use run retry ID --as-scheduled instead',
+  ],
   excluded: [
     'the selected times of # include days closed by a calendar, or times outside starts_at and expires_at',
     `${AS_SCHEDULED} omit them`,

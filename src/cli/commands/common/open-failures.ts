@@ -31,6 +31,28 @@ export async function noteOpenFailures(session: Session, { name, label, key, fro
   );
   const command = `carillon run retry --phase owed${words.join('')}${session.where}`;
   if (count) session.note(`failed runs do not count as missed; to retry ${count}: ${command}`);
+  if ((label ?? key) === undefined) await noteMissedSteps(session, flags);
+}
+
+/** A shed step has no run to list, and a later trigger hides its time. Examines one page of failed workflow runs. */
+async function noteMissedSteps(
+  session: Session,
+  filter: { readonly job?: string; readonly since?: string },
+): Promise<void> {
+  try {
+    const query = { ...filter, state: 'failed', steps: 'true' };
+    const { items, next } = answerOf(await withoutWarnings(session)({ operation: 'workflows', query }));
+    const owed = items.flatMap(({ id, steps = [] }) =>
+      steps.filter(({ job, repair }) => repair?.state === 'owed' && job === (filter.job ?? job)).map(() => id),
+    );
+    if (owed.length === 0) return;
+    const count = `${next === null ? '' : 'at least '}${pluralize(owed.length, 'workflow step')}`;
+    session.note(
+      `${count} started no run, and the work is still owed; to retry the newest: carillon workflow retry ${owed[0]}${session.where}`,
+    );
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+  }
 }
 
 /** Empty if there are none. A note must not fail its command, and an older server refuses the request. */

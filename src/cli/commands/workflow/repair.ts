@@ -8,6 +8,7 @@ import { stepsOf } from '../../../client/scans.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
 import { describeMark, type MarkKind } from '../../../jobs/workflows/workflow.ts';
 import { JOB_FAILED } from '../../exit-codes.ts';
+import { AS_SCHEDULED, retryQuery } from '../common/bulk-action.ts';
 import { table } from '../common/output.ts';
 import { answerOf, type ClientFlags, definedFields, type Session, sessionAction } from '../common/session.ts';
 import type { Reply } from '../common/typed-calls.ts';
@@ -26,6 +27,7 @@ interface RetryFlags extends WaitFlags {
   readonly job?: string;
   readonly date?: string;
   readonly state?: string;
+  readonly asScheduled?: boolean;
   readonly dryRun?: boolean;
 }
 
@@ -39,6 +41,7 @@ export function addRetry(workflow: Command): void {
     .option('--job <root>', 'instead of an ID: retry the failed workflow runs of this root job')
     .option('--date <period>', 'with --job: their logical dates, such as 2026-12-01..2026-12-07')
     .option('--state <state>', 'with --job: failed (default), or incomplete for those with skipped steps')
+    .option(...AS_SCHEDULED)
     .option('--dry-run', 'with --job: list the workflow runs that would be retried, and change nothing')
     .addHelpText('after', '\nThe jobs get the same logical time, inputs and parent results.');
   sessionAction<RetryFlags>(withWait(retry), async (session, flags, id) => {
@@ -49,7 +52,11 @@ export function addRetry(workflow: Command): void {
     if (id === undefined || (job ?? date ?? flags.state) !== undefined)
       throw new CodedError('invalid', 'specify either an ID, optionally with --from or --only, or --job and --date');
     if (flags.dryRun) throw new CodedError('invalid', '--dry-run can only be used with --job and --date');
-    const reply = await session.ask({ operation: 'workflow-retry', id, query: definedFields({ from, only }) });
+    const reply = await session.ask({
+      operation: 'workflow-retry',
+      id,
+      query: { ...definedFields({ from, only }), ...retryQuery(flags) },
+    });
     const { steps, changed_steps: changed = 0 } = answerOf(reply);
     const blocked = steps.find((step) => step.job === (from ?? only) && step.state === 'upstream-failed');
     const flag = only === undefined ? '--from' : '--only';

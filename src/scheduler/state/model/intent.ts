@@ -29,6 +29,7 @@ import type { ClusterSettings } from './settings.ts';
 import type { Occurrence, ResultSummary } from './status-row.ts';
 import type { NoteStream, SettleRanges } from './stream-intents.ts';
 import type { ExecutionView, JobView, RunView } from './views.ts';
+import type { WorkflowRetry } from './workflow-rows.ts';
 
 export interface VersionCondition {
   /** Require this `modifiedIndex`; null requires that the job does not exist. */
@@ -137,14 +138,7 @@ export type DirectIntent =
       readonly evictsPayloads?: true;
     }
   | { readonly type: 'cancel-workflow'; readonly workflow: string }
-  /** Runs the job `from` again, or else every job that left work undone, and then their descendants unless `isAlone`. */
-  | {
-      readonly type: 'retry-workflow';
-      readonly workflow: string;
-      readonly from?: string;
-      readonly isAlone?: true;
-      readonly queuesSteps?: true;
-    }
+  | ({ readonly type: 'retry-workflow' } & WorkflowRetry)
   | {
       readonly type: 'mark-step';
       readonly workflow: string;
@@ -296,6 +290,8 @@ export interface WorkflowChange {
   readonly job: string;
   /** How many steps were waiting or active when it was cancelled, or will run again. */
   readonly steps: number;
+  /** How many steps a bulk retry has left to other repairs. */
+  readonly spared?: number;
   /** Another repair of the same work. */
   readonly repeats?: Work;
 }

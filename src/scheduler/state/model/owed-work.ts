@@ -8,6 +8,7 @@
  *    └── discarded ──► dismissed
  */
 
+import { isSameJson } from '../../../base/json/same-json.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { isClaimed, type Work } from '../../../jobs/runs/work-state.ts';
@@ -17,6 +18,7 @@ import type { FireRow } from './rows.ts';
 import { findRun } from './run-lookup.ts';
 import { type EndedRun, hasEnded, isWithdrawn, type RunRow } from './run-row.ts';
 import type { IndexSource } from './sorted-index.ts';
+import { stepsOfUnit, unitsOfStep } from './step-units.ts';
 import {
   isPlainTime,
   listedUnits,
@@ -27,7 +29,8 @@ import {
   unitOfTime,
   unitOfWorkflow,
 } from './unit-index.ts';
-import { findWorkflow, ownStateOf } from './workflow-views.ts';
+import type { StepRow, WorkflowRow } from './workflow-rows.ts';
+import { findWorkflow, ownStateOf, type WorkflowView } from './workflow-views.ts';
 
 /** A longer chain of failed repairs counts as owed. */
 const LINKS_MAX = 200;
@@ -73,19 +76,19 @@ export function failedRepairOf(source: IndexSource, run: RunRow): RunRow | undef
 }
 
 export interface TimeWork extends Work {
-  /** It counts as owed, but a run that is gone may have done it. */
+  /** It counts as owed, but a run that is gone or unlisted may have done it. */
   readonly isUncertain?: boolean;
 }
 
 /** `fire` is the range with the unit's time, which outlives its runs. */
 export function workOfTime(source: IndexSource, uid: string, unit: string, fire?: FireRow): TimeWork {
-  const claim = claimOf(source, uid, unit, 0) ?? removedSuccessOf(source, uid, unit);
+  const claim = claimOf(source, uid, unit, 0) ?? removedSuccessOf(source, uid, unit) ?? stepClaimOf(source, uid, unit);
   if (claim !== undefined || !isPlainTime(source, uid, unit)) return claim ?? { state: 'owed' };
   const isBackfilled = (fire?.isMadeUp ?? fire?.fills) !== undefined;
   if (isBackfilled && !hasInputs(source, uid)) return { state: fire?.isMadeUp ? 'done' : 'in-progress' };
   const original = scheduledRunOf(source, uid, unit) ?? runOfUnit(source, uid, unit, 'owed');
   const work: Work = original === undefined ? { state: 'owed' } : workOfRun(source, original);
-  const isGone = original === undefined ? fire?.outcome === 'ran' && !fire.isTrigger : hasUnknownRetry(source, work);
+  const isGone = original === undefined ? fire?.outcome === 'ran' : hasUnknownRetry(source, work);
   return isClaimed(work) ? work : { ...work, isUncertain: isBackfilled || isGone };
 }
 
@@ -116,6 +119,33 @@ function removedSuccessOf(source: IndexSource, uid: string, unit: string): Work 
   const failed = runOfUnit(source, uid, unit, 'passed');
   const work = failed && workOfRun(source, failed);
   return work?.state === 'done' && work.run !== undefined && findRun(source, work.run) === undefined ? work : undefined;
+}
+
+function stepClaimOf(source: IndexSource, uid: string, unit: string): Work | undefined {
+  return [...stepsOfUnit(source, uid, unit)].flatMap((step) => ownClaimOf(source, step) ?? [])[0];
+}
+
+/** A run that succeeds while it is being cancelled leaves its step unsuccessful. */
+function ownClaimOf(source: IndexSource, { state, run }: StepRow): Work | undefined {
+  if (run === undefined) return undefined;
+  if (state === 'active') return { state: 'in-progress', run };
+  return state === 'succeeded' || findRun(source, run)?.phase === 'succeeded' ? { state: 'done', run } : undefined;
+}
+
+/** A step may have been backfilled on its own, even if it never had a run. */
+export function workOfStep(source: IndexSource, workflow: WorkflowRow, step: StepRow): Work {
+  const own = ownClaimOf(source, step);
+  if (own !== undefined) return own;
+  const run = step.run === undefined ? undefined : findRun(source, step.run);
+  if (run !== undefined) return workOfRun(source, run);
+  const units = unitsOfStep(source, workflow, step);
+  return units.flatMap((unit) => claimOf(source, step.uid, unit, workflow.createdMs) ?? [])[0] ?? { state: 'owed' };
+}
+
+/** For backfills that the index lacks: those from below feature level 14, and those whose root run is gone. */
+export function isLaterBackfill(later: WorkflowView, { job, logicalMs, createdMs, inputs }: WorkflowView): boolean {
+  const isSameTime = later.isBackfill === true && later.job === job && later.logicalMs === logicalMs;
+  return isSameTime && later.createdMs > createdMs && isSameJson(later.inputs, inputs);
 }
 
 /** The later backfill or rerun that has taken over the work of a workflow run, if any. */

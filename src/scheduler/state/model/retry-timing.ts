@@ -15,8 +15,9 @@ import type { IndexSource } from './sorted-index.ts';
 
 export type RetryTiming = Pick<EnqueueOptions, 'atMs' | 'concurrencyKey'>;
 
-export function retryTiming(source: IndexSource, row: JobRow, run: RunRow, nowMs: number): RetryTiming {
-  const atMs = run.phase === 'cancelled' && (run.beginsMs ?? 0) > nowMs ? run.beginsMs : undefined;
+/** `run` is undefined for the root of a workflow run whose time was missed, or whose run is gone. */
+export function retryTiming(source: IndexSource, row: JobRow, run: RunRow | undefined, nowMs: number): RetryTiming {
+  const atMs = run?.phase === 'cancelled' && (run.beginsMs ?? 0) > nowMs ? run.beginsMs : undefined;
   return definedFields({ atMs, concurrencyKey: serialKeyOf(source, row, run) });
 }
 
@@ -37,7 +38,11 @@ export function overlapRefusal(
 }
 
 /** The empty key is the job-wide serial queue. A queue schedule's runs exclude only each other. */
-function serialKeyOf(source: IndexSource, { uid, job }: JobRow, { line, schedule, cause }: RunRow): string | undefined {
+function serialKeyOf(
+  source: IndexSource,
+  { uid, job }: JobRow,
+  { line, schedule, cause }: Partial<RunRow> = {},
+): string | undefined {
   if (!forbidsOverlap(job) || line) return undefined;
   if (schedule === undefined) return cause === CAUSE.hand && isManualOnly(job) ? undefined : '';
   return job.concurrency === 'forbid' && findSchedule(source, uid, schedule)?.timing.inherit ? schedule : undefined;

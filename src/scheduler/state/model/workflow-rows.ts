@@ -81,6 +81,8 @@ export interface StepRow {
   readonly durationMs?: number;
   /** Its newest run. After a retry, this is the earlier run until the next one is created. */
   readonly run?: string;
+  /** The time of its last trigger that started no run, until it has one. From feature level 14. */
+  readonly triggeredMs?: number;
   /** The names of the jobs that it depended on when it last changed. */
   readonly after?: readonly string[];
   /** The parent runs that its run was given. A retry keeps those from other workflow runs. */
@@ -111,6 +113,16 @@ export interface StepRow {
   /** For the state `continued`: the workflow run that took over. */
   readonly continuedIn?: string;
   readonly older: StepLink | null;
+}
+
+/** Runs the job `from` again, or else every job that left work undone, and then their descendants unless `isAlone`. */
+export interface WorkflowRetry {
+  readonly workflow: string;
+  readonly from?: string;
+  readonly isAlone?: true;
+  readonly queuesSteps?: true;
+  /** For the root: see `retry-timing.ts`. From feature level 14. */
+  readonly isAsScheduled?: true;
 }
 
 export interface StepMark extends Attributed {

@@ -21,7 +21,7 @@ import {
 } from '../workflows/matching.ts';
 import { sharedSlotOf } from '../workflows/shared-ancestor.ts';
 import { putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
-import { markRetried } from './record-repairs.ts';
+import { claimTrigger, markRetried } from './record-repairs.ts';
 import { needsApproval, triggerChild } from './trigger-child.ts';
 
 export interface Deciding {
@@ -157,9 +157,9 @@ export function startStep(applying: ApplyContext, deciding: Deciding, parents: r
     isRestored,
     lineage: { type: 'step', workflow: id, ...branchOf(step) },
   });
-  if (typeof started !== 'string')
-    endWaitingStep(applying, id, { ...step, parents }, { state: started.outcome, reason: started.reason });
-  else if (step.run !== undefined) markRetried(applying, step.run, started);
+  if (typeof started !== 'string') return endWaitingStep(applying, id, { ...step, parents }, started);
+  if (step.triggeredMs !== undefined) claimTrigger(applying.state, started, step.triggeredMs);
+  if (step.run !== undefined) markRetried(applying, step.run, started);
   else if (step.branch !== undefined) markReplacedRun(applying, stepRow(applying.state, id, step.job, step.branch));
 }
 

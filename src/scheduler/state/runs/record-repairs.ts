@@ -40,6 +40,14 @@ export function markRetried(
   markSettled(applying, run, { [link]: repair, ...(isTracked && link === 'retriedAs' && { isRetryTracked: true }) });
 }
 
+/** Lists a step's new run under the time of the step's earlier trigger, which started none. */
+export function claimTrigger(state: State, repair: string, triggeredMs: number): void {
+  const created = findRun(state, repair);
+  if (created === undefined) return;
+  const { aliases: _aliases, ...run } = created;
+  patchRun(state, ...partsOfRun(repair), { isRepair: true, ...unitNotes(state, created, { ...run, triggeredMs }) });
+}
+
 /** Returns the row with which to cancel a run that a newer one replaces. */
 export function asReplaced(state: State, run: RunRow): RunRow {
   return (run.isRepair ?? run.retriesFailure) && hasFeature(state, 'owed-work') ? { ...run, isRedundant: true } : run;

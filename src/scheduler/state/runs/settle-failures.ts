@@ -179,8 +179,10 @@ export function submitRetry(
 ): Extract<SettleOutcome, { type: 'retried' | 'refused' }> {
   const { scheduledAtMs, parents } = run;
   const change = run.type === 'run' ? run.change : undefined;
-  const isAsScheduled = request.isAsScheduled && run.type === 'run' && hasFeature(applying.state, 'scheduled-retries');
-  const timing = isAsScheduled ? retryTiming(applying.state, row, run, applying.loggedMs) : undefined;
+  const isAsScheduled = request.isAsScheduled && hasFeature(applying.state, 'scheduled-retries');
+  const timing = isAsScheduled
+    ? retryTiming(applying.state, row, run.type === 'run' ? run : undefined, applying.loggedMs)
+    : undefined;
   const overlap = timing && overlapRefusal(applying.state, row, timing);
   if (overlap !== undefined) return overlap;
   const time = located(applying.state, row.uid, run, request);
@@ -195,7 +197,8 @@ export function submitRetry(
     { ...row, job: { ...row.job, key: '' } },
     {
       targets: [],
-      terms: run.type === 'run' ? retryOptions(applying.state, applying.loggedMs, run, timing) : { delayMs: 0 },
+      terms:
+        run.type === 'run' ? retryOptions(applying.state, applying.loggedMs, run, timing) : { delayMs: 0, ...timing },
       ...(change === undefined ? {} : { change }),
       schedule: run.type === 'run' ? run.schedule : undefined,
       afterBatch: run.type === 'run' ? run.afterBatch : undefined,

@@ -3,13 +3,15 @@
 import type { NotRun } from '../../../jobs/fire.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
-import { type Decision, OPEN_FIRE, recordTrigger } from '../history/fires.ts';
+import { type Decision, lastTriggerMs, OPEN_FIRE, recordTrigger } from '../history/fires.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
 import { notifyMiss } from '../notifications/run-notifications.ts';
 import { addDeadlines } from '../notifications/sla-deadlines.ts';
 import { withQueuedOverlaps } from '../queue/serial-queues.ts';
+import type { Outcome } from '../workflows/join.ts';
 import type { Lineage } from '../workflows/membership.ts';
 import { admit, MISSED_BY_RESTORE, policyOf } from './admission.ts';
 import { createRun, requestOf } from './apply-runs.ts';
@@ -29,25 +31,29 @@ export function needsApproval(applying: ApplyContext, child: JobRow, isRestored:
 }
 
 /** Returns the id of the new run, or why there is none. */
-export function triggerChild(applying: ApplyContext, row: JobRow, trigger: Trigger): string | NotRun {
+export function triggerChild(applying: ApplyContext, row: JobRow, trigger: Trigger): string | Outcome {
   const { parents, isRestored, lineage } = trigger;
   const workflow = lineage?.type === 'step' ? findWorkflow(applying.state, lineage.workflow) : undefined;
   const child = workflow?.queuesSteps ? withQueuedOverlaps(row) : row;
   const run = { ...requestOf(applying, child, CAUSE.parent), parents };
   // A disabled job has missed nothing.
   const admission = isRestored && !child.job.disabled ? MISSED_BY_RESTORE : admit(applying, child, run, {});
-  const triggeredMs = recordOutcomeOfTrigger(
-    applying,
-    child,
-    admission.type === 'reject' ? admission.decision : OPEN_FIRE,
-    workflow?.logicalMs,
-  );
-  if (admission.type === 'reject') return admission.decision;
+  if (admission.type === 'reject') return rejectTrigger(applying, child, admission.decision, workflow?.logicalMs);
+  const triggeredMs = recordOutcomeOfTrigger(applying, child, OPEN_FIRE, workflow?.logicalMs);
   return createRun(applying, child, { ...run, triggeredMs }, admission, lineage).id;
 }
 
+/** Records a trigger that starts no run, and returns the outcome of its step. */
+export function rejectTrigger(applying: ApplyContext, child: JobRow, decision: NotRun, logicalMs?: number): Outcome {
+  const previousMs = lastTriggerMs(applying.state, child.uid);
+  const triggeredMs = recordOutcomeOfTrigger(applying, child, decision, logicalMs);
+  // Skipped triggers can share a time, but one step's repair must not count for another.
+  const isOwn = triggeredMs > previousMs && hasFeature(applying.state, 'owed-work');
+  return { state: decision.outcome, reason: decision.reason, ...(isOwn && { triggeredMs }) };
+}
+
 /** Adds a trigger to the job's history, with its deadlines and notifications. Returns its time there. */
-export function recordOutcomeOfTrigger(
+function recordOutcomeOfTrigger(
   applying: ApplyContext,
   child: JobRow,
   decision: Decision,

@@ -26,8 +26,9 @@ import { isRestoredRequest } from '../workflows/approvals.ts';
 import { endStep, endWaitingStep } from '../workflows/end-steps.ts';
 import { RETRIED_STEPS_MAX, resetSteps } from '../workflows/reset-steps.ts';
 import { putStep, stepRow, storeWorkflow, workflowRow } from '../workflows/steps.ts';
-import { isUndone, notReached, planRepair } from './retry-workflow.ts';
+import { notReached, planRepair } from './retry-workflow.ts';
 import { REMOVED, workflowChanged } from './review-workflow.ts';
+import { isUndone } from './spare-steps.ts';
 
 /** The number of changed steps, or why nothing was changed. */
 type Marked = number | string;

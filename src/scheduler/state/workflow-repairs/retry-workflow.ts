@@ -3,19 +3,15 @@
 import { noSuch } from '../../../base/errors.ts';
 import { causeOfRun, partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
-import { isClaimed, type Work } from '../../../jobs/runs/work-state.ts';
 import { type Applied, type ApplyContext, jobNamed, refused } from '../core/apply-context.ts';
 import { refusedByQuarantine } from '../core/quarantine.ts';
 import { locateTime } from '../history/fires.ts';
 import { capRefusal, countAdmitted } from '../limits/waiting-cap.ts';
 import type { RetryPlaces } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import type { Intent, Refusal } from '../model/intent.ts';
-import { isSuperseded, successorOfWorkflow, workOfRun } from '../model/owed-work.ts';
+import type { Refusal } from '../model/intent.ts';
 import { keys } from '../model/row-keys.ts';
-import { findRun } from '../model/run-lookup.ts';
-import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
-import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
+import type { StepRow, WorkflowRetry, WorkflowRow } from '../model/workflow-rows.ts';
 import { findWorkflow } from '../model/workflow-views.ts';
 import { withQueuedOverlaps } from '../queue/serial-queues.ts';
 import { jobToRun } from '../runs/apply-enqueue.ts';
@@ -25,67 +21,39 @@ import { planReset, RETRIED_STEPS_MAX, type Reset, resetSteps } from '../workflo
 import { CANCELLING, isBeingCancelled } from '../workflows/retry-step.ts';
 import { putStep, stepRow, storeWorkflow, workflowRow } from '../workflows/steps.ts';
 import { continueReview, workflowChanged } from './review-workflow.ts';
+import { type RetryPlan, rootAmong, selectedBy, spareSteps } from './spare-steps.ts';
 
-export function retryWorkflow(
-  applying: ApplyContext,
-  { workflow: id, from, isAlone, queuesSteps, places }: Extract<Intent, { type: 'retry-workflow' }> & RetryPlaces,
-): Applied {
+export function retryWorkflow(applying: ApplyContext, request: WorkflowRetry & RetryPlaces): Applied {
+  const { workflow: id, from, isAlone, queuesSteps, places } = request;
   const { state } = applying;
   const workflow = findWorkflow(state, id);
   if (workflow === undefined) return refused('not-found', noSuch('workflow run', id));
   if (from !== undefined && stepRow(state, id, from) === undefined) return notReached(id, from);
-  const isSelected = from === undefined ? isUndone : (step: StepRow) => step.job === from && !isOutdated(step);
+  const isSelected = selectedBy(request);
   const planned = planRepair(applying, workflow, isSelected, isAlone);
   if (typeof planned === 'string') return refused('conflict', `workflow run ${id} cannot be retried: ${planned}`);
   const reset: Reset = isAlone ? { steps: planned.steps.filter(isSelected), undone: new Set() } : planned;
-  const { steps } = reset;
-  if (steps.length === 0)
+  if (reset.steps.length === 0)
     return refused(
       'conflict',
       `no job of workflow run ${id} has failed: specify the job to run again with --from, or from in the API`,
     );
-  // A bulk retry is the remedy for steps that an overlap has replaced, however their runs ended.
-  const undone = steps.filter((step) => isUndone(step) && (!queuesSteps || step.job === workflow.job));
   const time = locateTime(state, partsOfRun(id)[0], workflow.logicalMs, places?.[workflow.logicalMs]);
-  const repeats = hasFeature(state, 'owed-work')
-    ? (successorOfWorkflow(state, id, workflow.job, time?.fire) ??
-      successAmong(state, undone) ??
-      backfillAmong(state, steps, queuesSteps === true))
-    : undefined;
-  // Only the retry of many workflow runs queues its steps.
-  if (repeats !== undefined && queuesSteps) return workflowChanged(workflow, 0, repeats);
-  const root = steps.find(({ job, branch }) => job === workflow.job && branch === undefined);
-  const refusal =
-    root === undefined ? capRefusal(applying) : retryRoot(applying, workflow, root, { places }, queuesSteps);
+  const plan: RetryPlan = hasFeature(state, 'owed-work')
+    ? spareSteps(state, workflow, reset, request, time?.fire)
+    : reset;
+  const { steps } = plan;
+  if (steps.length === 0) return workflowChanged(workflow, 0, plan);
+  const root = rootAmong(workflow, steps);
+  const refusal = root === undefined ? capRefusal(applying) : retryRoot(applying, workflow, root, request);
   if (refusal !== undefined) return { result: refusal, answer: refusal };
   if (root === undefined) countAdmitted(applying, 1);
   if (queuesSteps) storeWorkflow(applying, { ...workflowRow(state, id), queuesSteps });
-  resetSteps(applying, id, reset, root);
+  resetSteps(applying, id, plan, root);
   for (const { job, branch } of isAlone ? steps : [])
     putStep(applying, id, { ...(stepRow(state, id, job, branch) as StepRow), isAlone: true });
   continueReview(applying, id);
-  return workflowChanged(workflow, new Set(steps.map(({ job }) => job)).size, repeats);
-}
-
-/** A run that succeeds while it is being cancelled leaves its step unsuccessful. */
-function successAmong(state: ApplyContext['state'], steps: readonly StepRow[]): Work | undefined {
-  const run = steps.find((step) => step.run !== undefined && findRun(state, step.run)?.phase === 'succeeded')?.run;
-  return run === undefined ? undefined : { state: 'done', run };
-}
-
-/** A finished backfill has marked the run that it repaired. Finding an active one takes many reads for each step. */
-const SEARCHES_MAX = 60;
-
-/** A step may have been backfilled on its own. A bulk retry is skipped only if that leaves it nothing to run. */
-function backfillAmong(state: ApplyContext['state'], steps: readonly StepRow[], isBulk: boolean): Work | undefined {
-  let searches = 0;
-  const claims = steps.flatMap((step) => {
-    const run = step.run === undefined ? undefined : findRun(state, step.run);
-    if (run === undefined || run.phase === 'succeeded') return [];
-    if (run.supersededBy === undefined && ++searches > SEARCHES_MAX) return [];
-    return isSuperseded(state, run) ? [workOfRun(state, run)].filter(isClaimed) : [];
-  });
-  return isBulk && claims.length < steps.length ? undefined : claims[0];
+  return workflowChanged(workflow, new Set(steps.map(({ job }) => job)).size, plan);
 }
 
 export function notReached(id: string, job: string): Applied {
@@ -109,17 +77,12 @@ export function planRepair(
   return busy === undefined ? reset : `job '${busy.job}' has not finished; wait for it, or cancel the workflow run`;
 }
 
-export function isUndone(step: StepRow): boolean {
-  return ['failed', 'cancelled', 'skipped'].includes(countedKindOf(step));
-}
-
 /** The root has no parents to start it, so it is submitted like a `run again` of its last run. */
 function retryRoot(
   applying: ApplyContext,
   { id, logicalMs }: WorkflowRow,
   step: StepRow,
-  places: RetryPlaces,
-  isQueued = false,
+  request: WorkflowRetry & RetryPlaces,
 ): Refusal | undefined {
   const { state } = applying;
   const { job: name, run: earlier, hasOverrides, parents } = step;
@@ -131,7 +94,7 @@ function retryRoot(
   const cause = earlier === undefined ? CAUSE.schedule : causeOfRun(earlier);
   const scheduledAtMs = cause === CAUSE.schedule || cause === CAUSE.backfill ? logicalMs : null;
   const retried: Retried = run ?? { scheduledAtMs, ...(parents === undefined ? {} : { parents }) };
-  const outcome = submitRetry(applying, isQueued ? withQueuedOverlaps(row) : row, retried, places, {
+  const outcome = submitRetry(applying, request.queuesSteps ? withQueuedOverlaps(row) : row, retried, request, {
     type: 'step',
     workflow: id,
   });

@@ -6,7 +6,6 @@
 import { noSuch } from '../../../base/errors.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { CAUSE } from '../../../jobs/run.ts';
-import type { Work } from '../../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { isWorkflowFinished } from '../../../jobs/workflows/workflow.ts';
 import { type Applied, type ApplyContext, jobNamed, jobRow, refused, runRow } from '../core/apply-context.ts';
@@ -20,7 +19,7 @@ import { notifySubscribers } from '../notifications/subscribers.ts';
 import { policyOf } from '../runs/admission.ts';
 import { cancelActiveRun } from '../runs/apply-ends.ts';
 import { advanceStep } from '../runs/start-children.ts';
-import { recordOutcomeOfTrigger } from '../runs/trigger-child.ts';
+import { rejectTrigger } from '../runs/trigger-child.ts';
 import { isRestoredRequest } from '../workflows/approvals.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
 import { isCleanup } from '../workflows/join.ts';
@@ -34,6 +33,7 @@ import {
   withoutTimer,
   withReview,
 } from '../workflows/steps.ts';
+import type { RetryPlan } from './spare-steps.ts';
 
 const MISSED = { outcome: 'missed', reason: 'parents' } as const;
 
@@ -51,8 +51,19 @@ export function cancelWorkflow(applying: ApplyContext, id: string): Applied {
   return workflowChanged(row, row.counts.waiting + row.counts.active);
 }
 
-export function workflowChanged({ id, job }: WorkflowRow, steps: number, repeats?: Work): Applied {
-  const result = { type: 'workflow', workflow: id, job, steps, ...(repeats && { repeats }) } as const;
+export function workflowChanged(
+  { id, job }: WorkflowRow,
+  steps: number,
+  { repeats, spared = 0 }: Partial<RetryPlan> = {},
+): Applied {
+  const result = {
+    type: 'workflow',
+    workflow: id,
+    job,
+    steps,
+    ...(repeats && { repeats }),
+    ...(spared > 0 && { spared }),
+  } as const;
   return { result, answer: result };
 }
 
@@ -144,6 +155,10 @@ function expireStep(applying: ApplyContext, id: string, child: JobRow, step: Ste
   // A job that is disabled or paused would not have run anyway, so nobody is notified of a miss.
   const excluded = policyOf(applying, child, { cause: CAUSE.parent, scheduledAtMs: null });
   const decision = excluded?.outcome === 'skipped' ? excluded : MISSED;
-  recordOutcomeOfTrigger(applying, child, decision, findWorkflow(applying.state, id)?.logicalMs);
-  endWaitingStep(applying, id, step, { state: decision.outcome, reason: decision.reason });
+  endWaitingStep(
+    applying,
+    id,
+    step,
+    rejectTrigger(applying, child, decision, findWorkflow(applying.state, id)?.logicalMs),
+  );
 }

@@ -13,7 +13,7 @@ import { branchAfter, branchOf, isOverruled } from '../model/workflow-branches.t
 import type { StepRow } from '../model/workflow-rows.ts';
 import { isUnfinished, type Step, stepRow } from './steps.ts';
 
-export type Outcome = Pick<Step, 'state' | 'reason' | 'continuedIn'>;
+export type Outcome = Pick<Step, 'state' | 'reason' | 'continuedIn' | 'triggeredMs'>;
 
 export const NOT_NEEDED: Outcome = { state: 'skipped', reason: 'not-needed' };
 

@@ -2,6 +2,7 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
+import type { RowSource } from '../model/reader.ts';
 import { branchAfter, branchNamed, branchOf, keyOfStep, linkTo } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { contextOf, stepsOf } from '../model/workflow-views.ts';
@@ -20,15 +21,24 @@ export interface Reset {
 
 /** Returns the selected steps with their descendants, or undefined if the workflow run has too many steps. */
 export function planReset(
-  applying: ApplyContext,
+  applying: { readonly state: Pick<RowSource, 'get'>; readonly work: { steps: number } },
   workflow: WorkflowRow,
   isSelected: (step: StepRow) => boolean,
 ): Reset | undefined {
-  const { id, counts } = workflow;
+  const { counts } = workflow;
   if (Object.values(counts).reduce((sum, count) => sum + count) > RETRIED_STEPS_MAX) return undefined;
   const all = [...stepsOf(applying.state, workflow)];
   applying.work.steps += all.length;
   const steps = all.filter(({ isVacant }) => isVacant !== true);
+  return withDescendants(workflow, steps, isSelected);
+}
+
+export function withDescendants(
+  workflow: WorkflowRow,
+  steps: readonly StepRow[],
+  isSelected: (step: StepRow) => boolean,
+): Reset {
+  const { id } = workflow;
   const children = new Map<string, StepRow[]>();
   for (const step of steps)
     for (const parent of parentsOf(workflow, step)) {
@@ -86,10 +96,11 @@ function moveToOutdatedBranch(
   patchRun(applying.state, ...partsOfRun(step.run as string), { workflow: { ...contextOf(workflow), branch } });
 }
 
-function waitingAgain({ uid, job, branch, state, run, after, parents }: StepRow, sinceMs: number): Step {
+function waitingAgain({ uid, job, branch, state, run, after, parents, triggeredMs }: StepRow, sinceMs: number): Step {
   return {
     ...{ uid, job, ...branchOf({ branch }), state: 'waiting', sinceMs },
     ...(run === undefined || state === 'active' ? {} : { run }),
+    ...(triggeredMs === undefined ? {} : { triggeredMs }),
     ...(after === undefined ? {} : { after }),
     ...(parents === undefined ? {} : { parents }),
   };

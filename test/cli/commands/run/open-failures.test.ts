@@ -67,3 +67,37 @@ test('a retry warns that it repeats the nodes that succeeded', SLOW, async () =>
   assert.equal(attempts, 3);
   assert.match((await cli('queue retry mail --all')).error, warning);
 });
+
+test('`run discard --phase owed` also dismisses a cancelled retry, and a failure that is not kept', SLOW, async () => {
+  const { ok, get, post, enqueue, settle } = await virtualCli();
+  await enqueue({ payload: 7 });
+  await post('/v1/jobs/mail/run?wait=false');
+  await settle();
+  await ok('queue pause mail --hold');
+  await ok('queue retry mail --all');
+  await enqueue({ payload: 'flood' });
+  await post('/v1/queues/mail/purge');
+  await settle();
+
+  assert.equal(at((await post('/v1/runs/discard?all=true')).json, 'matched'), 0);
+  assert.equal(await ok('run discard --phase owed,cancelled'), '2 runs discarded\n');
+  assert.equal(await ok('run count --phase owed'), '0\n');
+  assert.deepEqual(await get('/v1/attention', 'items'), []);
+});
+
+test('`job missed` points to a shed step, also after a later trigger has run', SLOW, async () => {
+  const { cli, ok, post, settle, cluster } = await virtualCli();
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'succeeded', outputBytes: 0 });
+  await post('/v1/jobs', { name: 'send', after: 'mail', command: 'true', targets: 1, max_backlog: 1 });
+  await post('/v1/jobs/send/run', { delay: '9h' });
+  for (const path of ['jobs/mail/run', 'runs/cancel?job=send', 'jobs/mail/run']) {
+    await post(`/v1/${path}`);
+    await settle();
+  }
+
+  const remedy = /1 workflow step .*still owed.*: carillon (.*)/.exec((await cli('job missed send')).error)?.[1];
+  await ok(`${remedy ?? assert.fail('no note')} --as-scheduled`);
+  await settle();
+
+  assert.doesNotMatch((await cli('job missed')).error, /still owed/);
+});

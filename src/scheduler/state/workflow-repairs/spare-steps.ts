@@ -1,0 +1,95 @@
+/** Decides what the retry of a workflow run skips or repeats of other repairs' work. Its preview asks here too. */
+
+import { isClaimed, type Work } from '../../../jobs/runs/work-state.ts';
+import { successorOfWorkflow, workOfStep } from '../model/owed-work.ts';
+import { keys } from '../model/row-keys.ts';
+import type { FireRow } from '../model/rows.ts';
+import { findRun } from '../model/run-lookup.ts';
+import type { IndexSource } from '../model/sorted-index.ts';
+import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
+import type { StepRow, WorkflowRetry, WorkflowRow } from '../model/workflow-rows.ts';
+import { type Reset, withDescendants } from '../workflows/reset-steps.ts';
+
+export interface RetryPlan extends Reset {
+  /** Another repair of the same work. Without `steps`, it has taken over the whole workflow run. */
+  readonly repeats?: Work | undefined;
+  /** How many steps are left to other repairs. */
+  readonly spared?: number;
+}
+
+/** A finished backfill has marked the run that it repaired. Finding any other takes many reads for each step. */
+const SEARCHES_MAX = 60;
+
+export function isUndone(step: StepRow): boolean {
+  return ['failed', 'cancelled', 'skipped'].includes(countedKindOf(step));
+}
+
+export function selectedBy({ from }: WorkflowRetry): (step: StepRow) => boolean {
+  return from === undefined ? isUndone : (step) => step.job === from && !isOutdated(step);
+}
+
+export function rootAmong(workflow: WorkflowRow, steps: readonly StepRow[]): StepRow | undefined {
+  return steps.find(({ job, branch }) => job === workflow.job && branch === undefined);
+}
+
+/** Only the retry of many workflow runs, which queues its steps, skips any. `fire` is the range with the root's time. */
+export function spareSteps(
+  source: IndexSource,
+  workflow: WorkflowRow,
+  reset: Reset,
+  { queuesSteps }: WorkflowRetry,
+  fire?: FireRow,
+): RetryPlan {
+  const undone = reset.steps.filter(isUndone);
+  const successor = successorOfWorkflow(source, workflow.id, workflow.job, fire);
+  const claims = claimsAmong(source, workflow, successor ? [] : undone);
+  const root = rootAmong(workflow, undone);
+  const whole = successor ?? (root && claims.get(root));
+  const repeats = whole ?? [...claims.values()][0];
+  if (!queuesSteps || repeats === undefined) return { ...reset, repeats };
+  const needed = neededAmong(whole ? [] : undone, claims);
+  const plan = withDescendants(workflow, reset.steps, (step) => needed.has(step));
+  if (needed.size === 0) return { ...plan, repeats };
+  const repeated = plan.steps.flatMap((step) => claims.get(step) ?? []);
+  return { ...plan, repeats: repeated[0], spared: claims.size - repeated.length };
+}
+
+function claimsAmong(
+  source: IndexSource,
+  workflow: WorkflowRow,
+  steps: readonly StepRow[],
+): ReadonlyMap<StepRow, Work> {
+  const claims = new Map<StepRow, Work>();
+  /** The workflow run of the backfill that has taken over each job, and continues with its children. */
+  const backfills = new Map<string, string>();
+  let searches = 0;
+  for (const step of steps.toReversed()) {
+    const run = step.run === undefined ? undefined : findRun(source, step.run);
+    if (run?.supersededBy === undefined && run?.phase !== 'succeeded' && ++searches > SEARCHES_MAX) continue;
+    const [backfill] = step.after?.flatMap((parent) => backfills.get(parent) ?? []) ?? [];
+    const twin = backfill === undefined ? undefined : source.get(keys.step(backfill, step.job));
+    const work = workOfStep(source, workflow, twin?.state === 'succeeded' || twin?.state === 'active' ? twin : step);
+    if (!isClaimed(work)) continue;
+    claims.set(step, work);
+    const other = work.run === undefined ? undefined : findRun(source, work.run)?.workflow;
+    if (other !== undefined) backfills.set(step.job, other.id);
+  }
+  return claims;
+}
+
+/** An owed step starts only if its parents succeed in this workflow run, so those run again even if they are done. */
+function neededAmong(steps: readonly StepRow[], claims: ReadonlyMap<StepRow, Work>): ReadonlySet<StepRow> {
+  // A bulk retry is the remedy for steps that an overlap has replaced, however their runs ended.
+  const isReplaced = (step: StepRow): boolean =>
+    step.state === 'cancelled' && step.reason === 'overlap' && claims.get(step)?.run === step.run;
+  const needed = new Set(steps.filter((step) => !claims.has(step) || isReplaced(step)));
+  const done = new Map(
+    steps.filter((step) => claims.get(step)?.state === 'done').map((step) => [`${step.branch} ${step.job}`, step]),
+  );
+  for (const { after = [], branch, run } of needed)
+    for (const name of run === undefined ? after : []) {
+      const parent = done.get(`${branch} ${name}`);
+      if (parent !== undefined) needed.add(parent);
+    }
+  return needed;
+}

@@ -1,0 +1,187 @@
+/** A dependent job can be repaired in its workflow run, or backfilled on its own. */
+import assert from 'node:assert/strict';
+import { test } from '../../helpers/slow.ts';
+import { at, type Reply } from '../http-transport.ts';
+import { workflowFixture } from '../workflow-fixture.ts';
+
+const SLOW = { slow: true } as const;
+const TIME = '2026-01-01T12:30:00Z';
+const BULK = 'jobs/a/workflows/retry?date=2026-01-01';
+const warningOf = (reply: Reply) => String(reply.headers['carillon-warning'] ?? '');
+
+async function setup({ a: root, ...jobs }: Record<string, object>, level?: number) {
+  const a = { schedule: '30 * * * *', catch_up: 'none', ...root };
+  const fixture = await workflowFixture({ a, ...jobs }, level);
+  const { cluster, call, ok, failing, list } = fixture;
+  const post = async (path: string, body?: object, headers?: Record<string, string>) => {
+    const reply = await call('POST', `/v1/${path}`, body, headers);
+    await cluster.runFor(500);
+    return reply;
+  };
+  return {
+    ...fixture,
+    post,
+    /** Lets `TIME` pass, and returns its workflow run. */
+    async fire(failed: readonly string[] = [], lateMs = 0) {
+      for (const job of failed) failing.add(job);
+      cluster.crash(cluster.server);
+      cluster.jump(Date.parse(TIME) + lateMs - cluster.nowMs);
+      await cluster.start();
+      await cluster.runFor(2_000);
+      failing.clear();
+      return (await list()).items[0]?.id;
+    },
+    missing: (job: string, time: unknown = TIME) =>
+      post(`jobs/${job}/run?wait=false&missing=true`, { scheduled_at: time }),
+    missed: async (job: string) => at(await ok('GET', `/v1/jobs/${job}/missed?times=9&consistent=true`), '0.times.0'),
+    triggerOf: (job: string) => new Date(cluster.replica.fires(job)[0]?.lastMs ?? 0).toISOString(),
+    runsOf: (...names: string[]) =>
+      names.map((name) => cluster.replica.createdRuns.filter(({ job }) => job === name).length),
+  };
+}
+
+for (const time of ['scheduled', 'trigger'])
+  test(`a bulk workflow retry skips and counts the steps of a backfill for the ${time} time`, SLOW, async () => {
+    const jobs = { b: { after: 'a' }, c: { after: 'a' }, d: { after: 'b' } };
+    const { fire, missing, post, runsOf, triggerOf } = await setup(jobs);
+    await fire(['b', 'c']);
+    await missing('b', time === 'trigger' ? triggerOf('b') : TIME);
+
+    for (const query of ['&preview=true', '']) assert.match(warningOf(await post(BULK + query)), /skipped 2 steps/);
+
+    assert.deepEqual(runsOf('b', 'c', 'd'), [2, 2, 1]);
+  });
+
+test('a bulk workflow retry warns of a backfilled step that follows an owed one', SLOW, async () => {
+  const { fire, missing, post, runsOf } = await setup({ b: { after: 'a' }, c: { after: 'b' } });
+  await fire(['b']);
+  await missing('c');
+
+  for (const query of ['&preview=true', '']) assert.match(warningOf(await post(BULK + query)), /runs twice/);
+
+  assert.deepEqual(runsOf('b', 'c'), [2, 2]);
+});
+
+for (const parent of ['a', 'b'])
+  test(`a step that succeeded while being cancelled is repeated only for a descendant: ${parent}`, SLOW, async () => {
+    const jobs = { b: { after: 'a' }, c: { after: 'a' }, d: { after: parent } };
+    const { cluster, missing, post, runsOf } = await setup(jobs);
+    cluster.fateOf = ({ job }) => ({
+      runMs: job === 'b' ? 900 : 0,
+      outcome: job === 'c' ? 'failed' : 'succeeded',
+      outputBytes: 0,
+    });
+    await missing('a', '2026-01-01T11:30:00Z');
+    await post('runs/cancel?job=b');
+    await cluster.runFor(1_000);
+
+    assert.match(warningOf(await post(BULK)), parent === 'b' ? /runs twice/ : /skipped 1 step/);
+    assert.deepEqual(runsOf('b', 'c'), [parent === 'b' ? 2 : 1, 2]);
+  });
+
+test('the preview of a bulk workflow retry skips what its write skips', SLOW, async () => {
+  const { fire, missing, post } = await setup({ b: { after: 'a' } });
+  await fire(['b']);
+  const backfill = at((await missing('b')).json, 'run.id');
+
+  for (const query of ['&preview=true', ''])
+    assert.equal(at((await post(BULK + query)).json, 'items.0.superseded_by'), backfill);
+});
+
+test('missing skips the scheduled time of a successful step, and warns of its trigger time', SLOW, async () => {
+  const { fire, missing, post, triggerOf } = await setup({ b: { after: 'a' }, c: { after: 'b' } });
+  await fire();
+
+  assert.equal((await missing('c')).status, 409);
+  assert.match((await post('jobs/c/backfills/check', { times: [triggerOf('c')], missing: true })).text, /already/);
+  assert.match(warningOf(await missing('c', triggerOf('c'))), /may already be done/);
+});
+
+for (const first of ['backfill', 'retry'])
+  test(`a shed step is owed until a ${first} repairs it, and runs once`, SLOW, async () => {
+    const { fire, missing, missed, post, runsOf, get } = await setup({ b: { after: 'a', max_backlog: 1 } });
+    await post('jobs/b/run', { delay: '9h' });
+    const id = (await fire()) ?? '';
+    await post('runs/cancel?job=b');
+    const [trigger, before] = [await missed('b'), await get(id)];
+
+    if (first === 'retry') await post(BULK);
+    await missing('b', trigger);
+    await post(BULK);
+
+    assert.deepEqual(runsOf('b'), [2]);
+    assert.deepEqual([before.steps[1]?.reason, at(before, 'steps.1.repair.state')], ['shed', 'owed']);
+    if (first === 'backfill') assert.equal(at(await get(id), 'steps.1.repair.state'), 'done');
+  });
+
+for (const lateMs of [0, 600_000])
+  test(`retrying a ${lateMs ? 'missed' : 'failed'} root warns of an overlap, or avoids it`, SLOW, async () => {
+    const { fire, post, slow } = await setup({ a: { concurrency: 'forbid' }, b: { after: 'a' } });
+    const id = await fire(['a'], lateMs);
+    slow.add('a');
+    await post('jobs/a/run?wait=false');
+
+    assert.match((await post(`workflows/${id}/retry?as_scheduled=true`)).text, /would overlap/);
+    assert.match(warningOf(await post(`workflows/${id}/retry`)), /can overlap.*--as-scheduled/);
+  });
+
+test('retrying a cancelled workflow run warns of an early start, or keeps the due time', SLOW, async () => {
+  const { start, post } = await setup({ b: { after: 'a' } });
+  const id = await start('a', { delay: '9h' });
+  const retry = async (query: string) => {
+    await post(`workflows/${id}/cancel`);
+    return post(`workflows/${id}/retry${query}`);
+  };
+
+  const kept = await retry('?as_scheduled=true');
+
+  assert.deepEqual([at(kept.json, 'steps.0.state'), warningOf(kept)], ['delayed', '']);
+  assert.match(warningOf(await retry('')), /was due later/);
+});
+
+test('workflow retries and repeated requests warn of nodes that have succeeded', SLOW, async () => {
+  const { cluster, fire, post } = await setup({ b: { after: 'a', targets: 2 } });
+  let attempts = 0;
+  cluster.fateOf = ({ job }) => ({
+    runMs: 0,
+    outcome: job === 'b' && ++attempts % 2 === 0 ? 'failed' : 'succeeded',
+    outputBytes: 0,
+  });
+  const id = await fire();
+  const send = (query = '') => post(`jobs/b/run?wait=false${query}`, {}, { 'idempotency-key': 'order' });
+
+  for (const path of [`${BULK}&preview=true`, BULK, `workflows/${id}/retry`])
+    assert.match(warningOf(await post(path)), /partially failed run of b/);
+  assert.match(warningOf(await send(`&again=${at((await send()).json, 'run.id')}`)), /partially failed run of b/);
+});
+
+test('a repeated request warns of an overlap when it starts a run', SLOW, async () => {
+  const { post, failing, slow } = await setup({ a: { concurrency: 'forbid' } });
+  const send = (query = '') => post(`jobs/a/run?wait=false${query}`, {}, { 'idempotency-key': 'order' });
+  failing.add('a');
+  const failed = at((await send()).json, 'run.id');
+  slow.add('a');
+  await post('jobs/a/run?wait=false');
+
+  assert.match((await post(`runs/${failed}/retry?as_scheduled=true`)).text, /would overlap/);
+  assert.match(warningOf(await send(`&again=${failed}`)), /can overlap.*run retry/);
+  assert.equal(warningOf(await send(`&again=${failed}`)), '');
+});
+
+test('a time that was backfilled with other inputs is still listed as missed', SLOW, async () => {
+  const { fire, post, missed, missing } = await setup({ a: { inputs: { city: { default: 'Rome' } } } });
+  await fire([], 600_000);
+
+  await post('jobs/a/backfills', { times: [TIME], inputs: { city: 'Paris' } });
+  assert.equal(await missed('a'), TIME);
+  await missing('a');
+  assert.equal(await missed('a'), undefined);
+});
+
+test('level 13 refuses the repair options that it cannot apply', SLOW, async () => {
+  const { fire, post } = await setup({ b: { after: 'a' } }, 13);
+  const id = await fire(['b']);
+
+  for (const path of [`workflows/${id}/retry?as_scheduled=true`, 'runs/discard?phase=owed'])
+    assert.match((await post(path)).text, /level 14/);
+});
