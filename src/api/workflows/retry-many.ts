@@ -62,7 +62,7 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
       const { steps, repeats } = result;
       spared += result.spared ?? 0;
       if (repeats && steps > 0) repeating.push(id);
-      if (repeats && steps === 0) items.push({ ...item, ...(await supersededBy(context, repeats)) });
+      if (repeats && steps === 0) items.push({ ...item, ...(await whySkipped(context, id, repeats)) });
       else items.push({ ...item, changed_steps: preview === 'true' ? 0 : steps });
     } catch (error) {
       const retried = items.filter(({ refused }) => refused === null).length;
@@ -85,13 +85,18 @@ function repeatedStepWarnings([first, ...others]: readonly string[]): readonly s
   return [`in workflow run ${first}${more}, a retried step is already done or in progress, so its work runs twice`];
 }
 
-async function supersededBy(
+async function whySkipped(
   { backend }: ApiContext,
+  workflow: string,
   { run, backfill = '' }: Work,
 ): Promise<Pick<RetriedWorkflow, 'refused' | 'superseded_by'>> {
   // The run of a step may be outside the token's scope.
   const found = run === undefined ? undefined : await backend.runs.get(run).catch(() => undefined);
   const id = found?.run.workflow?.id ?? run ?? backfill;
+  if (found?.run.state === 'succeeded' && id === workflow) {
+    const remedy = `to continue: carillon workflow mark ${id} ${found.run.job}`;
+    return { refused: `run ${run} succeeded while it was being cancelled; ${remedy}`, superseded_by: null };
+  }
   return { refused: `superseded by ${id || 'a backfill'}`, superseded_by: id || null };
 }
 

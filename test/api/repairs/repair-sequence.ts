@@ -89,7 +89,12 @@ class RepairSequence {
     if (failed === undefined) return;
     const preview = await incident.ok('POST', '/v1/jobs/bill/workflows/retry?date=2000-01-01..&preview=true');
     const item = (at(preview, 'items') as RetriedWorkflow[]).find(({ id }) => id === failed);
-    await incident.send([{ method: 'POST', url: `/v1/workflows/${item?.superseded_by ?? failed}/retry` }]);
+    const id = item?.superseded_by ?? failed;
+    const unit = incident.runs().find(({ workflow }) => workflow === id)?.unit ?? '';
+    // If no step is left to run, a retry would only hide a false alarm.
+    if (this.#successes('send', unit) >= this.#successes('bill', unit)) return;
+    const repair = { method: 'POST', url: `/v1/workflows/${id}/retry`, mayRepeat: [unit] };
+    for (const reply of await incident.send([repair])) this.#record(repair, reply);
     await incident.untilIdle();
   }
 

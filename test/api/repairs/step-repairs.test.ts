@@ -185,3 +185,16 @@ test('level 13 refuses the repair options that it cannot apply', SLOW, async () 
   for (const path of [`workflows/${id}/retry?as_scheduled=true`, 'runs/discard?phase=owed'])
     assert.match((await post(path)).text, /level 14/);
 });
+
+test('a bulk workflow retry says how to continue after a root that succeeded while being cancelled', SLOW, async () => {
+  const { cluster, missing, post, runsOf } = await setup({ b: { after: 'a' } });
+  cluster.fateOf = () => ({ runMs: 900, outcome: 'succeeded', outputBytes: 0 });
+  const id = at((await missing('a', '2026-01-01T11:30:00Z')).json, 'run.workflow');
+  await post('runs/cancel?job=a');
+  await cluster.runFor(1_000);
+
+  assert.match((await post(BULK)).text, new RegExp(`workflow mark ${id} a","superseded_by":null`));
+  await post(`workflows/${id}/mark?step=a&as=succeeded`);
+
+  assert.deepEqual(runsOf('a', 'b'), [1, 1]);
+});

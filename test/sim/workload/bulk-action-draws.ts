@@ -28,5 +28,6 @@ export function drawBulkAction({ random, state, nowMs }: JobDrawContext): { read
     ...(chance(random, 0.5) && { phases: RUN_PHASES.filter(() => chance(random, 0.7)) }),
     ...(chance(random, 0.3) && { floorMs: nowMs + 50 }),
     ...(runs.length % 2 === 1 && hasFeature(state, 'scheduled-retries') && { isAsScheduled: true }),
+    ...(runs.length % 3 === 1 && hasFeature(state, 'owed-work') && { includesOwed: true }),
   };
 }
