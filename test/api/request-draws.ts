@@ -195,7 +195,9 @@ export class RequestDraws {
       [
         4,
         () =>
-          post(`/v1/workflows/${this.#runId()}/retry${this.#one('', `?${this.#one('from', 'only')}=${this.#name()}`, '?as_scheduled=true')}`),
+          post(
+            `/v1/workflows/${this.#runId()}/retry${this.#one('', `?${this.#one('from', 'only')}=${this.#name()}`, '?as_scheduled=true')}`,
+          ),
       ],
       [4, () => post(`/v1/workflows/${this.#runId()}/mark?step=${this.#name()}&as=${pick(this.#random, STEP_MARKS)}`)],
       [1, () => post(`${this.#jobUrl()}/workflows/retry?date=${this.#one('2020-1-1..', '2020-01-01', '')}`)],
