@@ -1,19 +1,11 @@
-/**
- * Reads pages of a LevelDB as it was at one moment, through iterators that were all opened then.
- *
- * It holds no LevelDB snapshot, because compactions would then keep two versions of a row, sometimes in neighbouring files.
- * LevelDB 1.20 can move the newer one to a deeper level alone, and reads then return the older one. An iterator needs no
- * snapshot: it keeps the files that it was opened on.
- */
-import type { ClassicLevel, Iterator } from 'classic-level';
+/** Reads pages of a LevelDB as it was at one moment, through iterators that were all opened then. */
+import { type Level, type LevelIterator, openIterators } from './level-iterators.ts';
 import type { ScanRange } from './storage.ts';
 
 export type Entry = readonly [key: string, value: Uint8Array];
 
-type Level = ClassicLevel<string, Uint8Array>;
-
 interface Cursor {
-  readonly iterator: Iterator<Level, string, Uint8Array>;
+  readonly iterator: LevelIterator;
   /** The start of the range that it can read without seeking. */
   from: string | null;
 }
@@ -31,22 +23,15 @@ export class Pager {
 
   /** A page that starts neither at one of `starts` nor after a full page needs a seek, which is synchronous. */
   constructor(level: Level, starts: readonly string[]) {
-    // The iterators only copy its sequence number, but would refuse to read once `ref` reports that it is closed.
-    const snapshot = Object.assign(level.snapshot(), { ref() {}, unref() {} });
-    const open = (from: string | null, reverse = false): Cursor => ({
-      iterator: level.iterator({
-        ...(from && { gte: from }),
-        reverse,
-        snapshot,
-        fillCache: false,
-        highWaterMarkBytes: SCAN_BYTES,
-      }),
-      from,
+    const cursors = openIterators(level, (open) => {
+      const cursor = (from: string | null, reverse = false): Cursor => ({
+        iterator: open({ ...(from && { gte: from }), reverse, fillCache: false, highWaterMarkBytes: SCAN_BYTES }),
+        from,
+      });
+      return [cursor(null), cursor(null, true), ...starts.map((from) => cursor(from))] as const;
     });
-    this.#forward = open(null);
-    this.#backward = open(null, true);
-    this.#cursors = [...starts.map((from) => open(from)), this.#forward, this.#backward];
-    void snapshot.close();
+    [this.#forward, this.#backward] = cursors;
+    this.#cursors = cursors.toReversed();
   }
 
   page(range: ScanRange): Promise<readonly Entry[]> {

@@ -6,11 +6,12 @@
  * such key, on LevelDB's own thread, and only if the disk has space for the result.
  */
 import { readdir } from 'node:fs/promises';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import type { ClassicLevel } from 'classic-level';
 import { trackNativeWork } from '../base/process/system-native-work.ts';
 import type { Log } from '../base/telemetry.ts';
 import { bytesText } from '../base/text/disk-text.ts';
+import { openIterator } from './level-iterators.ts';
 import { Pager } from './level-pager.ts';
 import { endOfPrefix, type Write } from './storage.ts';
 import { hasOpenSnapshots } from './system-level-handles.ts';
@@ -164,16 +165,19 @@ export class Reclaimer {
   async #suspectKeys(file: TableFile): Promise<readonly string[]> {
     const keys = [file.first, file.last];
     if (isUnmerged(file)) return keys;
-    const values = await trackNativeWork(this.#store.level().getMany(keys, UNCACHED));
-    const deleted = keys.filter((_, at) => values[at] === undefined);
+    await nextTurn();
+    const deleted = keys.filter((key) => this.#store.level().getSync(key, UNCACHED) === undefined);
     return deleted.length === 0 && (await this.#isBloated(file)) ? keys : deleted;
   }
 
   /** Whether the file's first rows take much more space than their current values, as after they were overwritten. */
   async #isBloated({ first, last }: TableFile): Promise<boolean> {
-    const iterator = this.#store
-      .level()
-      .iterator({ ...UNCACHED, gte: first, lte: last, highWaterMarkBytes: SAMPLED_BYTES });
+    const iterator = openIterator(this.#store.level(), {
+      ...UNCACHED,
+      gte: first,
+      lte: last,
+      highWaterMarkBytes: SAMPLED_BYTES,
+    });
     const rows = await trackNativeWork(iterator.nextv(SAMPLED_ROWS).finally(() => iterator.close()));
     const liveBytes = rows.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
     const storedBytes = await trackNativeWork(this.#store.level().approximateSize(first, rows.at(-1)?.[0] ?? first));

@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ClassicLevel } from 'classic-level';
 import { CodedError, messageOf } from '../base/errors.ts';
 import { mayStartNativeWork, trackNativeWork } from '../base/process/system-native-work.ts';
+import { openIterator } from './level-iterators.ts';
 import { type Entry, Pager, SCAN_BYTES } from './level-pager.ts';
 import { Reclaimer, type ReclaimOptions } from './level-reclaimer.ts';
 import { codeOf, openError } from './open-error.ts';
@@ -86,7 +87,7 @@ class LevelStorage extends GroupCommit implements Storage {
   scan(range: ScanRange, done: (error: Error | null, rows: readonly Row[]) => void): void {
     const { from, to, limit, reverse = false } = range;
     const options = { gte: from, lt: to, limit, reverse, highWaterMarkBytes: SCAN_BYTES };
-    this.#read(() => this.#level.iterator(options).all(), done);
+    this.#read(() => openIterator(this.#level, options).all(), done);
   }
 
   snapshot(starts: readonly string[] = ['']): StorageSnapshot {

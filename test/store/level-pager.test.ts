@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ClassicLevel } from 'classic-level';
 import { openLevelStorage } from '../../src/store/level-storage.ts';
-import type { Write } from '../../src/store/storage.ts';
+import type { Storage, Write } from '../../src/store/storage.ts';
 import { ALL, key, put, scan, write } from '../suites/storage-calls.ts';
 
 const KEYS = Array.from({ length: 150 }, (_, number) => key(number));
@@ -24,28 +24,48 @@ async function setup(context: TestContext) {
   return { storage, compact: (name: string) => level.compactRange(name, name) };
 }
 
-test('a row that changes during a snapshot keeps its new value through compactions', async (context) => {
-  const { storage, compact } = await setup(context);
-  // Flushes two files to level 2, and one to level 1.
-  for (const names of [[key(0)], [key(149)], KEYS]) {
-    await write(storage, ...names.map((name) => put(name, 'old')));
-    await compact(' ');
-  }
-  const snapshot = storage.snapshot();
-  const rows = KEYS.map((name): Write => ({ type: 'put', key: name, value: randomBytes(20_000) }));
-  await write(storage, put('a', ''), ...rows);
+/** Starts a scan whose iterator stays open until the returned function is called. */
+function slowScan(storage: Storage, context: TestContext): () => ReturnType<typeof scan> {
+  const { iterator } = ClassicLevel.prototype;
+  let resume = (): void => {};
+  const resumed = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  context.mock.method(ClassicLevel.prototype, 'iterator', function (this: ClassicLevel, options: object) {
+    const opened = iterator.call(this, options);
+    const all = opened.all.bind(opened);
+    return Object.assign(opened, { all: () => resumed.then(() => all()) });
+  });
+  const rows = scan(storage, ALL);
+  return () => {
+    resume();
+    return rows;
+  };
+}
 
-  // Merges the rows into two files of level 1, and then the first of them into level 2.
-  await compact('a');
-  await compact(key(0));
+for (const read of ['snapshot', 'scan'])
+  test(`a row that changes during a ${read} keeps its new value through compactions`, async (context) => {
+    const { storage, compact } = await setup(context);
+    // Flushes two files to level 2, and one to level 1.
+    for (const names of [[key(0)], [key(149)], KEYS]) {
+      await write(storage, ...names.map((name) => put(name, 'old')));
+      await compact(' ');
+    }
+    const finishRead = read === 'scan' ? slowScan(storage, context) : scan.bind(null, storage.snapshot(), ALL);
+    const rows = KEYS.map((name): Write => ({ type: 'put', key: name, value: randomBytes(20_000) }));
+    await write(storage, put('a', ''), ...rows);
 
-  const stale = KEYS.filter((name) => storage.get(name)?.length !== 20_000);
-  assert.deepEqual(stale, []);
-  assert.deepEqual(
-    await scan(snapshot, ALL),
-    KEYS.map((name) => `${name}=old`),
-  );
-});
+    // Merges the rows into two files of level 1, and then the first of them into level 2.
+    await compact('a');
+    await compact(key(0));
+
+    const stale = KEYS.filter((name) => storage.get(name)?.length !== 20_000);
+    assert.deepEqual(
+      await finishRead(),
+      KEYS.map((name) => `${name}=old`),
+    );
+    assert.deepEqual(stale, []);
+  });
 
 test('a snapshot returns the same pages as a scan, in any order and even if it is closed meanwhile', async (context) => {
   const { storage } = await setup(context);
