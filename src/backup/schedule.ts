@@ -33,12 +33,8 @@ const POLL_MS = 5_000;
 const RETRY_MS = 5 * 60_000;
 /** The timeout for a whole backup. While its snapshot is open, the disk keeps the old version of every changed row. */
 const BACKUP_TIMEOUT_MS = 6 * 3_600_000;
-
-interface Newest {
-  /** Null if there is no backup. */
-  readonly atMs: number | null;
-  readonly bytes: number;
-}
+/** A new leader reads at most this many backups to find one that passes verification. */
+const SEARCHED_MAX = 3;
 
 interface StoredBackup extends StoredFile {
   readonly atMs: number;
@@ -68,11 +64,10 @@ export function startBackupSchedule(options: ScheduleOptions): () => void {
 export class BackupSchedule {
   readonly #options: ScheduleOptions;
   readonly #signal: AbortSignal;
-  #newest: Newest | undefined;
+  /** The newest backup that this leader has verified. A file alone proves nothing: its verification may have failed. */
+  #newest: StoredBackup | undefined;
   /** When the next missing backup is or was due; null if not computed. */
   #dueMs: number | null = null;
-  /** Backups from this time on have not passed verification, and do not count. */
-  #unverifiedSinceMs = Number.POSITIVE_INFINITY;
   #retryAtMs = 0;
   #hasNotified = false;
   #isWorking = false;
@@ -89,7 +84,6 @@ export class BackupSchedule {
     if (!isLeader() || !hadJobs() || wasClockAhead) {
       this.#newest = undefined;
       this.#dueMs = null;
-      this.#unverifiedSinceMs = Number.POSITIVE_INFINITY;
       this.#retryAtMs = 0;
     } else if (this.#isDue() && !this.#isWorking && clock.now() >= this.#retryAtMs) {
       await this.#attempt().catch((error: unknown) => this.#fail(error));
@@ -125,7 +119,8 @@ export class BackupSchedule {
     const { store, clock, everyMs, log } = this.#options;
     // Another leader may have taken a backup meanwhile.
     const backups = await this.#list();
-    this.#newest = backups.find(({ atMs }) => atMs < this.#unverifiedSinceMs) ?? { atMs: null, bytes: 0 };
+    this.#newest =
+      backups.find(({ name }) => name === this.#newest?.name) ?? (await this.#findVerified(backups, signal));
     if (!this.#isDue()) return;
     const nowMs = clock.now();
     // This interval's unverified backup is verified again, so that retries do not fill the store.
@@ -141,6 +136,14 @@ export class BackupSchedule {
     );
   }
 
+  async #findVerified(backups: readonly StoredBackup[], signal: AbortSignal): Promise<StoredBackup | undefined> {
+    // After a failure, the retry verifies its own backup, and goes on to report it and remove old ones.
+    if (this.#retryAtMs > 0) return undefined;
+    for (const backup of backups.slice(0, SEARCHED_MAX))
+      if ((await verifyStored(this.#options, backup.name, signal)) === undefined) return backup;
+    return undefined;
+  }
+
   #fail(error: unknown): void {
     if (this.#signal.aborted) return;
     const { store, cluster, clock, log, notify } = this.#options;
@@ -154,8 +157,6 @@ export class BackupSchedule {
   async #take(atMs: number, signal: AbortSignal): Promise<StoredBackup> {
     const { cluster, store, take } = this.#options;
     const name = backupName(cluster, atMs);
-    // A name has whole seconds. An upload that reports a failure may still have stored its file.
-    this.#unverifiedSinceMs = Math.min(this.#unverifiedSinceMs, atMs - (atMs % 1_000));
     return { name, atMs, bytes: await store.put(name, await take(), signal) };
   }
 
@@ -166,7 +167,6 @@ export class BackupSchedule {
       await store.remove(name).catch((error: unknown) => log.warn(`${name} could not be removed: ${messageOf(error)}`));
     if (problem !== undefined)
       throw new Error(`${name} did not pass verification, so older backups are kept: ${problem.message}`);
-    this.#unverifiedSinceMs = Number.POSITIVE_INFINITY;
   }
 
   async #removeOld(): Promise<void> {

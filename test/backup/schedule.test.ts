@@ -199,6 +199,23 @@ describe('scheduled backups', () => {
       assert.deepEqual([[...files.keys()], metric('carillon_backup_late_seconds')], [[newest], 0]);
     }
   });
+
+  test('a backup that failed its verification does not count after a restart either', async () => {
+    const { clock, files, poll, notifications, metric, readBack, addFollower } = setup(Date.UTC(2026, 0, 5), {
+      keep: 1,
+    });
+    files.set(OLDER, 1);
+    readBack(new Error('AccessDenied'));
+    await poll();
+    const restarted = addFollower();
+    clock.advance(HOUR_MS);
+
+    restarted.becomeLeader();
+    await restarted.poll();
+
+    assert.deepEqual([notifications.length, metric('carillon_backup_age_seconds')], [2, 25 * 3_600]);
+    assert.deepEqual([...files.keys()], [OLDER, NEWER]);
+  });
 });
 
 function setup(startMs: number, { keep = 10, hadJobs = true } = {}) {
@@ -226,7 +243,8 @@ function setup(startMs: number, { keep = 10, hadJobs = true } = {}) {
       files.set(name, size);
       return size;
     },
-    async *read() {
+    async *read(name) {
+      if (name === OLDER) return yield BACKUP;
       if (stored instanceof Error) throw stored;
       yield stored;
     },
