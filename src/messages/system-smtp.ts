@@ -1,6 +1,7 @@
 /** Sends email over SMTP with nodemailer, which is loaded on first use. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { hostname } from 'node:os';
 import { connect as connectTls } from 'node:tls';
 import { atAddress, messageOf } from '../base/errors.ts';
 import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/net/system-outgoing.ts';
@@ -36,6 +37,7 @@ interface Nodemailer {
 
 /** From RFC 5321, section 4.5.3.2. For other replies, nodemailer waits the ten minutes allowed for message data. */
 const GREETING_MS = 5 * 60_000;
+const QUALIFIED_NAME = /^(?!localhost\.)([\w-]+\.)+[a-z][\w-]*$/i;
 
 export async function sendMail(server: MailServer, mail: Mail, signal: AbortSignal): Promise<void> {
   const { createTransport } = (await import('nodemailer')) as Nodemailer;
@@ -46,7 +48,10 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
   const secure = await usesImplicitTls(host, port, signal).catch((error: unknown) => {
     throw atAddress(`${host}:${port}`, error);
   });
+  const domain = /@([\w.-]+)/.exec(from)?.[1] ?? 'carillon';
   const transport = createTransport({
+    // Without a qualified host name, as in a container, nodemailer greets as [127.0.0.1], which some relays refuse.
+    name: [hostname(), domain].find((name) => QUALIFIED_NAME.test(name)),
     host,
     port,
     secure,
@@ -63,7 +68,6 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
     disableUrlAccess: true,
   });
   const { id, to, subject, text, html } = mail;
-  const domain = /@([\w.-]+)/.exec(from)?.[1] ?? 'carillon';
   const mailed = transport.sendMail({
     from,
     to: { name: '', address: to },

@@ -24,6 +24,7 @@ export interface MailServer {
 }
 
 export interface MailServerOptions {
+  readonly onGreeting?: (name: string) => void;
   /** Folder of `server.crt` and `server.key`; without it no TLS is offered. */
   readonly certificates?: string;
   /** The SMTP rejection for each refused address. */
@@ -118,6 +119,7 @@ function serve(
     const [verb = '', ...rest] = line.split(' ');
     switch (verb.toUpperCase()) {
       case 'EHLO':
+        options.onGreeting?.(rest.join(' '));
         if (secureContext !== null && !isEncrypted) send('250-STARTTLS');
         send('250-AUTH PLAIN');
         return send('250 8BITMIME');

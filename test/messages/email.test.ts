@@ -1,7 +1,8 @@
 /** Email notifications. `mayHaveIt` marks a timed-out email that may still have arrived. */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { syncBuiltinESMExports } from 'node:module';
+import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -114,6 +115,25 @@ test('user input cannot inject email headers, HTML or terminal escape sequences'
   const html = contentOf(mail, 'text/html');
   assert.match(html, /<pre>100%\nred &lt;b&gt;\[ok\]&lt;\/b&gt;\n\[done\]<\/pre>/);
   assert.match(html, /<td>x Bcc: eve@example\.org<\/td>/);
+});
+
+test("the SMTP greeting has the host name if it is fully qualified, and otherwise the sender's domain", async (context) => {
+  const greetings: string[] = [];
+  const server = await startMailServer({ onGreeting: (name) => greetings.push(name) });
+  const hostname = context.mock.method(os, 'hostname');
+  syncBuiltinESMExports();
+  context.after(() => {
+    hostname.mock.restore();
+    syncBuiltinESMExports();
+    return server.close();
+  });
+
+  for (const name of ['s1', 'localhost.localdomain', 's1.example.net']) {
+    hostname.mock.mockImplementation(() => name);
+    await createSender({ mailHost: '127.0.0.1', mailPort: server.port }).sender.send(sampleNotification(), null);
+  }
+
+  assert.deepEqual(greetings, ['example.org', 'example.org', 's1.example.net']);
 });
 
 test('an email has a mobile-friendly HTML part that links to the run and loads no external resources', async () => {
