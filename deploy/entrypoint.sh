@@ -13,6 +13,11 @@ set -eu
   chmod +t /tmp || :
 } 2>/dev/null
 
+# A new volume belongs to root. A folder that has files or another owner is not ours to take.
+if [ -d "${CARILLON_BACKUP_DIR:-}" ]; then
+  find -H "$CARILLON_BACKUP_DIR" -maxdepth 0 -user root -empty -exec chown node {} + || :
+fi
+
 # Keeps the groups that the runtime has added, except root's.
 groups=$({ id -G node; id -G; } | tr ' ' '\n' | grep -vx 0 | sort -u | paste -sd ,)
 capabilities=-all,+setuid,+setgid,+kill

@@ -248,6 +248,15 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     assert.equal(await shell('docker wait $(docker compose ps --all --quiet grafana)'), '0\n');
   });
 
+  test('scheduled backups reach a new named volume', async () => {
+    const override = /```yaml\n(.*?)```/s.exec(sectionOf('Scheduled backups'))?.[1];
+
+    await shell(`cat >compose.override.yaml <<'END'\n${override}END\ndocker compose up --detach --wait s1 s2 s3`);
+
+    const isVerified = async () => /backup \S+ is in \/backups/.test(await shell('docker compose logs s1 s2 s3'));
+    await until('a backup is verified', async () => (await isVerified()) || undefined, WAIT_MS);
+  });
+
   test('every block of commands has run', () => {
     assert.equal(blocksRun.size, shellBlocksOf(PAGE).length);
   });
