@@ -242,6 +242,26 @@ groups:
           description: "Their messages stay in the stream, and start no runs. The server log shows the job and the cause."
           runbook: docs/nats-triggers.md#jetstream
 
+      - alert: CarillonNatsStreamMessagesMissed
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="missed-messages"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Up to {{ $value }} stream messages started no run of {{ $labels.job_name }}"
+          description: "Fires until they have run, are dismissed, or are a week old. `carillon job ranges` lists them with the cause."
+          runbook: docs/nats-triggers.md#messages-without-a-run
+
+      - alert: CarillonNatsStreamLag
+        expr: max by (job, cluster_name, job_name, stream) (carillon_nats_stream_lag_messages * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 1000
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }} is {{ $value }} messages behind stream {{ $labels.stream }}"
+          description: "The stream's limits may delete them before they start runs. `carillon job why` gives the cause."
+          runbook: docs/nats-triggers.md#jetstream
+
       - alert: CarillonNatsSubjectsInterrupted
         expr: (carillon_nats_subject_disconnects_total > 0 and on (job, instance) time() - process_start_time_seconds < 600 or increase(carillon_nats_subject_disconnects_total[10m])) > 0
         labels:

@@ -59,6 +59,7 @@ test("a failure before a node's first scrape raises its alert, and an old failur
 test('a leader change neither duplicates nor hides an alert', async () => {
   const rows = [
     ['CarillonJobFailing', 'carillon_job_status', 'job_name="a", status="failed"', 1, 1],
+    ['CarillonNatsStreamMessagesMissed', 'carillon_job_attention', 'job_name="a", kind="missed-messages"', 7, 7],
     ['CarillonNodeFailed', 'carillon_node_up', 'node_name="a1", kind="agent"', 0, 0],
     ['CarillonQueueDropsFailures', 'carillon_queue_dropped_failures_total', 'job_name="a", reason="age"', 0, 1],
   ] as const;
@@ -94,6 +95,25 @@ test('an expiry raises one alert from its warning time on, however many servers 
     { name: 'expired', query, series: series('s2', 'nats-ca', 10, 20), value: 1 },
     { name: 'calendars have their own alert', query, series: series('s1', 'calendar', 200, 900) },
   ]);
+});
+
+test('stream lag raises an alert only if it is large and lasts', async () => {
+  const query = 'count(ALERTS{alertname="CarillonNatsStreamLag", alertstate="firing"})';
+  const lag = (server: string) => seriesOf(server, 'carillon_nats_stream_lag_messages', 'job_name="a", stream="S"');
+
+  await check(
+    [
+      {
+        name: 'across a failover',
+        query,
+        series: { [lag('s1')]: '1001x7 stale', [lag('s2')]: '_x8 1001x9' },
+        value: 1,
+      },
+      { name: 'small', query, series: { [lag('s1')]: '1000x17' } },
+      { name: 'two bursts', query, series: { [lag('s1')]: '9000x7 0 9000x8' } },
+    ],
+    16,
+  );
 });
 
 test('the forecast of a full disk raises an alert until space is low', async () => {
@@ -159,19 +179,22 @@ interface Case {
   /** One value per minute, in promtool's notation. */
   readonly series: Readonly<Record<string, string>>;
   readonly query: string;
-  /** The result after four minutes; absent if it must be empty. */
+  /** The result at the end; absent if it must be empty. */
   readonly value?: number;
 }
 
-async function check(cases: readonly Case[]): Promise<void> {
+async function check(cases: readonly Case[], minutes = 4): Promise<void> {
   const { directory, run } = await setup();
-  const servers = ['s1', 's2'].map((name) => [seriesOf(name, 'carillon_cluster_info', 'cluster_name="prod"'), '1x5']);
+  const servers = ['s1', 's2'].map((name) => [
+    seriesOf(name, 'carillon_cluster_info', 'cluster_name="prod"'),
+    `1x${minutes + 1}`,
+  ]);
   const tests = cases.map(({ name, series: caseSeries, query, value }) => ({
     name,
     interval: '1m',
     input_series: [...servers, ...Object.entries(caseSeries)].map(([series, values]) => ({ series, values })),
     promql_expr_test: [
-      { expr: query, eval_time: '4m', exp_samples: value === undefined ? [] : [{ labels: '{}', value }] },
+      { expr: query, eval_time: `${minutes}m`, exp_samples: value === undefined ? [] : [{ labels: '{}', value }] },
     ],
   }));
   await writeFile(join(directory, 'cases.yml'), JSON.stringify({ rule_files: [ALERTS], tests }));
