@@ -188,7 +188,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     switch (message.type) {
       case 'hello':
       case 'heartbeat':
-        this.#options.time.heard(node, message.wallMs);
+        this.#options.time.heard(node, message.wallMs, message.pendingJumpMs);
         this.#shortages.record(node, message.shortage);
         if (message.type === 'hello') this.#sessions.hello(message);
         else {

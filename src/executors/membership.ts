@@ -6,6 +6,7 @@
  *                                                     leave ──► left: the session closes before the process exits
  */
 import type { ActorContext, Reply } from '../actors/actor.ts';
+import { JumpGuard } from '../base/jump-guard.ts';
 import { SuspendDetector } from '../base/suspend-detector.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
@@ -27,6 +28,7 @@ export class Membership {
   readonly #options: ExecutorActorOptions;
   readonly #context: ActorContext<ExecutorMessage, ExecutorReply>;
   readonly #isIdle: () => boolean;
+  readonly #jumpGuard: JumpGuard;
   readonly #lease: SessionLease;
   readonly #sleep = new SuspendDetector();
   #isDraining = false;
@@ -45,6 +47,7 @@ export class Membership {
     this.#options = options;
     this.#context = context;
     this.#isIdle = isIdle;
+    this.#jumpGuard = new JumpGuard(context.clock);
     this.#lease = new SessionLease({ boot: options.boot, leaseMs: options.leaseMs ?? 5_000 });
     this.pollDiskSpace();
   }
@@ -169,7 +172,10 @@ export class Membership {
   #state(): NodeState {
     const { clock } = this.#context;
     const shortage = this.#shortage === null ? {} : { shortage: this.#shortage };
-    return { isDraining: this.#isDraining, ...shortage, sentAtMs: clock.monotonic(), wallMs: clock.now() };
+    const wallMs = clock.now();
+    const pendingJumpMs = this.#jumpGuard.pendingMs(wallMs);
+    const clocks = { sentAtMs: clock.monotonic(), wallMs, ...(pendingJumpMs > 0 && { pendingJumpMs }) };
+    return { isDraining: this.#isDraining, ...shortage, ...clocks };
   }
 
   /** Sends `leave` only while idle: attempts that arrived after the drain must first be refused and acknowledged. */

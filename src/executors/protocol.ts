@@ -133,6 +133,8 @@ export interface NodeState {
   readonly sentAtMs: number;
   /** The node's wall clock at the same moment, for detecting clock skew. */
   readonly wallMs: number;
+  /** The part of `wallMs` that is a jump which the node does not believe yet. Older builds omit this. */
+  readonly pendingJumpMs?: number;
   /** The available executors. Absent means unchanged. Older builds omit this. */
   readonly executors?: readonly string[];
 }

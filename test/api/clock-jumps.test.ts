@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { promisify } from 'node:util';
 import { partsOfRun } from '../../src/jobs/ids.ts';
 import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
+import { AUDIT_LISTS } from '../../src/scheduler/state/model/audit-rows.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import type { Disk } from '../../src/store/disk.ts';
@@ -340,3 +341,107 @@ for (const end of ['accepted', 'corrected'] as const)
     assert.deepEqual(isReserved, [true, true, true, false]);
     await world.verify();
   });
+
+/** A cluster with a kept failure, an ended batch, two workflow runs and audit records, which all expire within 100 days. */
+async function withHistory(level?: number) {
+  const { cluster } = await setup(level);
+  const world = worldOf(cluster);
+  cluster.fateOf = ({ job }) => ({ runMs: 0, outcome: job === 'mail' ? 'failed' : 'succeeded', outputBytes: 0 });
+  const call = async (method: string, path: string, body?: object) => {
+    const { status, text } = await world.call(method, `/v1/${path}`, body);
+    assert.ok(status < 300, text);
+    await cluster.runFor(300);
+    return JSON.parse(text);
+  };
+  await call('PUT', 'queues/mail', { command: 'false', retries: 0 });
+  const { batch } = await call('POST', 'jobs/mail/runs', { runs: [{}] });
+  await call('POST', 'jobs', { name: 'root', schedule: '@manually', command: 'true', keep_runs_for: '48h' });
+  await call('POST', 'jobs', { name: 'child', after: ['root'], command: 'true' });
+  const [root] = partsOfRun((await call('POST', 'jobs/root/run?wait=false', {})).run.id);
+  await call('POST', 'jobs/root/run?wait=false', {});
+  const kept = async (): Promise<string> => {
+    await cluster.runFor(6_000);
+    const { state } = cluster;
+    const found = {
+      failure: (await call('GET', 'queues/mail?consistent=true')).failed === 1,
+      batch: state.has(keys.batch(batch)),
+      workflow: state.has(keys.endedWorkflow(root, 'succeeded', 0)),
+      audit: AUDIT_LISTS.every((list) => !state.meta.audit?.[list]?.first),
+    };
+    return Object.entries(found)
+      .flatMap(([name, isKept]) => (isKept ? name : []))
+      .join();
+  };
+  return { cluster, world, call, kept };
+}
+
+const ALL_KEPT = 'failure,batch,workflow,audit';
+
+for (const gap of ['downtime', 'a suspend'] as const)
+  test(`deletion by age waits for an hour after ${gap}, without filling the log`, { slow: true }, async () => {
+    const { cluster, world, kept } = await withHistory();
+
+    if (gap === 'downtime') await world.reboot(100 * DAY_MS);
+    else await world.setClocks(100 * DAY_MS).then(() => cluster.runFor(MINUTE_MS + 6_000));
+    assert.equal(await kept(), ALL_KEPT);
+    const { appliedIndex } = cluster.state.meta;
+    cluster.jump(58 * MINUTE_MS);
+    assert.equal(await kept(), ALL_KEPT);
+    assert.ok(cluster.state.meta.appliedIndex < appliedIndex + 10);
+    await world.verify();
+    cluster.jump(3 * MINUTE_MS);
+
+    assert.equal(await kept(), '');
+  });
+
+test('history survives a wrong boot clock until and after the reset, and then expires as usual', {
+  slow: true,
+}, async () => {
+  const { cluster, world, kept } = await withHistory();
+
+  await world.reboot(100 * DAY_MS);
+  await cluster.runFor(10_000);
+  await world.setClocks(0);
+  cluster.jump(5 * HOUR_MS);
+  assert.equal(await kept(), ALL_KEPT);
+  await world.reset();
+  assert.equal(await kept(), ALL_KEPT);
+  cluster.jump(100 * DAY_MS);
+
+  assert.equal(await kept(), '');
+});
+
+for (const [minutes, starts] of [
+  [25, 3],
+  [0, 9],
+] as const)
+  test(`a server that runs for ${minutes} minutes a day deletes by age on day ${starts}`, { slow: true }, async () => {
+    const { cluster, world, kept } = await withHistory();
+
+    for (let day = 1; day <= starts; day += 1) {
+      await world.reboot((100 + day) * DAY_MS);
+      await cluster.runFor(2_000);
+      cluster.jump(minutes * MINUTE_MS);
+
+      assert.equal(await kept(), day < starts ? ALL_KEPT : '', `day ${day}`);
+    }
+  });
+
+test('limits by count apply after a gap', { slow: true }, async () => {
+  const { cluster, world, call } = await withHistory();
+  await world.reboot(100 * DAY_MS);
+  await call('POST', 'jobs', { name: 'few', schedule: '@manually', command: 'true', keep_runs: 2 });
+
+  await call('POST', 'jobs/few/runs', { runs: [{}, {}, {}, {}] });
+  await cluster.runFor(10_000);
+
+  assert.equal((await call('GET', 'jobs/few/runs')).length, 2);
+});
+
+test('at level 13 a gap is not stored', { slow: true }, async () => {
+  const { cluster, world, kept } = await withHistory(13);
+
+  await world.reboot(100 * DAY_MS);
+
+  assert.deepEqual([await kept(), cluster.state.meta.gaps], ['', undefined]);
+});

@@ -89,6 +89,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'packed-runs',
   'payload-lanes',
   'pending-jumps',
+  'retention-gaps',
   'running-peaks',
   'schedule-bursts',
   'sequenced-requests',

@@ -27,7 +27,12 @@ export class KeptOutputs {
 
   constructor(directory: string) {
     this.#directory = directory;
-    this.#timer = setInterval(() => this.#prune(), PRUNE_MS).unref();
+    let beforeMs = Date.now();
+    // Only a time that the clock has kept for an hour deletes by age, because it may be wrong after a boot or a jump.
+    this.#timer = setInterval(() => {
+      this.#prune(Math.min(Date.now(), beforeMs + PRUNE_MS));
+      beforeMs = Date.now();
+    }, PRUNE_MS).unref();
   }
 
   directoryOf(execution: string): string {
@@ -76,11 +81,11 @@ export class KeptOutputs {
     this.#prune();
   }
 
-  #prune(): void {
+  #prune(nowMs = 0): void {
     let bytes = 0;
     for (const kept of this.#kept.values()) bytes += kept.bytes;
     for (const [execution, kept] of this.#kept) {
-      const isOld = Date.now() - kept.endedMs > AGE_MS_MAX;
+      const isOld = nowMs - kept.endedMs > AGE_MS_MAX;
       if (!isOld && bytes <= BYTES_MAX && this.#kept.size <= COUNT_MAX) return;
       bytes -= kept.bytes;
       this.#kept.delete(execution);

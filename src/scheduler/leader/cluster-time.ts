@@ -2,18 +2,18 @@
  * Cluster time: the timestamp that the leader puts on each log entry. It never goes back, so one forward jump of the
  * leader's clock would miss everything due in between and then stall the cluster until real time caught up. The leader
  * therefore uses its own clock only while it agrees with the majority's, and otherwise uses theirs. Without a quorum of
- * clock samples, time stands still. A single server has only its monotonic clock to compare with (`jump-guard.ts`).
+ * clock samples, time stands still. Each clock counts without a jump that its server does not believe yet
+ * (`base/jump-guard.ts`), so the rule is the same for any number of servers, and a failover does not affect it.
  *
  * Heartbeats carry each server's wall clock. It is stored as an offset from the leader's monotonic clock, so that a
  * jump of any wall clock shows immediately.
  */
 
 import type { Clock } from '../../base/clock.ts';
+import { elapsedMs, JumpGuard, LARGE_JUMP_MS } from '../../base/jump-guard.ts';
 import { rateLimited } from '../../base/log/rate-limited.ts';
 import type { Log, Metrics } from '../../base/telemetry.ts';
-import type { ClockJump } from '../state/model/meta-fields.ts';
-import { LARGE_JUMP_MS } from '../state/model/pending-jump.ts';
-import { JumpGuard } from './jump-guard.ts';
+import { type ClockJump, JUMPS_MAX } from '../state/model/meta-fields.ts';
 import { describeTimeAhead, TIME_AHEAD, TIME_AHEAD_REMEDY } from './time-ahead.ts';
 
 export interface ClusterTimeOptions {
@@ -28,6 +28,8 @@ export interface ClusterTimeOptions {
 interface ClockSample {
   /** The peer's wall clock minus this server's monotonic clock; too low by the message's latency. */
   readonly offsetMs: number;
+  /** The part of it that the peer does not believe yet. */
+  readonly pendingMs: number;
   readonly atMs: number;
 }
 
@@ -40,6 +42,9 @@ const WARN_AFTER_MS = 3_000;
 const LINES_PER_MINUTE = 2;
 /** Time for a stalled leader to work through its queued heartbeats. */
 const BACKLOG_MS = 1_000;
+/** Smaller steps are routine corrections, and are not recorded. */
+const JUMP_MS_MIN = 60_000;
+const JITTER_MS = 1_000;
 
 export class ClusterTime {
   readonly #options: ClusterTimeOptions;
@@ -49,7 +54,14 @@ export class ClusterTime {
   readonly #aheadLog: Pick<Log, 'warn'>;
   readonly #samples = new Map<string, ClockSample>();
   readonly #guard: JumpGuard;
+  /** Cluster time minus the elapsed time, when it was last known. */
+  #offsetMs: number;
+  /** The latest jumps of cluster time, oldest first. */
+  #jumps: readonly ClockJump[] = [];
+  #pendingMs = 0;
   #loggedMs = 0;
+  /** The elapsed time at which this server first saw `#loggedMs`. */
+  #loggedSeenMs = 0;
   #unknownSinceMs: number | null = null;
   /** Samples are ignored before this monotonic time. */
   #acceptFromMs = Number.NEGATIVE_INFINITY;
@@ -59,7 +71,8 @@ export class ClusterTime {
     this.#others = new Set(options.voters.filter((voter) => voter !== options.node));
     this.#log = rateLimited(options.log, options.clock, LINES_PER_MINUTE);
     this.#aheadLog = rateLimited(options.log, options.clock, LINES_PER_MINUTE);
-    this.#guard = new JumpGuard(options.clock, this.#log);
+    this.#guard = new JumpGuard(options.clock, rateLimited(options.log, options.clock, LINES_PER_MINUTE));
+    this.#offsetMs = options.clock.now() - elapsedMs(options.clock);
   }
 
   follow(voters: readonly string[]): void {
@@ -82,10 +95,10 @@ export class ClusterTime {
     this.#acceptFromMs = this.#options.clock.monotonic() + BACKLOG_MS;
   }
 
-  heard(node: string, wallMs: number): void {
+  heard(node: string, wallMs: number, pendingMs = 0): void {
     const atMs = this.#options.clock.monotonic();
-    if (!this.#others.has(node) || !Number.isFinite(wallMs) || atMs < this.#acceptFromMs) return;
-    this.#samples.set(node, { offsetMs: wallMs - atMs, atMs });
+    if (!this.#others.has(node) || !Number.isFinite(wallMs - pendingMs) || atMs < this.#acceptFromMs) return;
+    this.#samples.set(node, { offsetMs: wallMs - atMs, pendingMs, atMs });
   }
 
   /** Whether a majority's clocks are known, including this server's. */
@@ -95,31 +108,57 @@ export class ClusterTime {
 
   /** Returns the wall time in ms, or minus infinity while it is unknown, so that `stampMs` uses the last timestamp. */
   now(): number {
-    const ownMs = this.#options.clock.now();
-    // The log confirms a clock that was behind and has been corrected.
-    if (this.#others.size === 0) return this.#guard.read(ownMs, ownMs <= this.#loggedMs + LARGE_JUMP_MS);
-    const offsetsMs = this.#offsetsMs();
+    const wallMs = this.#options.clock.now();
+    const ownMs = wallMs - this.#unconfirmedMs(wallMs, this.#guard.pendingMs(wallMs));
+    const offsetsMs = this.#offsetsMs('believed');
     if (!this.#hasQuorum(offsetsMs)) return Number.NEGATIVE_INFINITY;
     const agreedMs = this.#medianMs(ownMs, offsetsMs);
-    // At least two clocks have reached the lower median.
-    return this.#guard.read(Math.abs(ownMs - agreedMs) <= SKEW_MS_MAX ? ownMs : agreedMs, true);
+    const nowMs = Math.abs(ownMs - agreedMs) <= SKEW_MS_MAX ? ownMs : agreedMs;
+    this.#recordStep(nowMs);
+    return nowMs;
+  }
+
+  /** The log confirms the jump of a clock that was behind and has been corrected. */
+  #unconfirmedMs(wallMs: number, pendingMs: number): number {
+    return wallMs <= this.#loggedMs + LARGE_JUMP_MS ? 0 : pendingMs;
+  }
+
+  #recordStep(nowMs: number): void {
+    const offsetMs = nowMs - elapsedMs(this.#options.clock);
+    const stepMs = Math.round(offsetMs - this.#offsetMs);
+    this.#offsetMs = offsetMs;
+    if (stepMs > JUMP_MS_MIN) this.#jumps = [...this.#jumps, [nowMs - stepMs, nowMs] as const].slice(-JUMPS_MAX);
+    else if (stepMs < -JUMP_MS_MIN) this.#jumps = this.#jumps.filter(([, toMs]) => toMs <= nowMs);
   }
 
   /** Returns the accepted jumps that an entry at `nowMs` would add to logged time. */
   jumpsBetween(loggedMs: number, nowMs: number): readonly ClockJump[] {
-    return this.#guard.jumps.filter(([, toMs]) => loggedMs < toMs && toMs <= nowMs);
+    return this.#jumps.filter(([, toMs]) => loggedMs < toMs && toMs <= nowMs);
   }
 
   jumpedMs(loggedMs: number, nowMs: number): number {
     return this.jumpsBetween(loggedMs, nowMs).reduce((ms, [fromMs, toMs]) => ms + toMs - Math.max(fromMs, loggedMs), 0);
   }
 
+  /** Returns the length of a large jump that `nowMs` has not followed: of the majority's clocks, or of this server's. */
   pendingJumpMs(nowMs: number): number | undefined {
-    return this.#guard.pendingMs(nowMs);
+    const wallMs = this.#options.clock.now();
+    const aheadMs = Math.round(Math.max(wallMs, this.#medianMs(wallMs, this.#offsetsMs())) - nowMs);
+    if (aheadMs <= LARGE_JUMP_MS) return undefined;
+    // Delays keep their order only if they all move by the same length.
+    if (Math.abs(aheadMs - this.#pendingMs) > JITTER_MS) this.#pendingMs = aheadMs;
+    return this.#pendingMs;
+  }
+
+  /** Returns how much of the time since the last entry this server did not see passing, if that is a large gap. */
+  gapMs(nowMs: number): number | undefined {
+    const gapMs = Math.round(nowMs - this.#loggedMs - (elapsedMs(this.#options.clock) - this.#loggedSeenMs));
+    return this.#loggedMs > 0 && gapMs > LARGE_JUMP_MS ? gapMs : undefined;
   }
 
   /** Returns a command's timestamp: never before `loggedMs`, the timestamp of the last applied entry. */
   stampMs(loggedMs: number): number {
+    if (loggedMs !== this.#loggedMs) this.#loggedSeenMs = elapsedMs(this.#options.clock);
     this.#loggedMs = loggedMs;
     return Math.max(this.now(), loggedMs);
   }
@@ -168,10 +207,12 @@ export class ClusterTime {
   }
 
   /** Returns the other servers' recent offsets. This is a hot path: it is called dozens of times per run. */
-  #offsetsMs(): readonly number[] {
-    const sinceMs = this.#options.clock.monotonic() - SAMPLE_TTL_MS;
+  #offsetsMs(clocks: 'read' | 'believed' = 'read'): readonly number[] {
+    const nowMs = this.#options.clock.monotonic();
     const offsetsMs: number[] = [];
-    for (const { offsetMs, atMs } of this.#samples.values()) if (atMs >= sinceMs) offsetsMs.push(offsetMs);
+    for (const { offsetMs, pendingMs, atMs } of this.#samples.values())
+      if (atMs >= nowMs - SAMPLE_TTL_MS)
+        offsetsMs.push(clocks === 'read' ? offsetMs : offsetMs - this.#unconfirmedMs(nowMs + offsetMs, pendingMs));
     return offsetsMs;
   }
 }

@@ -180,6 +180,14 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
       askMessenger: (message, deadlineMs, answered) => this.#ask(options.messenger, message, deadlineMs, answered),
     });
     this.#dispatcher = options.dispatcher(this, { clock, log });
+    this.#watchClock();
+  }
+
+  /** A follower reads its clock too, so that it knows how long a jump has lasted when it takes over. */
+  #watchClock(): void {
+    const { time, state } = this.#options;
+    time.stampMs(state.meta.loggedMs);
+    this.after(this.#pace.sweepMs, () => this.#watchClock(), IDLE_SLACK_MS);
   }
 
   receive(message: SchedulerMessage<NodeMessage>, reply: Reply<CompleteAnswer>): void {
@@ -221,7 +229,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#timers.restart();
     this.#deadlines.restart();
     this.#dispatcher.restart(isLeading);
-    if (!isLeading) return;
+    if (!isLeading) return this.#watchClock();
     this.#leadingSinceMs = this.#context.clock.monotonic();
     this.#proposeGenesis();
     this.#sweep(true);
@@ -380,7 +388,9 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     const unlogged = command.type === 'finish' ? undefined : this.#dispatcher.unlogged?.();
     const counted = unlogged === undefined ? command : { ...command, unlogged };
     const pendingJumpMs = hasFeature(state, 'pending-jumps') ? time.pendingJumpMs(command.nowMs) : undefined;
-    const timed = pendingJumpMs === undefined ? counted : { ...counted, pendingJumpMs };
+    const pending = pendingJumpMs === undefined ? counted : { ...counted, pendingJumpMs };
+    const gapMs = hasFeature(state, 'retention-gaps') ? time.gapMs(command.nowMs) : undefined;
+    const timed = gapMs === undefined ? pending : { ...pending, gapMs };
     return jumps.length > 0 && hasFeature(state, 'clock-jumps') ? { ...timed, jumps } : timed;
   }
 

@@ -1,5 +1,6 @@
 /** Fires due timers (`state/core/timers.ts`), one entry at a time. Their owners take turns within each entry. */
 
+import { retentionHeldAtMs } from '../state/core/retention-time.ts';
 import type { State } from '../state/core/state.ts';
 import { mayReleaseDelayed } from '../state/limits/backlog-caps.ts';
 import { isDiskScarce } from '../state/limits/backpressure.ts';
@@ -58,6 +59,9 @@ export class TimerPoller {
   readonly #changed = new Set<string>();
   /** Owners with due timers that were skipped because of backpressure. */
   readonly #skipped = new Set<string>();
+  /** Owners with expired batches that were skipped because retention is held at `#heldAtMs`. */
+  readonly #held = new Set<string>();
+  #heldAtMs: number | undefined;
   #isEnding = false;
   #hasOffered = false;
 
@@ -70,7 +74,7 @@ export class TimerPoller {
 
   restart(): void {
     this.#index.restart();
-    for (const owners of [this.#cursors, this.#continued, this.#changed, this.#skipped]) owners.clear();
+    for (const owners of [this.#cursors, this.#continued, this.#changed, this.#skipped, this.#held]) owners.clear();
     this.#isEnding = false;
   }
 
@@ -99,10 +103,10 @@ export class TimerPoller {
 
   poll(nowMs: number): void {
     const leader = this.#leader;
-    if (!this.#hasBackpressure) {
-      for (const owner of this.#skipped) this.#rewind(owner, '');
-      this.#skipped.clear();
-    }
+    if (!this.#hasBackpressure) this.#release(this.#skipped);
+    const heldAtMs = retentionHeldAtMs({ state: this.#state, loggedMs: nowMs });
+    if (heldAtMs !== this.#heldAtMs) this.#release(this.#held);
+    this.#heldAtMs = heldAtMs;
     for (const owner of this.#changed) this.#schedule(owner);
     this.#changed.clear();
     if (!this.#hasTimers) return;
@@ -142,8 +146,9 @@ export class TimerPoller {
       const entry = this.#next(owner);
       if (entry === undefined || partsOfTimer(entry)[1] > nowMs) continue;
       this.#cursors.set(owner, `${entry}\0`);
-      const [id] = partsOfTimer(entry);
+      const [id, atMs] = partsOfTimer(entry);
       if (this.#hasBackpressure && this.#addsWork(id)) this.#skipped.add(owner);
+      else if (atMs > (this.#heldAtMs ?? atMs) && this.#expiresBatch(id)) this.#held.add(owner);
       else ids.push(id);
       if (turns.push(owner) === owners.length + COMMAND_ITEMS_MAX) break;
     }
@@ -154,6 +159,17 @@ export class TimerPoller {
     const kind = kindOfTimer(id);
     const batch = kind === 'batch' ? this.#state.get(keys.batch(id)) : undefined;
     return ADDS_WORK[kind] || (batch !== undefined && isFollowUpDue(batch));
+  }
+
+  /** Unlike the other retention timers, that of a batch cannot be postponed. */
+  #expiresBatch(id: string): boolean {
+    const batch = kindOfTimer(id) === 'batch' ? this.#state.get(keys.batch(id)) : undefined;
+    return batch?.isWhole === true && !isFollowUpDue(batch);
+  }
+
+  #release(owners: Set<string>): void {
+    for (const owner of owners) this.#rewind(owner, '');
+    owners.clear();
   }
 
   #rewind(owner: string, entry: string): void {

@@ -136,7 +136,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
   ...none('signOut', 'joins', 'agentName', 'agentKey', 'revokedAgents', 'admitted', 'restorePart', 'meta'),
 };
 
-export function rewoundMeta(future: FalseFuture, { jumps: _jumps, ...before }: MetaRow): MetaRow {
+export function rewoundMeta(future: FalseFuture, { jumps: _jumps, gaps: _gaps, ...before }: MetaRow): MetaRow {
   const { nowMs } = future;
   const { pauses, limits, restored } = before;
   const { minute: _minute, ...lists } = before.audit ?? {};

@@ -21,6 +21,7 @@ import {
   unquarantineJob,
 } from './core/quarantine.ts';
 import { expireResponses, recordJumps } from './core/response-expiry.ts';
+import { recordGap } from './core/retention-time.ts';
 import type { State } from './core/state.ts';
 import { noteStream, settleRanges } from './events/apply-streams.ts';
 import { noteDeliveries } from './events/note-deliveries.ts';
@@ -73,6 +74,7 @@ export function apply(
   const loggedMs = Math.max(state.meta.loggedMs, command?.nowMs ?? 0);
   const led = command === null ? {} : newLeaderMeta(state.meta, { term: appliedTerm, loggedMs });
   if (command?.jumps !== undefined) recordJumps(state, command.jumps);
+  if (command?.gapMs !== undefined) recordGap(state, loggedMs, command.gapMs);
   state.meta = { ...state.meta, ...led, appliedIndex, appliedTerm, loggedMs };
   if (command === null) return [];
 

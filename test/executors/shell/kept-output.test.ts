@@ -140,11 +140,12 @@ test('a job with keep_output 0 stores no output', async () => {
   assert.equal(await readPart(shell, task, 0), null);
 });
 
-test('old output from before a restart is removed, unless its attempt is still running', async () => {
+test('old output from before a restart is removed after an hour, unless its attempt is still running', async (context) => {
+  context.mock.timers.enable({ apis: ['setInterval'] });
   const oldDirectory = mkdtempSync(join(tmpdir(), 'carillon-kept-'));
   const longAgo = new Date(Date.now() - 8 * 24 * 3_600_000);
   for (const execution of ['ended', 'running']) {
-    const file = join(oldDirectory, execution, '0');
+    const file = join(oldDirectory, execution, '0'.repeat(15));
     mkdirSync(join(oldDirectory, execution));
     await writeFile(file, 'text');
     utimesSync(file, longAgo, longAgo);
@@ -152,9 +153,11 @@ test('old output from before a restart is removed, unless its attempt is still r
   const outputStore = new KeptOutputs(oldDirectory);
 
   await outputStore.takeOver(new Set(['running']));
+  assert.notEqual(await outputStore.read({ execution: 'ended', from: 0, bytesMax: 4 }), null);
+  context.mock.timers.tick(3_600_000);
 
   await until('the old output is removed', async () => !existsSync(join(oldDirectory, 'ended')) || undefined);
-  assert.ok(existsSync(join(oldDirectory, 'running', '0')));
+  assert.ok(existsSync(join(oldDirectory, 'running', '0'.repeat(15))));
   outputStore.close();
   rmSync(oldDirectory, { recursive: true });
 });

@@ -41,8 +41,10 @@ test("cluster time follows the leader's clock unless the other voters' clocks co
     [DAY_MS, { s2: 2 * DAY_MS, s3: 0 }, DAY_MS],
   ];
   for (const [leaderOffset, others, expected] of cases) {
-    const { clock, receive, clusterOffset } = setup();
+    const { clock, time, receive, clusterOffset } = setup();
     clock.skewMs = leaderOffset;
+    time.now();
+    clock.advance(60_000);
 
     receive(others);
 
@@ -82,11 +84,13 @@ test('a single server believes a jump of more than ten minutes only after it has
   }
 });
 
-test('jumps that another server confirms are believed at once, and only the latest are remembered', () => {
+test('only the latest jumps are remembered', () => {
   const { clock, time, receive, clusterOffset } = setup();
 
   for (let day = 1; day <= 365; day += 1) {
     clock.skewMs = day * DAY_MS;
+    time.now();
+    clock.advance(60_000);
     receive({ s2: day * DAY_MS });
     assert.equal(clusterOffset(), day * DAY_MS);
   }
@@ -109,8 +113,10 @@ test('logged time that is more than 30 s ahead of the clocks is logged and expor
 });
 
 test('a cluster of five tolerates two wrong clocks', () => {
-  const { clock, receive, clusterOffset } = setup(5);
+  const { clock, time, receive, clusterOffset } = setup(5);
   clock.skewMs = DAY_MS;
+  time.now();
+  clock.advance(60_000);
 
   receive({ s2: 0 });
   assert.equal(clusterOffset(), null);
@@ -161,7 +167,8 @@ test('clock skew and paused cluster time are logged as rate-limited warnings', (
   for (let check = 0; check < 10; check += 1) time.report();
 
   assert.match(warnings.at(-1) ?? '', /leader's clock is ahead/);
-  assert.ok(warnings.length <= 3, warnings.join('\n'));
+  assert.match(warnings[1] ?? '', /^the clock jumped ahead/);
+  assert.equal(warnings.length, 4, warnings.join('\n'));
 });
 
 test('a leader proposes nothing until it has a clock reading from another voter', () => {

@@ -203,7 +203,7 @@ export class World {
     await this.run(() => isOver || this.clock.monotonic() > untilMs);
   }
 
-  /** Skips idle time by moving all wall clocks forward, without firing any timer. The leader records a `jump`. */
+  /** Skips idle time by moving all wall clocks forward, without firing any timer. Servers follow a `jump` after a minute. */
   skipTime(virtualMs: number, as: 'idle' | 'jump' = 'idle'): void {
     this.trace.add('world', `skips ${Math.round(virtualMs)} ms`);
     this.clock.skewMs += Math.round(virtualMs);

@@ -90,8 +90,7 @@ class WorkflowScenario {
       }
       if (round === 1 && world.plan.isUpgraded) await this.#upgrade();
       else if (chance(random, 0.4)) await this.#crash(world.steadyLeader);
-      // A single server would believe a jump only after a minute.
-      const as = world.plan.voters > 1 && round % 2 === 0 ? 'jump' : 'idle';
+      const as = round % 2 === 0 ? 'jump' : 'idle';
       if (chance(random, 0.5)) world.skipTime(between(random, HOUR_MS, 2 * DAY_MS), as);
     }
     await this.#drain();

@@ -9,6 +9,7 @@ import { isSameJson } from '../../../base/json/same-json.ts';
 import { MINUTE_MS } from '../../../base/time-units.ts';
 import { type Job, shortJob } from '../../../jobs/job.ts';
 import type { Applied, ApplyContext } from '../core/apply-context.ts';
+import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import {
   AUDIT_LISTS,
@@ -83,7 +84,7 @@ export function addAuditNotes(applying: ApplyContext, notes: readonly AuditNote[
 export function dropOldAudit({ state, loggedMs }: ApplyContext): void {
   const { audit } = state.meta;
   if (audit === undefined) return;
-  const keptSinceMs = loggedMs - (state.meta.settings.keepAuditMs ?? DEFAULT_KEEP_AUDIT_MS);
+  const keptSinceMs = retentionTimeMs({ state, loggedMs }) - (state.meta.settings.keepAuditMs ?? DEFAULT_KEEP_AUDIT_MS);
   for (const list of AUDIT_LISTS) {
     for (let dropped = 0; dropped < DROPPED_PER_ENTRY; dropped += 1) {
       const ends = state.meta.audit?.[list];

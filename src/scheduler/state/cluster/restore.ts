@@ -50,6 +50,7 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   appliedTerm: 'own',
   loggedMs: 'own',
   jumps: 'own',
+  gaps: 'own',
   featureLevel: 'own',
   featureVersion: 'own',
   cluster: 'own',

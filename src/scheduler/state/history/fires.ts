@@ -8,6 +8,7 @@
 import type { FireOutcome, FireReason } from '../../../jobs/fire.ts';
 import { CAUSE } from '../../../jobs/run.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
+import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import type { BackfillPosition } from '../model/command.ts';
 import { keys } from '../model/row-keys.ts';
@@ -112,7 +113,7 @@ function dropExpired(applying: ApplyContext, uid: string): void {
     if (fireTail === null || fireTail === fireHead) return;
     const tail = fireRow(state, uid, fireTail);
     const isTooMany = numberOf(fireRow(state, uid, fireHead as number)) - numberOf(tail) >= ROWS_MAX;
-    const isOld = tail.lastMs < loggedMs - state.meta.settings.keepFiresMs;
+    const isOld = tail.lastMs < retentionTimeMs({ state, loggedMs }) - state.meta.settings.keepFiresMs;
     if (tail.outcome === 'open' || !(isOld || isTooMany)) return;
     state.delete(keys.fire(uid, tail.firstMs));
     const next = fireRow(state, uid, tail.newer as number);

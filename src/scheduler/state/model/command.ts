@@ -144,6 +144,8 @@ interface Stamp {
   readonly jumps?: readonly ClockJump[];
   /** The length of a large clock jump that `nowMs` has not followed. From feature level 14. */
   readonly pendingJumpMs?: number;
+  /** The length of a large gap before `nowMs`: downtime, or a clock jump. From feature level 14. */
+  readonly gapMs?: number;
   /** By queue uid: the results that have freed their slots, but follow this entry in the log. From feature level 13. */
   readonly unlogged?: Readonly<Record<string, number>>;
 }

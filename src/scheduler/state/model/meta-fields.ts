@@ -34,6 +34,9 @@ export interface Restored {
 /** A range that cluster time has skipped. */
 export type ClockJump = readonly [fromMs: number, toMs: number];
 
+/** A gap in cluster time, which retention does not count before `untilMs`. See `retention-time.ts`. */
+export type TimeGap = readonly [fromMs: number, untilMs: number];
+
 /** Older jumps count as elapsed time, so a clock that keeps jumping cannot keep responses for ever. */
 export const JUMPS_MAX = 8;
 

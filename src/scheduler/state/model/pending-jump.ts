@@ -4,12 +4,12 @@
  * if that timer is long overdue, cluster time has followed, and the end moves too. This needs nothing but the row, so it
  * survives a restart or a failover.
  */
+
+import { LARGE_JUMP_MS } from '../../../base/jump-guard.ts';
 import { NEVER_MS } from './rows.ts';
 import type { PendingJump, Wait } from './run-row.ts';
 
-/** The leader does not follow a larger jump at once. `apply` uses it too, so a change needs a feature level. */
-export const LARGE_JUMP_MS = 600_000;
-/** Long enough for several leaders in a row to wait for a jump, and short enough not to look like one. */
+/** Long enough for the servers to decide on a jump, and short enough not to look like one. */
 const SETTLE_MS = LARGE_JUMP_MS / 2;
 
 export function settleTimeOf({ sinceMs }: PendingJump): number {

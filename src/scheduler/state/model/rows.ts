@@ -19,7 +19,7 @@ import type { NotificationSubscription } from '../../../messages/subscriptions.t
 import type { AgentCounts } from './agent-rows.ts';
 import type { AuditCounts, ChangeStamp } from './audit-rows.ts';
 import type { ClusterLevel } from './feature-level.ts';
-import type { ClockJump, ClusterShortage, Restored, Restoring } from './meta-fields.ts';
+import type { ClockJump, ClusterShortage, Restored, Restoring, TimeGap } from './meta-fields.ts';
 import type { MessageCounts } from './notification-rows.ts';
 import type { RecordCounts } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -32,6 +32,8 @@ export interface MetaRow extends ClusterLevel {
   readonly loggedMs: number;
   /** The latest forward jumps of cluster time, oldest first. From feature level 13. */
   readonly jumps?: readonly ClockJump[];
+  /** The latest large gaps in cluster time, oldest first. From feature level 14. */
+  readonly gaps?: readonly TimeGap[];
   /** The cluster id; '' until the first command (`genesis`) is applied. */
   readonly cluster: string;
   readonly settings: ClusterSettings;

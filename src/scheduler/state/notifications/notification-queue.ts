@@ -9,6 +9,7 @@
 
 import { MINUTE_MS } from '../../../base/time-units.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
+import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
 import { type MessageCounts, type MessageRow, NO_MESSAGES } from '../model/notification-rows.ts';
@@ -81,7 +82,7 @@ function abandon({ state, loggedMs }: ApplyContext, row: Omit<MessageRow, 'term'
   for (; dropped < DROPPED_MAX; dropped += 1) {
     const key = keys.undelivered(undeliveredFirst + dropped);
     const isExcess = undeliveredNext + 1 - undeliveredFirst - dropped > UNDELIVERED_MAX;
-    if (!isExcess && !isOld(state.get(key), loggedMs)) break;
+    if (!isExcess && !isOld(state.get(key), retentionTimeMs({ state, loggedMs }))) break;
     state.delete(key);
   }
   count(state, { undeliveredFirst: dropped, undeliveredNext: 1 });

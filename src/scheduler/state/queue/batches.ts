@@ -8,6 +8,7 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import { isProblem, type RunOverrides, type RunState } from '../../../jobs/run.ts';
 import { type ApplyContext, jobNamed } from '../core/apply-context.ts';
 import { releaseResponse } from '../core/response-expiry.ts';
+import { retentionTimeMs } from '../core/retention-time.ts';
 import { patchRun } from '../core/run-store.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { admitPayload, holdForFollowUp, releaseForFollowUp } from '../events/stored-payloads.ts';
@@ -181,8 +182,9 @@ export function onBatchTimer(applying: ApplyContext, id: string): void {
   const row = state.get(keys.batch(id));
   const untilMs = row === undefined ? null : timerOf(row);
   const parts = row?.followUp?.parts ?? 0;
+  const nowMs = row?.isWhole === true ? retentionTimeMs(applying) : loggedMs;
   // If the entry's budget is spent, the timer fires again.
-  if (row === undefined || untilMs === null || untilMs > loggedMs || (parts > 0 && work.linedUp >= MEMBERS_MAX))
+  if (row === undefined || untilMs === null || untilMs > nowMs || (parts > 0 && work.linedUp >= MEMBERS_MAX))
     return void events.push({ type: 'later', id, atMs: untilMs });
   removeTimer(applying, id, untilMs);
   if (!row.isWhole) return storeBatch(applying, id, withFollowUp({ ...row, isWhole: true }, { isIncomplete: true }));

@@ -12,6 +12,7 @@ import type { Job } from '../../../jobs/job.ts';
 import { isProblem } from '../../../jobs/run.ts';
 import { failureRetentionMs, retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
 import { type ApplyContext, jobRow, patchStatus, statusRow } from '../core/apply-context.ts';
+import { retentionTimeMs, retentionTimerMs } from '../core/retention-time.ts';
 import { setRetentionTimer } from '../core/retention-timer.ts';
 import type { State } from '../core/state.ts';
 import {
@@ -79,8 +80,9 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   // The newest run stays, however old it is.
   if (count <= (job.keepRunsForMs === null ? job.keepRuns : 1)) return null;
   const { listed, run, end } = oldestOf(state, uid, status);
-  const isOld = isOlderThan(job.keepRunsForMs, end, loggedMs);
-  const isResult = resultUntilMs(job, status, end) > loggedMs;
+  const [nowMs, untilMs] = [retentionTimeMs(applying), resultUntilMs(job, status, end)];
+  const isOld = isOlderThan(job.keepRunsForMs, end, nowMs);
+  const isResult = untilMs > nowMs;
   if ((count <= job.keepRuns && !isOld) || (isResult && count <= job.keepResults)) return null;
   // A cancelled repair must outlive the run that it was to repair, which would otherwise seem done.
   const isUndone = run?.phase === 'cancelled' && run.isRepair === true;
@@ -98,19 +100,19 @@ function trimFinished(applying: ApplyContext, { uid, job }: JobRow, status: Stat
   else if (dropOrDefer(applying, uid, run, { finishedNext: number + 1 }) && listed) unlistRun(state, uid, listed);
   const trimmed = state.editStatus(uid, status);
   trimmed.finishedFirst = number + 1;
-  if (isResult) trimmed.droppedResults += 1;
+  if (untilMs > loggedMs) trimmed.droppedResults += 1;
   trimmed.failuresSinceMs = Math.max(sinceMs, hasFailed ? (run.finishedMs ?? 0) : 0);
   return trimmed;
 }
 
 function trimOlderFailures(applying: ApplyContext, { uid, job }: JobRow, status: StatusRow): StatusRow | null {
-  const { state, loggedMs } = applying;
+  const { state } = applying;
   const { failedFirst: position, failedNext } = status;
   const count = failedNext - position;
   if (count <= (job.keepRunsForMs === null ? job.keepRuns : 0)) return null;
   const key = keys.failed(uid, position);
   const run = listedRun(state, uid, key);
-  const isOld = isOlderThan(job.keepRunsForMs, run, loggedMs);
+  const isOld = isOlderThan(job.keepRunsForMs, run, retentionTimeMs(applying));
   if (count <= job.keepRuns && !isOld) return null;
   const failure = keptFailure(state, uid, status, run?.failure);
   const number = failure === undefined ? undefined : run?.failure;
@@ -126,14 +128,15 @@ function trimOlderFailures(applying: ApplyContext, { uid, job }: JobRow, status:
 }
 
 function trimKeptFailures(applying: ApplyContext, { uid, job }: JobRow, status: StatusRow): StatusRow | null {
-  const { state, loggedMs } = applying;
+  const { state } = applying;
   const { oldestFailure, failedRuns, interruptedRuns } = status;
   if (oldestFailure === null) return null;
   const next = afterInterrupted(state, uid, status);
   for (const number of [oldestFailure, next ?? oldestFailure]) {
     const failure = keptFailure(state, uid, status, number);
     if (failure === undefined) return null;
-    if (failure.atMs + failureRetentionMs(job, failure) <= loggedMs) return dropFailure(applying, uid, number, 'age');
+    if (failure.atMs + failureRetentionMs(job, failure) <= retentionTimeMs(applying))
+      return dropFailure(applying, uid, number, 'age');
   }
   if (next === null) return null;
   if (keptFailure(state, uid, status, next)?.isInterrupted !== true)
@@ -237,7 +240,10 @@ function isOlderThan(ageMs: number | null, run: RunRow | End | undefined, nowMs:
 function resultUntilMs(job: Job, { batchHolds }: StatusRow, end: End | undefined): number {
   if (end?.isSubmitted !== true) return 0;
   const { finishedMs } = end;
-  return finishedMs >= (batchHolds?.sinceMs ?? NEVER_MS) ? NEVER_MS : finishedMs + retentionPolicy(job).resultsForMs;
+  if (finishedMs >= (batchHolds?.sinceMs ?? NEVER_MS)) return NEVER_MS;
+  const { resultsForMs } = retentionPolicy(job);
+  // Without such a period only the count applies, which does not wait after a gap.
+  return resultsForMs === 0 ? 0 : finishedMs + resultsForMs;
 }
 
 /** Sets the job's timer, unless it fires early enough already. Call after a change to the job or to what it retains. */
@@ -246,12 +252,12 @@ export function scheduleRetention(
   row: JobRow,
   status = statusRow(applying.state, row.uid),
 ): void {
-  const { state, loggedMs } = applying;
+  const { state } = applying;
   const { retentionMs } = status;
   const soonestMs = Math.min(nextExpiryMs(state, row, status), ageExpiryMs(state, row, status));
-  const dueMs = soonestMs < NEVER_MS ? soonestMs : null;
-  if (dueMs === null ? retentionMs !== null : retentionMs === null || Math.max(dueMs, loggedMs) < retentionMs)
-    setRetentionTimer(applying, row.uid, dueMs === null ? null : Math.max(dueMs, loggedMs));
+  const dueMs = soonestMs < NEVER_MS ? retentionTimerMs(applying, soonestMs) : null;
+  if (dueMs === null ? retentionMs !== null : retentionMs === null || dueMs < retentionMs)
+    setRetentionTimer(applying, row.uid, dueMs);
 }
 
 /** `keep_runs_for` is normally applied when the next run ends, but on a full disk there may be no next run. */

@@ -7,6 +7,7 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { isClaimed } from '../../../jobs/runs/work-state.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
+import { retentionTimeMs } from '../core/retention-time.ts';
 import { patchRun } from '../core/run-store.ts';
 import type { State } from '../core/state.ts';
 import { canMerge, type Decision } from '../history/fires.ts';
@@ -38,7 +39,7 @@ export function compactHistory({ state, loggedMs }: ApplyContext, history: Histo
       isSettled &&= place < history.fires.length - RECENT_RANGES && !isUnstarted(findRun(state, run));
     append(fires, isSettled && !awaitsRetry(state, whole) ? withoutRun(whole) : whole);
   }
-  const keptSinceMs = loggedMs - state.meta.settings.keepFiresMs;
+  const keptSinceMs = retentionTimeMs({ state, loggedMs }) - state.meta.settings.keepFiresMs;
   let { droppedUntilMs, droppedMisses, droppedTimes } = history;
   while (fires.length > RANGES_MAX || (fires.length > 1 && (fires[0] as ScheduleFire).lastMs < keptSinceMs)) {
     const dropped = fires.shift() as ScheduleFire;

@@ -7,6 +7,7 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../../../jobs/job-fields.ts';
 import { retentionPolicy } from '../../../jobs/runs/retention-policy.ts';
 import { type ApplyContext, jobRow } from '../core/apply-context.ts';
+import { retentionTimeMs, retentionTimerMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { hasFeature } from '../model/feature-level.ts';
@@ -59,11 +60,11 @@ function withOutcome(lists: WorkflowListsRow, workflow: WorkflowRow, nowMs: numb
 
 /** Removes up to `max` expired workflow runs from each list. Also call it after the job was edited or deleted. */
 export function trimWorkflows(applying: ApplyContext, uid: string, max = TRIMMED_PER_START): void {
-  const { state, loggedMs } = applying;
+  const { state } = applying;
   let lists = listsRow(state, uid);
   if (lists === undefined) return;
   for (const list of WORKFLOW_LISTS)
-    for (let count = 0; count < max && expiryMs(state, uid, lists, list) <= loggedMs; count += 1) {
+    for (let count = 0; count < max && expiryMs(state, uid, lists, list) <= retentionTimeMs(applying); count += 1) {
       const { first, next }: WorkflowListsRow[WorkflowList] = lists[list];
       if (!dropListed(applying, keys.endedWorkflow(uid, list, first))) break;
       lists = { ...lists, [list]: { first: first + 1, next } };
@@ -79,6 +80,7 @@ function expiryMs(state: State, uid: string, lists: WorkflowListsRow, list: Work
   if (count > Math.max(job.keepRuns, job.keepResults)) return 0;
   const forMs = count > job.keepRuns ? retentionPolicy(job).resultsForMs : count > 1 ? job.keepRunsForMs : null;
   if (forMs === null) return Number.POSITIVE_INFINITY;
+  if (forMs === 0) return 0;
   return (state.get(keys.endedWorkflow(uid, list, first)) as EndedWorkflowRow).atMs + forMs;
 }
 
@@ -108,10 +110,10 @@ function dropListed({ state, work }: ApplyContext, key: string): boolean {
 
 /** Stores the lists, and sets the timer unless it fires early enough already. */
 function storeLists(applying: ApplyContext, uid: string, lists: WorkflowListsRow, slackMs = SLACK_MS): void {
-  const { state, loggedMs } = applying;
+  const { state } = applying;
   const { timerMs, ...row } = lists;
   const dueMs = Math.min(...WORKFLOW_LISTS.map((list) => expiryMs(state, uid, lists, list)));
-  const atMs = Math.max(dueMs, loggedMs) + slackMs;
+  const atMs = retentionTimerMs(applying, dueMs) + slackMs;
   const isNeeded = Number.isFinite(atMs);
   if (isNeeded && timerMs !== undefined && timerMs <= atMs) return state.put(keys.workflows(uid), lists);
   if (timerMs !== undefined) removeTimer(applying, timerId('workflow-retention', uid), timerMs);
