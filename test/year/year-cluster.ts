@@ -6,7 +6,7 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { RetryOptions } from '../helpers/call-with-retry.ts';
-import { carillon, type DevNode, MAIN_COMMAND, type Reply } from '../helpers/dev-node.ts';
+import { carillon, type DevNode, MODULES_COMMAND, type Reply } from '../helpers/dev-node.ts';
 import { secretFile } from '../helpers/identity-cluster.ts';
 import { JoinedCluster } from '../helpers/joined-cluster.ts';
 import { FakeClock } from './fake-clock.ts';
@@ -15,6 +15,7 @@ export const SERVERS = ['s1', 's2', 's3'];
 export const AGENT = 'a1';
 export const BACKUPS_KEPT = 3;
 const TOKEN = 'the-admin-token-of-the-year-suite';
+const SKIP_STEPS = new URL('./skip-steps.js', import.meta.url).href;
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url));
 
 export class YearCluster {
@@ -101,6 +102,7 @@ export class YearCluster {
 
   #startNode(name: string, flags: readonly string[]): Promise<void> {
     this.#flags.set(name, flags);
-    return this.joined.start(name, flags, [...this.clock.prefix, ...MAIN_COMMAND]);
+    const [node, ...main] = MODULES_COMMAND;
+    return this.joined.start(name, flags, [...this.clock.prefix, node, `--import=${SKIP_STEPS}`, ...main]);
   }
 }
