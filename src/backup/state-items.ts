@@ -10,13 +10,13 @@ import { createGzip } from 'node:zlib';
 import { type Clock, pauseOn } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import { HASH_KEY } from '../scheduler/state/core/overlay.ts';
-import { hashRow } from '../scheduler/state/core/row-hash.ts';
 import { isPartial } from '../scheduler/state/model/meta-fields.ts';
 import { decodeRow, metaForBackup } from '../scheduler/state/model/row-bytes.ts';
 import { keys, prefixOf } from '../scheduler/state/model/row-keys.ts';
 import { KIND_NAMES, ROW_KINDS } from '../scheduler/state/model/row-kinds.ts';
 import type { ExecutionRow, MetaRow } from '../scheduler/state/model/rows.ts';
 import type { RunRow } from '../scheduler/state/model/run-row.ts';
+import { RowSum } from '../scheduler/storage/row-sum.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../store/storage.ts';
 import { type BackupHead, type BackupItem, type BackupOutput, writeItem } from './backup-format.ts';
 
@@ -54,11 +54,11 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
   try {
     const head = await readHead(snapshot, source);
     yield [{ type: 'head', head }];
-    let sum = 0;
+    const sum = new RowSum();
     for (const prefix of prefixes) {
       for await (const rows of pagesOf(snapshot, prefix)) {
         const kept = rows.filter(({ key }) => key !== HASH_KEY);
-        for (const { key, value } of kept) if (key !== keys.meta) sum = (sum + hashRow(key, value)) >>> 0;
+        sum.add(rows);
         yield kept.map(({ key, value }) => ({
           type: 'row',
           row: { key, value: key === keys.meta ? metaForBackup(value) : textOf(value) },
@@ -66,7 +66,11 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
         await throttle.rest(rows.reduce((bytes, { value }) => bytes + value.length, 0));
       }
     }
-    if (!isJobsOnly && sum !== head.rowHash) throw damaged(head);
+    const damage = isJobsOnly ? null : sum.damage(head.index);
+    if (damage !== null) {
+      snapshot.reportDamage?.(damage);
+      throw damage;
+    }
     if (!hasOutputs) return;
     for (const prefix of WITH_ATTEMPTS)
       for await (const rows of pagesOf(snapshot, prefix)) {
@@ -97,13 +101,6 @@ async function readHead(snapshot: StorageSnapshot, source: StateSource): Promise
   const rowHash = Number(textOf(hash));
   const origin = { cluster, uuid, index, loggedMs, rowHash, featureLevel, version };
   return { format: 1, dataFormat: 2, ...origin, isJobsOnly, hasOutputs };
-}
-
-function damaged({ index }: BackupHead): CodedError {
-  return new CodedError(
-    'storage-failed',
-    `the stored state of this server does not match its checksum at log entry ${index}: take the backup from another server, and restart this one`,
-  );
 }
 
 /** Reads the full output of each execution whose row holds only the end of it, a few at a time. */

@@ -43,6 +43,7 @@ export const FEATURES = {
   'problem-acknowledgements': [13, 'An acknowledgement covers particular problems of a job'],
   'queue-history': [12, 'The history of queue activity'],
   'queue-schedules': [12, 'Queue schedules'],
+  'row-checksums': [14, 'Each server stores a checksum with each row, and verifies it on every read'],
   'row-parts': [13, 'A restore accepts a large row in parts'],
   'running-peaks': [13, 'Queue history does not count a run as running once its slot is reused'],
   'run-search': [12, 'Run search'],

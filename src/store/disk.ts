@@ -16,6 +16,11 @@ export interface Disk {
   openStorage(name: string, memoryBytes?: number): Promise<Storage>;
   /** Opens or creates a journal (an append-only store), which must not be open. It is listed and removed as a store. */
   openJournal(name: string): Promise<Journal>;
+  /**
+   * Reads all files of a closed store, and returns whether one fails its checksums. That is no proof of damaged rows: the
+   * block may be obsolete, or belong to an interrupted compaction. Absent if there are no files.
+   */
+  hasBadBlocks?(name: string): Promise<boolean>;
   storageNames(): Promise<readonly string[]>;
   /** Deletes a closed store. Does nothing if it is missing. */
   removeStorage(name: string): Promise<void>;

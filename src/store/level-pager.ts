@@ -61,17 +61,21 @@ export class Pager {
     await Promise.all(this.#cursors.map(({ iterator }) => iterator.close()));
   }
 
-  async #read({ from, to, limit, reverse = false }: ScanRange): Promise<readonly Entry[]> {
+  async #read(range: ScanRange): Promise<readonly Entry[]> {
+    const { from, to, limit, reverse = false, enoughBytes = Number.POSITIVE_INFINITY } = range;
     const cursor = reverse ? this.#backward : (this.#cursors.find((one) => one.from === from) ?? this.#forward);
     if (cursor.from !== from) cursor.iterator.seek(reverse ? to : from);
     cursor.from = null;
     const entries: Entry[] = [];
-    while (entries.length < limit) {
+    let bytes = 0;
+    const isFull = (): boolean => entries.length >= limit || (entries.length > 0 && bytes >= enoughBytes);
+    while (!isFull()) {
       const chunk = await cursor.iterator.nextv(Math.min(limit - entries.length, CHUNK_ROWS_MAX));
       entries.push(...chunk.filter(([key]) => key >= from && key < to));
+      for (const [, value] of chunk) bytes += value.length;
       const last = chunk.at(-1)?.[0];
       if (last === undefined || (reverse ? last < from : last >= to)) break;
-      if (!reverse && entries.length === limit) cursor.from = `${last}\0`;
+      if (!reverse && isFull()) cursor.from = `${last}\0`;
     }
     return entries;
   }

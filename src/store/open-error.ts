@@ -18,9 +18,20 @@ export function openError(what: string, cause: unknown): CodedError {
   return new CodedError(isTransient ? 'storage-failed' : 'directory-unusable', `${what}: ${text}${advice}`, { cause });
 }
 
-/** True if LevelDB reports corruption, which neither waiting nor a restart fixes. */
+/** Stored data has failed one of our own checks. */
+export class DamageError extends CodedError {
+  readonly finding: string;
+
+  constructor(finding: string) {
+    super('storage-failed', `the stored state of this server is damaged: ${finding}`);
+    this.finding = finding;
+  }
+}
+
+/** True if LevelDB or a checksum reports corruption, which neither waiting nor a restart fixes. */
 export function isCorruptionError(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {
+    if (cause instanceof DamageError) return true;
     if ('code' in cause && cause.code === 'LEVEL_CORRUPTION') return true;
   }
   return false;

@@ -32,11 +32,15 @@ export interface ScanRange {
   readonly limit: number;
   /** Scan in descending order. Default false. */
   readonly reverse?: boolean;
+  /** A snapshot may end the page once its values have this size. Only an empty page then marks the end of the range. */
+  readonly enoughBytes?: number;
 }
 
 /** A point-in-time view, which must be closed. */
 export interface StorageSnapshot {
   scan(range: ScanRange, done: (error: Error | null, rows: readonly Row[]) => void): void;
+  /** Reports damage that shows only in the rows as a whole. Absent if the store is not checked. */
+  reportDamage?(damage: Error): void;
   close(): void;
 }
 

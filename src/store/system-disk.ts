@@ -7,6 +7,7 @@ import { CodedError, messageOf } from '../base/errors.ts';
 import type { Log } from '../base/telemetry.ts';
 import { assertDiskName, type Disk } from './disk.ts';
 import type { DiskSpace } from './disk-space.ts';
+import { hasBadBlocks } from './level-blocks.ts';
 import { openLevelStorage } from './level-storage.ts';
 import { codeOf, openError } from './open-error.ts';
 import type { Journal, Storage } from './storage.ts';
@@ -106,6 +107,10 @@ class SystemDisk implements Disk {
     this.#opened.push(journal);
     await syncDirectory(this.label);
     return journal;
+  }
+
+  hasBadBlocks(name: string): Promise<boolean> {
+    return hasBadBlocks(this.#path(name));
   }
 
   async storageNames(): Promise<readonly string[]> {

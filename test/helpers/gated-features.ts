@@ -89,6 +89,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'packed-runs',
   'payload-lanes',
   'pending-jumps',
+  'row-checksums',
   'running-peaks',
   'schedule-bursts',
   'sequenced-requests',

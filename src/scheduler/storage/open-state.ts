@@ -12,7 +12,7 @@ import type { Log } from '../../base/telemetry.ts';
 import type { StateSource } from '../../raft/log/log-open.ts';
 import type { Disk } from '../../store/disk.ts';
 import { isCorruptionError } from '../../store/open-error.ts';
-import type { Storage } from '../../store/storage.ts';
+import type { CheckedStorage } from './checked-storage.ts';
 import { holdsFormat1, stateMeta } from './snapshot.ts';
 import {
   type OpenedStorage,
@@ -60,16 +60,18 @@ export async function openVerifiedState({ disk, log, findSource }: OpeningOption
 }
 
 type Verified =
-  | { readonly storage: Storage; readonly fault: null }
-  | { readonly storage: Storage | null; readonly fault: string };
+  | { readonly storage: CheckedStorage; readonly fault: null }
+  | { readonly storage: CheckedStorage | null; readonly fault: string };
 
 async function openAndVerify(disk: Disk, name: string): Promise<Verified> {
   const distrust = await whyDistrusted(disk, name);
   if (distrust !== null) return { storage: null, fault: distrust };
   try {
+    // Before opening, which may compact damaged blocks into new ones with valid checksums.
+    const hasBadBlocks = await disk.hasBadBlocks?.(name);
     const { storage } = await openStateStorage(disk);
     if (holdsFormat1(storage)) await revertToFormat1(disk);
-    return { storage, fault: await findCorruption(disk, name, storage) };
+    return { storage, fault: await findCorruption(disk, name, storage, hasBadBlocks) };
   } catch (error) {
     if (!isCorruptionError(error)) throw error;
     return { storage: null, fault: messageOf(error) };

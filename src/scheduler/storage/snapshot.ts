@@ -6,6 +6,7 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { SnapshotMeta, SnapshotPort, SnapshotReader, SnapshotWriter } from '../../raft/model/raft-protocol.ts';
 import type { Disk } from '../../store/disk.ts';
+import { isCorruptionError } from '../../store/open-error.ts';
 import {
   isStorageKey,
   type PutWrite,
@@ -14,14 +15,14 @@ import {
   type Storage,
   type StorageSnapshot,
 } from '../../store/storage.ts';
-import { HASH_KEY, readRowHash } from '../state/core/overlay.ts';
-import { hashRow } from '../state/core/row-hash.ts';
 import { readMeta, type State } from '../state/core/state.ts';
 import { checkLevel, isOfFormat1 } from '../state/model/feature-level.ts';
 import { decodeRow } from '../state/model/row-bytes.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { MetaRow } from '../state/model/rows.ts';
-import { FIRST_NAME, pointToState, revertToFormat1, type StateNames } from './state-names.ts';
+import { type CheckedStorage, openChecked } from './checked-storage.ts';
+import { RowSum } from './row-sum.ts';
+import { FIRST_NAME, type OpenedStorage, pointToState, revertToFormat1 } from './state-names.ts';
 
 const CHUNK_BYTES = 200 * 1024;
 /**
@@ -33,6 +34,8 @@ const CHUNK_BYTES_MAX = 1023 * 1024;
 const PARTIAL_BYTES_MAX = 64 * 1024 * 1024;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const ROWS_PER_PAGE = 500;
+/** A page is verified in one turn. */
+const PAGE_BYTES = 512 * 1024;
 const LEFT_MS = 60_000;
 const ALL_ROWS = { from: '', to: '\x7f' };
 
@@ -47,7 +50,7 @@ export function holdsFormat1(storage: Storage): boolean {
     return isOfFormat1(storage.get(keys.meta) ?? NO_BYTES) && readMeta(storage).type === 'meta';
   } catch (error) {
     // The row is torn or holds another row's content, which verification reports as corruption.
-    if (error instanceof SyntaxError || error instanceof TypeError) return false;
+    if (isCorruptionError(error) || error instanceof SyntaxError || error instanceof TypeError) return false;
     throw error;
   }
 }
@@ -55,28 +58,30 @@ export function holdsFormat1(storage: Storage): boolean {
 export function createSnapshotPort(options: {
   readonly disk: Disk;
   readonly state: State;
-  readonly names: StateNames;
+  readonly names: OpenedStorage;
   readonly clock: Clock;
   /** Called when the state moves to another storage, so that read handles can follow. */
-  readonly onReplaced: (name: string) => void;
+  readonly onReplaced: (name: string, storage: CheckedStorage) => void;
 }): SnapshotPort & { close(): void } {
   const { disk, state, clock } = options;
   const leftovers = new Leftovers(disk);
-  let { name: present, kept } = options.names;
+  let { name: present, kept, storage: current } = options.names;
   let attempts = 0;
   let removal: Timer | undefined;
-  const onInstalled = (name: string, closing: Promise<void>): void => {
+  const onInstalled = (name: string, storage: CheckedStorage, closing: Promise<void>): void => {
     // Readers with their own handle switch over long before the old storage is removed.
     leftovers.add(present, closing);
     if (kept !== null) leftovers.add(kept, closing);
-    [present, kept] = [name, null];
+    [present, kept, current] = [name, null, storage];
     removal?.cancel();
     removal = clock.after(LEFT_MS, () => leftovers.remove());
-    options.onReplaced(name);
+    options.onReplaced(name, storage);
   };
   return {
     open(done) {
-      const snapshot = state.storage.snapshot();
+      // The follower would reject every attempt.
+      if (current.damage !== null) return done(current.damage, null);
+      const snapshot = current.snapshot();
       snapshot.scan({ from: keys.meta, to: `${keys.meta}\0`, limit: 1 }, (error, rows) => {
         const row = rows[0];
         if (error !== null || row === undefined) {
@@ -98,7 +103,7 @@ export function createSnapshotPort(options: {
       attempts += 1;
       const name = `${FIRST_NAME}-${meta.index}-${meta.term}-${attempts}`;
       leftovers.remove();
-      disk.openStorage(name).then(
+      openChecked(disk, name).then(
         (storage) => done(null, new RowWriter({ disk, state, name, storage, meta, leftovers, onInstalled })),
         (error: Error) => done(error, null),
       );
@@ -110,6 +115,7 @@ export function createSnapshotPort(options: {
 class RowReader implements SnapshotReader {
   readonly meta: SnapshotMeta;
   readonly #snapshot: StorageSnapshot;
+  readonly #sum = new RowSum();
   #from: string | null = ALL_ROWS.from;
   #rows: Row[] = [];
   /** The rest of a row that was split. */
@@ -124,11 +130,17 @@ class RowReader implements SnapshotReader {
     if (this.#unsent.length > 0) return done(null, this.#split(this.#unsent));
     if (this.#rows.length > 0) return done(null, this.#take());
     if (this.#from === null) return done(null, null);
-    const range: ScanRange = { from: this.#from, to: ALL_ROWS.to, limit: ROWS_PER_PAGE };
+    const range: ScanRange = { from: this.#from, to: ALL_ROWS.to, limit: ROWS_PER_PAGE, enoughBytes: PAGE_BYTES };
     this.#snapshot.scan(range, (error, rows) => {
       if (error !== null) return done(error, null);
       const last = rows.at(-1);
-      this.#from = last === undefined || rows.length < ROWS_PER_PAGE ? null : `${last.key}\0`;
+      this.#from = last === undefined ? null : `${last.key}\0`;
+      this.#sum.add(rows);
+      const damage = this.#from === null ? this.#sum.damage(this.meta.index) : null;
+      if (damage !== null) {
+        this.#snapshot.reportDamage?.(damage);
+        return done(damage, null);
+      }
       this.#rows = [...rows];
       done(null, rows.length === 0 ? null : this.#take());
     });
@@ -167,9 +179,9 @@ interface Receiving {
   readonly disk: Disk;
   readonly state: State;
   /** `closing` resolves when the previous storage is closed. */
-  readonly onInstalled: (name: string, closing: Promise<void>) => void;
+  readonly onInstalled: (name: string, storage: CheckedStorage, closing: Promise<void>) => void;
   readonly name: string;
-  readonly storage: Storage;
+  readonly storage: CheckedStorage;
   readonly meta: SnapshotMeta;
   readonly leftovers: Leftovers;
 }
@@ -199,7 +211,7 @@ class Leftovers {
 
 class RowWriter implements SnapshotWriter {
   readonly #receiving: Receiving;
-  #rowHash = 0;
+  readonly #sum = new RowSum();
   /** The start of a row that continues in the next chunk. */
   #partial = NO_BYTES;
   #isAborted = false;
@@ -213,9 +225,7 @@ class RowWriter implements SnapshotWriter {
     const { rows: batch, rest } = rowsOfChunk(Buffer.concat([this.#partial, chunk]));
     if (rest.length > PARTIAL_BYTES_MAX || !batch.every(({ key }) => isStorageKey(key))) return done(this.#damaged());
     this.#partial = rest;
-    for (const { key, value } of batch) {
-      if (key !== keys.meta && key !== HASH_KEY) this.#rowHash = (this.#rowHash + hashRow(key, value)) >>> 0;
-    }
+    this.#sum.add(batch);
     this.#receiving.storage.write(batch, done);
   }
 
@@ -230,7 +240,7 @@ class RowWriter implements SnapshotWriter {
     checkLevel(readMeta(storage), state.knownLevel);
     if (holdsFormat1(storage)) return void revertToFormat1(disk).catch(done);
     const found = stateMeta(storage);
-    if (this.#partial.length > 0 || found.index !== meta.index || readRowHash(storage) !== this.#rowHash) {
+    if (this.#partial.length > 0 || found.index !== meta.index || this.#sum.damage(meta.index) !== null) {
       return done(this.#damaged());
     }
     pointToState(disk, name).then(
@@ -240,7 +250,7 @@ class RowWriter implements SnapshotWriter {
         const old = state.storage;
         state.replaceStorage(storage);
         this.#isInstalled = true;
-        onInstalled(name, old.close());
+        onInstalled(name, storage, old.close());
         done(null);
       },
       (error: Error) => done(error),

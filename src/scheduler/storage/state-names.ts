@@ -4,7 +4,7 @@
  */
 import { CodedError } from '../../base/errors.ts';
 import type { Disk } from '../../store/disk.ts';
-import type { Storage } from '../../store/storage.ts';
+import { type CheckedStorage, openChecked } from './checked-storage.ts';
 
 export const POINTER_FILE = 'state-name';
 const FORMAT_LINE = 'format 2';
@@ -20,7 +20,7 @@ export interface StateNames {
 }
 
 export interface OpenedStorage extends StateNames {
-  readonly storage: Storage;
+  readonly storage: CheckedStorage;
 }
 
 /** Opens the current storage, and removes leftovers of unfinished installs. */
@@ -30,13 +30,13 @@ export async function openStateStorage(disk: Disk): Promise<OpenedStorage> {
     const isState = other === FIRST_NAME || other.startsWith(`${FIRST_NAME}-`);
     if (isState && other !== names.name && other !== names.kept) await disk.removeStorage(other);
   }
-  return { ...names, storage: await disk.openStorage(names.name) };
+  return { ...names, storage: await openChecked(disk, names.name) };
 }
 
 /** Opens an additional handle. It removes nothing, since a snapshot may be arriving. */
 export async function openCurrentState(disk: Disk): Promise<OpenedStorage> {
   const names = await readStateNames(disk);
-  return { ...names, storage: await disk.openStorage(names.name) };
+  return { ...names, storage: await openChecked(disk, names.name) };
 }
 
 export async function readStateNames(disk: Disk): Promise<StateNames> {
@@ -85,7 +85,7 @@ export async function replaceWithEmptyState(disk: Disk, old: StateNames, isInLog
   for (let number = 0; name === old.name || name === kept; number += 1) name = `${FIRST_NAME}-${number}`;
   // A crash may have left a non-empty storage of that name.
   await disk.removeStorage(name);
-  const storage = await disk.openStorage(name);
+  const storage = await openChecked(disk, name);
   await pointToState(disk, name, kept);
   if (old.name !== kept) await disk.removeStorage(old.name);
   return { name, kept, storage };

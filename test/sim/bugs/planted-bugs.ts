@@ -184,8 +184,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a state that lost rows in a crash is not rebuilt',
-    file: 'scheduler/storage/verify.js',
-    find: 'sum === rowHash',
+    file: 'scheduler/storage/row-sum.js',
+    find: 'this.#sum === this.#rowHash',
     replace: 'true',
     seedsMax: 60,
   },

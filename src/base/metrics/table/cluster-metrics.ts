@@ -87,6 +87,15 @@ export const CLUSTER_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'about one every ten seconds per server. Alert on `different`, which means state divergence',
     'outcome',
   ),
+  carillon_state_scrubs_total: counter(
+    "Completed background checks of this server's whole stored state.",
+    'one after each start, and then one a day. `intact`, or `damaged`: check the disk',
+    'outcome',
+  ),
+  carillon_state_scrub_seconds: gauge(
+    'Duration of the last scrub, including its pauses.',
+    'grows with the state, and is ten times longer on a busy server',
+  ),
   carillon_raft_fsync_seconds: histogram(
     FAST,
     'Duration of synced writes to the Raft log.',

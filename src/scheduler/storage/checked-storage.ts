@@ -1,0 +1,148 @@
+/**
+ * The state's storage, which verifies every row that it returns, because classic-level verifies none (decision 0061). A damaged
+ * row fails the read, so nothing acts on it or writes it back.
+ */
+import type { Disk } from '../../store/disk.ts';
+import { DamageError, isCorruptionError } from '../../store/open-error.ts';
+import type { Row, ScanRange, Storage, StorageSnapshot, Write } from '../../store/storage.ts';
+import { HASH_KEY } from '../state/core/overlay.ts';
+import { hasFeature } from '../state/model/feature-level.ts';
+import { decodeRow } from '../state/model/row-bytes.ts';
+import { keys } from '../state/model/row-keys.ts';
+import type { MetaRow } from '../state/model/rows.ts';
+import { isPlainRow, metaWithChecksum, verifiedMeta, verifiedRow, withChecksum } from './row-checksum.ts';
+
+type ScanCallback = (error: Error | null, rows: readonly Row[]) => void;
+
+const KEY_SHOWN_MAX = 200;
+
+export async function openChecked(disk: Disk, name: string): Promise<CheckedStorage> {
+  return new CheckedStorage(await disk.openStorage(name));
+}
+
+export class CheckedStorage implements Storage {
+  /** Called for the first damage found through this handle, before the read fails. */
+  onDamage: (cause: string) => void = () => {};
+  /** How often a row without a checksum was read. */
+  plainReads = 0;
+  readonly #storage: Storage;
+  /** The batches that `get` may not see yet. */
+  readonly #writing = new Set<readonly Write[]>();
+  #writesChecksums = false;
+  #damage: DamageError | null = null;
+
+  constructor(storage: Storage) {
+    this.#storage = storage;
+  }
+
+  /** True once this handle has written a meta row whose feature level rules out a rollback. */
+  get writesChecksums(): boolean {
+    return this.#writesChecksums;
+  }
+
+  get damage(): DamageError | null {
+    return this.#damage;
+  }
+
+  get(key: string): Uint8Array | undefined {
+    try {
+      const stored = this.#storage.get(key);
+      return stored && this.#verified(key, stored);
+    } catch (error) {
+      throw this.#reported(error as Error);
+    }
+  }
+
+  scan(range: ScanRange, done: ScanCallback): void {
+    this.#storage.scan(range, this.#verifying(done));
+  }
+
+  snapshot(starts?: readonly string[]): StorageSnapshot {
+    const snapshot = this.#storage.snapshot(starts);
+    return {
+      scan: (range, done) => snapshot.scan(range, this.#verifying(done)),
+      reportDamage: (error) => void this.#reported(error),
+      close: () => snapshot.close(),
+    };
+  }
+
+  write(batch: readonly Write[], done: (error: Error | null) => void): void {
+    this.#writesChecksums ||= batch.some(enablesChecksums);
+    this.#writing.add(batch);
+    this.#storage.write(
+      batch.map((write) => (write.type === 'put' ? { type: 'put', key: write.key, value: this.#stored(write) } : write)),
+      (error) => {
+        this.#writing.delete(batch);
+        done(error);
+      },
+    );
+  }
+
+  /** Writes those of the rows again that still have no checksum. Call it only after the row hash has confirmed them. */
+  addChecksums(rowKeys: readonly string[], done: (error: Error | null) => void): void {
+    const settled = new Set(rowKeys);
+    settled.delete(keys.meta);
+    for (const batch of this.#writing) for (const { key } of batch) settled.delete(key);
+    const batch = [...settled].flatMap((key): Write[] => {
+      const value = this.#storage.get(key);
+      return value !== undefined && isPlainRow(value) ? [{ type: 'put', key, value }] : [];
+    });
+    if (batch.length === 0) done(null);
+    else this.write(batch, done);
+  }
+
+  async fileBytes(from: string, to: string): Promise<number> {
+    return this.#storage.fileBytes?.(from, to) ?? 0;
+  }
+
+  startReclaiming(): void {
+    this.#storage.startReclaiming?.();
+  }
+
+  close(): Promise<void> {
+    return this.#storage.close();
+  }
+
+  #stored({ key, value }: Row): Uint8Array {
+    if (key === keys.meta) return metaWithChecksum(value, this.#writesChecksums);
+    return this.#writesChecksums && key !== HASH_KEY ? withChecksum(key, value) : value;
+  }
+
+  #verified(key: string, stored: Uint8Array): Uint8Array {
+    // The other rows verify the row hash.
+    if (key === HASH_KEY) return stored;
+    const row = key === keys.meta ? verifiedMeta(stored) : verifiedRow(key, stored);
+    if (row === null)
+      throw new DamageError(`row ${JSON.stringify(key.slice(0, KEY_SHOWN_MAX))} does not match its checksum`);
+    if (row === stored) this.plainReads += 1;
+    return row;
+  }
+
+  #verifying(done: ScanCallback): ScanCallback {
+    return (error, stored) => {
+      if (error !== null) return done(this.#reported(error), []);
+      let rows: readonly Row[];
+      try {
+        rows = stored.map(({ key, value }) => ({ key, value: this.#verified(key, value) }));
+      } catch (damage) {
+        return done(this.#reported(damage as Error), []);
+      }
+      done(null, rows);
+    };
+  }
+
+  /** Returns the error to fail with. Only damage is reported, not an I/O error or a closed store. */
+  #reported(error: Error): Error {
+    if (!isCorruptionError(error)) return error;
+    const damage = error instanceof DamageError ? error : new DamageError(error.message);
+    if (this.#damage !== null) return damage;
+    this.#damage = damage;
+    this.onDamage(damage.finding);
+    return damage;
+  }
+}
+
+function enablesChecksums(write: Write): boolean {
+  if (write.type !== 'put' || write.key !== keys.meta) return false;
+  return hasFeature({ meta: decodeRow<MetaRow>(write.value) }, 'row-checksums');
+}
