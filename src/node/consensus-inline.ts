@@ -12,11 +12,12 @@ export async function startInlineConsensus(
 ): Promise<ConsensusHandle> {
   const hooks = probes === undefined ? {} : { probes };
   const consensus = await startConsensus({ ...parts, disk, zones, secretBox, executor: work.executor, ...hooks });
-  const { calls, scheduler, stateActor, state } = consensus;
+  const { calls, damage, scheduler, stateActor, state } = consensus;
   return {
     here: consensus,
     state,
     calls,
+    damage,
     scheduler,
     stateActor,
     reader: () => state.storage,

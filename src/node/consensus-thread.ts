@@ -78,6 +78,7 @@ export function consensusThread(options: {
         state: null,
         stateActor: thread.link.ref('state'),
         calls: thread.link.ref('calls'),
+        damage: thread.link.ref('damage'),
         scheduler: thread.link.ref('scheduler'),
         reader: reader.storage,
         follow: (progress) => reader.follow(progress.storageName),

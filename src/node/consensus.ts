@@ -36,6 +36,7 @@ import type { StateEvent } from '../scheduler/state/model/event.ts';
 import type { CompleteAnswer } from '../scheduler/state/model/intent.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { type ComparisonMessage, createComparisonActor } from '../scheduler/storage/comparison-actor.ts';
+import type { DamageMessage } from '../scheduler/storage/damage-actor.ts';
 import type { StoredAnswer } from '../scheduler/storage/flusher.ts';
 import { distrustState, openVerifiedState } from '../scheduler/storage/open-state.ts';
 import { createSnapshotPort, stateMeta } from '../scheduler/storage/snapshot.ts';
@@ -84,6 +85,8 @@ export interface Consensus {
   readonly forwards: Forwarder;
   readonly scheduler: ActorRef<SchedulerMessage<FromNode>, CompleteAnswer>;
   readonly comparison: ActorRef<ComparisonMessage>;
+  /** Takes every report of confirmed damage to the stored state. */
+  readonly damage: ActorRef<DamageMessage>;
   readonly stateActor: ActorRef<StateMessage, StoredAnswer>;
   readonly state: State;
   /** Flushes the state and, if that succeeds, records a clean shutdown. Call it after the actors have stopped. */
@@ -97,7 +100,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const journal = await disk.openJournal('log');
   const { clusterUuid } = self;
   const ballot = ballotFileOn(disk);
-  const { damage } = journal;
+  const logDamage = journal.damage;
   if (!(await hasLog(journal, ballot))) throw lostLogError(disk.label, self.name);
   const opened = await openVerifiedState({
     disk,
@@ -108,7 +111,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const state = new State(opened.storage, self.knownLevel);
   const meta = stateMeta(opened.storage);
   const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta });
-  warnOfCorruption(damage, logStore.isWounded, system.log);
+  warnOfCorruption(logDamage, logStore.isWounded, system.log);
   checkDataLoss(logStore, meta, self.node, system.log);
   const schedules = new Schedules(zones, state);
   const { clock, log, metrics } = system;
@@ -144,6 +147,14 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       distrust: (name, why, done) => void distrustState(disk, name, why).then(() => done(null), done),
       toServer: (server, message) => transport?.send(server, 'forward', encodeFrame(message)),
       nameOf,
+    }),
+  });
+  const damage = system.spawn<DamageMessage>({
+    name: 'damage',
+    create: () => ({
+      receive({ cause }) {
+        throw new CodedError('storage-failed', `the state of this server is damaged: ${cause}`);
+      },
     }),
   });
   const outcomes = new OutcomeCounter(metrics, {
@@ -261,6 +272,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     forwards,
     scheduler,
     comparison,
+    damage,
     stateActor,
     state,
     async stop() {

@@ -1,5 +1,6 @@
 /** A node's report for `carillon doctor`. Other versions read it, so new fields must be optional. */
 
+import type { DamageReport } from '../../store/damage.ts';
 import type { DueExpiry } from '../expiry/expiry.ts';
 
 export interface NodeReport extends Partial<Outlook> {
@@ -35,6 +36,8 @@ export interface ServerReport {
   readonly syncMs: number | null;
   /** A hash of the notification rules and channel names. Null if the server has no channel and sends no email. */
   readonly notifications: string | null;
+  /** The latest damage to each part of the data directory, until a day after it was found and at least until it is healed. */
+  readonly damage?: readonly DamageReport[];
   /** Null without `backup-dir`. */
   readonly backups: BackupReport | null;
 }
