@@ -50,6 +50,7 @@ import { runAndWait } from './run-and-wait.ts';
 import type { Scale } from './scale.ts';
 import { outage } from './schedules/outage.ts';
 import { SCHEDULE_TARGETS, schedules } from './schedules/schedules.ts';
+import { SCRUB_TARGETS, scrub } from './scrub.ts';
 import { SEARCH_TARGETS, search } from './search.ts';
 import { measureWakeUp } from './wake-up.ts';
 import { WORKFLOW_TARGETS, workflows } from './workflows.ts';
@@ -70,6 +71,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['schedules', schedules],
   ['outage', outage],
   ['search', search],
+  ['scrub', scrub],
   ['format-switch', formatSwitch],
   ['burst', burst],
   ['herd', herd],
@@ -148,6 +150,7 @@ const targets = [
   ...PRODUCTION_TARGETS,
   ...SCHEDULE_TARGETS,
   ...SEARCH_TARGETS,
+  ...SCRUB_TARGETS,
   ...SOAK_TARGETS,
   ...WORKFLOW_TARGETS,
   ...ENCRYPTION_TARGETS,

@@ -8,10 +8,11 @@ import { type BenchContext, pause } from './harness.ts';
 import { callJson, HttpConnection } from './http-client.ts';
 
 const BENCHMARK = 'search';
-const EVERY_SECOND_JOB = 'bench-every-second';
+export const EVERY_SECOND_JOB = 'bench-every-second';
 const FIRST_PROGRESS_LABEL = 'time to the first progress';
 const GAP_LABEL = 'longest gap in the progress';
-const MISSED_LABEL = 'missed times of a job due every second';
+export const MISSED_LABEL = 'missed times of a job due every second';
+export const LATENESS_LABEL = 'its lateness';
 const LATE_LABEL = 'its starts more than 1 s late';
 /** Lets the function host start before the search, and the last runs finish after it. */
 const SETTLE_MS = 3_000;
@@ -113,7 +114,7 @@ async function timeSteps(
 }
 
 /** A scheduled time that has not run counts as missed, whatever its outcome. */
-async function measureScheduleDelay(
+export async function measureScheduleDelay(
   connection: HttpConnection,
   fromMs: number,
   toMs: number,
@@ -125,6 +126,6 @@ async function measureScheduleDelay(
   return [
     { label: MISSED_LABEL, measures: { count: due - latenessMs.length }, note: `of ${due}` },
     { label: LATE_LABEL, measures: { count: latenessMs.filter((ms) => ms > 1_000).length } },
-    { label: 'its lateness', measures: { maxMs: Math.max(0, ...latenessMs) } },
+    { label: LATENESS_LABEL, measures: { maxMs: Math.max(0, ...latenessMs) } },
   ];
 }

@@ -88,7 +88,7 @@ export function serverBackend(options: ServerBackendOptions) {
   const queues = new QueueReader(reader, clock);
   const backups = new BackupStreams({
     ...{ uuid: options.clusterUuid, version: options.version, clock },
-    takeSnapshot: (starts) => reader.snapshot(starts),
+    takeSnapshot: (starts) => reader.snapshot(starts, 'backup'),
     readOutput: (execution) => readOutput(execution, BACKUP_SEARCH_MS),
   });
   const isLeading = (): boolean => {

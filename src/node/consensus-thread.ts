@@ -10,6 +10,7 @@ import type { LogLevel } from '../base/log/pino-log.ts';
 import { mergePromTexts } from '../base/metrics/prom-metrics.ts';
 import { untilNoNativeWork } from '../base/process/system-native-work.ts';
 import type { NatsSteering } from '../cluster/nats/nats-endpoint.ts';
+import { openChecked } from '../scheduler/storage/checked-storage.ts';
 import { openCurrentState } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Storage } from '../store/storage.ts';
@@ -72,13 +73,14 @@ export function consensusThread(options: {
       await thread.start();
       control = thread.link.ref('thread');
       metrics = thread.link.ref('metrics');
-      const reader = await openReader(options);
+      const damage: ConsensusHandle['damage'] = thread.link.ref('damage');
+      const reader = await openReader({ ...options, damage });
       return {
         here: null,
         state: null,
         stateActor: thread.link.ref('state'),
         calls: thread.link.ref('calls'),
-        damage: thread.link.ref('damage'),
+        damage,
         scheduler: thread.link.ref('scheduler'),
         reader: reader.storage,
         follow: (progress) => reader.follow(progress.storageName),
@@ -113,15 +115,18 @@ export function consensusThread(options: {
 
 /** Opens a second handle on the state for reads, and reopens it when a snapshot replaces the storage. */
 async function openReader({
+  damage,
   disk,
   onStopProcess,
 }: {
+  readonly damage: ConsensusHandle['damage'];
   readonly disk: Disk;
   readonly onStopProcess: (error: unknown, actor: string) => void;
 }): Promise<{ storage: () => Storage; follow: (name: string) => void; close: () => Promise<void> }> {
   const opened = await openCurrentState(disk);
   let name = opened.name;
   let storage = opened.storage;
+  storage.onDamage = (found) => damage.send({ type: 'damaged', ...found });
   /** Chains the reopenings, so that only one runs at a time. */
   let switching = Promise.resolve();
   return {
@@ -133,7 +138,7 @@ async function openReader({
       switching = switching
         .then(async () => {
           const old = storage;
-          storage = await disk.openStorage(newName);
+          storage = (await openChecked(disk, newName)).replacing(old);
           await old.close();
         })
         .catch((error: unknown) => onStopProcess(error, 'reader'));

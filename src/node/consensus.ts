@@ -39,6 +39,7 @@ import { type ComparisonMessage, createComparisonActor } from '../scheduler/stor
 import type { DamageMessage } from '../scheduler/storage/damage-actor.ts';
 import type { StoredAnswer } from '../scheduler/storage/flusher.ts';
 import { distrustState, openVerifiedState } from '../scheduler/storage/open-state.ts';
+import { createScrubActor, type ScrubMessage } from '../scheduler/storage/scrub-actor.ts';
 import { createSnapshotPort, stateMeta } from '../scheduler/storage/snapshot.ts';
 import {
   type ConfigurationMessage,
@@ -115,13 +116,15 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   checkDataLoss(logStore, meta, self.node, system.log);
   const schedules = new Schedules(zones, state);
   const { clock, log, metrics } = system;
+  let { storage } = opened;
   const snapshotPort = createSnapshotPort({
     disk,
     state,
     names: opened,
     clock,
-    onReplaced: (name) => {
+    onReplaced: (name, installed) => {
       storageName = name;
+      storage = installed.replacing(storage);
     },
   });
 
@@ -160,6 +163,11 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const outcomes = new OutcomeCounter(metrics, {
     fires: 'carillon_server_fires_total',
     runs: 'carillon_server_runs_total',
+  });
+  storage.onDamage = (found) => damage.send({ type: 'damaged', ...found });
+  system.spawn<ScrubMessage>({
+    name: 'scrub',
+    create: createScrubActor({ storage: () => storage, meta: () => state.meta }),
   });
   const stateActor = system.spawn<StateMessage, StoredAnswer>({
     name: 'state',

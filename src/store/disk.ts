@@ -18,7 +18,7 @@ export interface Disk {
   openJournal(name: string): Promise<Journal>;
   /**
    * Reads all files of a closed store, and returns whether one fails its checksums. That is no proof of damaged rows: the
-   * block may be obsolete, or belong to an interrupted compaction. Absent if there are no files.
+   * block may be obsolete, or a write that a crash interrupted. Absent if there are no files.
    */
   hasBadBlocks?(name: string): Promise<boolean>;
   storageNames(): Promise<readonly string[]>;

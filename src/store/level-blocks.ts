@@ -7,17 +7,24 @@ import { join } from 'node:path';
 import { crc32c } from './crc32c.ts';
 
 const FOOTER_BYTES = 48;
-const TABLE_MAGIC = 0xdb4775248b80fb57n;
+const TABLE_MAGIC = Buffer.from('57fb808b247547db', 'hex');
 const SNAPPY = 1;
 const LOG_BLOCK_BYTES = 32 * 1024;
 const RECORD_HEADER_BYTES = 7;
+const NEW_TABLE_TAG = 7;
+const LEVELS = [0, 1, 2, 3, 4, 5, 6];
 
 /** See `Disk.hasBadBlocks`. */
 export async function hasBadBlocks(directory: string): Promise<boolean> {
   try {
+    const read = (name: string): Promise<Buffer> => readFile(join(directory, name));
+    const manifest = checkedLog(await read((await read('CURRENT')).toString().trim()));
     for (const name of await readdir(directory)) {
-      if (name.endsWith('.ldb')) checkTable(await readFile(join(directory, name)));
-      else if (/^(\d+\.log|MANIFEST-\d+)$/.test(name)) checkLog(await readFile(join(directory, name)));
+      if (name.endsWith('.log')) checkedLog(await read(name));
+      if (!name.endsWith('.ldb')) continue;
+      const table = await read(name);
+      if (table.subarray(-TABLE_MAGIC.length).equals(TABLE_MAGIC)) checkTable(table);
+      else if (mayList(manifest, Number.parseInt(name, 10))) return true;
     }
     return false;
   } catch {
@@ -26,9 +33,14 @@ export async function hasBadBlocks(directory: string): Promise<boolean> {
   }
 }
 
+/** False for the unfinished table that closing leaves of a compaction. A match by accident only costs time. */
+function mayList(manifest: Buffer, table: number): boolean {
+  const varint = (rest: number): number[] => (rest < 128 ? [rest] : [128 + (rest % 128), ...varint(rest >>> 7)]);
+  return LEVELS.some((level) => manifest.includes(Buffer.from([NEW_TABLE_TAG, level, ...varint(table)])));
+}
+
 /** The footer points to two index blocks, whose entries point to all other blocks. */
 function checkTable(file: Buffer): void {
-  if (file.readBigUInt64LE(file.length - 8) !== TABLE_MAGIC) throw new Error('no footer');
   const footer = new Cursor(file.subarray(-FOOTER_BYTES));
   for (const block of [checkedBlock(file, footer), checkedBlock(file, footer)]) {
     const content = block.subarray(0, -1);
@@ -51,15 +63,19 @@ function checkedBlock(file: Buffer, handle: Cursor): Buffer {
   return block;
 }
 
-function checkLog(file: Buffer): void {
+/** Returns the content of all records. */
+function checkedLog(file: Buffer): Buffer {
+  const records: Buffer[] = [];
   for (let at = 0; at < file.length; ) {
     const end = at + RECORD_HEADER_BYTES + file.readUInt16LE(at + 4);
     if (end > file.length) throw new Error('truncated record');
     // The checksum includes the header's last byte.
     check(file.subarray(at + RECORD_HEADER_BYTES - 1, end), file.readUInt32LE(at));
+    records.push(file.subarray(at + RECORD_HEADER_BYTES, end));
     const leftBytes = LOG_BLOCK_BYTES - (end % LOG_BLOCK_BYTES);
     at = leftBytes < RECORD_HEADER_BYTES ? end + leftBytes : end;
   }
+  return Buffer.concat(records);
 }
 
 function check(bytes: Uint8Array, masked: number): void {

@@ -5,6 +5,7 @@
  * writes). Both pass `test/suites/storage.ts`.
  */
 import { strict as assert } from 'node:assert';
+import type { StateDamage } from './damage.ts';
 
 export interface PutWrite {
   readonly type: 'put';
@@ -57,8 +58,11 @@ export interface Storage {
    * `write` or returned by a read.
    */
   write(batch: readonly Write[], done: (error: Error | null) => void): void;
-  /** `starts` lists where scans will start, by default at ''. One that starts elsewhere blocks while it skips deleted rows. */
-  snapshot(starts?: readonly string[]): StorageSnapshot;
+  /**
+   * `starts` lists where scans will start, by default at ''. One that starts elsewhere blocks while it skips deleted rows.
+   * `foundBy` identifies the reader in a report of damage.
+   */
+  snapshot(starts?: readonly string[], foundBy?: StateDamage['foundBy']): StorageSnapshot;
   /**
    * Starts to free the disk space of deleted rows in the background, as the first write does too. Only one open handle of a
    * store may do either. Absent if deleted rows take no space.

@@ -108,7 +108,8 @@ test('a held single server rolls back with its data and backups, until the hold 
   node = await start(MAIN_COMMAND);
   await untilLevel(node, KNOWN_LEVEL);
   await node.stop();
-  await assert.rejects(start(OLD, HOLD), /too old/);
+  // A supervisor tries again, when the record of the clean shutdown is gone.
+  for (const _ of [1, 2]) await assert.rejects(start(OLD, HOLD), /start a newer carillon/);
   node = await start(MAIN_COMMAND, HOLD);
   await runJob(node, 'late');
   assert.match((await node.call('GET', '/v1/doctor')).text, /hold-feature-level on s1 is below/);
@@ -129,7 +130,7 @@ test('cluster recover respects the hold of the last start, or of its own environ
   await node.stop();
   assert.equal((await recover(hold(KNOWN_LEVEL))).code, 0);
 
-  await assert.rejects(start(OLD), /too old/);
+  await assert.rejects(start(OLD), /start a newer carillon/);
 });
 
 test('a hold at 10 postpones the switch to data format 2, and a hold at 11 stops right after it', async () => {

@@ -3,6 +3,7 @@
 import { backupName } from '../../backup/backup-store.ts';
 import { needsParts, ROW_PARTS_MAX, STEP_BYTES, whyUnrestorable } from '../../backup/restorable.ts';
 import { packBackup } from '../../backup/state-items.ts';
+import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import type { Json } from '../../jobs/job.ts';
@@ -18,6 +19,8 @@ import { expectResult, submit, writeAuditNote } from '../submit.ts';
 
 export const BACKUP_HANDLERS = { backup: getBackup, restore: applyRestoreStep };
 
+/** The backup's throttle limits this to about 4 MB. */
+const HELD_BACK_MS = 250;
 const STALE_WARNING = 'no leader could confirm that this server is up to date: the backup may lack recent changes';
 
 async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -43,8 +46,27 @@ async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiR
       ...warningHeader(warnings),
     },
     body: null,
-    file: packBackup(items),
+    file: reportingFailure(context, packBackup(items)),
   };
+}
+
+/** Holds back the start of the file: once the headers are sent, a failure can only abort the connection. */
+async function* reportingFailure(
+  { clock, log }: ApiContext,
+  file: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  const untilMs = clock.monotonic() + HELD_BACK_MS;
+  const held: Uint8Array[] = [];
+  try {
+    for await (const chunk of file) {
+      held.push(chunk);
+      if (clock.monotonic() >= untilMs) yield* held.splice(0);
+    }
+    yield* held;
+  } catch (error) {
+    if (error instanceof CodedError) log.error(`a backup failed: ${error.message}`);
+    throw error;
+  }
 }
 
 async function applyRestoreStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {

@@ -5,6 +5,7 @@ import type { RowSource } from '../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, type RowOfKind, rangeOf, type ScannedKind } from '../../scheduler/state/model/row-keys.ts';
 import type { RowAt } from '../../scheduler/state/model/state-row.ts';
+import type { StateDamage } from '../../store/damage.ts';
 import type { Row, Storage, StorageSnapshot } from '../../store/storage.ts';
 
 const PAGE_ROWS = 1_000;
@@ -22,8 +23,8 @@ export class DiskReader {
     return bytes === undefined ? undefined : decodeRow<RowAt<Key>>(bytes);
   }
 
-  snapshot(starts: readonly string[]): StorageSnapshot {
-    return this.#storage().snapshot(starts);
+  snapshot(starts: readonly string[], foundBy?: StateDamage['foundBy']): StorageSnapshot {
+    return this.#storage().snapshot(starts, foundBy);
   }
 
   get pauses(): readonly SharedPause[] {

@@ -2,6 +2,7 @@
  * The state's storage, which verifies every row that it returns, because classic-level verifies none (decision 0061). A damaged
  * row fails the read, so nothing acts on it or writes it back.
  */
+import type { StateDamage } from '../../store/damage.ts';
 import type { Disk } from '../../store/disk.ts';
 import { DamageError, isCorruptionError } from '../../store/open-error.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from '../../store/storage.ts';
@@ -12,6 +13,7 @@ import { keys } from '../state/model/row-keys.ts';
 import type { MetaRow } from '../state/model/rows.ts';
 import { isPlainRow, metaWithChecksum, verifiedMeta, verifiedRow, withChecksum } from './row-checksum.ts';
 
+type Finder = StateDamage['foundBy'];
 type ScanCallback = (error: Error | null, rows: readonly Row[]) => void;
 
 const KEY_SHOWN_MAX = 200;
@@ -22,7 +24,7 @@ export async function openChecked(disk: Disk, name: string): Promise<CheckedStor
 
 export class CheckedStorage implements Storage {
   /** Called for the first damage found through this handle, before the read fails. */
-  onDamage: (cause: string) => void = () => {};
+  onDamage: (damage: StateDamage) => void = () => {};
   /** How often a row without a checksum was read. */
   plainReads = 0;
   readonly #storage: Storage;
@@ -44,24 +46,31 @@ export class CheckedStorage implements Storage {
     return this.#damage;
   }
 
+  /** Takes over `onDamage`: damage to a state that a snapshot has replaced no longer matters. */
+  replacing(old: CheckedStorage): this {
+    this.onDamage = old.onDamage;
+    old.onDamage = () => {};
+    return this;
+  }
+
   get(key: string): Uint8Array | undefined {
     try {
       const stored = this.#storage.get(key);
       return stored && this.#verified(key, stored);
     } catch (error) {
-      throw this.#reported(error as Error);
+      throw this.#reported(error as Error, 'read');
     }
   }
 
   scan(range: ScanRange, done: ScanCallback): void {
-    this.#storage.scan(range, this.#verifying(done));
+    this.#storage.scan(range, this.#verifying(done, 'read'));
   }
 
-  snapshot(starts?: readonly string[]): StorageSnapshot {
+  snapshot(starts?: readonly string[], foundBy: Finder = 'read'): StorageSnapshot {
     const snapshot = this.#storage.snapshot(starts);
     return {
-      scan: (range, done) => snapshot.scan(range, this.#verifying(done)),
-      reportDamage: (error) => void this.#reported(error),
+      scan: (range, done) => snapshot.scan(range, this.#verifying(done, foundBy)),
+      reportDamage: (error) => void this.#reported(error, foundBy),
       close: () => snapshot.close(),
     };
   }
@@ -70,7 +79,9 @@ export class CheckedStorage implements Storage {
     this.#writesChecksums ||= batch.some(enablesChecksums);
     this.#writing.add(batch);
     this.#storage.write(
-      batch.map((write) => (write.type === 'put' ? { type: 'put', key: write.key, value: this.#stored(write) } : write)),
+      batch.map((write) =>
+        write.type === 'put' ? { type: 'put', key: write.key, value: this.#stored(write) } : write,
+      ),
       (error) => {
         this.#writing.delete(batch);
         done(error);
@@ -118,26 +129,26 @@ export class CheckedStorage implements Storage {
     return row;
   }
 
-  #verifying(done: ScanCallback): ScanCallback {
+  #verifying(done: ScanCallback, foundBy: Finder): ScanCallback {
     return (error, stored) => {
-      if (error !== null) return done(this.#reported(error), []);
+      if (error !== null) return done(this.#reported(error, foundBy), []);
       let rows: readonly Row[];
       try {
         rows = stored.map(({ key, value }) => ({ key, value: this.#verified(key, value) }));
       } catch (damage) {
-        return done(this.#reported(damage as Error), []);
+        return done(this.#reported(damage as Error, foundBy), []);
       }
       done(null, rows);
     };
   }
 
   /** Returns the error to fail with. Only damage is reported, not an I/O error or a closed store. */
-  #reported(error: Error): Error {
+  #reported(error: Error, foundBy: Finder): Error {
     if (!isCorruptionError(error)) return error;
     const damage = error instanceof DamageError ? error : new DamageError(error.message);
     if (this.#damage !== null) return damage;
     this.#damage = damage;
-    this.onDamage(damage.finding);
+    this.onDamage({ cause: damage.finding, foundBy });
     return damage;
   }
 }

@@ -7,6 +7,7 @@
  */
 import type { Actor, ActorContext } from '../../actors/actor.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../../store/storage.ts';
+import { isFatal } from '../state/core/quarantine.ts';
 import type { MetaRow } from '../state/model/rows.ts';
 import type { CheckedStorage } from './checked-storage.ts';
 import { RowSum } from './row-sum.ts';
@@ -72,7 +73,8 @@ class ScrubActor implements Actor<ScrubMessage> {
     if (pass.storage.damage !== null) return this.#finish(pass);
     if (message.type === 'read') return this.#read(pass);
     // As everywhere, the first I/O error stops the server.
-    if (message.error !== null) throw message.error;
+    if (isFatal(message.error)) throw message.error;
+    if (message.error !== null) return this.#close(pass);
     if (message.type === 'written') return this.#rest(pass, message.workMs);
     this.#takePage(pass, message.rows);
   }
@@ -99,14 +101,15 @@ class ScrubActor implements Actor<ScrubMessage> {
     this.#isRunning = true;
     const index = this.#options.meta().appliedIndex;
     const { plainReads } = storage;
-    this.#read({ purpose, storage, index, plainReads, sum: new RowSum(), snapshot: storage.snapshot(), from: '' });
+    const snapshot = storage.snapshot([''], 'scrub');
+    this.#read({ purpose, storage, index, plainReads, sum: new RowSum(), snapshot, from: '' });
   }
 
   #read(pass: Pass): void {
     if (pass.purpose === 'add-checksums') {
       // With one snapshot for all pages, the disk would hold each rewritten row twice.
       pass.snapshot.close();
-      pass.snapshot = pass.storage.snapshot([pass.from]);
+      pass.snapshot = pass.storage.snapshot([pass.from], 'scrub');
       pass.plainReads = pass.storage.plainReads;
     }
     pass.snapshot.scan({ ...PAGE, from: pass.from }, (error, rows) =>

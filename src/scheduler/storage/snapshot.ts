@@ -81,7 +81,7 @@ export function createSnapshotPort(options: {
     open(done) {
       // The follower would reject every attempt.
       if (current.damage !== null) return done(current.damage, null);
-      const snapshot = current.snapshot();
+      const snapshot = current.snapshot([ALL_ROWS.from], 'snapshot');
       snapshot.scan({ from: keys.meta, to: `${keys.meta}\0`, limit: 1 }, (error, rows) => {
         const row = rows[0];
         if (error !== null || row === undefined) {

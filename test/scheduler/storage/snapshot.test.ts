@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SnapshotReader, SnapshotWriter } from '../../../src/raft/model/raft-protocol.ts';
 import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
+import type { CheckedStorage } from '../../../src/scheduler/storage/checked-storage.ts';
 import { stateMeta } from '../../../src/scheduler/storage/snapshot.ts';
 import { replaceWithEmptyState } from '../../../src/scheduler/storage/state-names.ts';
 import { rowOf, SnapshotServer } from './snapshot-server.ts';
@@ -226,4 +227,20 @@ test('a snapshot with an unsupported feature level is rejected as `newer-directo
 
   assert.equal(receiver.state.meta.appliedIndex, 20);
   assert.deepEqual(target.replaced, []);
+});
+
+test('a server that finds its state damaged while sending it reports that, and opens no further snapshot', async () => {
+  const source = new SnapshotServer();
+  const { state, port } = await source.filled(10, 70);
+  const finders: string[] = [];
+  (state.storage as CheckedStorage).onDamage = ({ foundBy }) => finders.push(foundBy);
+  await source.call<void>((done) => state.storage.write([{ type: 'delete', key: 'finished/70/5' }], done));
+
+  await assert.rejects(source.chunks(port), /does not match its checksum at log entry 70/);
+
+  await assert.rejects(
+    source.call((done) => port.open(done)),
+    /is damaged/,
+  );
+  assert.deepEqual(finders, ['snapshot']);
 });

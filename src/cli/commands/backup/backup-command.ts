@@ -37,6 +37,9 @@ interface ShowFlags {
   readonly json?: boolean;
 }
 
+const INTERRUPTED =
+  "The backup is incomplete. A server aborts it if its state is damaged: see the server's log, and try another server";
+
 export function backupCommand(): Command {
   const backup = new Command('backup')
     .description('back up a running cluster to a file: jobs, history, limits, pauses, tokens, secrets and settings')
@@ -85,6 +88,9 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
         check.add(items);
         progress.show(contents.rows);
       }
+    } catch (cause) {
+      if (!(cause instanceof CodedError) || cause.code === 'invalid') throw cause;
+      throw new CodedError(cause.code, `${cause.message}\n${INTERRUPTED}`, { cause });
     } finally {
       progress.end();
     }
