@@ -19,8 +19,9 @@ import { expectResult, submit, writeAuditNote } from '../submit.ts';
 
 export const BACKUP_HANDLERS = { backup: getBackup, restore: applyRestoreStep };
 
-/** The backup's throttle limits this to about 4 MB. */
-const HELD_BACK_MS = 250;
+/** The response starts at the first of these limits. */
+const HELD_BACK_MS = 1_000;
+const HELD_BACK_BYTES = 1024 * 1024;
 const STALE_WARNING = 'no leader could confirm that this server is up to date: the backup may lack recent changes';
 
 async function getBackup(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -57,10 +58,12 @@ async function* reportingFailure(
 ): AsyncGenerator<Uint8Array> {
   const untilMs = clock.monotonic() + HELD_BACK_MS;
   const held: Uint8Array[] = [];
+  let bytes = 0;
   try {
     for await (const chunk of file) {
       held.push(chunk);
-      if (clock.monotonic() >= untilMs) yield* held.splice(0);
+      bytes += chunk.length;
+      if (bytes >= HELD_BACK_BYTES || clock.monotonic() >= untilMs) yield* held.splice(0);
     }
     yield* held;
   } catch (error) {

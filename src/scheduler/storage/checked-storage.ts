@@ -31,6 +31,7 @@ export class CheckedStorage implements Storage {
   /** The batches that `get` may not see yet. */
   readonly #writing = new Set<readonly Write[]>();
   #writesChecksums = false;
+  #lastMeta: { readonly stored: Uint8Array; readonly row: Uint8Array | null } | null = null;
   #damage: DamageError | null = null;
 
   constructor(storage: Storage) {
@@ -122,11 +123,18 @@ export class CheckedStorage implements Storage {
   #verified(key: string, stored: Uint8Array): Uint8Array {
     // The other rows verify the row hash.
     if (key === HASH_KEY) return stored;
-    const row = key === keys.meta ? verifiedMeta(stored) : verifiedRow(key, stored);
+    const row = key === keys.meta ? this.#verifiedMeta(stored) : verifiedRow(key, stored);
     if (row === null)
       throw new DamageError(`row ${JSON.stringify(key.slice(0, KEY_SHOWN_MAX))} does not match its checksum`);
     if (row === stored) this.plainReads += 1;
     return row;
+  }
+
+  /** Most requests read this row, which changes only with a flush. */
+  #verifiedMeta(stored: Uint8Array): Uint8Array | null {
+    if (this.#lastMeta === null || Buffer.compare(this.#lastMeta.stored, stored) !== 0)
+      this.#lastMeta = { stored, row: verifiedMeta(stored) };
+    return this.#lastMeta.row;
   }
 
   #verifying(done: ScanCallback, foundBy: Finder): ScanCallback {

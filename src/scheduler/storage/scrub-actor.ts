@@ -38,7 +38,7 @@ const POLL_MS = 5_000;
 const SCRUB_EVERY_MS = 24 * 3_600_000;
 const PAGE = { to: endOfPrefix(''), limit: 400, enoughBytes: 128 * 1024 } as const;
 /** Estimated CPU time on a slow core. It cannot be measured here, since LevelDB's threads spend much of it. */
-const COST_MS = { page: 0.3, row: 0.004, byte: 0.000_01, rewrittenRow: 0.02 } as const;
+const COST_MS = { page: 0.3, row: 0.005, byte: 0.000_01, rewrittenRow: 0.02 } as const;
 /** The share of one core that a scrub may use. It hurries when it can, because its snapshot keeps obsolete files on disk. */
 const CPU_SHARE = { busy: 0.02, quiet: 0.2 } as const;
 /** A server is busy if it applies this many entries between two polls. */

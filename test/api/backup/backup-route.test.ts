@@ -5,6 +5,7 @@ import type { BackupItem } from '../../../src/backup/backup-format.ts';
 import { readBackup } from '../../../src/backup/read-backup.ts';
 import { CodedError } from '../../../src/base/errors.ts';
 import { openHttpClient } from '../../../src/client/http-client.ts';
+import { DamageError } from '../../../src/store/open-error.ts';
 import { setup } from '../http-transport.ts';
 
 const HEAD: BackupItem = {
@@ -73,6 +74,21 @@ test('a backup that fails halfway aborts the connection, and the client reports 
   await assert.rejects(async () => {
     for await (const _ of file.bytes);
   }, /was asked and did not answer/);
+});
+
+test('a backup that finds damage in its first megabyte responds with the reason', async () => {
+  const { backend, client } = await startServer();
+  backend.backup = async () =>
+    (async function* () {
+      yield [HEAD];
+      for (let index = 0; index < 5; index += 1) {
+        const value = JSON.stringify(randomBytes(100_000).toString('base64'));
+        yield [{ type: 'row', row: { key: `job/${index}`, value } }];
+      }
+      throw new DamageError('a row does not match its checksum');
+    })();
+
+  await assert.rejects(client.download({ operation: 'backup' }), /is damaged: a row does not match/);
 });
 
 async function startServer() {
