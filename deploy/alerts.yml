@@ -279,6 +279,15 @@ groups:
           description: "The server logs show which server is wrong."
           runbook: docs/disaster-recovery.md#state-divergence
 
+      - alert: CarillonDataDamaged
+        expr: carillon_damaged == 1 or time() - carillon_damage_found_timestamp_seconds < 3600
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged data ({{ $labels.part }})"
+          description: "Check its disk. carillon doctor shows whether a server has healed itself."
+          runbook: docs/disaster-recovery.md#damaged-data
+
       - alert: CarillonJobQuarantined
         expr: max by (job, cluster_name) (carillon_quarantined_jobs * on (job, instance) group_left (cluster_name) carillon_cluster_info) > 0
         labels:

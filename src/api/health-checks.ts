@@ -12,7 +12,7 @@ export const LAGGING: Check = {
 };
 
 /** For these checks, a detail is a warning even when the check passes. */
-const WARNING = new Set(['servers', 'links', 'state', 'disk', 'backlog', 'jobs', 'calendars']);
+const WARNING = new Set(['servers', 'links', 'state', 'damage', 'disk', 'backlog', 'jobs', 'calendars']);
 
 export function warningsOf(checks: readonly Check[]): string[] {
   return checks.filter(({ name, isOk, detail }) => isOk && detail !== '' && WARNING.has(name)).map(checkText);

@@ -1,5 +1,6 @@
 import { strict as assert } from 'node:assert';
 import { CodedError } from '../base/errors.ts';
+import { failsCrc, withCrc } from '../base/json/checked-json.ts';
 import { isId } from './transport/envelope.ts';
 
 /** A node's identity. It is created with the data directory and stored in `node.json`. */
@@ -153,7 +154,7 @@ async function mint(files: IdentityFiles, { clusterName, nodeName, mint }: Ident
 export async function saveIdentity(files: IdentityFiles, identity: Identity): Promise<Identity> {
   const { nodeId, clusterUuid, formerUuids, voters, promise, hasLog, hadJobs, clusterName, nodeName, boot } = identity;
   const cluster = { clusterUuid, formerUuids, voters, promise, hasLog, hadJobs, clusterName };
-  const text = JSON.stringify({ format: FORMAT, nodeId, ...cluster, nodeName, boot }, null, 2);
+  const text = JSON.stringify(withCrc({ format: FORMAT, nodeId, ...cluster, nodeName, boot }), null, 2);
   await files.replaceFile(FILE_NAME, new TextEncoder().encode(`${text}\n`));
   return identity;
 }
@@ -183,7 +184,8 @@ function parse(content: Uint8Array, label: string): Identity {
     !(hadJobs === undefined || typeof hadJobs === 'boolean') ||
     typeof clusterName !== 'string' ||
     typeof nodeName !== 'string' ||
-    !isBoot
+    !isBoot ||
+    failsCrc(fields ?? {})
   ) {
     throw unusable(`${label}/${FILE_NAME} is not understood`, 'Restore it from a backup');
   }
@@ -220,5 +222,8 @@ function rejectForeign(found: Identity, wanted: IdentityOptions, label: string):
 }
 
 function unusable(what: string, remedy: string): CodedError {
-  return new CodedError('directory-unusable', `${what}. ${remedy}, or start with an empty directory as a new node`);
+  return new CodedError(
+    'directory-unusable',
+    `${what}. ${remedy}, or start with an empty directory as a new node; for one of several servers, then run carillon cluster replace`,
+  );
 }

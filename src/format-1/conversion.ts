@@ -142,7 +142,7 @@ export class Draft {
  * null if the leader will send the new state.
  */
 export async function commitConversion(disk: Disk, name: string | null): Promise<void> {
-  if (name === null) return (await replaceWithEmptyState(disk, await readStateNames(disk), false)).storage.close();
+  if (name === null) return (await replaceWithEmptyState(disk, await readStateNames(disk))).storage.close();
   // The directory was unlocked for a moment.
   if (!(await disk.storageNames()).includes(name))
     throw new CodedError('storage-failed', `another process has removed the converted state from ${disk.label}`);

@@ -1,10 +1,10 @@
 /** Loads the frozen server, and decides which data directories need it. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CodedError } from '../base/errors.ts';
 import { packageFile } from '../base/process/system-package.ts';
-import { isFormat2, POINTER_FILE } from '../scheduler/storage/state-names.ts';
+import { FORMAT_2_FILE, isFormat2, POINTER_FILE } from '../scheduler/storage/state-names.ts';
 import type { FrozenServer } from './contract.ts';
 
 /** Tests turn it off to create data in format 1, and to test the frozen server. */
@@ -14,6 +14,7 @@ export const IS_FORMAT_2_ENABLED: boolean = process.env['CARILLON_TEST_FORMAT_2'
 export function needsFrozenServer(dataDir: string): boolean {
   if (!IS_FORMAT_2_ENABLED) return true;
   if (dataDir === '' || !existsSync(join(dataDir, 'log.journal'))) return false;
+  if (statSync(join(dataDir, FORMAT_2_FILE), { throwIfNoEntry: false })?.size) return false;
   const pointer = join(dataDir, POINTER_FILE);
   return !existsSync(pointer) || !isFormat2(readFileSync(pointer));
 }

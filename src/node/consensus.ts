@@ -36,7 +36,7 @@ import type { StateEvent } from '../scheduler/state/model/event.ts';
 import type { CompleteAnswer } from '../scheduler/state/model/intent.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { type ComparisonMessage, createComparisonActor } from '../scheduler/storage/comparison-actor.ts';
-import type { DamageMessage } from '../scheduler/storage/damage-actor.ts';
+import { createDamageActor, type DamageMessage } from '../scheduler/storage/damage-actor.ts';
 import type { StoredAnswer } from '../scheduler/storage/flusher.ts';
 import { distrustState, openVerifiedState } from '../scheduler/storage/open-state.ts';
 import { createSnapshotPort, stateMeta } from '../scheduler/storage/snapshot.ts';
@@ -49,8 +49,11 @@ import {
 } from '../scheduler/storage/state-actor.ts';
 import { revertToFormat1 } from '../scheduler/storage/state-names.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
+import { RESTORE_REMEDY } from '../store/damage.ts';
+import type { DamageUpdate } from '../store/damage-status.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Journal } from '../store/storage.ts';
+import { loadDamage } from './consensus-damage.ts';
 import type { Self, Timing } from './self.ts';
 
 export interface ConsensusOptions {
@@ -64,7 +67,7 @@ export interface ConsensusOptions {
   /** This node's executor actor, which may be on another thread. */
   readonly executor: ActorRef<ExecutorMessage, ExecutorReply>;
   /** Receives progress updates and serves this node's API clients. */
-  readonly backend: ActorRef<Progress | EventsMessage | ConfigurationMessage, unknown>;
+  readonly backend: ActorRef<Progress | EventsMessage | ConfigurationMessage | DamageUpdate, unknown>;
   /** Sends job notifications while this node is the leader. */
   readonly messenger: NotifierRef;
   /** Decrypts secrets for agents that have no cluster key. */
@@ -105,6 +108,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const opened = await openVerifiedState({
     disk,
     log: system.log,
+    nowMs: system.clock.now(),
     findSource: () => findStateSource({ journal, ballot, clusterUuid, node: self.node }),
   });
   let storageName = opened.name;
@@ -113,6 +117,15 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta });
   warnOfCorruption(logDamage, logStore.isWounded, system.log);
   checkDataLoss(logStore, meta, self.node, system.log);
+  const logCause = logDamage[0]?.where ?? logStore.woundText ?? undefined;
+  const damageOptions = await loadDamage({
+    ...options,
+    opened,
+    state,
+    storageName: () => storageName,
+    logStore,
+    logCause,
+  });
   const schedules = new Schedules(zones, state);
   const { clock, log, metrics } = system;
   const snapshotPort = createSnapshotPort({
@@ -151,11 +164,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   });
   const damage = system.spawn<DamageMessage>({
     name: 'damage',
-    create: () => ({
-      receive({ cause }) {
-        throw new CodedError('storage-failed', `the state of this server is damaged: ${cause}`);
-      },
-    }),
+    create: createDamageActor({ ...damageOptions, raft: () => refs.raft, nameOf }),
   });
   const outcomes = new OutcomeCounter(metrics, {
     fires: 'carillon_server_fires_total',
@@ -320,7 +329,7 @@ function checkDataLoss(logStore: LogStore, state: SnapshotMeta, node: string, lo
   if (found !== null && newest !== undefined && votesAlone(newest, node)) {
     throw new CodedError(
       'directory-unusable',
-      `${found}. This server is the only voter, so no other has the lost data: restore its data directory from a backup`,
+      `${found}. This server is the only voter, so no other has the lost data: ${RESTORE_REMEDY}`,
     );
   }
   if (woundText !== null)

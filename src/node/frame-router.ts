@@ -21,13 +21,14 @@ import type {
 import type { RelayedStreamMessage } from '../executors/workers/stream-messages.ts';
 import type { WorkerRelayMessage } from '../executors/workers/worker-call.ts';
 import type { StateNotesFrame } from '../scheduler/storage/comparison-actor.ts';
+import type { RebuildFrame } from '../scheduler/storage/damage-actor.ts';
 import { routeAgentFrame } from './agent-frames.ts';
 import type { Consensus } from './consensus.ts';
 import type { Work } from './work.ts';
 
 /** `consensus` schedules jobs and `work` runs them. A side is null if the node lacks it or it is on another thread. */
 export interface NodeSides {
-  readonly consensus: Pick<Consensus, 'raft' | 'scheduler' | 'forwards' | 'comparison' | 'state'> | null;
+  readonly consensus: Pick<Consensus, 'raft' | 'scheduler' | 'forwards' | 'comparison' | 'damage' | 'state'> | null;
   readonly work: Pick<Work, 'executor' | 'output' | 'workers'> | null;
 }
 
@@ -82,6 +83,7 @@ type Handlers<Message extends { readonly type: string }> = {
 const toScheduler: Handler<FromNode> = ({ consensus }, message) =>
   consensus?.scheduler.send({ type: 'from-node', message });
 const toForwards: Handler<ForwardFrame> = ({ consensus }, frame, from) => consensus?.forwards.receive(from, frame);
+const toDamage: Handler<RebuildFrame> = ({ consensus }, frame, from) => consensus?.damage.send({ ...frame, from });
 const toExecutor: Handler<ToNode | OutputStored | PartRequest | ForWorker> = ({ work }, message) =>
   work?.executor.send(message);
 const toOutput: Handler<OutputPeerMessage> = ({ work }, message, from) =>
@@ -97,10 +99,12 @@ const REPORTS: Handlers<FromNode> = {
   'packed-finish': toScheduler,
 };
 
-const FORWARDS: Handlers<ForwardFrame | StateNotesFrame> = {
+const FORWARDS: Handlers<ForwardFrame | StateNotesFrame | RebuildFrame> = {
   writes: toForwards,
   'membership-request': toForwards,
   'membership-answer': toForwards,
+  'rebuild-request': toDamage,
+  'rebuild-answer': toDamage,
   'state-notes': ({ consensus }, { notes }, from) => consensus?.comparison.send({ type: 'told', from, notes }),
 };
 

@@ -23,6 +23,8 @@ import {
 } from '../messages/notifier-actor.ts';
 import { FORMAT_2_LEVEL } from '../scheduler/state/model/feature-level.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
+import type { DamageReport } from '../store/damage.ts';
+import { DamageStatus } from '../store/damage-status.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { startInlineConsensus } from './consensus-inline.ts';
@@ -47,6 +49,7 @@ export interface RunningNode {
   readonly configuration: () => ConfigurationMessage | null;
   /** The disk space shortage, or null if there is enough space. */
   readonly shortage: () => Shortage | null;
+  readonly damage: () => readonly DamageReport[];
   /** Transfers leadership, so that a shutdown causes no election. Returns the new leader, or null. */
   transfer(timeoutMs: number): Promise<string | null>;
   /**
@@ -77,10 +80,11 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
   const system = new ActorSystem({ thread: 'main', clock, random, log, metrics, turns, onStopProcess });
   const timing = { ...DEFAULT_TIMING, ...config.timing };
   const diskSpace = new DiskSpaceMonitor({ disk, minFreeBytes: config.minFreeBytes, metrics, log });
+  const damage = new DamageStatus(clock, metrics);
   const transport = platform.connect?.(self) ?? null;
   const { isServer, tags, slots, version, address } = config;
   const common = { self, timing, system, transport };
-  const server = code === undefined ? null : new code.ServerSide({ config, platform, self, system, diskSpace });
+  const server = code === undefined ? null : new code.ServerSide({ config, platform, self, system, diskSpace, damage });
   const messenger = startNotifier(system, platform, () => server?.backend);
   // The consensus thread starts in parallel with the work side.
   const consensusStarting = server === null ? undefined : platform.placeConsensus?.({ self, timing, system });
@@ -88,6 +92,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     ...common,
     disk,
     diskSpace,
+    damage,
     executors,
     ...(platform.executorsHere === undefined ? {} : { executorsHere: platform.executorsHere }),
     ...(platform.secretBox === undefined ? {} : { secretBox: platform.secretBox }),
@@ -130,6 +135,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
     progress: () => server?.progress ?? null,
     configuration: () => server?.configuration ?? null,
     shortage: () => diskSpace.shortage,
+    damage: () => damage.reports,
     transfer: async (timeoutMs) => (await consensus?.transfer(timeoutMs)) ?? null,
     async drain(timeoutMs, onEnding = () => {}, isRestart = false) {
       if (server !== null) server.isDraining = true;

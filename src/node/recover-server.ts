@@ -25,7 +25,7 @@ import { State } from '../scheduler/state/core/state.ts';
 import { commandOf } from '../scheduler/storage/entry-command.ts';
 import { openVerifiedState } from '../scheduler/storage/open-state.ts';
 import { stateMeta } from '../scheduler/storage/snapshot.ts';
-import { revertToFormat1 } from '../scheduler/storage/state-names.ts';
+import { repairPointer, revertToFormat1 } from '../scheduler/storage/state-names.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 import { readHeldLevel } from './level-hold-file.ts';
@@ -72,7 +72,8 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
     const source = await findStateSource({ journal, ballot, clusterUuid: oldUuid, node: oldNode });
     return source === 'peers' ? 'nobody' : source;
   };
-  const { name, storage } = await openVerifiedState({ disk, log, findSource });
+  await repairPointer(disk, log);
+  const { name, storage } = await openVerifiedState({ disk, log, nowMs, findSource });
   const state = new State(storage, knownLevel);
   const { restoring, restored, ledTerm, appliedTerm } = state.meta;
   const recovered = (ledTerm === appliedTerm ? restoring : (restoring ?? restored))?.backup;

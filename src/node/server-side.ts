@@ -9,6 +9,7 @@ import type { ActorRef } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
 import { UsedCalendars } from '../api/calendars/used-calendars.ts';
 import {
+  damageChecks,
   diskSpaceCheck,
   isJobGone,
   leaderCheck,
@@ -44,6 +45,7 @@ import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { findAttempt } from '../scheduler/state/model/run-lookup.ts';
 import { acceptsLateResult } from '../scheduler/state/runs/redelivery.ts';
 import type { ConfigurationMessage, Progress } from '../scheduler/storage/state-actor.ts';
+import type { DamageStatus } from '../store/damage-status.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { ConsensusHandle, NodeConfig, Platform } from './platform.ts';
 import type { Self } from './self.ts';
@@ -56,6 +58,7 @@ export interface ServerSideOptions {
   readonly self: Self;
   readonly system: ActorSystem;
   readonly diskSpace: DiskSpaceMonitor;
+  readonly damage: DamageStatus;
 }
 
 export class ServerSide {
@@ -88,6 +91,7 @@ export class ServerSide {
         },
         onConfiguration: (message) => this.#configure(message),
         onNatsProblem: ({ purpose, problem }) => options.platform.onNatsProblem?.(purpose, problem),
+        onDamage: ({ report }) => options.damage.update(report),
         onJobDeleted: (uid, name) => {
           this.output?.send({ type: 'forget-job', uid });
           this.#names?.keep(uid, name);
@@ -212,6 +216,7 @@ export class ServerSide {
       { name: 'not-draining', isOk: !isDraining, detail: isDraining ? 'the node is about to stop' : '' },
       logCheck(this.progress ?? {}),
       stateCheck(reader, platform.clock.now()),
+      ...damageChecks(this.#options.damage.reports),
       sessionCheck(reader, self, config.slots),
       diskSpaceCheck(reader, diskSpace.shortage),
       // Without a leader, the leader check already lists the unreachable servers.

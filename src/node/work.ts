@@ -16,7 +16,9 @@ import { createOutputActor, type OutputMessage, type OutputReply } from '../exec
 import { taskOfItem } from '../executors/task-of-item.ts';
 import type { SchedulerMessage } from '../scheduler/leader/leader.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
+import type { DamageStatus } from '../store/damage-status.ts';
 import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
+import { openExpendableStore } from '../store/expendable-store.ts';
 import type { Storage } from '../store/storage.ts';
 import type { NodeConfig, Platform } from './platform.ts';
 import type { Self, Timing } from './self.ts';
@@ -32,6 +34,7 @@ export interface WorkOptions
   readonly timing: Timing;
   readonly system: ActorSystem;
   readonly diskSpace: DiskSpaceMonitor;
+  readonly damage: DamageStatus;
   /** Whether attempts receive their trace context. */
   readonly isTraced: boolean;
   readonly transport: Transport | null;
@@ -66,9 +69,10 @@ const MEMORY_BYTES = 1024 * 1024;
 
 export async function startWork(options: WorkOptions): Promise<Work> {
   const { self, timing, system, disk, diskSpace, isServer, transport, scheduler } = options;
-  const storage = await disk.openStorage(WORK_STORAGE, MEMORY_BYTES);
+  const opening = { ...options.platform, disk, damage: options.damage, log: system.log, memoryBytes: MEMORY_BYTES };
+  const storage = await openExpendableStore(WORK_STORAGE, opening);
   const found = await openNodeStore(storage);
-  const outputStorage = isServer ? await disk.openStorage('output', MEMORY_BYTES) : null;
+  const outputStorage = isServer ? await openExpendableStore('output', opening) : null;
   storage.startReclaiming?.();
   outputStorage?.startReclaiming?.();
   // Wait for a leader: resuming a surviving attempt disarms the timer that stops it before a retry elsewhere.

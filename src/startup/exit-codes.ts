@@ -37,9 +37,8 @@ export const NODE_EXITS = {
   },
   'storage-failed': {
     code: 7,
-    meaning:
-      "the disk failed or is full, or this server's state has diverged and will be fetched again on the next start",
-    remedy: 'free disk space, [check the disk](../disaster-recovery.md#state-divergence), restart',
+    meaning: "the disk failed or is full, or this node's data is damaged or has diverged, which the next start repairs",
+    remedy: 'free disk space, [check the disk](../disaster-recovery.md#damaged-data), restart',
   },
 } as const satisfies Readonly<Partial<Record<ErrorCode, ExitCode>>>;
 

@@ -8,6 +8,7 @@ import { sha256Hex } from '../base/hash.ts';
 import type { Log } from '../base/telemetry.ts';
 import { storedSubscriptions } from '../messages/routing.ts';
 import type { NotificationConfig } from '../messages/sender.ts';
+import type { DamageReport } from '../store/damage.ts';
 import { measureSyncMs } from '../store/system-sync-probe.ts';
 import { basicReport, joinSurveys, type SurveyMember } from './node-survey.ts';
 import { boundedProbe } from './outlook/bounded-probe.ts';
@@ -23,6 +24,7 @@ interface ServerSurveyOptions {
   readonly notifications: () => NotificationConfig;
   readonly isLiteral: () => boolean;
   readonly outlook: () => Promise<Outlook>;
+  readonly damage: () => readonly DamageReport[];
   readonly log: Log;
 }
 
@@ -58,7 +60,12 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
     const literalPayloads = options.isLiteral();
     const server = { requiresToken, literalPayloads, syncMs, backups, notifications: fingerprint(notifications()) };
     // Even a server without slots runs the output processors of jobs.
-    return { ...basicReport(settings), ...outlook, sharesUser: settings.jobUser === '', server };
+    return {
+      ...basicReport(settings),
+      ...outlook,
+      sharesUser: settings.jobUser === '',
+      server: { ...server, damage: options.damage() },
+    };
   };
   const surveyOthers = member === undefined ? undefined : joinSurveys(member, true, report);
   return {

@@ -38,7 +38,7 @@ import { ServerSide } from '../node/server-side.ts';
 import { readMeta } from '../scheduler/state/core/state.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
-import { markFormat } from '../scheduler/storage/state-names.ts';
+import { markFormat, repairPointer } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
 import { clusterSettingWarnings, firstSettings, hasLiteralPayloads } from './cluster-settings.ts';
 import type { ConfigReloader } from './config-reload.ts';
@@ -113,6 +113,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     predecessor,
   } = options;
   phases.starting('its data directory');
+  await repairPointer(disk, log.with({ node: settings.nodeName }));
   await markFormat(disk, 2);
   const thread = settings.threads > 1 ? consensusThread({ directory, disk, nats, onStopProcess }) : null;
   renewal.onLogLevel((level) => thread?.setLogLevel(level));
@@ -201,6 +202,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       log,
       member: options.member,
       outlook: outlook.report,
+      damage: node.damage,
       nodeId: node.self.node,
       requiresToken: renewal.apiToken !== null,
       notifications: () => sender.post,

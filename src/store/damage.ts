@@ -19,3 +19,36 @@ export interface DamageReport {
   /** The part has been rebuilt or replaced. */
   readonly isHealed: boolean;
 }
+
+/** Long enough for someone to notice, and to check the disk. */
+const HEALED_SHOWN_MS = 24 * 3_600_000;
+
+export function isCurrent({ isHealed, foundMs }: DamageReport, nowMs: number): boolean {
+  return !isHealed || nowMs - foundMs < HEALED_SHOWN_MS;
+}
+
+export function isDamageReport(value: unknown): value is DamageReport {
+  const { part, cause, foundMs, isHealed } = Object(value);
+  return (
+    DAMAGED_PARTS.includes(part) &&
+    typeof cause === 'string' &&
+    Number.isFinite(foundMs) &&
+    typeof isHealed === 'boolean'
+  );
+}
+
+/** The remedy for a server whose state exists nowhere else. */
+export const RESTORE_REMEDY =
+  'move the data directory aside, start with an empty one, and restore the newest backup with carillon restore FILE';
+
+const WORDS: Readonly<Record<DamagedPart, readonly [subject: string, healed: string]>> = {
+  state: ['the state', 'is intact again'],
+  log: ['the Raft log', 'is intact again'],
+  output: ['the output store', 'has been set aside: this server no longer has the output of earlier runs'],
+  node: ['the outbox', 'has been set aside: attempts with undelivered results count as lost'],
+};
+
+export function damageText({ part, cause, isHealed }: DamageReport): string {
+  const [subject, healed] = WORDS[part];
+  return isHealed ? `${subject} was damaged (${cause}), and ${healed}` : `${subject} is damaged (${cause})`;
+}

@@ -24,6 +24,8 @@ export interface Disk {
   storageNames(): Promise<readonly string[]>;
   /** Deletes a closed store. Does nothing if it is missing. */
   removeStorage(name: string): Promise<void>;
+  /** Renames a closed store, replacing any store of the new name. Does nothing if it is missing. */
+  moveStorage(name: string, newName: string): Promise<void>;
   /** Returns the last durable content, or undefined if the file is missing. */
   readFile(name: string): Promise<Uint8Array | undefined>;
   /** Atomic and durable: writes a temporary file, syncs it, renames it and syncs the directory. */

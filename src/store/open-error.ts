@@ -28,10 +28,18 @@ export class DamageError extends CodedError {
   }
 }
 
+/** Damage to a LevelDB that LevelDB itself does not report. */
+export function corruptionError(message: string): CodedError {
+  return new CodedError('directory-unusable', message, { cause: new DamageError(message) });
+}
+
+/** LevelDB reports a table that is missing, or shorter than expected, as an I/O error. */
+const LOST_TABLE = /^IO error: .*\.(ldb|sst): (No such file or directory|Invalid argument)/;
+
 /** True if LevelDB or a checksum reports corruption, which neither waiting nor a restart fixes. */
 export function isCorruptionError(error: unknown): boolean {
   for (let cause = error; cause instanceof Error; cause = cause.cause) {
-    if (cause instanceof DamageError) return true;
+    if (cause instanceof DamageError || LOST_TABLE.test(cause.message)) return true;
     if ('code' in cause && cause.code === 'LEVEL_CORRUPTION') return true;
   }
   return false;

@@ -9,7 +9,7 @@ import { assertDiskName, type Disk } from './disk.ts';
 import type { DiskSpace } from './disk-space.ts';
 import { hasBadBlocks } from './level-blocks.ts';
 import { openLevelStorage } from './level-storage.ts';
-import { codeOf, openError } from './open-error.ts';
+import { codeOf, corruptionError, openError } from './open-error.ts';
 import type { Journal, Storage } from './storage.ts';
 import { SystemDiskSpace } from './system-disk-space.ts';
 import { openSystemJournal } from './system-journal.ts';
@@ -84,6 +84,7 @@ class SystemDisk implements Disk {
     // LevelDB would create the directory world-readable, exposing job definitions and output. If this fails, LevelDB
     // reports why.
     await makeDirectory(path).catch(() => {});
+    await checkManifest(path);
     const storage = await openLevelStorage(path, memoryBytes, {
       freeBytes: async () => (await this.room()).freeBytes,
       log: this.#log,
@@ -132,6 +133,18 @@ class SystemDisk implements Disk {
       await syncDirectory(this.label);
     } catch (error) {
       throw new CodedError('storage-failed', `cannot remove ${path}: ${messageOf(error)}`, { cause: error });
+    }
+  }
+
+  async moveStorage(name: string, newName: string): Promise<void> {
+    const path = this.#path(name);
+    if (!existsSync(path)) return;
+    await this.removeStorage(newName);
+    try {
+      await rename(path, this.#path(newName));
+      await syncDirectory(this.label);
+    } catch (error) {
+      throw openError(`cannot move ${path} to ${newName}`, error);
     }
   }
 
@@ -196,6 +209,15 @@ const JOURNAL_SUFFIX = '.journal';
 
 /** Matches any LevelDB file, so that a store left half-deleted by a crash is still listed and removed. */
 const LEVEL_FILE = /^(CURRENT|LOCK|LOG|MANIFEST-\d+|\d+\.(ldb|log))$/;
+
+/** Without `CURRENT`, LevelDB would start an empty database and delete the tables. Other errors are left to LevelDB. */
+async function checkManifest(path: string): Promise<void> {
+  const files = await readdir(path).catch((): string[] => []);
+  if (!files.some((name) => /\.(ldb|log)$/.test(name))) return;
+  const current = files.includes('CURRENT') ? await readFile(join(path, 'CURRENT'), 'latin1').catch(() => null) : '';
+  if (current === null || (/^MANIFEST-\d+\n$/.test(current) && existsSync(join(path, current.trim())))) return;
+  throw corruptionError(`${path} has lost its manifest`);
+}
 
 async function isLevelDirectory(path: string): Promise<boolean> {
   try {

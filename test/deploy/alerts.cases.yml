@@ -337,6 +337,8 @@ tests:
         values: 0x80
       - series: 'carillon_slots{job="carillon", instance="s1:8080", state="used"}'
         values: 32x80
+      - series: 'carillon_damaged{job="carillon", instance="s1:8080", part="state"}'
+        values: 1+0x80
       - series: 'carillon_state_comparisons_total{job="carillon", instance="s1:8080", outcome="different"}'
         values: 0+1x80
       - series: 'carillon_servers_removed_total{job="carillon", instance="s1:8080"}'
@@ -464,6 +466,8 @@ tests:
           - labels: '{alertname="CarillonServerRemoved"}'
             value: 1
           - labels: '{alertname="CarillonSlotsFull"}'
+            value: 1
+          - labels: '{alertname="CarillonDataDamaged"}'
             value: 1
           - labels: '{alertname="CarillonStateDiffers"}'
             value: 1

@@ -146,6 +146,14 @@ export class MemoryDisk implements Disk {
     });
   }
 
+  moveStorage(name: string, newName: string): Promise<void> {
+    return this.#whenOpen(() => {
+      const { databases } = this.#drive;
+      const database = databases.get(name);
+      if (database !== undefined) databases.set(newName, database).delete(name);
+    });
+  }
+
   readFile(name: string): Promise<Uint8Array | undefined> {
     assertDiskName(name);
     return this.#whenOpen(() => this.#drive.files.get(name)?.slice());

@@ -9,6 +9,7 @@ import { idIndex } from '../../scheduler/state/cluster/id-index.ts';
 import { RESTORING_MESSAGE } from '../../scheduler/state/cluster/restore.ts';
 import { shortageText } from '../../scheduler/state/model/meta-fields.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { type DamageReport, damageText } from '../../store/damage.ts';
 import { formatFreeSpace, type Shortage } from '../../store/disk-space.ts';
 import { type Check, LAGGING } from '../health-checks.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -94,6 +95,13 @@ export function stateCheck(reader: DiskReader, nowMs: number): Check {
 }
 
 const APPLY_FAILURE_SHOWN_MS = 3_600_000;
+
+/** A warning only: a server that cannot rebuild its state yet may be the only one that can serve clients. */
+export function damageChecks(reports: readonly DamageReport[]): readonly Check[] {
+  // Health needs no token, and a cause can contain a job's name.
+  const texts = reports.map((report) => damageText({ ...report, cause: `found at ${writeInstant(report.foundMs)}` }));
+  return texts.length === 0 ? [] : [{ name: 'damage', isOk: true, detail: `${texts.join('; ')}; see carillon doctor` }];
+}
 
 /** Fails until the leader has opened a session for this start of the node (`boot`); it gets no runs before that. */
 export function sessionCheck(

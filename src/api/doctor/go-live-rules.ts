@@ -3,6 +3,7 @@
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { describeTimeAhead, TIME_AHEAD_REMEDY } from '../../scheduler/leader/time-ahead.ts';
+import { damageFindings } from './damage-rule.ts';
 import { checkDefaults } from './defaults-rule.ts';
 import { type Facts, reportingNodes, serverReports, silentNodes, silentServers, unreadJobs } from './facts.ts';
 import { about, failed, namesOf, type Result, unknown, unlessAny, warning } from './findings.ts';
@@ -70,6 +71,7 @@ function checkDisks(facts: Facts): readonly Result[] {
   );
   const move = 'Put data-dir on a local SSD that other programs do not saturate.';
   const problems = [
+    ...damageFindings(facts),
     ...about(slow, (names) => failed(`a synced write takes more than ${SYNC_MS_MAX} ms on ${names}`, move)),
     ...about(
       servers.filter(({ syncMs }) => syncMs === null),

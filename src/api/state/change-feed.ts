@@ -9,6 +9,7 @@ import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { ALL_CHANGED, type Changes, hasNoChanges, NOTHING_CHANGED } from '../../scheduler/storage/changes.ts';
 import type { ConfigurationMessage, Progress } from '../../scheduler/storage/state-actor.ts';
+import type { DamageUpdate } from '../../store/damage-status.ts';
 import type { DiskReader } from './disk-reader.ts';
 
 /** `index` is the applied index on disk. */
@@ -68,6 +69,7 @@ export type BackendMessage =
   | Progress
   | ConfigurationMessage
   | NatsProblemMessage
+  | DamageUpdate
   | { readonly type: 'events'; readonly events: readonly StateEvent[] };
 
 /** Why a NATS connection of the consensus thread is down; `problem` is null once it has recovered. */
@@ -95,13 +97,15 @@ export function createBackendActor(listeners: {
   readonly onProgress: (progress: Progress) => void;
   readonly onConfiguration: (message: ConfigurationMessage) => void;
   readonly onNatsProblem: (message: NatsProblemMessage) => void;
+  readonly onDamage: (update: DamageUpdate) => void;
   readonly onJobDeleted: (uid: string, name: string) => void;
 }): () => Actor<BackendMessage> {
-  const { onProgress, onConfiguration, onNatsProblem, onJobDeleted } = listeners;
+  const { onProgress, onConfiguration, onNatsProblem, onDamage, onJobDeleted } = listeners;
   return () => ({
     receive(message) {
       if (message.type === 'progress') return onProgress(message);
       if (message.type === 'configuration') return onConfiguration(message);
+      if (message.type === 'damage') return onDamage(message);
       if (message.type === 'nats-problem') return onNatsProblem(message);
       for (const event of message.events) if (event.type === 'job-deleted') onJobDeleted(event.uid, event.name);
     },

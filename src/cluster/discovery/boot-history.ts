@@ -5,6 +5,7 @@
  */
 
 import { ignoringStopped } from '../../base/errors.ts';
+import { failsCrc, withCrc } from '../../base/json/checked-json.ts';
 import type { IdentityFiles } from '../identity.ts';
 import { isId } from '../transport/envelope.ts';
 
@@ -44,13 +45,13 @@ export class BootHistory {
     this.#isWriting = true;
     while (this.#isDirty) {
       this.#isDirty = false;
-      await this.#files.replaceFile(FILE_NAME, Buffer.from(JSON.stringify(Object.fromEntries(this.#boots))));
+      await this.#files.replaceFile(FILE_NAME, Buffer.from(JSON.stringify(withCrc(Object.fromEntries(this.#boots)))));
     }
     this.#isWriting = false;
   }
 }
 
-/** An unparsable file is treated as empty, since the other servers keep the same information. */
+/** A damaged file is treated as empty, since the other servers keep the same information. */
 export async function openBootHistory(files: IdentityFiles, onFailed: (error: unknown) => void): Promise<BootHistory> {
   const content = await files.readFile(FILE_NAME);
   return new BootHistory(files, new Map(content === undefined ? [] : parse(content)), onFailed);
@@ -58,7 +59,9 @@ export async function openBootHistory(files: IdentityFiles, onFailed: (error: un
 
 function parse(content: Uint8Array): [string, number][] {
   try {
-    const entries = Object.entries(JSON.parse(Buffer.from(content).toString('utf8')) as Record<string, unknown>);
+    const boots = JSON.parse(Buffer.from(content).toString('utf8')) as Record<string, unknown>;
+    // An altered number would stop a healthy server as rolled back.
+    const entries = failsCrc(boots) ? [] : Object.entries(boots);
     return entries.filter((entry): entry is [string, number] => isId(entry[0]) && Number.isInteger(entry[1]));
   } catch {
     return [];

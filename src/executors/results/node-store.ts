@@ -8,6 +8,7 @@
  *  tail/<execution>      bytes                                              only if the finish lacks part of it
  */
 import { CodedError } from '../../base/errors.ts';
+import { failsCrc, withCrc } from '../../base/json/checked-json.ts';
 import { endOfPrefix, type PutWrite, type Row, type Storage } from '../../store/storage.ts';
 import type { ExecuteItem, Finish } from '../protocol.ts';
 
@@ -86,7 +87,7 @@ function corruptStartRecord(execution: string): StartRecord {
 }
 
 function encode(content: object): Uint8Array {
-  return Buffer.from(JSON.stringify({ version: ROW_VERSION, ...content }), 'utf8');
+  return Buffer.from(JSON.stringify(withCrc({ version: ROW_VERSION, ...content })), 'utf8');
 }
 
 interface Found<Content> {
@@ -111,8 +112,8 @@ async function readAll<Content>(storage: Storage, prefix: string): Promise<reado
   return all.map(({ key, value }) => {
     const execution = key.slice(prefix.length);
     const row = parse(value);
-    if (row === undefined) return { execution, content: undefined };
-    const { version, ...content } = row;
+    if (row === undefined || failsCrc(row)) return { execution, content: undefined };
+    const { version, crc: _crc, ...content } = row;
     if (version !== ROW_VERSION) {
       const message = `row ${key} has version ${version}, this build knows ${ROW_VERSION}; start a newer one`;
       throw new CodedError('newer-directory', `node store: ${message}`);

@@ -99,5 +99,10 @@ function putRow(key: string, content: object): Write {
 
 function readRow<Content>(storage: Storage, key: string): Content | undefined {
   const value = storage.get(key);
-  return value === undefined ? undefined : (JSON.parse(Buffer.from(value).toString('utf8')) as Content);
+  try {
+    return value && (JSON.parse(Buffer.from(value).toString('utf8')) as Content);
+  } catch {
+    // A corrupt row counts as missing, like a corrupt tail.
+    return undefined;
+  }
 }

@@ -99,8 +99,8 @@ export function createSnapshotPort(options: {
           null,
         );
       }
-      // Each attempt needs a unique name, since the previous storage may still be closing.
-      attempts += 1;
+      // Each attempt needs a unique name, since the previous storage may still be closing, or be kept.
+      attempts += kept?.endsWith(`-${attempts + 1}`) ? 2 : 1;
       const name = `${FIRST_NAME}-${meta.index}-${meta.term}-${attempts}`;
       leftovers.remove();
       openChecked(disk, name).then(

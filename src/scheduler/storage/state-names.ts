@@ -3,10 +3,14 @@
  * marks the directory's data format. Servers of format 1 ignore that line, and drop it when they write the file.
  */
 import { CodedError } from '../../base/errors.ts';
+import type { Log } from '../../base/telemetry.ts';
+import { RESTORE_REMEDY } from '../../store/damage.ts';
 import type { Disk } from '../../store/disk.ts';
 import { type CheckedStorage, openChecked } from './checked-storage.ts';
 
 export const POINTER_FILE = 'state-name';
+/** Not empty in format 2, so that a damaged pointer file does not pass for one of format 1. */
+export const FORMAT_2_FILE = 'format-2';
 const FORMAT_LINE = 'format 2';
 /** The initial storage name, and the prefix of all later ones. */
 export const FIRST_NAME = 'state';
@@ -26,11 +30,36 @@ export interface OpenedStorage extends StateNames {
 /** Opens the current storage, and removes leftovers of unfinished installs. */
 export async function openStateStorage(disk: Disk): Promise<OpenedStorage> {
   const names = await readStateNames(disk);
-  for (const other of await disk.storageNames()) {
-    const isState = other === FIRST_NAME || other.startsWith(`${FIRST_NAME}-`);
-    if (isState && other !== names.name && other !== names.kept) await disk.removeStorage(other);
+  for (const other of await stateStorages(disk)) {
+    if (other !== names.name && other !== names.kept) await disk.removeStorage(other);
   }
   return { ...names, storage: await openChecked(disk, names.name) };
+}
+
+async function stateStorages(disk: Disk): Promise<readonly string[]> {
+  return (await disk.storageNames()).filter((name) => name === FIRST_NAME || name.startsWith(`${FIRST_NAME}-`));
+}
+
+/** Rewrites a pointer file that refers to no storage. The state would otherwise be removed as a leftover. */
+export async function repairPointer(disk: Disk, log: Log): Promise<void> {
+  const { name, kept } = await readStateNames(disk);
+  const storages = await stateStorages(disk);
+  const [only, other] = storages.filter((storage) => storage !== kept);
+  if (only === undefined || storages.includes(name)) return;
+  const found = `${disk.label}/${POINTER_FILE} is damaged`;
+  if (other !== undefined) {
+    throw new CodedError(
+      'directory-unusable',
+      `${found}, and there are several states. Start this server with an empty directory, and run carillon cluster ` +
+        `replace. If it is the only server, ${RESTORE_REMEDY}`,
+    );
+  }
+  await pointToState(
+    disk,
+    only,
+    storages.find((storage) => storage === kept),
+  );
+  log.warn(`${found}, and now refers to ${only} again. Check the disk`);
 }
 
 /** Opens an additional handle. It removes nothing, since a snapshot may be arriving. */
@@ -50,6 +79,8 @@ export function isFormat2(pointer: Uint8Array | undefined): boolean {
 
 /** Sets the data format of a directory that has no state in the other one. */
 export async function markFormat(disk: Disk, format: 1 | 2): Promise<void> {
+  if (Boolean((await disk.readFile(FORMAT_2_FILE))?.length) !== (format === 2))
+    await disk.replaceFile(FORMAT_2_FILE, Buffer.from(format === 2 ? FORMAT_LINE : ''));
   if (isFormat2(await disk.readFile(POINTER_FILE)) === (format === 2)) return;
   const { name, kept } = await readStateNames(disk);
   if (format === 2) await pointToState(disk, name, kept);
@@ -77,10 +108,10 @@ function linesOf(pointer: Uint8Array | undefined): readonly string[] {
   return pointer === undefined ? [] : Buffer.from(pointer).toString('utf8').split('\n');
 }
 
-/** Replaces a closed state with an empty one. The old one is kept unless the log can rebuild it. */
-export async function replaceWithEmptyState(disk: Disk, old: StateNames, isInLog: boolean): Promise<OpenedStorage> {
-  // If an old state is already kept, keep that one: its replacement never received a snapshot.
-  const kept = isInLog ? null : (old.kept ?? old.name);
+/** Replaces a closed state with an empty one. The old one is kept until the new one is complete. */
+export async function replaceWithEmptyState(disk: Disk, old: StateNames): Promise<OpenedStorage> {
+  // If an old state is already kept, keep that one: its replacement was never completed.
+  const kept = (await stateStorages(disk)).find((name) => name === old.kept) ?? old.name;
   let name = FIRST_NAME;
   for (let number = 0; name === old.name || name === kept; number += 1) name = `${FIRST_NAME}-${number}`;
   // A crash may have left a non-empty storage of that name.

@@ -52,7 +52,7 @@ class ServerDisk {
 
   open(source: StateSource = 'peers', disk = this.disk): Promise<OpenedState | undefined> {
     const { log } = this;
-    return this.run(openVerifiedState({ disk, log, findSource: () => Promise.resolve(source) }));
+    return this.run(openVerifiedState({ disk, log, nowMs: 0, findSource: () => Promise.resolve(source) }));
   }
 
   /** Writes `rows` rows as of entry 70, then restarts; `isClean` selects a graceful shutdown. */
@@ -182,18 +182,18 @@ test('a corrupt LevelDB is rebuilt, but one that merely fails to open is left al
   t.after(() => disk.close());
   const log = new RecordingLog();
   const findSource = () => Promise.resolve('peers' as const);
-  const first = await openVerifiedState({ disk, log, findSource });
+  const first = await openVerifiedState({ disk, log, nowMs: 0, findSource });
   await first.storage.close();
   const manifest = (await readdir(join(directory, 'state'))).find((name) => name.startsWith('MANIFEST'));
   await writeFile(join(directory, 'state', manifest ?? ''), 'x'.repeat(100));
 
-  const opened = await openVerifiedState({ disk, log, findSource });
+  const opened = await openVerifiedState({ disk, log, nowMs: 0, findSource });
   await opened.storage.close();
   assert.deepEqual([opened.name, opened.wasReset], ['state-0', true]);
   assert.match(log.lines[0]?.message ?? '', /cannot be used: .*state is damaged: Corruption/);
   await rm(join(directory, 'state-0'), { recursive: true });
   await writeFile(join(directory, 'state-0'), 'no directory');
-  await assert.rejects(openVerifiedState({ disk, log, findSource }), /cannot open/);
+  await assert.rejects(openVerifiedState({ disk, log, nowMs: 0, findSource }), /cannot open/);
 });
 
 test('a corrupt state with no other copy is kept, and startup fails with `directory-unusable`', async () => {

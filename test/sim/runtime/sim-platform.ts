@@ -84,6 +84,11 @@ export class SimDisk implements Disk {
     return this.#disk.removeStorage(name);
   }
 
+  moveStorage(name: string, newName: string): Promise<void> {
+    this.#watch.onPromise();
+    return this.#disk.moveStorage(name, newName);
+  }
+
   readFile(name: string): Promise<Uint8Array | undefined> {
     this.#watch.onPromise();
     return this.#disk.readFile(name);

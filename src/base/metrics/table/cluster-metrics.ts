@@ -82,6 +82,16 @@ export const CLUSTER_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'Unreachable servers that this leader removed automatically.',
     'see `--remove-gone-after`. Find out why the server was unreachable',
   ),
+  carillon_damaged: gauge(
+    'Whether a part of the data directory is damaged: `state`, `log`, `output` or `node`.',
+    'absent until damage is found, and 0 once it is healed. See `carillon doctor`',
+    'part',
+  ),
+  carillon_damage_found_timestamp_seconds: gauge(
+    'When damage to a part of the data directory was last found.',
+    'check the disk, even if the node has healed itself',
+    'part',
+  ),
   carillon_state_comparisons_total: counter(
     "Comparisons of this server's state with another server's at the same log index.",
     'about one every ten seconds per server. Alert on `different`, which means state divergence',
