@@ -44,6 +44,7 @@ export const FEATURES = {
   'queue-history': [12, 'The history of queue activity'],
   'queue-schedules': [12, 'Queue schedules'],
   'retention-gaps': [14, 'Deletion by age waits for an hour after downtime or a clock jump'],
+  'row-checksums': [14, 'Each server stores a checksum with each row, and verifies it on every read'],
   'row-parts': [13, 'A restore accepts a large row in parts'],
   'running-peaks': [13, 'Queue history does not count a run as running once its slot is reused'],
   'run-search': [12, 'Run search'],

@@ -36,8 +36,10 @@ import type { StateEvent } from '../scheduler/state/model/event.ts';
 import type { CompleteAnswer } from '../scheduler/state/model/intent.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { type ComparisonMessage, createComparisonActor } from '../scheduler/storage/comparison-actor.ts';
+import { createDamageActor, type DamageMessage } from '../scheduler/storage/damage-actor.ts';
 import type { StoredAnswer } from '../scheduler/storage/flusher.ts';
 import { distrustState, openVerifiedState } from '../scheduler/storage/open-state.ts';
+import { createScrubActor, type ScrubMessage } from '../scheduler/storage/scrub-actor.ts';
 import { createSnapshotPort, stateMeta } from '../scheduler/storage/snapshot.ts';
 import {
   type ConfigurationMessage,
@@ -48,8 +50,11 @@ import {
 } from '../scheduler/storage/state-actor.ts';
 import { revertToFormat1 } from '../scheduler/storage/state-names.ts';
 import { recordCleanStop } from '../scheduler/storage/verify.ts';
+import { RESTORE_REMEDY } from '../store/damage.ts';
+import type { DamageUpdate } from '../store/damage-status.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Journal } from '../store/storage.ts';
+import { loadDamage } from './consensus-damage.ts';
 import type { Self, Timing } from './self.ts';
 
 export interface ConsensusOptions {
@@ -63,7 +68,7 @@ export interface ConsensusOptions {
   /** This node's executor actor, which may be on another thread. */
   readonly executor: ActorRef<ExecutorMessage, ExecutorReply>;
   /** Receives progress updates and serves this node's API clients. */
-  readonly backend: ActorRef<Progress | EventsMessage | ConfigurationMessage, unknown>;
+  readonly backend: ActorRef<Progress | EventsMessage | ConfigurationMessage | DamageUpdate, unknown>;
   /** Sends job notifications while this node is the leader. */
   readonly messenger: NotifierRef;
   /** Decrypts secrets for agents that have no cluster key. */
@@ -84,6 +89,8 @@ export interface Consensus {
   readonly forwards: Forwarder;
   readonly scheduler: ActorRef<SchedulerMessage<FromNode>, CompleteAnswer>;
   readonly comparison: ActorRef<ComparisonMessage>;
+  /** Takes every report of confirmed damage to the stored state. */
+  readonly damage: ActorRef<DamageMessage>;
   readonly stateActor: ActorRef<StateMessage, StoredAnswer>;
   readonly state: State;
   /** Flushes the state and, if that succeeds, records a clean shutdown. Call it after the actors have stopped. */
@@ -97,28 +104,40 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const journal = await disk.openJournal('log');
   const { clusterUuid } = self;
   const ballot = ballotFileOn(disk);
-  const { damage } = journal;
+  const logDamage = journal.damage;
   if (!(await hasLog(journal, ballot))) throw lostLogError(disk.label, self.name);
   const opened = await openVerifiedState({
     disk,
     log: system.log,
+    nowMs: system.clock.now(),
     findSource: () => findStateSource({ journal, ballot, clusterUuid, node: self.node }),
   });
   let storageName = opened.name;
   const state = new State(opened.storage, self.knownLevel);
   const meta = stateMeta(opened.storage);
   const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta });
-  warnOfCorruption(damage, logStore.isWounded, system.log);
+  warnOfCorruption(logDamage, logStore.isWounded, system.log);
   checkDataLoss(logStore, meta, self.node, system.log);
+  const logCause = logDamage[0]?.where ?? logStore.woundText ?? undefined;
+  const damageOptions = await loadDamage({
+    ...options,
+    opened,
+    state,
+    storageName: () => storageName,
+    logStore,
+    logCause,
+  });
   const schedules = new Schedules(zones, state);
   const { clock, log, metrics } = system;
+  let { storage } = opened;
   const snapshotPort = createSnapshotPort({
     disk,
     state,
     names: opened,
     clock,
-    onReplaced: (name) => {
+    onReplaced: (name, installed) => {
       storageName = name;
+      storage = installed.replacing(storage);
     },
   });
 
@@ -146,9 +165,18 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       nameOf,
     }),
   });
+  const damage = system.spawn<DamageMessage>({
+    name: 'damage',
+    create: createDamageActor({ ...damageOptions, raft: () => refs.raft, nameOf }),
+  });
   const outcomes = new OutcomeCounter(metrics, {
     fires: 'carillon_server_fires_total',
     runs: 'carillon_server_runs_total',
+  });
+  storage.onDamage = (found) => damage.send({ type: 'damaged', ...found });
+  system.spawn<ScrubMessage>({
+    name: 'scrub',
+    create: createScrubActor({ storage: () => storage, meta: () => state.meta }),
   });
   const stateActor = system.spawn<StateMessage, StoredAnswer>({
     name: 'state',
@@ -261,6 +289,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     forwards,
     scheduler,
     comparison,
+    damage,
     stateActor,
     state,
     async stop() {
@@ -308,7 +337,7 @@ function checkDataLoss(logStore: LogStore, state: SnapshotMeta, node: string, lo
   if (found !== null && newest !== undefined && votesAlone(newest, node)) {
     throw new CodedError(
       'directory-unusable',
-      `${found}. This server is the only voter, so no other has the lost data: restore its data directory from a backup`,
+      `${found}. This server is the only voter, so no other has the lost data: ${RESTORE_REMEDY}`,
     );
   }
   if (woundText !== null)

@@ -5,6 +5,7 @@
  * writes). Both pass `test/suites/storage.ts`.
  */
 import { strict as assert } from 'node:assert';
+import type { StateDamage } from './damage.ts';
 
 export interface PutWrite {
   readonly type: 'put';
@@ -32,11 +33,15 @@ export interface ScanRange {
   readonly limit: number;
   /** Scan in descending order. Default false. */
   readonly reverse?: boolean;
+  /** A snapshot may end the page once its values have this size. Only an empty page then marks the end of the range. */
+  readonly enoughBytes?: number;
 }
 
 /** A point-in-time view, which must be closed. */
 export interface StorageSnapshot {
   scan(range: ScanRange, done: (error: Error | null, rows: readonly Row[]) => void): void;
+  /** Reports damage that shows only in the rows as a whole. Absent if the store is not checked. */
+  reportDamage?(damage: Error): void;
   close(): void;
 }
 
@@ -53,8 +58,11 @@ export interface Storage {
    * `write` or returned by a read.
    */
   write(batch: readonly Write[], done: (error: Error | null) => void): void;
-  /** `starts` lists where scans will start, by default at ''. One that starts elsewhere blocks while it skips deleted rows. */
-  snapshot(starts?: readonly string[]): StorageSnapshot;
+  /**
+   * `starts` lists where scans will start, by default at ''. One that starts elsewhere blocks while it skips deleted rows.
+   * `foundBy` identifies the reader in a report of damage.
+   */
+  snapshot(starts?: readonly string[], foundBy?: StateDamage['foundBy']): StorageSnapshot;
   /**
    * Starts to free the disk space of deleted rows in the background, as the first write does too. Only one open handle of a
    * store may do either. Absent if deleted rows take no space.

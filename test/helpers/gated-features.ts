@@ -90,6 +90,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'payload-lanes',
   'pending-jumps',
   'retention-gaps',
+  'row-checksums',
   'running-peaks',
   'schedule-bursts',
   'sequenced-requests',
