@@ -1,6 +1,7 @@
 /** Selects the recipients of a notification from the server's rules and the job's `notify` field. */
 import { findEmailAddresses } from '../jobs/fields/notify.ts';
 import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
+import { CLUSTER_EVENT_NAMES, type ClusterEvent, isClusterEvent } from './cluster-events.ts';
 import type { JobNotification } from './notification.ts';
 import {
   type Audience,
@@ -10,11 +11,13 @@ import {
   OWNER,
 } from './subscriptions.ts';
 
+export type RuleEvent = Happening | ClusterEvent;
+
 export interface Rule {
   /** Labels that the job must have; see `NotificationSubscription`. */
   readonly labels: Readonly<Record<string, string>>;
   /** Null selects each receiver's default event types. */
-  readonly on: readonly Happening[] | null;
+  readonly on: readonly RuleEvent[] | null;
   /** Receiver names, email addresses, or `owner`. */
   readonly to: readonly string[];
 }
@@ -53,6 +56,9 @@ export function allRecipients(rules: Rules, message: JobNotification | null): re
 
 const EVENT_TYPE_NAMES = Object.keys(HAPPENINGS) as Happening[];
 
+/** Everything that a rule's `on` may list. */
+export const RULE_EVENTS: readonly RuleEvent[] = [...EVENT_TYPE_NAMES, ...CLUSTER_EVENT_NAMES];
+
 /** Returns the subscriptions that the leader stores in the state. Recipients are dropped to keep the list short. */
 export function storedSubscriptions(rules: Rules): readonly NotificationSubscription[] {
   const subscriptions = namedSubscriptions(rules).map(
@@ -65,7 +71,12 @@ function namedSubscriptions({ rules, receivers, ownersOn }: Rules): readonly Not
   const fromRules = rules.flatMap(({ labels, on, to }) =>
     to.map((name): NotificationSubscription => {
       const { readers, happenings } = receivers.get(name) ?? EMAIL_DEFAULTS;
-      return { labels, readers, happenings: on ?? happenings, to: name };
+      return {
+        labels,
+        readers,
+        happenings: on?.filter((event): event is Happening => !isClusterEvent(event)) ?? happenings,
+        to: name,
+      };
     }),
   );
   const known = [...receivers].map(([receiver, { readers, happenings }]): NotificationSubscription => {

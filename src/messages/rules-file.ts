@@ -9,11 +9,10 @@
 import type { ValidationError } from '../base/errors.ts';
 import { nearestName } from '../base/text/nearest-name.ts';
 import { parseRecipients } from '../jobs/fields/notify.ts';
-import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
 import { validateSelector } from '../jobs/placement/placement.ts';
 import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/values/field-types.ts';
 import { RECEIVERS } from './receivers/receivers.ts';
-import type { Rule } from './routing.ts';
+import { RULE_EVENTS, type Rule, type RuleEvent } from './routing.ts';
 import type { Receiver } from './sender.ts';
 import { OWNER } from './subscriptions.ts';
 
@@ -81,8 +80,8 @@ function readRule(given: Json, known: readonly string[], path: string, errors: V
   };
 }
 
-function readEventTypes(given: Json, path: string, errors: ValidationError[]): readonly Happening[] {
-  const known = Object.keys(HAPPENINGS) as Happening[];
+function readEventTypes(given: Json, path: string, errors: ValidationError[]): readonly RuleEvent[] {
+  const known = RULE_EVENTS;
   const words = splitKeywords(given);
   if (words.length === 0) addError(errors, path, known.join(', '), 'is empty');
   return words.flatMap((word) => {
