@@ -68,6 +68,7 @@ const TAGS = [
   { name: 'node', description: 'nodes that run jobs' },
   { name: 'limit', description: 'concurrency and rate limits shared by jobs' },
   { name: 'secret', description: 'encrypted values for jobs' },
+  { name: 'receiver', description: 'notification channels that are stored in the cluster' },
   { name: 'cluster', description: 'the servers, and the cluster as a whole' },
   { name: 'token', description: 'client tokens and permissions' },
   { name: 'join-token', description: 'tokens with which agents join' },

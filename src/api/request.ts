@@ -151,7 +151,11 @@ export interface WorkerPort {
 
 export interface NotificationPort {
   /** Sends a test notification to the job's channels, or to all channels if `job` is null. */
-  readonly test: (job: JobView | null) => Promise<readonly Tested[]>;
+  readonly test: (job: JobView | null, only?: string) => Promise<readonly Tested[]>;
+  /** Brings this server's copy of the stored receivers up to date. */
+  readonly load: () => Promise<void>;
+  /** Whether this server's rules file or flags define the receiver. */
+  readonly isInSettings: (name: string) => boolean;
   /** Channel names that `notify` accepts in addition to email addresses. */
   readonly receivers: () => readonly string[];
   readonly hasMail: () => boolean;

@@ -51,8 +51,10 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'backfill-start': ['to', 'missing'],
   'backfill-check': ['to', 'missing'],
   'carillon job backfill': ['<name>', '--key', '--label', '--from', '--to'],
-  'message-test': ['job'],
-  'carillon notification test': ['--job'],
+  'receiver-set': ['on', 'labels'],
+  'carillon notification add': ['--on', '--label'],
+  'message-test': ['job', 'receiver'],
+  'carillon notification test': ['<receiver>', '--job'],
   'token-create': ['jobs', 'labels', 'nodes', 'su', 'secrets', 'limits', 'subjects', 'max_waiting'],
   'carillon token create': [
     '--jobs',

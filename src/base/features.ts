@@ -55,6 +55,7 @@ export const FEATURES = {
   'slot-sharing': [12, 'A worker sets how its queues share its slots'],
   'status-classes': [14, 'Nodes accept classes such as `2xx` in `expectCode`'],
   'step-repairs': [12, 'Step marks, reruns of one step, and retries of many workflow runs'],
+  'stored-receivers': [14, 'Receivers that are stored in the cluster, and dismissing undelivered notifications'],
   'stream-identities': [14, 'Jobs record their last JetStream message, and the settings of its stream and consumer'],
   'stream-ranges': [13, 'Jobs record the JetStream messages that started no run, and have `nats_encoding`'],
   'worker-stalls': [12, 'Stalled workers are recorded'],

@@ -127,6 +127,8 @@ export interface Undelivered extends DeliveryFailure {
 
 /** Delivers notifications. Every server has a notifier, but only the leader's is used. */
 export interface Notifier {
+  /** Resolves once the stored receivers reflect the record change at this log index. */
+  load?(recordsIndex: number): Promise<void>;
   /** Calls back with this server's subscriptions immediately, and again after each reload (SIGHUP). */
   onSubscriptions(listener: (wishes: readonly NotificationSubscription[]) => void): void;
   /**

@@ -5,7 +5,10 @@ import { ERROR_CHARACTERS } from './delivery-lanes.ts';
 import type { JobNotification, Notifier, OutputDue, Undelivered } from './notification.ts';
 import type { NotificationSubscription } from './subscriptions.ts';
 
-export type NotifierMessage =
+/** `recordsIndex` is the leader's latest record change, in a cluster that has used stored receivers. */
+export type NotifierMessage = NotifierRequest & { readonly recordsIndex?: number };
+
+type NotifierRequest =
   | { readonly type: 'wishes' }
   | { readonly type: 'send'; readonly message: JobNotification; readonly only: readonly string[] | null }
   | { readonly type: 'process'; readonly output: OutputDue; readonly only: readonly string[] | null };
@@ -38,6 +41,16 @@ class NotifierActor implements Actor<NotifierMessage, NotifierAnswer> {
   }
 
   receive(message: NotifierMessage, reply: Reply<NotifierAnswer>): void {
+    // With outdated receivers, a notification could find no recipient, and would count as delivered.
+    const loading = message.recordsIndex === undefined ? undefined : this.#notifier.load?.(message.recordsIndex);
+    if (loading === undefined) return this.#handle(message, reply);
+    void loading.then(
+      () => this.#handle(message, reply),
+      (error: unknown) => reply({ type: 'sent', undelivered: renderFailure(error) }),
+    );
+  }
+
+  #handle(message: NotifierRequest, reply: Reply<NotifierAnswer>): void {
     if (message.type === 'wishes') return reply({ type: 'wishes', wishes: this.#subscriptions });
     const only = message.only?.includes('') ? null : message.only;
     const sending =

@@ -59,7 +59,7 @@ function openReceiver(name: string, given: Json, path: string, errors: Validatio
   return undefined;
 }
 
-function readRule(given: Json, known: readonly string[], path: string, errors: ValidationError[]): Rule {
+export function readRule(given: Json, known: readonly string[], path: string, errors: ValidationError[]): Rule {
   const { labels = {}, on = null, to = [], ...others } = membersOf(given, path, errors);
   rejectUnknownKeys(Object.keys(others), ['labels', 'on', 'to'], path, errors);
   const wanted = Object.entries(membersOf(labels, `${path}.labels`, errors)).map(([name, value]) => {
@@ -92,7 +92,7 @@ function readEventTypes(given: Json, path: string, errors: ValidationError[]): r
 }
 
 /** Converts a list to one item per line, and an object to `name: value` lines. */
-function textOf(value: Json): string {
+export function textOf(value: Json): string {
   if (Array.isArray(value)) return value.map(textOf).join('\n');
   if (!isJsonMap(value)) return String(value ?? '');
   const lines = Object.entries(value).map(([name, own]) => `${name}: ${textOf(own)}`);

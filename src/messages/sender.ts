@@ -30,7 +30,7 @@ export interface Receiver extends ReceiverDefaults {
   readonly send: Send;
 }
 
-/** A server's notification settings. Replaced on each SIGHUP. */
+/** A server's notification settings. Replaced on each SIGHUP, and when a stored receiver changes. */
 export interface NotificationConfig extends Rules {
   readonly receivers: ReadonlyMap<string, Receiver>;
   /** Null if email is disabled. */
@@ -43,7 +43,7 @@ export interface NotificationConfig extends Rules {
 
 export interface NotificationSenderOptions extends Omit<Sender, 'publicUrl'> {
   readonly clock: Clock;
-  readonly tools: Omit<Tools, 'now' | 'secret'>;
+  readonly tools: Omit<Tools, 'now' | 'secret' | 'mail'>;
   readonly sendMail: SendMail;
 }
 
@@ -95,10 +95,12 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
   }
 
   /** Sends a test to a job's recipients, or to all if `job` is null. It bypasses queued notifications. */
-  async test(job: JobNotification['job'] | null): Promise<readonly DeliveryResult[]> {
+  async test(job: JobNotification['job'] | null, only?: string): Promise<readonly DeliveryResult[]> {
     const { clock } = this.#options;
     const rendered = renderTestNotification(job, clock.now(), this.#sender);
-    const names = allRecipients(this.#config, job === null ? null : rendered.message);
+    const names = allRecipients(this.#config, job === null ? null : rendered.message).filter(
+      (name) => only === undefined || name === only,
+    );
     const sent = await this.#sendTo(names, rendered, new DeliveryLanes(clock));
     return sent.map(({ receiver, failure }) => ({ receiver, error: failure?.error ?? null }));
   }
@@ -133,16 +135,25 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
   }
 
   async #sendOne(name: string, rendered: RenderedNotification, signal: AbortSignal): Promise<void> {
-    const { receivers, mail, secret } = this.#config;
+    const { receivers, secret } = this.#config;
     const { clock, tools } = this.#options;
     const receiver = receivers.get(name);
-    if (receiver !== undefined) return receiver.send(rendered, { ...tools, secret, now: () => clock.now() }, signal);
-    if (!name.includes('@')) throw new Error('the servers know no receiver of this name: see --notifications-file');
+    const mail: Tools['mail'] = (to, server) => this.#mail(server ?? this.#config.mail, to, rendered, signal);
+    if (receiver !== undefined)
+      return receiver.send(rendered, { ...tools, secret, mail, now: () => clock.now() }, signal);
+    if (!name.includes('@'))
+      throw new Error(
+        'the servers know no receiver of this name: see carillon notification add, or --notifications-file',
+      );
+    await mail(name);
+  }
+
+  async #mail(mail: MailServer | null, to: string, rendered: RenderedNotification, signal: AbortSignal): Promise<void> {
     if (mail === null) throw new Error('the servers send no mails: see --mail-host');
     const subject = oneLine(`${mail.subjectPrefix}${rendered.title}`);
     const own = mail.payload?.(rendered.variables);
     const content = own === undefined ? { text: renderPlainText(rendered), html: renderHtml(rendered) } : { text: own };
-    await this.#sendMail(mail, { id: rendered.message.id, to: name, subject, ...content }, signal);
+    await this.#sendMail(mail, { id: rendered.message.id, to, subject, ...content }, signal);
   }
 }
 
@@ -165,10 +176,11 @@ function deduplicateRetries(sendMail: SendMail): SendMail {
 
   return async (server, mail, signal) => {
     signal.throwIfAborted();
-    const key = `${mail.id} ${mail.to}`;
+    const key = `${mail.id} ${mail.to} ${server.host} ${server.port}`;
     if (accepted.delete(key)) return;
     if (!inFlight.has(key)) {
-      if (inFlight.size >= IN_FLIGHT_MAX) throw new Error('the mail server has not answered other mails yet');
+      const toServer = [...inFlight.keys()].filter((other) => other.endsWith(` ${server.host} ${server.port}`));
+      if (toServer.length >= IN_FLIGHT_MAX) throw new Error('the mail server has not answered other mails yet');
       const answered = sendMail(server, mail, AbortSignal.timeout(MAIL_MS));
       inFlight.set(
         key,

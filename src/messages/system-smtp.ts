@@ -99,7 +99,7 @@ const KNOWN_PORTS: ReadonlyMap<number, boolean> = new Map([
 /** How long to wait for a greeting. A plain SMTP server speaks first; an implicit TLS server does not. */
 const PROBE_GREETING_MS = 3_000;
 
-/** Probe results for other ports, by `host:port`. It stays small, since only one server is configured at a time. */
+/** Probe results for other ports, by `host:port`. It stays small, since only admins configure servers. */
 const probed = new Map<string, boolean>();
 
 /** Whether the SMTP server expects TLS from the first byte. */

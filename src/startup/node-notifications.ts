@@ -1,5 +1,8 @@
 /** Sets up a server's sending of job notifications (email, webhooks, NATS events) and its output processors. */
+
 import type { NatsConnection } from 'nats';
+import { ReceiverCache } from '../api/notifications/receiver-cache.ts';
+import type { SecretKey } from '../api/request.ts';
 import { SystemClock } from '../base/system-clock.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { NatsEndpoint } from '../cluster/nats/nats-endpoint.ts';
@@ -7,6 +10,7 @@ import type { Zones } from '../jobs/schedule/time/zone.ts';
 import type { Notifier, NotifierTools } from '../messages/notification.ts';
 import { OutputProcessing } from '../messages/output-processing.ts';
 import { type NotificationConfig, NotificationSender } from '../messages/sender.ts';
+import { type StoredReceiver, withStoredReceivers } from '../messages/stored-receivers.ts';
 import { sendMail } from '../messages/system-smtp.ts';
 import { sendPost } from '../messages/system-webhook.ts';
 import type { ConfigReloader } from './config-reload.ts';
@@ -19,27 +23,44 @@ export interface NodeMessengerOptions {
   readonly address: string;
   readonly zones: Zones;
   readonly log: Log;
+  readonly secretKey?: SecretKey | undefined;
   /** Resolves to null if the server has no NATS. */
   readonly findNats: () => Promise<NatsEndpoint | null>;
 }
 
-export function startMessenger({ renewal, nodeName, cluster, address, zones, log, findNats }: NodeMessengerOptions): {
+export function startMessenger({
+  renewal,
+  nodeName,
+  cluster,
+  address,
+  zones,
+  log,
+  findNats,
+  secretKey,
+}: NodeMessengerOptions): {
   readonly sender: NotificationSender;
+  readonly receivers: ReceiverCache;
   readonly messenger: (tools: NotifierTools) => Notifier;
   readonly close: () => Promise<void>;
 } {
   const events = eventPublisher(findNats, nodeName);
   const scheme = renewal.certificate === null ? 'http' : 'https';
+  let stored: readonly StoredReceiver[] = [];
   const linked = (post: NotificationConfig): NotificationConfig => ({
-    ...post,
+    ...withStoredReceivers(post, stored),
     publicUrl: post.publicUrl || `${scheme}://${address}`,
   });
   const common = { nodeName, zones, clock: new SystemClock({ unref: true }) };
   const tools = { post: sendPost, publish: events.publish, cluster };
   const sender = new NotificationSender(linked(renewal.post), { ...common, tools, sendMail });
   renewal.onPost((post) => sender.renew(linked(post)));
+  const receivers = new ReceiverCache(secretKey?.box, (loaded) => {
+    stored = loaded;
+    sender.renew(linked(renewal.post));
+  });
   return {
     sender,
+    receivers,
     messenger({ outputOf }) {
       const processing = new OutputProcessing({
         ...common,
@@ -50,6 +71,7 @@ export function startMessenger({ renewal, nodeName, cluster, address, zones, log
         post: sendPost,
       });
       return {
+        load: (recordsIndex) => receivers.load(recordsIndex),
         onSubscriptions: (listener) => sender.onSubscriptions(listener),
         send: (message, only) => sender.send(message, only),
         process: (output, only) => processing.process(output, only),

@@ -21,6 +21,7 @@ interface ServerSurveyOptions {
   readonly member: SurveyMember | undefined;
   readonly requiresToken: boolean;
   readonly notifications: () => NotificationConfig;
+  readonly loadReceivers: () => Promise<void>;
   readonly isLiteral: () => boolean;
   readonly outlook: () => Promise<Outlook>;
   readonly log: Log;
@@ -48,11 +49,13 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
     'timeout',
     PROBE_MS,
   );
+  const loadReceivers = boundedProbe(() => options.loadReceivers().catch(() => {}), undefined, PROBE_MS);
   const report = async (): Promise<NodeReport> => {
     const [syncMs, ageMs, outlook] = await Promise.all([
       probeDisk(),
       backupDir === '' ? null : probeBackups(),
       options.outlook(),
+      loadReceivers(),
     ]);
     const backups = ageMs === null ? null : { location: sha256Hex(backupDir.replace(/\/+$/, '')), everyMs, ageMs };
     const literalPayloads = options.isLiteral();

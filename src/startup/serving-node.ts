@@ -117,7 +117,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const thread = settings.threads > 1 ? consensusThread({ directory, disk, nats, onStopProcess }) : null;
   renewal.onLogLevel((level) => thread?.setLogLevel(level));
   const zones = openZones();
-  const { sender, messenger, close: closeMessenger } = startMessenger({ ...options, ...config, zones });
+  const { sender, receivers, messenger, close: closeMessenger } = startMessenger({ ...options, ...config, zones });
   const { executors, executorsHere, programs } =
     predecessor?.executors ?? createExecutors(settings, version, log, directory);
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' }, log);
@@ -148,6 +148,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const node: RunningNode = {
     ...started,
     async stop() {
+      receivers.stop();
       await started.stop();
       phases.stopping('its notifications to be sent');
       await closeMessenger();
@@ -156,6 +157,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const rows = leaderRows(node);
   const { jobMetrics: jobsMax, queueMetrics: queuesMax, dkronMetrics: hasDkronNames } = settings;
   const backend = node.backend as ServerBackend;
+  receivers.start(backend, node.system.clock);
   const scraping = { ...rows, clock: node.system.clock, metrics };
   const stateMetrics = new StateMetrics({ ...scraping, jobsMax, hasDkronNames });
   const access = createAccess(options, backend, node.system.clock);
@@ -191,7 +193,9 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     metrics,
     workers: node.work.workers,
     messages: {
-      test: (job) => sender.test(job && { ...summarizeJob(job), nextMs: job.nextMs }),
+      test: (job, only) => sender.test(job && { ...summarizeJob(job), nextMs: job.nextMs }, only),
+      load: () => receivers.load(),
+      isInSettings: (name) => renewal.post.receivers.has(name),
       receivers: () => [...sender.post.receivers.keys()],
       hasMail: () => sender.post.mail !== null,
     },
@@ -204,6 +208,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       nodeId: node.self.node,
       requiresToken: renewal.apiToken !== null,
       notifications: () => sender.post,
+      loadReceivers: () => receivers.load(),
       isLiteral: () => context.payloads.isLiteral,
     }),
     access,

@@ -355,6 +355,8 @@ export class FakeBackend implements Backend {
 
   readonly notifications: Backend['notifications'] = {
     list: async ({ isGivenUp }) => this.#page(isGivenUp ? this.givenUp : []),
+    receivers: async () => [],
+    dismissedMs: async () => 0,
   };
 
   readonly tokens: Backend['tokens'] = { recordsIndex: () => this.index, list: async () => [...this.records.values()] };
@@ -473,6 +475,8 @@ export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> =
     messages: {
       test: async (job) => [{ receiver: job?.job.name ?? 'all', error: null }],
       receivers: () => ['ops'],
+      load: async () => {},
+      isInSettings: (name) => name === 'ops',
       hasMail: () => false,
     },
     access: { tokens: new TokenCache(backend), apiToken: null, natsRole: 'admin' },

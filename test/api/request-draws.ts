@@ -217,7 +217,19 @@ export class RequestDraws {
       [2, () => this.#limit(this.#name())],
       [4, () => this.#token()],
       [2, () => this.#calendar(this.#name())],
-      [1, () => ({ method: 'DELETE', url: `/v1/${this.#one('limits', 'calendars')}/${this.#name()}` })],
+      [1, () => ({ method: 'DELETE', url: `/v1/${this.#one('limits', 'calendars', 'receivers')}/${this.#name()}` })],
+      [
+        1,
+        () => ({
+          ...post(`/v1/receivers/${this.#name()}`, {
+            type: this.#one('slack', 'webhook', 'email'),
+            url: 'http://127.0.0.1/',
+            on: this.#one('none', 'faild'),
+          }),
+          method: 'PUT',
+        }),
+      ],
+      [1, () => post('/v1/messages/dismiss')],
       [2, () => post(`/v1/nodes/${this.#one(...NODES)}/${this.#one('drain', 'undrain', 'undrain')}`)],
       [1, () => post(`/v1/nodes/${this.#one(...NODES, AGENT_ID)}/revoke`)],
       [1, () => post('/v1/join-tokens', { tags: { [this.#name()]: 'a' }, expires: this.#duration(), uses: 2 })],

@@ -82,7 +82,8 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       onViolation(`${node} exited unexpectedly with ${signal ?? `exit code ${code}`}`),
   });
   const { servers } = cluster;
-  const world = await createWorld(cluster, { build, directory, hasOldNodes: release !== null, rollbackBuild });
+  const level = await knownLevelOf(rollbackBuild ?? build);
+  const world = await createWorld(cluster, { build, directory, hasOldNodes: release !== null, rollbackBuild, level });
   const { admin, ledger, coverage } = world;
   const urls = [...cluster.clientRelays.keys()];
   const teams = await Promise.all(

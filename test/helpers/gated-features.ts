@@ -41,6 +41,9 @@ export const GATED_COMMANDS: readonly (readonly [Feature, line: string, output: 
   ['schedule-inheritance', 'queue schedule mail heir --schedule @yearly --inherit', /is created/],
   ['step-repairs', 'workflow retry 0-1-s1 --only nightly', /there is no run/],
   ['step-repairs', 'workflow mark 0-1-s1 nightly --reason done', /there is no run/],
+  ['stored-receivers', 'notification add ops --webhook http://127.0.0.1/ --on none --no-test', /ops is saved/],
+  ['stored-receivers', 'notification delete none', /there is no receiver/],
+  ['stored-receivers', 'notification dismiss', /no longer need attention/],
   ['stream-ranges', 'job ranges mail --run all', /nothing was started/],
 ];
 

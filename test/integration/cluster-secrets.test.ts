@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { ClassicLevel } from 'classic-level';
 import { Cluster } from '../helpers/cluster.ts';
-import { temporaryDirectory } from '../helpers/dev-node.ts';
+import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { startWebReceiver } from '../helpers/web-receiver.ts';
 
 /** Contains characters that each encoding escapes differently. */
@@ -144,6 +144,9 @@ test('jobs keep getting their secrets during a rolling key rotation', async (con
   };
   assert.equal((await cluster.call('PUT', '/v1/secrets/login', { body: { value: 'opensesame' } })).status, 200);
   assert.equal((await cluster.call('PUT', '/v1/jobs/login', { body: job, status: 201 })).status, 201);
+  const hook = await startWebReceiver();
+  context.after(() => hook.close());
+  await cluster.call('PUT', '/v1/receivers/ops', { body: { type: 'webhook', url: hook.url, on: 'succeeded' } });
   const rekeyed: string[] = [];
 
   for (const [first, other] of [[oldKey, newKey], [newKey, oldKey], [newKey]] as const) {
@@ -156,14 +159,16 @@ test('jobs keep getting their secrets during a rolling key rotation', async (con
       );
       await cluster.untilMembers(4);
       const { body } = await cluster.call('POST', '/v1/jobs/login/run', { timeoutMs: 60_000 });
-      assert.equal((body['run'] as { readonly state: string }).state, 'succeeded', `${name} ${first} ${other}`);
+      const { id, state } = body['run'] as { readonly id: string; readonly state: string };
+      assert.equal(state, 'succeeded', `${name} ${first} ${other}`);
+      await until('the stored receiver is notified', async () => hook.requests.find((sent) => sent.body.includes(id)));
     }
     rekeyed.push((await cluster.anyServer.cli('secret', 'rekey')).out);
   }
 
   assert.deepEqual(
     rekeyed,
-    ['0 secrets', '1 secret', '0 secrets'].map((count) => `${count} re-encrypted\n`),
+    ['0 secrets', '2 secrets', '0 secrets'].map((count) => `${count} re-encrypted\n`),
   );
 });
 

@@ -104,6 +104,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'carillon cluster status', skipped: 'lists alternatives, not steps: covered by cluster-servers.test.ts' },
   ],
   'docs/notifications.md': [
+    { prefix: 'carillon notification add', skipped: 'needs external services: stored-receivers.test.ts covers it' },
     {
       prefix: 'carillon notification test',
       before:

@@ -255,7 +255,7 @@ test('a retry for a receiver that has been renamed is reported as undelivered', 
 
   const undelivered = await sender.send(sampleNotification(), ['pager']);
 
-  const error = 'the servers know no receiver of this name: see --notifications-file';
+  const error = 'the servers know no receiver of this name: see carillon notification add, or --notifications-file';
   assert.deepEqual(undelivered, [{ receiver: 'pager', error }]);
   assert.deepEqual(receiver.requests, []);
 });

@@ -96,9 +96,19 @@ interface FieldProps {
   /** Replaces the hint. */
   readonly fault?: string | undefined;
   readonly isMultiline?: boolean;
+  readonly isPassword?: boolean;
 }
 
-export function Field({ label, value, onChange, hint, placeholder, fault, isMultiline }: FieldProps): ReactNode {
+export function Field({
+  label,
+  value,
+  onChange,
+  hint,
+  placeholder,
+  fault,
+  isMultiline,
+  isPassword,
+}: FieldProps): ReactNode {
   const id = useId();
   const Input = isMultiline === true ? 'textarea' : 'input';
   return (
@@ -108,7 +118,8 @@ export function Field({ label, value, onChange, hint, placeholder, fault, isMult
         id={id}
         value={value}
         placeholder={placeholder}
-        autoComplete="off"
+        type={isPassword ? 'password' : undefined}
+        autoComplete={isPassword ? 'new-password' : 'off'}
         autoCapitalize="none"
         // Some browsers send the text to a spelling service.
         spellCheck={false}

@@ -35,6 +35,7 @@ export const REQUIRED_ROLES = {
   'limit-set': 'operator',
   'calendar-put': 'operator',
   'calendar-delete': 'operator',
+  'message-dismiss': 'operator',
   'node-drain': 'operator',
   'server-add': 'admin',
   transfer: 'admin',

@@ -20,6 +20,7 @@ import { queuePath } from '../queues/queue-text.ts';
 import { gridPath } from '../workflows/workflow-text.ts';
 import { clusterProblem } from './health.ts';
 import { appearanceOf, groupByJob, type JobProblems, jobPath, repairPath } from './problems.ts';
+import { UndeliveredRow } from './undelivered-row.tsx';
 
 const SHOWN_FIRST = 6;
 const SHOWN_MORE = 50;
@@ -38,7 +39,8 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
   const [frozen, hold] = useFrozenOnHover(attention, `${attention?.total} ${attention?.jobs}`);
   const { items = [], total = 0 } = frozen ?? {};
   const ofCluster = cluster && clusterProblem(cluster);
-  if (items.length === 0 && ofCluster === undefined) return null;
+  const undelivered = attention?.undelivered;
+  if (items.length === 0 && ofCluster === undefined && undelivered === undefined) return null;
 
   const jobsIn = (category: string): readonly JobProblems[] =>
     groupByJob(items.filter((item) => category === '' || appearanceOf(item).category === category));
@@ -70,6 +72,7 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
           </div>
         </div>
       )}
+      {undelivered !== undefined && <UndeliveredRow undelivered={undelivered} />}
       {jobs.slice(0, jobs.length - hidden).map((problems) => (
         <JobRow
           key={problems[0].job}

@@ -23,7 +23,7 @@ export function headline(
   if (cluster === undefined || attention === undefined) return 'Loading …';
   return (
     summarizeProblems(attention) ??
-    (clusterProblem(cluster) === undefined
+    (clusterProblem(cluster) === undefined && attention.undelivered === undefined
       ? 'Everything is healthy.'
       : 'All jobs are healthy, but the cluster needs attention.')
   );

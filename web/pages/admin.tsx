@@ -1,8 +1,9 @@
-/** The admin area: client tokens, secrets, agents and join tokens. */
+/** The admin area: client tokens, secrets, agents, join tokens and notification receivers. */
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { AgentsSection } from '../admin/agents.tsx';
 import { JoinTokensSection } from '../admin/join-tokens.tsx';
+import { ReceiversSection } from '../admin/receivers.tsx';
 import { SecretsSection } from '../admin/secrets.tsx';
 import { TokensSection } from '../admin/tokens.tsx';
 import { usePermissions } from '../api/permissions.ts';
@@ -13,6 +14,7 @@ const SECTIONS = [
   ['secrets', 'Secrets', SecretsSection],
   ['agents', 'Agents', AgentsSection],
   ['join-tokens', 'Join tokens', JoinTokensSection],
+  ['notifications', 'Notifications', ReceiversSection],
 ] as const;
 
 export function AdminPage({ section = 'tokens' }: { readonly section: string | undefined }): ReactNode {

@@ -71,9 +71,9 @@ export async function authorizeRequest(
       mayRun: (job, change) => authorizeRun(judging, job, change),
       messages: {
         ...messages,
-        test(job) {
+        test(job, only) {
           if (job === null) throw forbid('the notification channels of all jobs');
-          return messages.test(job);
+          return messages.test(job, only);
         },
       },
     },

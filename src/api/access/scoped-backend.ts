@@ -165,6 +165,8 @@ export function scopedBackend(
       },
     },
     notifications: {
+      receivers: async () => [],
+      dismissedMs: unscoped.notifications.dismissedMs,
       async list(filter) {
         const page = await unscoped.notifications.list({ ...filter, limit: MESSAGES_MAX });
         const items = await filterInScope(page.items, (item) => item.sinceMs);

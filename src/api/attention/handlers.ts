@@ -1,6 +1,7 @@
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { writeAcknowledgement } from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
+import { summarizeUndelivered } from '../notifications/undelivered.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields, readMetadata } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, pageHeaders } from '../request.ts';
@@ -10,12 +11,15 @@ import type { DescribedProblem } from './reads.ts';
 export async function listAttention({ backend }: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
   const { job, limit = 100 } = readFields(ATTENTION_OPERATIONS.attention.query, query);
   if (job !== undefined && (await backend.jobs.get(job)) === undefined) throw unknownJob(job);
-  const page = await backend.attention.list({ job, metadata: readMetadata(query), limit });
+  const metadata = readMetadata(query);
+  const isFiltered = job !== undefined || Object.keys(metadata).length > 0;
+  const undelivered = isFiltered ? undefined : await summarizeUndelivered(backend);
+  const page = await backend.attention.list({ job, metadata, limit });
   const { items, total, jobs, acknowledged } = page;
   return {
     status: 200,
     headers: pageHeaders(page),
-    body: { items: items.map(writeProblem), total, jobs, acknowledged },
+    body: { items: items.map(writeProblem), total, jobs, acknowledged, undelivered },
   };
 }
 

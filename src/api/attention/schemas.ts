@@ -13,6 +13,7 @@ import {
 } from '../../base/json/shape.ts';
 import { ATTENTION_KINDS } from '../../jobs/attention.ts';
 import { TAKEN } from '../common-schemas.ts';
+import { UNDELIVERED_SUMMARY } from '../notifications/schemas.ts';
 
 export const ATTENTION_ITEM = object(
   {
@@ -45,6 +46,9 @@ export const ATTENTION = object(
     total: integer('the number of problems, including those beyond `limit`'),
     jobs: integer('the number of jobs with a problem that is not acknowledged'),
     acknowledged: integer('the number of jobs whose problems are all acknowledged'),
+    undelivered: optional(
+      as(UNDELIVERED_SUMMARY, 'notifications that have failed and are not dismissed; absent with `job` or `metadata`'),
+    ),
   },
   'Attention',
 );

@@ -25,8 +25,9 @@ export interface Facts {
   readonly unreadJobs: number;
   readonly hasJobs: boolean;
   readonly hasSecrets: boolean;
-  /** Notifications that were abandoned in the last week. */
+  /** Notifications that were abandoned in the last week, and not dismissed. */
   readonly undelivered: number;
+  readonly receiverProblems: readonly { readonly name: string; readonly problem: string }[];
   /** The number of valid tokens; null if the caller may not list them. */
   readonly tokens: number | null;
   /** People can sign in on the responding server, so they need no tokens. */

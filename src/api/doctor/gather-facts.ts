@@ -1,4 +1,5 @@
 /** Collects the facts for `carillon doctor` from this server's state, the leader, and a survey of all nodes. */
+
 import { CodedError } from '../../base/errors.ts';
 import { isQueue, type Job } from '../../jobs/job.ts';
 import { isAtLeast } from '../../jobs/role.ts';
@@ -8,6 +9,8 @@ import { hasExpired } from '../access/authenticate.ts';
 import { MEMBERSHIP_HANDLERS } from '../cluster/membership-handlers.ts';
 import type { Cluster } from '../cluster/schemas.ts';
 import { channelWarnings } from '../notifications/handlers.ts';
+import { listReceivers } from '../notifications/receiver-handlers.ts';
+import { undismissed } from '../notifications/undelivered.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import type { Facts, JobFacts, NodeFacts } from './facts.ts';
@@ -34,7 +37,8 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
     loggedAheadMs: backend.cluster.loggedMs() - clock.now(),
     ...(await gatherJobs(context)),
     hasSecrets: (await backend.secrets.list()).length > 0,
-    undelivered: (await backend.notifications.list({ isGivenUp: true, limit: 1 })).total,
+    undelivered: (await undismissed(backend, { isGivenUp: true, limit: PAGE })).length,
+    receiverProblems: (await listReceivers(context)).flatMap(({ name, problem }) => (problem ? { name, problem } : [])),
     hasSso: context.access.sso !== undefined,
     tokens: tokens?.filter((token) => !hasExpired(token, clock.now())).length ?? null,
   };

@@ -140,7 +140,12 @@ function checkNotifications(facts: Facts): readonly Result[] {
   const configure =
     'Set mail-host or notifications-file, the same on all servers. Then run carillon notification test.';
   if (without.length > 0)
-    return about(without, (names) => failed(`no notification channel is configured on ${names}`, configure));
+    return about(without, (names) =>
+      failed(
+        `no notification channel is configured on ${names}`,
+        'Run carillon notification add ops --slack URL (or --webhook, --email), or give all servers the same notifications-file.',
+      ),
+    );
   const problems = [
     ...(new Set(servers.map(({ notifications }) => notifications)).size > 1
       ? [failed('the notification settings differ between the servers, and a failover would change them', configure)]
@@ -148,20 +153,23 @@ function checkNotifications(facts: Facts): readonly Result[] {
     ...about(jobsWith('nobody'), (names) =>
       failed(
         `nobody is notified of a failure of: ${names}`,
-        'Set owner_email or notify on these jobs, or add a rule to notifications-file.',
+        'Set owner_email or notify on these jobs, or add a receiver for all jobs with carillon notification add.',
       ),
     ),
     ...about(jobsWith('unknown-channel'), (names) =>
       failed(
         `notify refers to a channel that is not configured in: ${names}`,
-        'Correct notify, or configure the channel.',
+        'Correct notify, or add the channel with carillon notification add.',
       ),
+    ),
+    ...facts.receiverProblems.map(({ name, problem }) =>
+      failed(`receiver ${name}: ${problem}`, `Afterwards, run carillon notification test ${name}.`),
     ),
     ...(facts.undelivered > 0
       ? [
           failed(
             `${pluralize(facts.undelivered, 'notification')} could not be delivered in the last week`,
-            'carillon notification list shows the errors.',
+            'carillon notification list shows the errors. Fix them, then run carillon notification dismiss.',
           ),
         ]
       : []),

@@ -1,11 +1,12 @@
+import { levelOf } from '../../base/features.ts';
 import { listOf } from '../../base/json/shape.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
-import { numberUpTo, plain } from '../query-parsers.ts';
-import { MESSAGES, TESTED } from './schemas.ts';
+import { numberUpTo, oneOf, plain } from '../query-parsers.ts';
+import { DELETED_RECEIVER, DISMISSAL_TIME, MESSAGES, RECEIVER, RECEIVER_TYPES, TESTED } from './schemas.ts';
 
 export const MESSAGE_OPERATIONS = {
   'message-list': {
-    does: 'lists undelivered notifications',
+    does: 'lists undelivered notifications and stored receivers',
     role: 'viewer',
     http: ['GET /v1/messages'],
     nats: 'message.list',
@@ -18,7 +19,53 @@ export const MESSAGE_OPERATIONS = {
     role: 'operator',
     http: ['POST /v1/messages/test'],
     nats: 'message.test',
-    query: { job: param(plain, 'only to the notification channels of this job') },
+    query: {
+      job: param(plain, 'only to the notification channels of this job'),
+      receiver: param(plain, 'only to this receiver'),
+    },
     answer: listOf(TESTED),
+  },
+  'message-dismiss': {
+    does: 'marks the notifications so far as needing no attention; they stay listed, and retries continue',
+    role: 'operator',
+    http: ['POST /v1/messages/dismiss'],
+    nats: 'message.dismiss',
+    answer: DISMISSAL_TIME,
+    changes: 'cluster',
+    level: levelOf('stored-receivers'),
+  },
+  'receiver-set': {
+    does: 'creates or replaces a stored receiver; its credentials are encrypted, and never returned',
+    role: 'admin',
+    http: ['PUT /v1/receivers/:receiver'],
+    nats: 'receiver.set',
+    fields: {
+      type: param(oneOf(...RECEIVER_TYPES), '`slack`, `webhook` or `email`; required'),
+      on: param(plain, 'event types, comma-separated, or `none`; default: job and cluster problems, and recoveries'),
+      labels: { isMap: true, meaning: 'labels that a job must have' },
+      url: param(plain, '`slack` and `webhook`: the URL'),
+      method: param(plain, '`webhook`: the method; default: `POST`'),
+      headers: param(plain, '`webhook`: lines of `Name: value`'),
+      payload: param(plain, '`webhook`: a template for the body; default: the event as JSON'),
+      secret: param(plain, '`webhook`: the signing key; default: that of `--webhook-secret-file`'),
+      to: param(plain, '`email`: one address'),
+      mail_host: param(plain, "`email`: the SMTP server; default: the servers' mail settings"),
+      mail_port: param(numberUpTo(65_535), 'with `mail_host`: the port; default: 587'),
+      mail_from: param(plain, 'with `mail_host`: the sender; default: `to`'),
+      mail_username: param(plain, 'with `mail_host`: the user'),
+      mail_password: param(plain, 'with `mail_host`: the password'),
+    },
+    answer: RECEIVER,
+    changes: 'cluster',
+    level: levelOf('stored-receivers'),
+  },
+  'receiver-delete': {
+    does: 'deletes a stored receiver',
+    role: 'admin',
+    http: ['DELETE /v1/receivers/:receiver'],
+    nats: 'receiver.delete',
+    answer: DELETED_RECEIVER,
+    changes: 'cluster',
+    level: levelOf('stored-receivers'),
   },
 } as const satisfies Record<string, OperationDefinition>;

@@ -1,5 +1,17 @@
 /** Response schemas of the notification operations. The web UI imports their types, so this file must not import Node code. */
-import { integer, listOf, object, orNull, text, time, type ValueOf, word } from '../../base/json/shape.ts';
+import {
+  extend,
+  integer,
+  listOf,
+  mapOf,
+  object,
+  optional,
+  orNull,
+  text,
+  time,
+  type ValueOf,
+  word,
+} from '../../base/json/shape.ts';
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
 
 const WHAT = [...(Object.keys(HAPPENINGS) as Happening[]), 'output'] as const;
@@ -21,11 +33,51 @@ export const WAITING_MESSAGE = object(
 );
 export type WaitingMessage = ValueOf<typeof WAITING_MESSAGE>;
 
+export const RECEIVER_TYPES = ['slack', 'webhook', 'email'] as const;
+
+export const RECEIVER = object(
+  {
+    name: text('the name that jobs use in `notify.to`'),
+    type: word(RECEIVER_TYPES, 'the type of the receiver'),
+    target: text('the host of its URL, or its email address'),
+    on: listOf(text(), 'the event types that it gets'),
+    labels: mapOf(text(), 'the labels that a job must have'),
+  },
+  'Receiver',
+);
+
+const LISTED_RECEIVER = extend(RECEIVER, {
+  modified_at: time('last update time'),
+  by: optional(text('who last set it')),
+  problem: optional(text('what is wrong with it on the responding server, and the remedy')),
+});
+export type ListedReceiver = ValueOf<typeof LISTED_RECEIVER>;
+
+export const DELETED_RECEIVER = object({ name: text('the name of the receiver') }, 'DeletedReceiver');
+
+export const DISMISSAL_TIME = object(
+  { dismissed_at: time('earlier notifications no longer need attention') },
+  'Dismissal',
+);
+
+export const UNDELIVERED_SUMMARY = object(
+  {
+    count: integer('their number; at most 100 pending and 100 abandoned notifications are counted'),
+    since: time('the time of the oldest one counted'),
+    cause: text('the channel and error of the newest one counted'),
+  },
+  'UndeliveredSummary',
+);
+export type UndeliveredSummary = ValueOf<typeof UNDELIVERED_SUMMARY>;
+
 export const MESSAGES = object(
   {
     given_up: integer('notifications abandoned in the last week, after a day of retries'),
     waiting: integer('notifications awaiting delivery'),
     items: listOf(WAITING_MESSAGE, 'abandoned notifications, newest first, then pending ones'),
+    receivers: optional(
+      listOf(LISTED_RECEIVER, 'the stored receivers; absent if there are none, and for a scoped token'),
+    ),
   },
   'Messages',
 );

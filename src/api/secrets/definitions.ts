@@ -31,7 +31,7 @@ export const SECRET_OPERATIONS = {
     changes: 'cluster',
   },
   'secret-rekey': {
-    does: 're-encrypts all secrets with the current cluster key',
+    does: 're-encrypts all secrets and stored receivers with the current cluster key',
     role: 'admin',
     http: ['POST /v1/secrets/rekey'],
     nats: 'secret.rekey',

@@ -1,4 +1,5 @@
 /** Handlers for secrets. The receiving server encrypts them, so the Raft log and the state never hold plaintext. */
+
 import { CodedError } from '../../base/errors.ts';
 import { MASKED_CHARACTERS_MIN } from '../../base/text/mask.ts';
 import type { SecretBox } from '../../cluster/secret-box.ts';
@@ -15,7 +16,8 @@ import {
   secretNamesIn,
   unresolvedReferences,
 } from '../../jobs/secrets/references.ts';
-import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
+import { sealedName } from '../../messages/stored-receivers.ts';
+import type { RecordChange, RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { parseJson, shorten } from '../json.ts';
 import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid } from '../problem.ts';
@@ -59,19 +61,25 @@ async function deleteSecret(context: ApiContext, request: ApiRequest): Promise<A
   return { status: 200, headers: {}, body: writeSecret(found, context.secrets?.box) };
 }
 
-/** Re-encrypts secrets one at a time, so that a retry continues where this request stopped. */
+/** Re-encrypts secrets and receivers one at a time, so that a retry continues where this request stopped. */
 async function rekeySecrets(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { box } = keyOf(context);
-  const old = (await context.backend.secrets.list()).filter(({ value }) => !box.isCurrent(value.sealed));
-  const opened = old.map(({ name, value: { sealed } }) => ({ name, sealed, value: box.open(name, sealed) }));
+  const { secrets, notifications } = context.backend;
+  const all = [
+    ...(await secrets.list()).map((row) => ({ kind: 'secret', row, name: row.name })),
+    ...(await notifications.receivers()).map((row) => ({ kind: 'receiver', row, name: sealedName(row.name) })),
+  ];
+  const old = all.filter(({ row }) => !box.isCurrent(row.value.sealed));
+  const opened = old.map((one) => ({ ...one, value: box.open(one.name, one.row.value.sealed) }));
   const closed = opened.filter(({ value }) => value === undefined).map(({ name }) => name);
   if (closed.length > 0) {
     const names = `${closed.slice(0, 10).join(', ')}${closed.length > 10 ? ` and ${closed.length - 10} more` : ''}`;
     const remedy = 'start this server with the previous key in --other-cluster-key-file, or set the secrets again';
     throw new CodedError('conflict', `this server lacks the key that encrypts ${names}: ${remedy}`);
   }
-  for (const [done, { name, sealed, value = '' }] of opened.entries()) {
-    const change = { kind: 'secret', name, value: { sealed: box.seal(name, value) }, instead: sealed } as const;
+  for (const [done, { kind, row, name, value = '' }] of opened.entries()) {
+    const resealed = { ...row.value, sealed: box.seal(name, value) };
+    const change = { kind, name: row.name, value: resealed, instead: row.value.sealed } as RecordChange;
     // Ignore a refusal, which means that the secret was changed meanwhile. If needed, the next rekey covers it.
     await submit(context, { ...request, requestId: undefined }, { type: 'set-record', ...change }).catch(
       (error: unknown) => {
@@ -144,7 +152,7 @@ function readValue({ body }: ApiRequest): string {
   throw invalid('the secret', [{ field: 'value', value: null, allowed, message }]);
 }
 
-function keyOf({ secrets }: ApiContext): { readonly box: SecretBox; readonly warnings: readonly string[] } {
+export function keyOf({ secrets }: ApiContext): { readonly box: SecretBox; readonly warnings: readonly string[] } {
   if (secrets !== undefined) return secrets;
   const message = 'secrets are encrypted with the cluster key, and this server has none';
   throw new CodedError('conflict', `${message}: start all nodes with --cluster-key-file`);

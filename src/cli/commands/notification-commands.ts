@@ -10,32 +10,50 @@ import {
   requestAction,
   sessionAction,
 } from './common/session.ts';
+import { addReceiverCommands } from './receiver-commands.ts';
 
 interface TestFlags extends ClientFlags {
   readonly job?: string;
 }
 
 export function notificationCommands(): Command {
-  const group = clientGroup('notification', 'inspect and test job notifications').alias('message');
+  const group = clientGroup('notification', 'set up, test and inspect notifications').alias('message');
+  addReceiverCommands(group);
   requestAction(
-    group.command('list').description('list undelivered notifications and why they failed'),
+    group.command('list').description('list stored receivers, and undelivered notifications and why they failed'),
     () => ({ operation: 'message-list' }),
-    (reply) => messagesText(answerOf(reply), Date.now()),
+    (reply) => receiversText(answerOf(reply)) + messagesText(answerOf(reply), Date.now()),
   );
   sessionAction<TestFlags>(
     group
       .command('test')
       .description('send a test notification to each receiver, from the server you connect to')
+      .argument('[receiver]', 'send only to this receiver')
       .option('--job <name>', "send only to this job's receivers")
       .addHelpText('after', '\nExamples:\n  carillon notification test\n  carillon notification test --job backup'),
-    async ({ ask, isJson, print, where }, { job }) => {
-      const reply = await ask({ operation: 'message-test', query: definedFields({ job }) });
+    async ({ ask, isJson, print, where }, { job }, receiver) => {
+      const reply = await ask({ operation: 'message-test', query: definedFields({ job, receiver }) });
       const tested = itemsOf(reply);
       print(isJson ? `${reply.text}\n` : testedText(tested, job, where));
       return tested.length === 0 || tested.some(({ error }) => error !== null) ? 1 : 0;
     },
   );
+  requestAction(
+    group.command('dismiss').description('clear the warning about the notifications that are undelivered so far'),
+    () => ({ operation: 'message-dismiss' }),
+    () => 'undelivered notifications no longer need attention; pending ones are still retried\n',
+  );
   return group;
+}
+
+function receiversText({ receivers }: Messages): string {
+  if (receivers === undefined) return '';
+  const rows = receivers.map(({ name, type, target, labels, on }) => {
+    const jobs = Object.entries(labels).map((label) => label.join('='));
+    return [name, type, target, jobs.join(',') || 'all', on.join(',') || 'none'];
+  });
+  const problems = receivers.flatMap(({ name, problem }) => (problem === undefined ? [] : `${name}: ${problem}\n`));
+  return `${table(['RECEIVER', 'TYPE', 'TO', 'JOBS', 'EVENTS'], rows, '')}${problems.join('')}\n`;
 }
 
 function messagesText({ given_up: givenUp, waiting, items }: Messages, nowMs: number): string {
@@ -64,7 +82,7 @@ function testedText(tested: readonly Tested[], job: string | undefined, where: s
   const rows = tested.map(({ receiver, error }) => [receiver, error ?? 'has the message']);
   const nobody =
     job === undefined
-      ? `this server has no notification channels (--notifications-file); to test emails to a job's owner: carillon notification test --job NAME${where}`
-      : `job ${job} has no notification recipients: set its owner_email or notify, and start the servers with --mail-host or --notifications-file`;
+      ? `this server has no notification channels (see carillon notification add); to test emails to a job's owner: carillon notification test --job NAME${where}`
+      : `job ${job} has no notification recipients: set its owner_email or notify, or see carillon notification add`;
   return table(['RECEIVER', 'RESULT'], rows, nobody);
 }

@@ -1,4 +1,5 @@
 /** The interface of a receiver (a notification channel). `receivers.ts` lists all receiver types. */
+
 import type { ValidationError } from '../../base/errors.ts';
 import { withNearestName } from '../../base/text/nearest-name.ts';
 import type { Happening } from '../../jobs/happening.ts';
@@ -6,6 +7,7 @@ import { type OptionTable, type OptionValues, readTable } from '../../jobs/optio
 import { OptionReader } from '../../jobs/options/option-reader.ts';
 import type { RenderedNotification } from '../render.ts';
 import type { Audience } from '../subscriptions.ts';
+import type { MailServer } from '../system-smtp.ts';
 import type { SendPost } from '../system-webhook.ts';
 
 /** Resolves once the notification is delivered. Rejects with a reason that is free of secrets. */
@@ -14,6 +16,8 @@ export type Send = (rendered: RenderedNotification, tools: Tools, signal: AbortS
 export interface Tools {
   readonly post: SendPost;
   readonly publish: (subject: string, payload: string, signal: AbortSignal) => Promise<void>;
+  /** Emails the notification, by default through the SMTP server in the settings. */
+  readonly mail: (to: string, server?: MailServer) => Promise<void>;
   /** Returns ms since the Unix epoch. */
   readonly now: () => number;
   /** The signing key for receivers without their own; '' for none. */

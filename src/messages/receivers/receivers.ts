@@ -12,7 +12,7 @@ import { type ReceiverKind, receiverKind } from './receiver.ts';
 /** Slack splits longer messages, even inside a code block. Discord rejects them. */
 const CHARACTERS_MAX = { slack: 4_000, discord: 2_000 };
 
-const SLACK = receiverKind({
+export const SLACK = receiverKind({
   does: 'posts to Slack, or to a Slack-compatible service such as Mattermost, Rocket.Chat or Discord (`/slack`)',
   readers: 'people',
   happenings: PROBLEM_EVENTS,
@@ -60,7 +60,7 @@ const NATS_EVENT = receiverKind({
     ),
 });
 
-const WEBHOOK = receiverKind({
+export const WEBHOOK = receiverKind({
   does: 'sends an HTTP request',
   readers: 'programs',
   happenings: PROBLEM_EVENTS,

@@ -15,6 +15,8 @@ export const CLUSTER_CHECKS = {
   version: checkVersion,
   token: countRecord,
   secret: countRecord,
+  receiver: countRecord,
+  dismissal: countRecord,
   signOut: countRecord,
   calendar: countRecord,
   agent: checkAgent,

@@ -103,8 +103,10 @@ export class NotificationDispatcher {
 
   #syncSubscriptions(): void {
     const { state, leader, askMessenger } = this.#options;
-    askMessenger({ type: 'wishes' }, SUBSCRIPTIONS_TIMEOUT_MS, (outcome) => {
+    const asked = receiversVersion(state);
+    askMessenger({ type: 'wishes', ...asked }, SUBSCRIPTIONS_TIMEOUT_MS, (outcome) => {
       if (outcome.type !== 'answer' || outcome.answer.type !== 'wishes') return;
+      if (receiversVersion(state).recordsIndex !== asked.recordsIndex) return;
       const wishes = compactSubscriptions(outcome.answer.wishes);
       if (JSON.stringify(wishes) === JSON.stringify(state.meta.wishes ?? [])) return;
       leader.propose({ type: 'note-wishes', nowMs: leader.nowMs, wishes });
@@ -169,7 +171,7 @@ export class NotificationDispatcher {
     }
     if (isStart) this.#starting.set(run, new Set());
     this.#inFlight.add(key);
-    askMessenger(message, SEND_MS, (outcome) => {
+    askMessenger({ ...message, ...receiversVersion(state) }, SEND_MS, (outcome) => {
       this.#inFlight.delete(key);
       const isAnswered = outcome.type === 'answer' && outcome.answer.type === 'sent';
       this.#results.set(key, isAnswered ? outcome.answer.undelivered : null);
@@ -220,6 +222,10 @@ export class NotificationDispatcher {
 function subjectOf({ about }: MessageRow): { readonly run: string; readonly isStart: boolean } {
   if (about.type === 'output') return { run: '', isStart: false };
   return { run: about.run?.id ?? '', isStart: about.happening === 'started' };
+}
+
+function receiversVersion({ meta: { records } }: State): Pick<NotifierMessage, 'recordsIndex'> {
+  return records?.receiver === undefined ? {} : { recordsIndex: records.index };
 }
 
 /**

@@ -118,6 +118,8 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
   node: timestamps,
   agent: timestamps,
   secret: timestamps,
+  receiver: timestamps,
+  dismissal: timestamps,
   calendar: timestamps,
   token: rewrite({
     change: ({ value, modifiedMs }, { future }) =>

@@ -36,12 +36,12 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     calendar-put calendar-delete limit-set limit-delete node-drain node-undrain
     run-now queue-run-now run-retry runs-cancel runs-retry runs-now runs-discard
     workflow-mark workflow-retry-many
-    audit secrets message-test`),
+    audit secrets message-test message-dismiss`),
   admin: words(`
     server-add server-promote server-replace server-remove transfer leave settings-set
     token-list token-create token-revoke session-revoke
     join-token-list join-token-create join-token-revoke node-identities node-revoke
-    secret-set secret-delete secret-rekey
+    secret-set secret-delete secret-rekey receiver-set receiver-delete
     backup restore restore-jobs note-results`),
 };
 /** These need no token. A webhook checks its own secret: see `test/integration/webhook.test.ts`. */

@@ -44,6 +44,7 @@ export function factsOf(
     hasJobs: true,
     hasSecrets: false,
     undelivered: 0,
+    receiverProblems: [],
     tokens: 2,
     ...otherFacts,
   };

@@ -28,7 +28,7 @@ import { Witness } from './witness.ts';
 
 export async function createWorld(
   cluster: ChaosCluster,
-  fields: Pick<World, 'build' | 'directory' | 'hasOldNodes' | 'rollbackBuild'>,
+  fields: Pick<World, 'build' | 'directory' | 'hasOldNodes' | 'rollbackBuild' | 'level'>,
 ): Promise<World> {
   const coverage = new Coverage();
   const ledger = emptyLedger();

@@ -67,7 +67,9 @@ export class TeamLoad {
   uncoveredSteps(): string[] {
     const { coverage, ledger } = this.#world;
     const accepted = new Set(ledger.items.filter(({ outcome }) => outcome === 'accepted').map(({ route }) => route));
-    return Object.entries(STEPS).flatMap(([name, { operations = [], routes = [], commands = [], checks = [] }]) => {
+    return Object.entries(STEPS).flatMap(([name, step]) => {
+      const { operations = [], routes = [], commands = [], checks = [], level = 0 } = step;
+      if (level > this.#world.level) return coverage.missing('steps', [name]);
       const missing = [
         ...coverage.missing('steps', [name]),
         ...coverage.missing('operations', operations),

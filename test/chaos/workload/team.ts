@@ -29,6 +29,8 @@ export interface World {
   hasOldNodes: boolean;
   /** The release at whose feature level the cluster is held, and which restores the backups. */
   readonly rollbackBuild: string | null;
+  /** The highest feature level that the cluster reaches. */
+  readonly level: number;
 }
 
 export interface Submission {

@@ -19,7 +19,11 @@ interface Report extends Pick<Delivery, 'job' | 'run' | 'attempt' | 'fence'> {
   readonly parent?: { readonly run: string; readonly result?: unknown } | null;
 }
 
+const RECEIVER_PATH = '/?receiver=';
+
 export class Witness {
+  /** The keys of the `receiverUrl`s that were requested. */
+  readonly notified = new Set<string>();
   /** By tag. */
   readonly behaviours = new Map<string, Behaviour>();
   /** Replaced for each restored cluster. */
@@ -38,6 +42,10 @@ export class Witness {
 
   get url(): string {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/`;
+  }
+
+  receiverUrl(key: string): string {
+    return new URL(`${RECEIVER_PATH}${key}`, this.url).href;
   }
 
   /** The handler of a shell job. */
@@ -59,6 +67,10 @@ export class Witness {
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = Buffer.concat(await request.toArray()).toString();
+    if (request.url?.startsWith(RECEIVER_PATH)) {
+      this.notified.add(request.url.slice(RECEIVER_PATH.length));
+      return void response.end();
+    }
     const isShell = request.url !== '/';
     const report: Report = isShell ? shellReport(request.url ?? '', body) : JSON.parse(body);
     const { payload, inputs, parent, ...attempt } = report;

@@ -280,10 +280,13 @@ const INTENTS: IntentDraws = {
   },
   'set-record': {
     weight: 8,
-    draw: ({ random, nowMs }) => {
+    draw: ({ random, nowMs, state }) => {
       // Prefer calendars: other records affect nothing that the simulator checks.
       const isCalendar = chance(random, 0.6);
-      const kind = isCalendar ? 'calendar' : pick(random, Object.keys(RECORDS) as RecordKind[]);
+      const drawn = isCalendar ? 'calendar' : pick(random, ['token', 'secret', 'calendar', 'sign-out'] as const);
+      // Takes no random number, so that the recorded seeds keep their traces.
+      const isReceiver = drawn === 'secret' && nowMs % 2 < 1 && isSupported(state, { level: 14 });
+      const kind = isReceiver ? 'receiver' : drawn;
       const value = chance(random, 0.2) ? null : RECORDS[kind](random, nowMs);
       const isNew = value !== null && chance(random, 0.2) ? { isNew: true } : {};
       return { type: 'set-record', kind, name: pick(random, TEAMS), value, ...isNew } as {
@@ -425,9 +428,13 @@ const PAUSE_TARGETS: {
   all: () => ({ type: 'all' }),
 };
 
-const RECORDS: { readonly [Kind in RecordKind]: (random: Random, nowMs: number) => Records[Kind] } = {
+/** Only the API reads a `dismissal`; the random requests draw it. */
+const RECORDS: {
+  readonly [Kind in Exclude<RecordKind, 'dismissal'>]: (random: Random, nowMs: number) => Records[Kind];
+} = {
   token: (random) => ({ hash: sha256Hex(String(random())), role: pick(random, ['admin', 'operator'] as const) }),
   secret: (random) => ({ sealed: sha256Hex(String(random())) }),
+  receiver: (random) => ({ type: 'slack', target: 'a', on: [], labels: {}, sealed: sha256Hex(String(random())) }),
   calendar: (random, nowMs) => ({ closed: [drawClosure(random, nowMs)] }),
   'sign-out': (random) => (chance(random, 0.5) ? { isOwn: true } : {}),
 };

@@ -114,8 +114,10 @@ async function requireRowParts(ask: Ask): Promise<void> {
   });
 }
 
-/** Warns about secrets that cannot be decrypted: backups do not include the cluster key. */
+/** Warns about secrets and receivers that cannot be decrypted: backups do not include the cluster key. */
 async function warnUndecryptableSecrets({ ask, warn, where }: Session): Promise<void> {
+  const { receivers = [] } = answerOf(await ask({ operation: 'message-list', query: { limit: '1' } }));
+  for (const { name, problem } of receivers) if (problem !== undefined) warn(`receiver ${name}: ${problem}`);
   const secrets = itemsOf(await ask({ operation: 'secrets' }));
   const undecryptable = secrets.filter((secret) => secret.is_old_key === true).map(({ name }) => name);
   if (undecryptable.length === 0) return;

@@ -13,7 +13,11 @@ export function mostPressing(attention: Attention, limit: number): Attention {
 }
 
 /** Returns '' if there is nothing to add to the table of failures, whose jobs are `listed`. */
-export function attentionText({ items, total }: Attention, listed: ReadonlySet<unknown>, nowMs: number): string {
+export function attentionText(
+  { items, total, undelivered }: Attention,
+  listed: ReadonlySet<unknown>,
+  nowMs: number,
+): string {
   const rows = items
     .filter(({ job, kind }) => !(listed.has(job) && OF_FINISHED_RUNS.has(kind)))
     .map((item) => [
@@ -22,6 +26,14 @@ export function attentionText({ items, total }: Attention, listed: ReadonlySet<u
       duration(Math.max(1_000, nowMs - Date.parse(item.since))),
       shorten(cellText(item.cause), CAUSE_MAX),
       `carillon ${commandFor(item)}`,
+    ]);
+  if (undelivered !== undefined)
+    rows.unshift([
+      '(notifications)',
+      `${undelivered.count} undelivered`,
+      duration(Math.max(1_000, nowMs - Date.parse(undelivered.since))),
+      shorten(cellText(undelivered.cause), CAUSE_MAX),
+      'carillon notification list',
     ]);
   const more =
     total > items.length ? `showing ${items.length} of ${total} problems: raise --limit, or use --label\n` : '';

@@ -251,6 +251,8 @@ const RECORD_OPERATIONS: Readonly<Record<RecordKind, readonly [set: string, remo
   token: ['token-create', 'token-revoke'],
   secret: ['secret-set', 'secret-delete'],
   calendar: ['calendar-put', 'calendar-delete'],
+  receiver: ['receiver-set', 'receiver-delete'],
+  dismissal: ['message-dismiss', ''],
   'sign-out': ['session-revoke', ''],
 };
 

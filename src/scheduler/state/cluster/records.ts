@@ -1,13 +1,21 @@
-/** Records: named tokens, secrets and calendars. To add a kind, extend `Records` and `RECORDS_MAX`. */
+/** Records: named tokens, secrets, calendars and receivers. To add a kind, extend `Records` and `RECORDS_MAX`. */
+
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { RECORD_NAME_PATTERN, RECORD_NAME_SYNTAX } from '../../../jobs/names.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
+import { isClusterEvent } from '../../../messages/cluster-events.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { RowSource } from '../model/reader.ts';
-import { type CalendarRecord, type RecordChange, type RecordKind, SIGN_OUTS_MAX } from '../model/record-rows.ts';
+import {
+  type CalendarRecord,
+  type RecordChange,
+  type RecordKind,
+  type Records,
+  SIGN_OUTS_MAX,
+} from '../model/record-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow } from '../model/rows.ts';
 
@@ -15,6 +23,8 @@ const RECORDS_MAX: Readonly<Record<RecordKind, number>> = {
   token: 1_000,
   secret: 1_000,
   calendar: 1_000,
+  receiver: 32,
+  dismissal: 1,
   'sign-out': SIGN_OUTS_MAX,
 };
 
@@ -46,11 +56,24 @@ export function setRecord({ state, index, loggedMs, signature }: ApplyContext, c
     const createdMs = known?.createdMs ?? loggedMs;
     const stored = 'closed' in value ? nextVersion(calendar, value, changed) : value;
     state.put(key, { type: 'record', name, value: stored, createdMs, modifiedMs: loggedMs, ...signature });
+    if (kind === 'receiver') subscribe(state, value);
   }
   if (kind === 'calendar') state.meta = { ...state.meta, calendarsChanged: changed };
   const added = Number(state.get(key) !== undefined) - Number(known !== undefined);
   state.meta = { ...state.meta, records: { ...state.meta.records, [kind]: count + added, index } };
   return DONE;
+}
+
+/** Beyond this many, a new receiver waits for the leader's next sweep. */
+const SUBSCRIPTIONS_MAX = 200;
+
+/** The leader stores the servers' subscriptions only every few seconds, and the next failure may come sooner. */
+function subscribe(state: State, { type, on, labels }: Records['receiver']): void {
+  const { wishes = [] } = state.meta;
+  const happenings = on.flatMap((event) => (isClusterEvent(event) ? [] : [event]));
+  if (happenings.length === 0 || wishes.length >= SUBSCRIPTIONS_MAX) return;
+  const readers = type === 'webhook' ? 'programs' : 'people';
+  state.meta = { ...state.meta, wishes: [...wishes, { labels, readers, happenings }] };
 }
 
 const DONE: Applied = { result: { type: 'record' }, answer: { type: 'record' } };

@@ -1,7 +1,8 @@
-/** Row types for records: tokens, secrets and calendars. */
+/** Row types for records: tokens, secrets, calendars and notification receivers. */
 
 import type { Attributed } from '../../../jobs/caller.ts';
 import type { Role } from '../../../jobs/role.ts';
+import type { ReceiverRoute } from '../../../messages/stored-receivers.ts';
 
 /** Restrictions on a token; an absent field restricts nothing. */
 export interface TokenLimits {
@@ -40,6 +41,10 @@ export interface Records {
     /** Encrypted by `SecretBox`. */
     readonly sealed: string;
   };
+  /** `receiver/<name>`: a notification channel. Its options are encrypted like a secret. From level 14. */
+  readonly receiver: ReceiverRoute & { readonly sealed: string };
+  /** `dismissal/notifications`: notifications from before the row's last change need no attention. From level 14. */
+  readonly dismissal: { readonly isDismissed: true };
   /** `calendar/<name>`: times when jobs that use it do not run. */
   readonly calendar: CalendarRecord;
   /** `sign-out/<user in lower case>`: ends the sessions issued before the row's last change. */

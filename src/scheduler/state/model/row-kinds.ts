@@ -159,6 +159,8 @@ export const ROW_KINDS = {
   undelivered: ofCluster('message', 'expires', (number: number) => `undelivered/${padded(number, 12)}`, {
     backup: 'skipped',
   }),
+  receiver: ofCluster('record', 'kept', (name: string) => `receiver/${escaped(name)}`),
+  dismissal: ofCluster('record', 'kept', (name: string) => `dismissal/${escaped(name)}`, { backup: 'skipped' }),
   audit: ofCluster('audit', 'expires', (list: AuditList, number: number) => `audit/${list}/${padded(number, 12)}`),
   versions: ofName('versions', 'expires', (name: string) => `versions/${escaped(name)}`),
   version: ofName(

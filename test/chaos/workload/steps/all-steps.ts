@@ -1,5 +1,6 @@
 import { ADMINISTRATION_STEPS } from './administration.ts';
 import { PRODUCER_STEPS } from './producers.ts';
+import { RECEIVER_STEPS } from './receivers.ts';
 import { REPAIR_STEPS } from './repairs.ts';
 import { SELECTION_STEPS } from './selections.ts';
 import type { Steps } from './step.ts';
@@ -11,4 +12,5 @@ export const STEPS: Steps = {
   ...SELECTION_STEPS,
   ...WORKFLOW_STEPS,
   ...ADMINISTRATION_STEPS,
+  ...RECEIVER_STEPS,
 };

@@ -11,6 +11,8 @@ export interface Step {
   readonly commands?: readonly string[];
   /** Likewise, the counts of the coverage group `checked`. */
   readonly checks?: readonly string[];
+  /** A seed that stays below this feature level only has to take the step. */
+  readonly level?: number;
   run(team: Team): Promise<void>;
 }
 

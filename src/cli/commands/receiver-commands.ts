@@ -1,0 +1,100 @@
+/** The `notification` commands that add and delete stored receivers. */
+import type { Command } from 'commander';
+import { RECEIVER_TYPES } from '../../api/notifications/schemas.ts';
+import { CodedError } from '../../base/errors.ts';
+import { pairs } from './common/name-values.ts';
+import {
+  answerOf,
+  type ClientFlags,
+  collect,
+  itemsOf,
+  readText,
+  requestAction,
+  sessionAction,
+} from './common/session.ts';
+
+type TextFlag = 'on' | 'payload' | 'secretFile' | `mail${'Host' | 'Port' | 'From' | 'Username' | 'PasswordFile'}`;
+
+interface AddFlags extends ClientFlags, Readonly<Partial<Record<TextFlag | (typeof RECEIVER_TYPES)[number], string>>> {
+  readonly label?: readonly string[];
+  readonly header?: readonly string[];
+  readonly test: boolean;
+}
+
+const EXAMPLES = `
+Examples:
+  carillon notification add ops --slack https://hooks.slack.com/services/T0/B0/KEY
+  carillon notification add tickets --webhook https://tickets.example.org/new --on failed --label env=prod
+  carillon notification add oncall --email oncall@example.org --mail-host smtp.example.org`;
+
+export function addReceiverCommands(group: Command): void {
+  sessionAction<AddFlags>(
+    group
+      .command('add')
+      .description('create or replace a receiver of job and cluster problems, and send it a test notification')
+      .argument('<name>', 'receiver name, such as ops')
+      .option('--slack <url>', "Slack's incoming webhook; - reads the URL from standard input")
+      .option('--webhook <url>', 'post each event as JSON; - reads the URL from standard input')
+      .option('--email <address>', 'send emails to this address')
+      .option('--on <events>', 'event types, comma-separated, or none; default: problems and recoveries')
+      .option('--label <name=value>', 'only jobs with this label (repeatable)', collect)
+      .option('--header <header>', "webhook: a request header, as 'Name: value' (repeatable)", collect)
+      .option('--payload <template>', 'webhook: the request body')
+      .option('--secret-file <file>', 'webhook: sign requests with the key in this local file')
+      .option('--mail-host <host>', "email: the SMTP server; default: the servers' mail settings")
+      .option('--mail-port <port>', 'email: its port; default: 587')
+      .option('--mail-from <address>', 'email: the sender; default: the recipient')
+      .option('--mail-username <user>', 'email: the SMTP user')
+      .option('--mail-password-file <file>', 'email: a local file with the SMTP password, or - for standard input')
+      .option('--no-test', 'send no test notification')
+      .addHelpText('after', EXAMPLES),
+    async ({ ask, isJson, print, warn }, flags, name = '') => {
+      const saved = answerOf(await ask({ operation: 'receiver-set', name, body: JSON.stringify(bodyOf(flags)) }));
+      const events = saved.on.join(', ') || 'only what jobs send to it with notify';
+      print(isJson ? `${JSON.stringify(saved)}\n` : `${name} is saved, and gets: ${events}\n`);
+      if (!flags.test) return 0;
+      const [tested] = itemsOf(await ask({ operation: 'message-test', query: { receiver: name } }));
+      if (tested?.error !== null) {
+        warn(`the test notification failed: ${tested?.error}. To correct the receiver, add it again`);
+        return 1;
+      }
+      if (!isJson) print(`a test notification was delivered to ${saved.target}\n`);
+      return 0;
+    },
+  );
+  requestAction(
+    group
+      .command('delete')
+      .alias('remove')
+      .description('delete stored receivers')
+      .argument('<name...>', 'receiver names'),
+    (_flags, name) => ({ operation: 'receiver-delete', name }),
+    (_reply, _session, name) => `${name} is deleted\n`,
+  );
+}
+
+function bodyOf(flags: AddFlags): object {
+  const [type, ...others] = RECEIVER_TYPES.filter((one) => flags[one] !== undefined);
+  if (type === undefined || others.length > 0)
+    throw new CodedError('invalid', 'give exactly one of --slack URL, --webhook URL and --email ADDRESS');
+  return {
+    type,
+    [type === 'email' ? 'to' : 'url']: flags[type] === '-' ? lineIn('-') : flags[type],
+    on: flags.on,
+    labels: flags.label && pairs('--label', flags.label),
+    headers: flags.header?.join('\n'),
+    payload: flags.payload,
+    secret: lineIn(flags.secretFile),
+    mail_host: flags.mailHost,
+    mail_port: flags.mailPort,
+    mail_from: flags.mailFrom,
+    mail_username: flags.mailUsername,
+    mail_password: lineIn(flags.mailPasswordFile),
+  };
+}
+
+function lineIn(file: string | undefined): string | undefined {
+  const line = file === undefined ? undefined : readText(file, 'the file').replace(/\r?\n$/, '');
+  if (line === '') throw new CodedError('invalid', `${file === '-' ? 'standard input' : file} is empty`);
+  return line;
+}

@@ -1,0 +1,83 @@
+/** Turns the receivers that are stored in the cluster into ordinary receivers and rules, like those of the rules file. */
+import type { ValidationError } from '../base/errors.ts';
+import { Mask } from '../base/text/mask.ts';
+import { parseHeaders } from '../jobs/options/http-options.ts';
+import { EMAIL } from './receivers/email.ts';
+import type { Opened, Send } from './receivers/receiver.ts';
+import { SLACK, WEBHOOK } from './receivers/receivers.ts';
+import type { Rule, RuleEvent } from './routing.ts';
+import type { NotificationConfig, Receiver } from './sender.ts';
+
+/** None of these types has an option that refers to a file, an environment variable or a program. */
+export const STORED_TYPES = { slack: SLACK, webhook: WEBHOOK, email: EMAIL } as const;
+
+export type StoredType = keyof typeof STORED_TYPES;
+export type ReceiverOptions = Readonly<Record<string, string>>;
+
+/** The part of a stored receiver that is not secret. */
+export interface ReceiverRoute {
+  readonly type: StoredType;
+  /** The host of the URL, or the email address. */
+  readonly target: string;
+  readonly on: readonly RuleEvent[];
+  readonly labels: Rule['labels'];
+}
+
+export interface StoredReceiver extends ReceiverRoute {
+  readonly name: string;
+  /** Undefined if this server cannot decrypt them. */
+  readonly options: ReceiverOptions | undefined;
+}
+
+export const UNKNOWN_KEY = 'it is encrypted with a cluster key that this server lacks: add it again';
+
+/** The name under which the options are encrypted. No secret can have it. */
+export function sealedName(name: string): string {
+  return `receiver/${name}`;
+}
+
+/** A receiver from the server's settings takes precedence over a stored one with the same name. */
+export function withStoredReceivers(config: NotificationConfig, all: readonly StoredReceiver[]): NotificationConfig {
+  const stored = all.filter(({ name }) => !config.receivers.has(name));
+  return {
+    ...config,
+    receivers: new Map([...config.receivers, ...stored.map((one) => [one.name, receiverOf(one)] as const)]),
+    rules: [...config.rules, ...stored.map(({ name, on, labels }): Rule => ({ labels, on, to: [name] }))],
+  };
+}
+
+/** Validation errors quote nothing of the options. */
+export function openStored(type: StoredType, options: ReceiverOptions): Opened {
+  const opened = STORED_TYPES[type].open(options, type);
+  if (typeof opened === 'function') return withMaskedErrors(opened, options);
+  return opened.map(({ field: path, allowed, message }): ValidationError => {
+    const field = path.slice(type.length + 1);
+    const mayQuote = (field === 'url' || field === 'headers') && field in options;
+    return { field, value: undefined, allowed, message: mayQuote ? 'is not valid' : message };
+  });
+}
+
+/** An unusable receiver keeps its rule, so that its notifications are retried and listed as undelivered. */
+function receiverOf({ type, options }: StoredReceiver): Receiver {
+  const { readers, happenings } = STORED_TYPES[type];
+  const opened = options && openStored(type, options);
+  const why = opened === undefined ? UNKNOWN_KEY : 'this server does not accept its options: add it again';
+  return { readers, happenings, send: typeof opened === 'function' ? opened : () => Promise.reject(new Error(why)) };
+}
+
+/** A service may quote the request in its response, and any viewer can read delivery errors. */
+function withMaskedErrors(send: Send, options: ReceiverOptions): Send {
+  return (...given) =>
+    send(...given).catch((error: unknown) => {
+      if (!(error instanceof Error)) throw error;
+      // An abort's error has only a getter.
+      throw Object.defineProperty(error, 'message', { value: new Mask(credentialsIn(options)).text(error.message) });
+    });
+}
+
+function credentialsIn(options: ReceiverOptions): readonly string[] {
+  const { url = '', headers = '', secret = '', mail_password: mailPassword = '' } = options;
+  const { username, password, pathname, searchParams } = new URL(URL.canParse(url) ? url : 'about:');
+  const inHeaders = (parseHeaders(headers) ?? []).flatMap(([, value]) => value.split(' '));
+  return [secret, mailPassword, username, password, ...pathname.split('/'), ...searchParams.values(), ...inHeaders];
+}

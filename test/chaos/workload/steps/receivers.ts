@@ -1,0 +1,52 @@
+/** An admin stores, tests and deletes a notification receiver, while other teams do the same and rotate keys. */
+import { randomUUID } from 'node:crypto';
+import type { Messages, Tested } from '../../../../src/api/notifications/schemas.ts';
+import { levelOf } from '../../../../src/base/features.ts';
+import { LASTING } from '../reads.ts';
+import type { Steps } from './step.ts';
+
+export const RECEIVER_STEPS: Steps = {
+  receivers: {
+    level: levelOf('stored-receivers'),
+    operations: ['receiver-set', 'receiver-delete', 'message-dismiss'],
+    checks: ['test-notifications'],
+    async run(team) {
+      const { admin, witness, coverage, level } = team.world;
+      // A name is used once, so that a delayed request cannot affect a later step.
+      const name = team.job(String(team.nextSerial()));
+      const path = `/v1/receivers/${name}`;
+      const key = randomUUID();
+      // No job has this label: a fault could leave a notification undelivered, and a restore drops those.
+      const body = { type: 'webhook', url: witness.receiverUrl(key), on: 'failed', labels: { team: 'nobody' } };
+      const expectListed = async (rule: 'effect' | 'refusal', isListed: boolean): Promise<void> => {
+        const { receivers = [] } = await admin.read<Messages>('/v1/messages');
+        team.compare(
+          rule,
+          `whether receiver ${name} is listed`,
+          receivers.some((one) => one.name === name),
+          isListed,
+        );
+      };
+
+      await team.send(team.options.operator, `PUT ${path}`, [], body);
+      await team.send(admin, `PUT ${path}`, [], { ...body, on: 'faild' });
+      await expectListed('refusal', false);
+      await team.send(admin, 'POST /v1/messages/dismiss', []);
+      const { outcome } = await team.send(admin, `PUT ${path}`, [], body);
+      // Old nodes and a held level refuse it.
+      if (outcome === 'refused' || level < levelOf('stored-receivers')) return expectListed('refusal', false);
+      if (outcome === 'accepted') {
+        await expectListed('effect', true);
+        const tested = await admin.send<readonly Tested[]>(`POST /v1/messages/test?receiver=${name}`);
+        if (tested.outcome === 'accepted' && tested.body[0]?.error === null) {
+          team.compare('effect', `whether the test of ${name} arrived`, witness.notified.has(key), true);
+          coverage.add('checked', 'test-notifications');
+        }
+        // Stays, for the comparison with a restored cluster.
+        await team.send(admin, `PUT /v1/receivers/${LASTING}`, [], body);
+      }
+      const deleted = await team.send(admin, `DELETE ${path}`, []);
+      if (outcome === 'accepted' && deleted.outcome === 'accepted') await expectListed('effect', false);
+    },
+  },
+};

@@ -1,0 +1,199 @@
+import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { gunzipSync } from 'node:zlib';
+import type { Attention } from '../../src/api/attention/schemas.ts';
+import type { Messages } from '../../src/api/notifications/schemas.ts';
+import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { startMailServer } from '../helpers/mail-server.ts';
+import { startWebReceiver } from '../helpers/web-receiver.ts';
+
+const KEY = 'T0p-s3cret-key';
+const [hook, mails, directory] = await Promise.all([
+  startWebReceiver(({ path, headers }) =>
+    path.startsWith('/broken') ? [401, `no ${headers.authorization}`] : [200, ''],
+  ),
+  startMailServer({ refuses: { 'gone@example.org': '550 no such user' } }),
+  temporaryDirectory(),
+]);
+after(() => Promise.all([hook.close(), mails.close()]));
+
+async function runJob(node: DevNode, name: string, extra: object = {}): Promise<void> {
+  await node.call('POST', '/v1/jobs', { body: { name, schedule: '@manually', command: 'exit 3', ...extra } });
+  assert.equal((await node.call('POST', `/v1/jobs/${name}/run`)).status, 200);
+}
+
+async function put(node: DevNode, name: string, body: object): Promise<void> {
+  const { status, text } = await node.call('PUT', `/v1/receivers/${name}`, { body });
+  assert.equal(status, 200, text);
+}
+
+function received(start: string, pattern: RegExp): Promise<unknown> {
+  return until(`${start} gets ${pattern}`, async () =>
+    hook.requests.find(({ path, body }) => path.startsWith(start) && pattern.test(body)),
+  );
+}
+
+const textAt = async (node: DevNode, path: string): Promise<string> => (await node.call('GET', path)).text;
+
+test('one command sets up alerts, whose credentials appear nowhere, and which survive a restart and a restore', async () => {
+  const node = await startDevNode();
+  const [password, backup] = [join(directory, 'password'), join(directory, 'backup.gz')];
+  await writeFile(password, `${KEY}\n`);
+  const smtp = `--mail-host 127.0.0.1 --mail-port ${mails.port} --mail-username me --mail-password-file ${password}`;
+  assert.match(await textAt(node, '/v1/doctor'), /carillon notification add/);
+
+  await put(node, 'prod', { type: 'webhook', url: `${hook.url}/prod`, secret: KEY, labels: { env: 'prod' } });
+  await runJob(node, 'at-once', { metadata: { env: 'prod' } });
+  await received('/prod', /at-once/);
+  const slack = await node.cli('notification', 'add', 'ops', '--slack', `${hook.url}/ops/${KEY}`);
+  const email = await node.cli('notification', 'add', 'ann', '--email', 'ann@example.org', ...smtp.split(' '));
+  await put(node, 'named', { type: 'webhook', url: `${hook.url}/named`, on: 'none' });
+  await runJob(node, 'backup');
+  await runJob(node, 'backup', { command: 'true' });
+  await runJob(node, 'thief', { env: { URL: 'secret:ops' }, command: 'echo $URL', notify: { to: ['named'] } });
+
+  assert.deepEqual([slack.code, email.code], [0, 0], slack.error + email.error);
+  assert.match(slack.out, /failed, recovered, .*cluster-problem, cluster-recovered\na test notification was delivered/);
+  assert.equal((await mails.next()).login, `me ${KEY}`);
+  await until('the email arrives', async () =>
+    mails.mails.find(({ text }) => text.includes('[Carillon] backup failed')),
+  );
+  await received(`/ops/${KEY}`, /backup failed/);
+  await received('/ops', /backup .*(recovered|again)/);
+  await received('/named', /thief.*secret|secret.*thief/);
+  assert.deepEqual(
+    hook.requests.map(({ path }) => path).filter((path) => !path.startsWith('/ops')),
+    ['/prod', '/named'],
+  );
+  assert.match(await textAt(node, '/v1/doctor'), /all servers have the same channels/);
+  assert.equal((await node.cli('backup', backup)).code, 0);
+  const [audit, { out: list }] = [await textAt(node, '/v1/audit'), await node.cli('notification', 'list')];
+  assert.match(audit, /receiver-set/);
+  assert.match(list, /^prod +webhook +127\.0\.0\.1:\d+ +env=prod +failed,/m);
+  const shown = [audit, await textAt(node, '/v1/messages'), slack.out, node.log(), gunzipSync(await readFile(backup))];
+  assert.deepEqual(
+    shown.filter((text) => text.includes(KEY)),
+    [],
+  );
+
+  await node.stop();
+  const restarted = await startDevNode({ directory: node.directory });
+  await runJob(restarted, 'restarted');
+  await received('/ops', /restarted failed/);
+  await restarted.stop();
+
+  const other = await startDevNode();
+  assert.match((await other.cli('restore', backup)).error, /receiver ops: .* key that this server lacks: add it again/);
+  await put(other, 'ann', { type: 'slack', url: `${hook.url}/again` });
+  await runJob(other, 'added');
+  await received('/again', /added failed/);
+  assert.match(await textAt(other, '/v1/doctor'), /receiver ops: it is encrypted/);
+  await other.stop();
+  await writeFile(join(other.directory, 'secrets.key'), await readFile(join(node.directory, 'secrets.key')));
+  const restored = await startDevNode({ directory: other.directory });
+  await runJob(restored, 'restored');
+  await received('/ops', /restored failed/);
+  await restored.stop();
+});
+
+test('undelivered notifications need attention until they are dismissed, and again after the next one', async () => {
+  const node = await startDevNode({
+    args: `--mail-host 127.0.0.1 --mail-port ${mails.port} --mail-from a@example.org`.split(' '),
+  });
+  const undelivered = async () => (JSON.parse(await textAt(node, '/v1/attention')) as Attention).undelivered;
+  const untilCount = (count: number) =>
+    until(`${count} are undelivered`, async () => (await undelivered())?.count === count || undefined);
+  const added = await node.cli(
+    'notification',
+    'add',
+    'ops',
+    '--webhook',
+    `${hook.url}/broken`,
+    '--header',
+    `Authorization: Bearer ${KEY}`,
+  );
+  await put(node, 'gone', { type: 'email', to: 'gone@example.org' });
+
+  await runJob(node, 'first');
+  await untilCount(2);
+
+  assert.equal(added.code, 1);
+  assert.match(added.error, /the test notification failed: status 401: no \*\*\* \*\*\*/);
+  assert.match(
+    (await node.cli('run', 'failures')).out,
+    /\(notifications\) +2 undelivered .*carillon notification list/,
+  );
+  assert.match(await textAt(node, '/v1/doctor'), /1 notification could not be delivered/);
+  assert.equal((await node.cli('notification', 'dismiss')).code, 0);
+  assert.equal(await undelivered(), undefined);
+  assert.doesNotMatch(await textAt(node, '/v1/doctor'), /could not be delivered/);
+  assert.equal((await node.call('GET', '/v1/messages')).body['waiting'], 1);
+  assert.equal((await node.cli('notification', 'delete', 'gone')).out, 'gone is deleted\n');
+  await runJob(node, 'second');
+  await untilCount(1);
+  await node.stop();
+});
+
+test('a receiver in the rules file takes precedence, and invalid or excess receivers are refused', async () => {
+  const rules = join(directory, 'rules');
+  const [file, valid] = [
+    { type: 'slack', url: `${hook.url}/file` },
+    { type: 'slack', url: `${hook.url}/${KEY}` },
+  ];
+  const email = { type: 'email', to: 'a@example.org' };
+  await writeFile(rules, JSON.stringify({ receivers: { file } }));
+  const node = await startDevNode({ args: ['--notifications-file', rules] });
+  const listed = async () => (JSON.parse(await textAt(node, '/v1/messages')) as Messages).receivers;
+  const refuse = async (name: string, body: object, pattern: RegExp): Promise<void> => {
+    const reply = await node.call('PUT', `/v1/receivers/${name}`, { body });
+    assert.match(String(reply.body['detail']), pattern);
+    assert.ok(!reply.text.includes(KEY), reply.text);
+  };
+
+  await refuse('file', valid, /takes precedence: choose another name/);
+  await refuse('owner', valid, /owner_email/);
+  await refuse('a@b', valid, /is no name of a receiver/);
+  for (const [body, pattern] of [
+    [{ type: 'nats' }, /type: is not known/],
+    [{ type: 'slack' }, /url: /],
+    [{ ...valid, url_file: rules }, /url_file.*is not known/],
+    [{ ...valid, url: `file:///${KEY}` }, /url: is not valid/],
+    [{ ...valid, url: `${hook.url}/{{${KEY}}}` }, /url: is not valid/],
+    [{ ...valid, url: `${valid.url}${'a'.repeat(16_384)}` }, /too large/],
+    [{ ...valid, type: 'webhook', headers: KEY }, /headers: is not valid/],
+    [{ ...valid, type: 'webhook', secret: 'secret:key' }, /refers to a secret/],
+    [{ ...valid, on: 'faild' }, /did you mean failed/],
+    [{ ...valid, labels: { a: 'a'.repeat(250) } }, /labels.*(too large|long)/],
+    [email, /mail_host: is missing/],
+    [{ ...email, to: 'a@example.org, b@example.org' }, /to: is not valid/],
+    [{ ...email, mail_host: '127.0.0.1:25' }, /without a port/],
+    [{ ...email, mail_host: '127.0.0.1', mail_password: KEY }, /mail_username: is missing/],
+  ] as const)
+    await refuse('ops', body, pattern);
+  assert.equal(await listed(), undefined);
+  for (let index = 0; index < 32; index += 1) await put(node, `r${index}`, valid);
+  await refuse('excess', valid, /32 receivers already/);
+  assert.match((await node.call('DELETE', '/v1/receivers/file')).text, /remove it there/);
+  assert.equal((await node.call('POST', '/v1/messages/test?receiver=typo')).status, 404);
+  const { token } = (await node.call('POST', '/v1/tokens/team', { body: { role: 'operator', jobs: 'a*' } })).body;
+  const scoped = { headers: { authorization: `Bearer ${token}` } };
+  assert.deepEqual(Object.keys((await node.call('GET', '/v1/messages', scoped)).body), [
+    'given_up',
+    'waiting',
+    'items',
+  ]);
+  for (const action of ['dismiss', 'test?receiver=r0'])
+    assert.equal((await node.call('POST', `/v1/messages/${action}`, scoped)).status, 403);
+
+  await writeFile(rules, JSON.stringify({ receivers: { r0: file } }));
+  process.kill(node.pid, 'SIGHUP');
+
+  assert.match(await until('the clash is listed', async () => (await listed())?.[0]?.problem), /takes precedence/);
+  await node.call('POST', '/v1/messages/test?receiver=r0');
+  assert.equal(hook.requests.at(-1)?.path, '/file');
+  assert.equal((await node.call('DELETE', '/v1/receivers/r0')).status, 200);
+  assert.equal((await node.call('POST', '/v1/messages/test')).items.length, 32);
+  await node.stop();
+});
