@@ -23,3 +23,27 @@ test('a notification that fails to render is reported as undelivered, and retrie
   assert.deepEqual(response, { type: 'sent', undelivered: [{ receiver: '', error: 'Invalid time value' }] });
   assert.deepEqual(attemptedRecipients, [null, null]);
 });
+
+test('a notification waits for the stored receivers, and is retried if they cannot be read', async () => {
+  const steps: string[] = [];
+  const actor = createNotifierActor({
+    ...NOOP_NOTIFIER,
+    async load(index) {
+      await Promise.resolve();
+      if (index === 7) throw new Error('the state is closed');
+      steps.push('loaded');
+    },
+    async send() {
+      steps.push('sent');
+      return [];
+    },
+  })();
+  const request = { type: 'send', message: sampleNotification(), only: null } as const;
+  const send = (recordsIndex: number) => new Promise((reply) => actor.receive({ ...request, recordsIndex }, reply));
+
+  const response = await send(7);
+  await send(8);
+
+  assert.deepEqual(response, { type: 'sent', undelivered: [{ receiver: '', error: 'the state is closed' }] });
+  assert.deepEqual(steps, ['loaded', 'sent']);
+});
