@@ -61,7 +61,9 @@ test('one form adds and tests a receiver, and the overview shows its undelivered
   await tab.getByText('1 notification is undelivered').waitFor({ state: 'detached' });
 
   await tab.goto(`${node.url}/ui/admin/notifications`);
+  await tab.setViewportSize({ width: 360, height: 800 });
   await click('Delete ops');
+  assert.equal(await tab.evaluate('document.documentElement.scrollWidth'), 360);
   await click('Delete');
   await tab.getByText('No stored receivers yet.').waitFor();
 });

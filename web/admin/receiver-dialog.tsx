@@ -72,6 +72,7 @@ export function ReceiverDialog({ known, onSaved, onClose }: ReceiverDialogProps)
         );
         return (
           <>
+            <p>Saving sends a test notification.</p>
             <div className="pair">
               <Field
                 label="Name"

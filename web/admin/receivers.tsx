@@ -33,11 +33,11 @@ export function ReceiversSection(): ReactNode {
           Receivers are notified of job and cluster problems. URLs and passwords are stored encrypted and are never
           shown.
         </p>
-        <p role="status" className={failure ? 'fault' : undefined}>
+        <p role="status">
           {receivers?.some(({ name }) => name === tested) && (
-            <b>
+            <span className={failure ? 'fault' : undefined}>
               The test notification to {tested} {outcome}
-            </b>
+            </span>
           )}
         </p>
       </PageHeader>

@@ -4,7 +4,6 @@
  * every seed.
  */
 
-import { sha256Hex } from '../../../src/base/hash.ts';
 import { type Random, randomInteger } from '../../../src/base/random.ts';
 import { ATTENTION_KINDS } from '../../../src/jobs/attention.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
@@ -20,7 +19,6 @@ import type {
   PauseChange,
   VersionCondition,
 } from '../../../src/scheduler/state/model/intent.ts';
-import type { RecordChange, RecordKind, Records } from '../../../src/scheduler/state/model/record-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { historyEntry } from '../../../src/scheduler/state/model/run-history.ts';
 import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../../src/scheduler/state/model/settings.ts';
@@ -31,11 +29,12 @@ import { drawAgentChange } from './agent-draws.ts';
 import { drawBackfillChange, drawBackfillInputs } from './backfill-draws.ts';
 import { drawBulkAction } from './bulk-action-draws.ts';
 import type { JobDrawContext } from './job-draw-types.ts';
-import { drawClosure, drawJob, drawName, drawTags, drawZone, LIMITS, TEAMS } from './job-draws.ts';
+import { drawJob, drawName, drawTags, drawZone, LIMITS, TEAMS } from './job-draws.ts';
 import { RUN_KEYS } from './job-field-draws.ts';
 import { drawPromotion } from './promotion-draws.ts';
 import { RANGE_DRAWS } from './range-draws.ts';
 import { drawWorkflow } from './recent-workflow.ts';
+import { drawRecord } from './record-draws.ts';
 import { drawScheduleBackfill, drawSchedules, drawUnschedule } from './schedule-draws.ts';
 import { drawStepMark } from './step-mark-draws.ts';
 import { UPLOAD_DRAWS } from './upload-draws.ts';
@@ -278,22 +277,7 @@ const INTENTS: IntentDraws = {
       return { type: 'set-limit', name, units, ...(hasRateLimit ? { rate } : {}) };
     },
   },
-  'set-record': {
-    weight: 8,
-    draw: ({ random, nowMs, state }) => {
-      // Prefer calendars: other records affect nothing that the simulator checks.
-      const isCalendar = chance(random, 0.6);
-      const drawn = isCalendar ? 'calendar' : pick(random, ['token', 'secret', 'calendar', 'sign-out'] as const);
-      // Takes no random number, so that the recorded seeds keep their traces.
-      const isReceiver = drawn === 'secret' && nowMs % 2 < 1 && isSupported(state, { level: 14 });
-      const kind = isReceiver ? 'receiver' : drawn;
-      const value = chance(random, 0.2) ? null : RECORDS[kind](random, nowMs);
-      const isNew = value !== null && chance(random, 0.2) ? { isNew: true } : {};
-      return { type: 'set-record', kind, name: pick(random, TEAMS), value, ...isNew } as {
-        type: 'set-record';
-      } & RecordChange;
-    },
-  },
+  'set-record': { weight: 8, draw: ({ random, nowMs, state }) => drawRecord(random, nowMs, state) },
   /** Drawn only on request (`Workload.changeAgents`), so that the recorded seeds keep their traces. */
   'change-agents': {
     weight: 0,
@@ -426,17 +410,6 @@ const PAUSE_TARGETS: {
   job: (random) => ({ type: 'job', name: drawName(random) }),
   label: (random) => ({ type: 'label', label: ['team', pick(random, TEAMS)] }),
   all: () => ({ type: 'all' }),
-};
-
-/** Only the API reads a `dismissal`; the random requests draw it. */
-const RECORDS: {
-  readonly [Kind in Exclude<RecordKind, 'dismissal'>]: (random: Random, nowMs: number) => Records[Kind];
-} = {
-  token: (random) => ({ hash: sha256Hex(String(random())), role: pick(random, ['admin', 'operator'] as const) }),
-  secret: (random) => ({ sealed: sha256Hex(String(random())) }),
-  receiver: (random) => ({ type: 'slack', target: 'a', on: [], labels: {}, sealed: sha256Hex(String(random())) }),
-  calendar: (random, nowMs) => ({ closed: [drawClosure(random, nowMs)] }),
-  'sign-out': (random) => (chance(random, 0.5) ? { isOwn: true } : {}),
 };
 
 export const INTENT_TYPES = Object.keys(INTENTS) as readonly Intent['type'][];
