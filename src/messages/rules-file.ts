@@ -9,11 +9,10 @@
 import type { ValidationError } from '../base/errors.ts';
 import { nearestName } from '../base/text/nearest-name.ts';
 import { parseRecipients } from '../jobs/fields/notify.ts';
-import { HAPPENINGS, type Happening } from '../jobs/happening.ts';
 import { validateSelector } from '../jobs/placement/placement.ts';
 import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/values/field-types.ts';
 import { RECEIVERS } from './receivers/receivers.ts';
-import type { Rule } from './routing.ts';
+import { RULE_EVENTS, type Rule, type RuleEvent } from './routing.ts';
 import type { Receiver } from './sender.ts';
 import { OWNER } from './subscriptions.ts';
 
@@ -60,7 +59,7 @@ function openReceiver(name: string, given: Json, path: string, errors: Validatio
   return undefined;
 }
 
-function readRule(given: Json, known: readonly string[], path: string, errors: ValidationError[]): Rule {
+export function readRule(given: Json, known: readonly string[], path: string, errors: ValidationError[]): Rule {
   const { labels = {}, on = null, to = [], ...others } = membersOf(given, path, errors);
   rejectUnknownKeys(Object.keys(others), ['labels', 'on', 'to'], path, errors);
   const wanted = Object.entries(membersOf(labels, `${path}.labels`, errors)).map(([name, value]) => {
@@ -81,8 +80,8 @@ function readRule(given: Json, known: readonly string[], path: string, errors: V
   };
 }
 
-function readEventTypes(given: Json, path: string, errors: ValidationError[]): readonly Happening[] {
-  const known = Object.keys(HAPPENINGS) as Happening[];
+function readEventTypes(given: Json, path: string, errors: ValidationError[]): readonly RuleEvent[] {
+  const known = RULE_EVENTS;
   const words = splitKeywords(given);
   if (words.length === 0) addError(errors, path, known.join(', '), 'is empty');
   return words.flatMap((word) => {
@@ -93,7 +92,7 @@ function readEventTypes(given: Json, path: string, errors: ValidationError[]): r
 }
 
 /** Converts a list to one item per line, and an object to `name: value` lines. */
-function textOf(value: Json): string {
+export function textOf(value: Json): string {
   if (Array.isArray(value)) return value.map(textOf).join('\n');
   if (!isJsonMap(value)) return String(value ?? '');
   const lines = Object.entries(value).map(([name, own]) => `${name}: ${textOf(own)}`);
