@@ -27,6 +27,8 @@ export interface ScheduleOptions {
   readonly metrics: SeriesSets;
   /** Called once per series of consecutive failures. */
   readonly notify: (text: string) => void;
+  /** Gets the failure of each attempt, null if the newest backup is good, and undefined while that is not known here. */
+  readonly onOutcome?: (failure: string | null | undefined) => void;
 }
 
 const POLL_MS = 5_000;
@@ -91,6 +93,7 @@ export class BackupSchedule {
       this.#dueMs = null;
       this.#unverifiedSinceMs = Number.POSITIVE_INFINITY;
       this.#retryAtMs = 0;
+      this.#options.onOutcome?.(undefined);
     } else if (this.#isDue() && !this.#isWorking && clock.now() >= this.#retryAtMs) {
       await this.#attempt().catch((error: unknown) => this.#fail(error));
     }
@@ -119,6 +122,7 @@ export class BackupSchedule {
       timer.cancel();
     });
     await Promise.race([work, isLate]);
+    this.#options.onOutcome?.(null);
   }
 
   async #work(signal: AbortSignal): Promise<void> {
@@ -147,6 +151,7 @@ export class BackupSchedule {
     this.#retryAtMs = clock.now() + RETRY_MS;
     const text = `The backup of cluster ${cluster} to ${store.place} failed: ${messageOf(error)}`;
     log.error(`${text}; the next try ${this.#isWorking ? 'comes once this one has ended' : 'is in 5 minutes'}`);
+    this.#options.onOutcome?.(`the backup to ${store.place} failed: ${messageOf(error)}`);
     if (!this.#hasNotified) notify(text);
     this.#hasNotified = true;
   }

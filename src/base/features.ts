@@ -13,6 +13,7 @@ export const FEATURES = {
   'blocking-children': [13, 'A refused deletion identifies the dependent job in a field'],
   'bulk-actions': [13, 'Bulk actions on selected runs, and "run now" keeps the order of runs without a key'],
   'clock-jumps': [13, 'A forward clock jump does not age idempotency keys, and a clock reset corrects delays'],
+  'cluster-problems': [14, "Notifications about the cluster's own problems"],
   'run-repairs': [12, 'Starting waiting runs now, and retrying a run with another payload'],
   'event-headers': [12, 'Runs receive the headers of NATS messages'],
   'exception-groups': [12, 'Error groups use exception messages'],

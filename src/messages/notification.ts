@@ -9,6 +9,7 @@ import type { AttentionKind } from '../jobs/attention.ts';
 import type { ExecutionOutcome } from '../jobs/execution.ts';
 import type { Notify } from '../jobs/fields/notify.ts';
 import type { Happening } from '../jobs/happening.ts';
+import type { ClusterNews } from './cluster-events.ts';
 import type { NotificationSubscription } from './subscriptions.ts';
 
 /** Plain data, since it crosses threads. Times are in ms. */
@@ -20,7 +21,12 @@ export interface JobNotification {
   readonly endOf?: 'slow';
   /** Set on `attention`. */
   readonly kind?: AttentionKind;
-  /** The run is for an earlier time than the job's current problem, so a heartbeat monitor must not count it. */
+  /** Set if it concerns the cluster. Receivers treat each problem like a job that has `failed` or `recovered`. */
+  readonly cluster?: ClusterNews;
+  /**
+   * The run is for an earlier time than the job's current problem, so a heartbeat monitor must not count it. With
+   * `cluster`: there is a later notification about the same problem.
+   */
   readonly isOutdated?: true;
   readonly atMs: number;
   /** An earlier leader may have sent it, or an earlier attempt may have arrived without a response. */

@@ -5,6 +5,7 @@ import type { Variables } from '../jobs/options/templates.ts';
 import { writeInstant, writeInstantIn } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
 import { roundDuration } from '../jobs/values/field-types.ts';
+import { type ClusterNews, problemKey } from './cluster-events.ts';
 import { type JobNotification, runDurationMs } from './notification.ts';
 import { lastLines, oneLine } from './plain-text.ts';
 import { type Sender, variablesOf } from './template-variables.ts';
@@ -19,6 +20,7 @@ export interface RenderedNotification {
   readonly variables: Variables;
 }
 
+const DUPLICATE_NOTE = 'this notification may be a duplicate';
 const OUTPUT_LINES = 30;
 const NODES_SHOWN_MAX = 10;
 
@@ -44,6 +46,7 @@ export interface RenderContext extends Sender {
 }
 
 export function renderNotification(message: JobNotification, sender: RenderContext): RenderedNotification {
+  if (message.cluster !== undefined) return renderProblem(message, message.cluster, sender);
   const { job, run, happening, endOf } = message;
   const name = oneLine(job.name);
   const reason = oneLine(message.reason);
@@ -62,7 +65,7 @@ export function renderNotification(message: JobNotification, sender: RenderConte
     'Last success': SUGGESTS_MANUAL_RUN.has(happening) ? lastSuccess(message, timeOf) : '',
     Next: timeOf(job.nextMs),
     Owner: oneLine(job.owner),
-    Note: message.mayBeRepeated ? 'this notification may be a duplicate' : '',
+    Note: message.mayBeRepeated ? DUPLICATE_NOTE : '',
     'Workflow run': message.approvalIn === undefined ? '' : `${sender.publicUrl}/ui/workflows/${message.approvalIn}`,
     'Run now':
       SUGGESTS_MANUAL_RUN.has(happening) && message.approvalIn === undefined
@@ -103,6 +106,7 @@ export function renderEvent({ message, title, variables }: RenderedNotification)
     id,
     happening: variables.Happening,
     ...(message.kind && { kind: message.kind }),
+    ...(message.cluster && problemFields(message.cluster)),
     at: writeInstant(atMs),
     text: title,
     reason,
@@ -131,6 +135,10 @@ export function renderEvent({ message, title, variables }: RenderedNotification)
       output: run.output,
     },
   };
+}
+
+function problemFields({ problem: { id, kind, subject, sinceMs }, advice }: ClusterNews): object {
+  return { kind, problem: { id, subject, since: writeInstant(sinceMs), advice } };
 }
 
 /** Omits a success since this run started, which may be that of another target of the same run. */
@@ -222,17 +230,43 @@ export function renderNotice(
     atMs,
     mayBeRepeated: false,
     job: job ?? { ...NO_JOB, name: happening === TEST_EVENT ? TEST_EVENT : sender.cluster },
-    nominalMs: null,
-    run: null,
-    reason: '',
-    failures: 0,
-    lastSuccessMs: null,
-    heldBack: 0,
+    ...NO_RUN,
   };
   const rendered = renderNotification(message, sender);
   const link = happening === TEST_EVENT ? {} : { Link: sender.publicUrl };
   return { ...rendered, title, variables: { ...rendered.variables, ...link, Title: title, Happening: happening } };
 }
+
+export function clusterNotification(cluster: ClusterNews, mayBeRepeated: boolean): JobNotification {
+  const { happening, problem, atMs } = cluster;
+  return {
+    ...{ ...NO_RUN, job: NO_JOB, cluster, atMs, mayBeRepeated },
+    id: `${happening}-${problem.id}`,
+    happening: happening === 'cluster-problem' ? 'failed' : 'recovered',
+    reason: problem.text,
+  };
+}
+
+/** The problem takes the place of the job, so a template that opens and resolves incidents by `JobName` works for both. */
+function renderProblem(message: JobNotification, news: ClusterNews, sender: RenderContext): RenderedNotification {
+  const { happening, problem, advice, atMs } = news;
+  const isSuccess = happening === 'cluster-recovered';
+  const job = { ...message.job, name: `cluster ${sender.cluster} ${problemKey(problem)}`.replaceAll(' ', '-') };
+  const title = oneLine(`${isSuccess ? 'Resolved' : 'Problem'} in cluster ${sender.cluster}: ${problem.text}`);
+  const timeOf = timeFormatter(job.zone, sender.zones);
+  const times = { startedMs: problem.sinceMs, finishedMs: isSuccess ? atMs : null };
+  const facts = Object.entries({
+    Reported: timeOf(times.startedMs),
+    Resolved: timeOf(times.finishedMs),
+    Advice: advice,
+    Note: message.mayBeRepeated ? DUPLICATE_NOTE : '',
+  }).filter(([, value]) => value !== '');
+  const source = { ...message, ...times, job, run: '', node: '', output: advice, isSuccess, happening, title };
+  const variables = { ...variablesOf(source, sender), Link: `${sender.publicUrl}/ui` };
+  return { message: { ...message, job }, title, facts, output: '', variables };
+}
+
+const NO_RUN = { nominalMs: null, run: null, reason: '', failures: 0, lastSuccessMs: null, heldBack: 0 } as const;
 
 const NO_JOB: JobNotification['job'] = {
   name: TEST_EVENT,

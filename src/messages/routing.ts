@@ -37,12 +37,24 @@ export interface Rules {
 
 /** Returns receiver names and email addresses, without duplicates. */
 export function recipientsOf(rules: Rules, message: JobNotification): readonly string[] {
+  if (message.cluster !== undefined) return clusterRecipients(rules, message.cluster.happening);
   const { job, happening, isForPrograms = false } = message;
   const names = matchingSubscriptions(namedSubscriptions(rules), message, job).flatMap(({ to = '', readers }) => {
     if (readers === 'people' ? isForPrograms : happening === 'summary') return [];
     return to === OWNER ? findEmailAddresses(job.ownerEmail) : [to];
   });
   return [...new Set(names)];
+}
+
+/** A rule's labels and `owner` concern only jobs. */
+export function clusterRecipients({ rules }: Rules, event: ClusterEvent): readonly string[] {
+  return [...new Set(rules.flatMap(({ on, to }) => (on?.includes(event) ? to : [])))].filter((name) => name !== OWNER);
+}
+
+/** A late retry must not reopen an incident that a later notification has resolved, or the reverse. */
+export function isSupersededFor(rules: Rules, { cluster, isOutdated }: JobNotification, name: string): boolean {
+  if (cluster === undefined || !isOutdated) return false;
+  return CLUSTER_EVENT_NAMES.every((event) => clusterRecipients(rules, event).includes(name));
 }
 
 /** Returns the recipients of any event type for the notification's job, or every recipient if it is null. */

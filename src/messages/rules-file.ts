@@ -11,6 +11,7 @@ import { nearestName } from '../base/text/nearest-name.ts';
 import { parseRecipients } from '../jobs/fields/notify.ts';
 import { validateSelector } from '../jobs/placement/placement.ts';
 import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/values/field-types.ts';
+import { isClusterEvent } from './cluster-events.ts';
 import { RECEIVERS } from './receivers/receivers.ts';
 import { RULE_EVENTS, type Rule, type RuleEvent } from './routing.ts';
 import type { Receiver } from './sender.ts';
@@ -73,9 +74,12 @@ function readRule(given: Json, known: readonly string[], path: string, errors: V
     addError(errors, `${path}.to`, `${known.join(', ')}, or email addresses`, `names ${describeUnknown(name, known)}`);
   }
   if (receivers.length === 0) addError(errors, `${path}.to`, 'receivers', 'is missing: the rule notifies nobody');
+  const events = on === null ? null : readEventTypes(on, `${path}.on`, errors);
+  if (events?.some(isClusterEvent) && receivers.join() === OWNER)
+    addError(errors, `${path}.to`, 'receivers or email addresses', 'is only owner, but cluster problems have no owner');
   return {
     labels: Object.fromEntries(wanted),
-    on: on === null ? null : readEventTypes(on, `${path}.on`, errors),
+    on: events,
     to: receivers,
   };
 }

@@ -21,7 +21,15 @@ import {
   renderPlainText,
   renderTestNotification,
 } from './render.ts';
-import { allRecipients, type ReceiverDefaults, type Rules, recipientsOf, storedSubscriptions } from './routing.ts';
+import {
+  allRecipients,
+  clusterRecipients,
+  isSupersededFor,
+  type ReceiverDefaults,
+  type Rules,
+  recipientsOf,
+  storedSubscriptions,
+} from './routing.ts';
 import { EMAIL_DEFAULTS, type NotificationSubscription } from './subscriptions.ts';
 import type { MailServer, SendMail } from './system-smtp.ts';
 import type { Sender } from './template-variables.ts';
@@ -89,7 +97,10 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
   /** A retry uses `only`, not the current rules, so that a rule change cannot hide a failed delivery. */
   async send(message: JobNotification, only: readonly string[] | null): Promise<readonly Undelivered[]> {
     const rendered = renderNotification(message, this.#sender);
-    const sent = await this.#sendTo(only ?? recipientsOf(this.#config, message), rendered, this.#lanes);
+    const names = (only ?? recipientsOf(this.#config, message)).filter(
+      (name) => !isSupersededFor(this.#config, message, name),
+    );
+    const sent = await this.#sendTo(names, rendered, this.#lanes);
     const earlier = message.mayBeRepeated ? { mayHaveIt: true as const } : {};
     return sent.flatMap(({ receiver, failure }) => (failure === null ? [] : [{ receiver, ...failure, ...earlier }]));
   }
@@ -103,11 +114,13 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
     return sent.map(({ receiver, failure }) => ({ receiver, error: failure?.error ?? null }));
   }
 
-  /** Sends a notice about the cluster to all human readers. Returns how many were reached. */
-  async notify(title: string): Promise<number> {
+  /** Sends a notice about the cluster to all human readers, unless they get it as a problem. Returns how many were reached. */
+  async notify(title: string, isAlsoProblem = false): Promise<number> {
+    const subscribers = isAlsoProblem ? clusterRecipients(this.#config, 'cluster-problem') : [];
     const { clock } = this.#options;
     const names = allRecipients(this.#config, null).filter(
-      (name) => (this.#config.receivers.get(name) ?? EMAIL_DEFAULTS).readers === 'people',
+      (name) =>
+        (this.#config.receivers.get(name) ?? EMAIL_DEFAULTS).readers === 'people' && !subscribers.includes(name),
     );
     const rendered = renderNotice({ title, happening: 'notice' }, clock.now(), this.#sender);
     const sent = await this.#sendTo(names, rendered, this.#lanes);

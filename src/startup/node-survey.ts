@@ -5,7 +5,7 @@ import { isLoopbackHost } from '../api/transports/http-guard.ts';
 import { sha256Hex } from '../base/hash.ts';
 import { parseNatsUrl } from '../base/net/nats-url.ts';
 import { SystemClock } from '../base/system-clock.ts';
-import { openSurvey, type Survey } from '../cluster/nats/nats-survey.ts';
+import { openSurvey, type Survey, type SurveyTopic } from '../cluster/nats/nats-survey.ts';
 import { authenticationOf } from '../node/nats-connections.ts';
 import type { Member } from './cluster-member.ts';
 import { mint } from './node-parts.ts';
@@ -17,13 +17,28 @@ export type SurveyMember = Pick<Member, 'identity' | 'connection' | 'natsAccess'
 export function joinSurveys(
   { identity, connection, natsAccess }: SurveyMember,
   isServer: boolean,
-  report: () => Promise<NodeReport>,
+  report: () => Promise<object>,
+  topic?: SurveyTopic,
 ): Survey {
   const { nodeId, boot, nodeName: name, clusterName } = identity;
   const speaker = { nodeId, boot, name, isServer, ...authenticationOf(natsAccess) };
   const { hearsAgents = false } = natsAccess;
   const clock = new SystemClock({ unref: true });
-  return openSurvey({ connection, clusterName, speaker, hearsAgents, clock, mint, report });
+  return openSurvey({ connection, clusterName, speaker, hearsAgents, clock, mint, report, topic });
+}
+
+/** Like `joinSurveys`, but the result includes this server's own report. `dev` has no `member`. */
+export function openServerSurvey(
+  member: SurveyMember | undefined,
+  nodeId: string,
+  report: () => Promise<object>,
+  topic?: SurveyTopic,
+): Survey {
+  const surveyOthers = member === undefined ? undefined : joinSurveys(member, true, report, topic);
+  return async (nodes) => {
+    const [others = [], own] = await Promise.all([surveyOthers?.(nodes.filter((node) => node !== nodeId)), report()]);
+    return new Map([...others, [nodeId, { report: own, aheadMs: 0, errorMs: 0 }]]);
+  };
 }
 
 /** The part of the report that servers and agents have in common. */

@@ -9,7 +9,7 @@ import type { Log } from '../base/telemetry.ts';
 import { storedSubscriptions } from '../messages/routing.ts';
 import type { NotificationConfig } from '../messages/sender.ts';
 import { measureSyncMs } from '../store/system-sync-probe.ts';
-import { basicReport, joinSurveys, type SurveyMember } from './node-survey.ts';
+import { basicReport, openServerSurvey, type SurveyMember } from './node-survey.ts';
 import { boundedProbe } from './outlook/bounded-probe.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 
@@ -60,13 +60,9 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
     // Even a server without slots runs the output processors of jobs.
     return { ...basicReport(settings), ...outlook, sharesUser: settings.jobUser === '', server };
   };
-  const surveyOthers = member === undefined ? undefined : joinSurveys(member, true, report);
   return {
     subscriptions: () => storedSubscriptions(notifications()),
-    async survey(nodes) {
-      const [others = [], own] = await Promise.all([surveyOthers?.(nodes.filter((node) => node !== nodeId)), report()]);
-      return new Map([...others, [nodeId, { report: own, aheadMs: 0, errorMs: 0 }]]);
-    },
+    survey: openServerSurvey(member, nodeId, report),
   };
 }
 

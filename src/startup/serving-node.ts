@@ -48,6 +48,7 @@ import { createAccess } from './node-access.ts';
 import { createExecutors } from './node-executors.ts';
 import { startMessenger } from './node-notifications.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
+import { watchProblems } from './node-problems.ts';
 import type { SurveyMember } from './node-survey.ts';
 import type { ServedCertificates } from './outlook/credential-expiries.ts';
 import { openOutlook } from './outlook/node-outlook.ts';
@@ -256,15 +257,23 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
           })
         : null;
       const { isLeader, reader } = rows;
+      const problems = watchProblems({
+        ...{ context, reader, sender, disk, member: options.member, log: nodeLog },
+        self: { node: node.self.node, name: settings.nodeName },
+        hasBackups: settings.backupDir !== '',
+        report: outlook.latest,
+      });
       const endBackups = startBackups({
         ...{ settings, backend, isLeader, metrics, log: nodeLog },
         hadJobs: () => (reader.get(keys.meta)?.namesIndex ?? 0) > 0,
         cluster: settings.cluster,
         clock: node.system.clock,
-        notify: (text) => void sender.notify(text),
+        notify: problems.notify,
+        onOutcome: problems.onOutcome,
       });
       return async () => {
         attention.stop();
+        problems.stop();
         endOutlook();
         endBackups();
         await Promise.all([endPushing(), endTracing?.()]);

@@ -153,6 +153,7 @@ export class FakeBackend implements Backend {
       }
       case 'note':
       case 'note-attention':
+      case 'note-problem':
       case 'note-deliveries':
       case 'stage-payload':
       case 'note-stream':

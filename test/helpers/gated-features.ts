@@ -71,6 +71,7 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
 export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'blocking-children',
   'clock-jumps',
+  'cluster-problems',
   'event-headers',
   'exception-groups',
   'failure-trends',

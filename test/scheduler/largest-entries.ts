@@ -5,6 +5,7 @@
  */
 
 import { NOTES_MAX } from '../../src/api/attention/attention-watch.ts';
+import { TEXT_MAX } from '../../src/api/cluster-problems/find-problems.ts';
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
 import { JOBS_PER_ENTRY } from '../../src/api/webhooks/delivery-recorder.ts';
 import { RESULT_PART_LENGTH } from '../../src/executors/results/result-parts.ts';
@@ -129,6 +130,10 @@ export const LARGEST: Entries = {
     const uids = generate(NOTES_MAX, (index) => machine.put({ name: `job-${index}`, notify }));
     const notes = uids.map((uid) => ({ uid, kind: 'failed-run', text: 'x'.repeat(300) }) as const);
     return commandFor(machine, { type: 'note-attention', notes });
+  },
+  'note-problem': (machine) => {
+    const text = 'x'.repeat(TEXT_MAX);
+    return commandFor(machine, { type: 'note-problem', note: { kind: 'expiry', subject: text, text, advice: text } });
   },
   'note-deliveries': (machine) => {
     const delivery = { reason: 'ignored', count: 1, firstMs: 1, lastMs: 1, message: 'x'.repeat(300) } as const;

@@ -145,6 +145,7 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
     case 'change-agents':
     case 'note':
     case 'note-attention':
+    case 'note-problem':
     case 'note-stream':
     case 'note-deliveries':
     case 'set-settings':

@@ -13,6 +13,7 @@ import { writeAuditNote } from '../submit.ts';
 import { levelIssues } from './level-issues.ts';
 import { writeLinks } from './links.ts';
 import type { KnownServer, KnownServers } from './reads.ts';
+import type { Cluster } from './schemas.ts';
 import { whyNoLeader } from './state-checks.ts';
 
 export const MEMBERSHIP_HANDLERS = {
@@ -26,6 +27,13 @@ export const MEMBERSHIP_HANDLERS = {
 
 async function getCluster(context: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   return sendMembershipRequest(context, { type: 'status' });
+}
+
+/** Throws a `CodedError` if the leader does not respond. */
+export async function clusterStatus(context: ApiContext): Promise<Cluster> {
+  const { status, body } = await sendMembershipRequest(context, { type: 'status' });
+  if (status !== 200) throw new CodedError('no-leader', 'the leader did not report the status of the servers');
+  return body as Cluster;
 }
 
 /** The waiting server joins as a learner and becomes a voter once it has caught up. */

@@ -1,11 +1,10 @@
 /** Collects the facts for `carillon doctor` from this server's state, the leader, and a survey of all nodes. */
-import { CodedError } from '../../base/errors.ts';
 import { isQueue, type Job } from '../../jobs/job.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { matchingSubscriptions, type NotificationSubscription } from '../../messages/subscriptions.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import { hasExpired } from '../access/authenticate.ts';
-import { MEMBERSHIP_HANDLERS } from '../cluster/membership-handlers.ts';
+import { clusterStatus } from '../cluster/membership-handlers.ts';
 import type { Cluster } from '../cluster/schemas.ts';
 import { channelWarnings } from '../notifications/handlers.ts';
 import { OPERATIONS } from '../operation-table.ts';
@@ -19,9 +18,7 @@ const PAGE = 1_000;
 /** Throws a `CodedError` if this server cannot read its state. */
 export async function gatherFacts(context: ApiContext, request: ApiRequest): Promise<Facts> {
   const { backend, clock } = context;
-  const status = await MEMBERSHIP_HANDLERS.cluster(context, request);
-  if (status.status !== 200) throw new CodedError('no-leader', 'the leader did not report the status of the servers');
-  const cluster = status.body as Cluster;
+  const cluster = await clusterStatus(context);
   // Survey first: reading many jobs would delay the replies, and blur the comparison of clocks.
   const nodes = await gatherNodes(context, cluster);
   const mayListTokens = isAtLeast(request.rights?.role ?? 'viewer', OPERATIONS['token-list'].role);

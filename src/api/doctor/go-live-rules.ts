@@ -4,7 +4,15 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { describeTimeAhead, TIME_AHEAD_REMEDY } from '../../scheduler/leader/time-ahead.ts';
 import { checkDefaults } from './defaults-rule.ts';
-import { type Facts, reportingNodes, serverReports, silentNodes, silentServers, unreadJobs } from './facts.ts';
+import {
+  type Facts,
+  type Reply,
+  reportingNodes,
+  serverReports,
+  silentNodes,
+  silentServers,
+  unreadJobs,
+} from './facts.ts';
 import { about, failed, namesOf, type Result, unknown, unlessAny, warning } from './findings.ts';
 import { levelProblems } from './level-rule.ts';
 import { checkExpiry, checkSpace } from './outlook-rules.ts';
@@ -38,8 +46,8 @@ function checkClocks(facts: Facts): readonly Result[] {
   const clocks = nodes.flatMap(({ name, isServer, reply }) =>
     reply === undefined ? [] : [{ name, isServer, ...reply }],
   );
-  const servers = clocks.filter(({ isServer }) => isServer).sort((left, right) => left.aheadMs - right.aheadMs);
-  const median = servers[Math.floor(servers.length / 2)];
+  const servers = clocks.filter(({ isServer }) => isServer);
+  const median = medianClock(servers);
   const skews = clocks.flatMap((clock) => {
     if (median === undefined || clock === median) return [];
     const aheadMs = clock.aheadMs - median.aheadMs;
@@ -51,16 +59,22 @@ function checkClocks(facts: Facts): readonly Result[] {
     name: `${name} (${(skewMs / 1_000).toFixed(1)} s ${aheadMs > 0 ? 'ahead' : 'behind'})`,
   }));
   const ntp = 'Enable NTP on these machines, for example with timedatectl set-ntp true.';
-  const timeAhead = describeTimeAhead(
-    facts.loggedAheadMs === undefined ? 0 : facts.loggedAheadMs - (median?.aheadMs ?? 0),
-  );
   const problems = [
-    ...(timeAhead === undefined ? [] : [failed(`${timeAhead}, so nothing becomes due`, `${TIME_AHEAD_REMEDY}.`)]),
+    ...(facts.loggedAheadMs === undefined ? [] : checkTimeAhead(facts.loggedAheadMs, servers)),
     ...about(described, (names) => failed(`clocks differ from that of ${median?.name}: ${names}`, ntp)),
     ...about(unsure, (names) => unknown(`${names} replied too slowly to compare clocks`, 'Run carillon doctor again.')),
     ...silentNodes(nodes),
   ];
   return unlessAny(problems, `all clocks are within ${SKEW_MS_MAX / 1_000} s of the servers' time`);
+}
+
+export function checkTimeAhead(loggedAheadMs: number, servers: readonly Pick<Reply, 'aheadMs'>[]): readonly Result[] {
+  const timeAhead = describeTimeAhead(loggedAheadMs - (medianClock(servers)?.aheadMs ?? 0));
+  return timeAhead === undefined ? [] : [failed(`${timeAhead}, so nothing becomes due`, `${TIME_AHEAD_REMEDY}.`)];
+}
+
+function medianClock<Server extends Pick<Reply, 'aheadMs'>>(servers: readonly Server[]): Server | undefined {
+  return servers.toSorted((left, right) => left.aheadMs - right.aheadMs)[Math.floor(servers.length / 2)];
 }
 
 function checkDisks(facts: Facts): readonly Result[] {

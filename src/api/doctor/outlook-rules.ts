@@ -4,13 +4,14 @@ import { EXPIRY_KINDS, expiryText, readDueExpiries } from '../expiry/expiry.ts';
 import { type Facts, reportingNodes } from './facts.ts';
 import { about, namesOf, type Result, unlessAny, warning } from './findings.ts';
 
+export const SPACE_ADVICE = 'Free up space or enlarge the disk. carillon cluster disk shows which jobs use the most.';
+
 export function checkSpace(facts: Facts): readonly Result[] {
   const filling = facts.nodes.flatMap(({ name, reply }) => {
     const seconds = reply?.report.diskRemainingSeconds;
     return typeof seconds === 'number' ? [{ name: `${name} (${seconds === 0 ? 'now' : remainingText(seconds)})` }] : [];
   });
-  const advice = 'Free up space or enlarge the disk. carillon cluster disk shows which jobs use the most.';
-  const problems = about(filling, (names) => warning(`disk space runs low on ${names}`, advice));
+  const problems = about(filling, (names) => warning(`disk space runs low on ${names}`, SPACE_ADVICE));
   return unlessAny(problems, `no disk is low on space or steadily filling up${exceptUnchecked(facts)}`);
 }
 

@@ -23,6 +23,9 @@ export const SURVIVAL_RULES = {
   jobs: checkJobs,
 };
 
+export const NO_LEADER_ADVICE =
+  'Start the servers that are down. If most are lost for good, see carillon cluster recover --help.';
+
 function votersOf({ cluster }: Facts) {
   const voters = cluster.servers.filter(({ role }) => role === 'voter');
   const working = voters.filter(({ alive, wounded }) => alive !== false && !wounded);
@@ -32,10 +35,7 @@ function votersOf({ cluster }: Facts) {
 function checkQuorum(facts: Facts): readonly Result[] {
   const { leader, issues = [], settled } = facts.cluster;
   const { voters, working, quorum } = votersOf(facts);
-  if (leader === null) {
-    const advice = 'Start the servers that are down. If most are lost for good, see carillon cluster recover --help.';
-    return [failed(issues[0] ?? 'there is no leader', advice)];
-  }
+  if (leader === null) return [failed(issues[0] ?? 'there is no leader', NO_LEADER_ADVICE)];
   if (voters.length < 3) {
     const detail = `the cluster has ${pluralize(voters.length, 'voter')}, and stops if one server is lost`;
     const advice =

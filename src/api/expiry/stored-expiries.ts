@@ -2,6 +2,8 @@
 
 import { DAY_MS } from '../../base/time-units.ts';
 import { joinTokenState } from '../../scheduler/state/agents/admission.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { RowLookup } from '../../scheduler/state/model/state-row.ts';
 import type { TokenCache } from '../access/token-cache.ts';
 import { UsedCalendars } from '../calendars/used-calendars.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -40,6 +42,15 @@ function tokensInUse(reader: DiskReader, tokens: Pick<TokenCache, 'takeUsed'>): 
     for (const hash of unused) usedMs.delete(hash);
     return expiries;
   };
+}
+
+/** Whether the token would have a warning now, if it was used until it expired. */
+export function mayBeInUse(rows: RowLookup, name: string, nowMs: number): boolean {
+  const row = rows.get(keys.token(name));
+  if (row?.value.expiresMs === undefined) return false;
+  const [issuedMs, expiresMs] = [row.modifiedMs, row.value.expiresMs];
+  const { warnFromMs } = expiryOf('token', name, { issuedMs, expiresMs });
+  return warnFromMs <= nowMs && nowMs - expiresMs <= (expiresMs - issuedMs) * IN_USE_SHARE;
 }
 
 /** A short-lived token for setting up some machines is meant to expire. A fleet's token is needed again and again. */

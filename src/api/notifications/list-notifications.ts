@@ -1,6 +1,7 @@
 /** Lists undelivered notifications (stored as "messages"): those still being retried, or those given up on. */
 
 import type { Happening } from '../../jobs/happening.ts';
+import type { ClusterEvent } from '../../messages/cluster-events.ts';
 import type { Undelivered } from '../../messages/notification.ts';
 import type { MessageRow } from '../../scheduler/state/model/notification-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
@@ -18,7 +19,8 @@ export interface NotificationFilter {
 export interface NotificationView {
   readonly key: string;
   /** `output` is an execution's output, sent to the job's processors. */
-  readonly what: Happening | 'output';
+  readonly what: Happening | ClusterEvent | 'output';
+  /** '' for the cluster's own problems, which are thus in no token's scope. */
   readonly job: string;
   readonly run: string | null;
   readonly sinceMs: number;
@@ -49,6 +51,11 @@ export async function listNotifications(reader: DiskReader, filter: Notification
   return { items: isGivenUp ? items.filter(isKept) : items, total };
 }
 
+function subjectOf(about: MessageRow['about']): Pick<NotificationView, 'job' | 'run'> {
+  if (about.type === 'cluster') return { job: '', run: null };
+  return { job: about.job.name, run: about.type === 'output' ? about.run : (about.run?.id ?? null) };
+}
+
 function viewOf(
   key: string,
   { about, sinceMs, triedMs, tries, undelivered }: MessageRow,
@@ -57,8 +64,7 @@ function viewOf(
   return {
     key,
     what: about.type === 'output' ? 'output' : about.happening,
-    job: about.job.name,
-    run: about.type === 'output' ? about.run : (about.run?.id ?? null),
+    ...subjectOf(about),
     sinceMs,
     triedMs,
     tries,

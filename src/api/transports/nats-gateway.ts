@@ -108,7 +108,7 @@ export class TokenGateway {
     this.#descriptions = { PING: service.ping(), INFO: service.info() };
   }
 
-  /** Copies each job event from the nodes' account to the tokens that may see the job. */
+  /** Copies each event from the nodes' account to the tokens that may see it. Scoped tokens see only their jobs. */
   forwardEvents(nodes: NatsConnection): void {
     nodes.subscribe(eventSubjectsOf(this.#options.cluster), {
       callback: (error, event) => {
@@ -124,8 +124,12 @@ export class TokenGateway {
       const { name, metadata } = event.json<{ job: { name: string; metadata: Record<string, string> | null } }>().job;
       const needsTags = [...this.#tokens.values()].some(({ value }) => value.limits?.nodes !== undefined);
       const tags = (needsTags ? await context.backend.jobs.toRun(name, false) : undefined)?.job.tags ?? null;
+      const isAboutJob = event.subject.split('.').at(-2) === 'job';
       for (const [id, token] of this.#tokens)
-        if (!hasExpired(token, context.clock.now()) && coversJob(token.value.limits ?? {}, { name, metadata, tags }))
+        if (
+          !hasExpired(token, context.clock.now()) &&
+          (token.value.limits === undefined || (isAboutJob && coversJob(token.value.limits, { name, metadata, tags })))
+        )
           this.#outbound?.publish(`${TO_LOGIN}.${id}.${event.subject}`, event.data);
     } catch (error) {
       log.warn('a job event could not be sent to NATS clients with a token', { error: messageOf(error) });

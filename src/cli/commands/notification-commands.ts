@@ -40,7 +40,7 @@ export function notificationCommands(): Command {
 
 function messagesText({ given_up: givenUp, waiting, items }: Messages, nowMs: number): string {
   const rows = items.map((item) => [
-    item.job,
+    item.job || '-',
     item.what,
     relativeTime(item.since, nowMs),
     nextText(item, nowMs),

@@ -11,12 +11,16 @@ import { decodeFrame, encodeFrame } from '../transport/json-frame.ts';
 import type { NatsConnection } from './nats-connection.ts';
 import { Subjects } from './nats-transport.ts';
 
+export type SurveyTopic = 'survey' | 'survey.servers';
+
 export interface SurveyOptions {
   readonly connection: Pick<NatsConnection, 'publish' | 'subscribe'>;
   readonly clusterName: string;
   readonly speaker: LocalParticipant;
   /** See `NatsTransportOptions`. */
   readonly hearsAgents?: boolean;
+  /** Only nodes with the same topic reply. Default: `survey`. */
+  readonly topic?: SurveyTopic | undefined;
   readonly clock: Clock;
   /** Returns a new random ID. */
   readonly mint: () => string;
@@ -42,7 +46,7 @@ const SURVEY_MS = 4_000;
 export function openSurvey(options: SurveyOptions): Survey {
   const { connection, clusterName, speaker, hearsAgents = false, clock, mint, report } = options;
   // The subjects are below `alive`, where clients may not publish.
-  const subject = `${new Subjects(clusterName).of('alive', '')}.survey`;
+  const subject = `${new Subjects(clusterName).of('alive', '')}.${options.topic ?? 'survey'}`;
   const send = (to: string, message: { readonly type: string } & Fields): void =>
     connection.publish(to, encodeDiscoveryMessage(speaker, encodeFrame(message)));
   const ofAgents = agentSubject(clusterName, '*', `survey.${speaker.nodeId}`);

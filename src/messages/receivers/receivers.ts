@@ -54,7 +54,7 @@ const NATS_EVENT = receiverKind({
   options: {},
   send: (_options, rendered, { publish, cluster }, signal) =>
     publish(
-      `carillon.${cluster}.events.job.${rendered.variables.Happening}`,
+      `carillon.${cluster}.events.${rendered.message.cluster ? 'cluster' : 'job'}.${rendered.variables.Happening}`,
       JSON.stringify(renderEvent(rendered)),
       signal,
     ),

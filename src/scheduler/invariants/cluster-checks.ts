@@ -10,6 +10,7 @@ export const CLUSTER_CHECKS = {
   meta: checkMeta,
   message: (inspection) => inspection.count(keys.meta, 'due notifications'),
   undelivered: checkUndelivered,
+  problems: null,
   audit: checkAudit,
   versions: (inspection, { first, next }) => inspection.claim('versions', next - first),
   version: checkVersion,

@@ -100,6 +100,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'set-record':
     case 'note':
     case 'note-attention':
+    case 'note-problem':
     case 'note-deliveries':
     case 'stage-payload':
     case 'note-stream':

@@ -218,7 +218,7 @@ export class NotificationDispatcher {
 }
 
 function subjectOf({ about }: MessageRow): { readonly run: string; readonly isStart: boolean } {
-  if (about.type === 'output') return { run: '', isStart: false };
+  if (about.type !== 'news') return { run: '', isStart: false };
   return { run: about.run?.id ?? '', isStart: about.happening === 'started' };
 }
 

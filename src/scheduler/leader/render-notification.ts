@@ -7,13 +7,16 @@ import { describeMiss, describeNodeShortage, describeWait, type WaitContext } fr
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';
+import type { ClusterNews } from '../../messages/cluster-events.ts';
 import { type JobNotification, runDurationMs } from '../../messages/notification.ts';
 import type { NotifierMessage } from '../../messages/notifier-actor.ts';
+import { clusterNotification } from '../../messages/render.ts';
 import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import type { MessageRow, NotifiedEvent, RunSummary } from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { findRun, stateOfRun } from '../state/model/run-lookup.ts';
+import { episodesOf, findEpisode } from '../state/notifications/cluster-problems.ts';
 import type { Roster } from './cache/roster.ts';
 import type { Leader } from './leader.ts';
 
@@ -22,12 +25,20 @@ export function notificationFromRow(
   { about, term: writtenIn, tries, undelivered }: MessageRow,
   { term, cache }: Pick<Leader, 'term' | 'cache'>,
 ): Exclude<NotifierMessage, { type: 'wishes' }> {
-  const uid = about.type === 'news' ? about.uid : partsOfRun(about.run)[0];
-  const { nextMs = null, paused = null, lastSuccessMs = null } = state.get(keys.status(uid)) ?? {};
-  const job: JobNotification['job'] = { ...about.job, nextMs };
   const mayHaveIt = undelivered === null ? tries > 0 : undelivered.some((failure) => failure.mayHaveIt);
   const mayBeRepeated = mayHaveIt || writtenIn !== term;
   const only = undelivered?.map(({ receiver }) => receiver) ?? null;
+  if (about.type === 'cluster') {
+    const isOutdated = tries > 0 && isSuperseded(state, about);
+    return {
+      type: 'send',
+      message: { ...clusterNotification(about, mayBeRepeated), ...(isOutdated && { isOutdated }) },
+      only,
+    };
+  }
+  const uid = about.type === 'news' ? about.uid : partsOfRun(about.run)[0];
+  const { nextMs = null, paused = null, lastSuccessMs = null } = state.get(keys.status(uid)) ?? {};
+  const job: JobNotification['job'] = { ...about.job, nextMs };
   if (about.type === 'output') {
     const { type: _type, ...output } = about;
     return { type: 'process', output: { ...output, job, mayBeRepeated }, only };
@@ -55,6 +66,12 @@ export function notificationFromRow(
     ...(isForPrograms === true ? { isForPrograms } : {}),
   };
   return { type: 'send', message, only };
+}
+
+function isSuperseded(state: State, { problem, happening }: ClusterNews): boolean {
+  const latest = findEpisode(episodesOf(state), problem);
+  if (happening === 'cluster-problem') return latest?.problem.id !== problem.id || latest.endedMs !== null;
+  return latest !== undefined && latest.problem.id !== problem.id;
 }
 
 /** A paused job sends nothing more until it is resumed, so the notification must say so. */

@@ -36,6 +36,7 @@ import { checkLevel, hasFeature, isAtLevel } from './model/feature-level.ts';
 import type { RequestKey, Result } from './model/intent.ts';
 import type { StatusRow } from './model/status-row.ts';
 import { noteAttention } from './notifications/attention-notes.ts';
+import { noteProblem } from './notifications/cluster-problems.ts';
 import { settleNotifications } from './notifications/notification-queue.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
 import { setPause } from './queue/pauses.ts';
@@ -140,6 +141,8 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
     case 'backfill-schedules':
     case 'purge-queue':
     case 'stage-payload':
+    case 'note-problem':
+      return noteProblem(applying, command.note);
     case 'note-stream':
     case 'settle-ranges':
     case 'discard-upload':

@@ -34,6 +34,8 @@ interface OutlookOptions {
 export interface NodeOutlook {
   /** Also updates the metrics. */
   readonly report: () => Promise<Outlook>;
+  /** The results of the last polls. */
+  readonly latest: () => Outlook;
   readonly diskUsage: () => Promise<DiskUsage>;
   /** Starts polling, and returns a function that stops it. */
   readonly watch: () => () => void;
@@ -62,8 +64,10 @@ export function openOutlook(options: OutlookOptions): NodeOutlook {
     undefined,
     REPORT_MS,
   );
+  const latest = (): Outlook => ({ expiring, diskRemainingSeconds: disk.remainingSeconds });
   return {
-    report: () => refreshExpiries().then(() => ({ expiring, diskRemainingSeconds: disk.remainingSeconds })),
+    report: () => refreshExpiries().then(latest),
+    latest,
     diskUsage: () => disk.usage(),
     watch() {
       let isStopped = false;

@@ -45,6 +45,7 @@ function addHistory(machine: Machine): void {
   const [key = ''] = [...machine.rows()].find(([, row]) => row.type === 'message') ?? [];
   const settled = [{ key, undelivered: [{ receiver: 'ops', error: 'down' }] }];
   machine.apply({ type: 'settle-messages', nowMs: machine.nowMs, settled });
+  machine.submit({ type: 'note-problem', note: { kind: 'server-down', subject: 's2', text: 'is unreachable' } });
   machine.finish(`${start(machine, 'flaky', { terms: { key: 'kept', keyForMs: DAY_MS } })}-0-1`, 'succeeded');
 }
 

@@ -320,6 +320,15 @@ const INTENTS: IntentDraws = {
       return uid === undefined ? undefined : { type: 'note-attention', notes: [{ uid, ...note }] };
     },
   },
+  'note-problem': {
+    weight: 1,
+    level: 14,
+    draw: ({ random }) => {
+      const text = chance(random, 0.5) ? 'trouble' : null;
+      const note = { kind: 'damage', subject: pick(random, ['s1', 's2']), text, advice: 'Wait.' } as const;
+      return { type: 'note-problem', note: chance(random, 0.5) ? note : { ...note, occurrence: '1' } };
+    },
+  },
   'note-deliveries': {
     weight: 1,
     draw: ({ random, nowMs }) => {

@@ -315,6 +315,7 @@ function operationOf(command: ClientCommand): string {
     case 'change-agents':
     case 'note':
     case 'note-attention':
+    case 'note-problem':
     case 'note-stream':
     case 'note-deliveries':
     case 'stage-payload':

@@ -82,6 +82,7 @@ function addsRows(state: State, intent: Intent): boolean {
     case 'change-agents':
     case 'note':
     case 'note-attention':
+    case 'note-problem':
     case 'note-deliveries':
     case 'note-stream':
     case 'settle-ranges':

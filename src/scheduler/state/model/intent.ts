@@ -20,7 +20,7 @@ import type { AgentChange } from './agent-rows.ts';
 import type { AuditNote } from './audit-rows.ts';
 import type { Acted, ActOnRuns } from './bulk-action.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
-import type { AttentionNote } from './notification-rows.ts';
+import type { AttentionNote, ProblemNote } from './notification-rows.ts';
 import type { Promoted, PromoteRuns } from './promotion.ts';
 import type { RecordChange } from './record-rows.ts';
 import type { BackfillSchedules } from './schedule-misses.ts';
@@ -112,6 +112,7 @@ export type DirectIntent =
   | ({ readonly type: 'settle-failures' } & SettleFailures)
   /** From feature level 12. */
   | { readonly type: 'note-attention'; readonly notes: readonly AttentionNote[] }
+  | { readonly type: 'note-problem'; readonly note: ProblemNote }
   /** From feature level 12. */
   | ({ readonly type: 'promote-runs' } & PromoteRuns)
   | ({ readonly type: 'act-on-runs' } & ActOnRuns)

@@ -4,6 +4,7 @@ import type { ExecutionOutcome, ReasonCode } from '../../../jobs/execution.ts';
 import type { Happening } from '../../../jobs/happening.ts';
 import type { Tags } from '../../../jobs/placement/placement.ts';
 import type { NodeShortage } from '../../../jobs/run.ts';
+import type { ClusterNews, ClusterProblem, ProblemName } from '../../../messages/cluster-events.ts';
 import type { JobNotification, NotificationRun, OutputDue, Undelivered } from '../../../messages/notification.ts';
 
 type NotifiedJob = Omit<JobNotification['job'], 'nextMs'>;
@@ -53,7 +54,7 @@ export interface Output extends Omit<OutputDue, 'mayBeRepeated' | 'job'> {
 /** `message/<ms>/<n>`: due at that time. `undelivered/<n>`: recently abandoned. */
 export interface MessageRow {
   readonly type: 'message';
-  readonly about: NotifiedEvent | Output;
+  readonly about: NotifiedEvent | Output | (ClusterNews & { readonly type: 'cluster' });
   /** Term of the entry that wrote the row. If the term has changed, an earlier leader may have sent it. */
   readonly term: number;
   readonly sinceMs: number;
@@ -111,4 +112,26 @@ export interface AttentionNote {
   /** Null if the problem is over. */
   readonly text: string | null;
   readonly run?: string;
+}
+
+/** `problems`: the latest episode of each of the cluster's own problems. From feature level 14. */
+export interface ProblemsRow {
+  readonly type: 'problems';
+  readonly episodes: readonly Episode[];
+}
+
+export interface Episode extends Pick<ProblemNote, 'occurrence'> {
+  readonly problem: ClusterProblem;
+  readonly endedMs: number | null;
+  /** How many times in a row the problem has returned soon after its recovery. */
+  readonly repeats: number;
+}
+
+/** The start or the end of one of the cluster's own problems. */
+export interface ProblemNote extends ProblemName {
+  /** Null if the problem is over. */
+  readonly text: string | null;
+  readonly advice?: string;
+  /** Identifies an event that a server keeps reporting after it is over, such as healed damage. */
+  readonly occurrence?: string;
 }

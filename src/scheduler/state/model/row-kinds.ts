@@ -159,6 +159,7 @@ export const ROW_KINDS = {
   undelivered: ofCluster('message', 'expires', (number: number) => `undelivered/${padded(number, 12)}`, {
     backup: 'skipped',
   }),
+  problems: ofCluster('problems', 'kept', 'problems', { backup: 'skipped' }),
   audit: ofCluster('audit', 'expires', (list: AuditList, number: number) => `audit/${list}/${padded(number, 12)}`),
   versions: ofName('versions', 'expires', (name: string) => `versions/${escaped(name)}`),
   version: ofName(

@@ -6,7 +6,7 @@ import type { AuditRow, VersionRow, VersionsRow } from './audit-rows.ts';
 import type { BackfillRows } from './backfill-rows.ts';
 import type { ErrorsRow, FailureRow } from './failure-rows.ts';
 import type { RequestRow } from './intent.ts';
-import type { CheckRow, MessageRow } from './notification-rows.ts';
+import type { CheckRow, MessageRow, ProblemsRow } from './notification-rows.ts';
 import type { PayloadPartRow, PayloadsRow } from './payload-rows.ts';
 import type {
   AdmittedRow,
@@ -78,6 +78,7 @@ export type StateRow =
   | PayloadPartRow
   | MessageRow
   | CheckRow
+  | ProblemsRow
   | RecordRow
   | AgentRows
   | AuditRow

@@ -20,8 +20,8 @@ const BUSY_RETRY_MS = 5_000;
 const RETRY_WINDOW_MS = 24 * BACKOFF_MS_MAX;
 export const UNDELIVERED_KEPT_MS = 7 * RETRY_WINDOW_MS;
 const UNDELIVERED_MAX = 1_000;
-/** Queue length at which each kind is dropped. `news` has the highest limit, so retries cannot crowd it out. */
-const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000 };
+/** Queue length at which each kind is dropped. Retries cannot crowd out job events, nor these the cluster's problems. */
+const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000, cluster: 21_000 };
 /** Maximum old undelivered rows dropped per new one. */
 const DROPPED_MAX = 3;
 

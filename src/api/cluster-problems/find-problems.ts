@@ -1,0 +1,96 @@
+/** Splits the findings of `carillon doctor` and the health checks into single problems. It has no thresholds of its own. */
+import type { ProblemKind, ProblemName } from '../../messages/cluster-events.ts';
+import { type ClusterShortage, shortageText } from '../../scheduler/state/model/meta-fields.ts';
+import type { ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
+import { checkTimeAhead } from '../doctor/go-live-rules.ts';
+import type { Outlook } from '../doctor/node-report.ts';
+import { SPACE_ADVICE } from '../doctor/outlook-rules.ts';
+import { EXPIRY_KINDS, expiryText, readDueExpiries } from '../expiry/expiry.ts';
+
+/** What a server knows about itself without any I/O. Other versions read it; an absent field is unknown. */
+export interface BriefReport extends Partial<Outlook> {
+  readonly quorum?: QuorumStanding;
+}
+
+/** `lost`: the server has no leader, and would report that. `reported`: it has done so. */
+export type QuorumStanding = 'led' | 'lost' | 'reported' | 'silent';
+
+export interface WatchedServer {
+  readonly name: string;
+  readonly alive: boolean | null;
+  readonly reply: { readonly report: BriefReport; readonly aheadMs: number } | undefined;
+}
+
+export interface WatchedFacts {
+  readonly servers: readonly WatchedServer[];
+  readonly shortage: ClusterShortage | undefined;
+  /** How far logged time is ahead of this server's clock. */
+  readonly loggedAheadMs: number;
+  /** Null if the latest scheduled backup is good or none is scheduled; undefined until this leader knows. */
+  readonly backupFailure: string | null | undefined;
+  /** Servers forget the use of a token when they restart, so their reports cannot end its problem. */
+  readonly mayBeInUse: (token: string) => boolean;
+}
+
+export interface Finding extends ProblemNote {
+  readonly text: string;
+  /** It has come and gone, and is a problem only until its `occurrence` has been notified. */
+  readonly isOver?: boolean;
+}
+
+export const TEXT_MAX = 500;
+
+export function findProblems(facts: WatchedFacts): readonly Finding[] {
+  return [...clusterFindings(facts), ...facts.servers.flatMap((server) => [...serverFindings(server, facts)])].map(
+    (found) => ({ ...found, subject: found.subject.slice(0, TEXT_MAX), text: found.text.slice(0, TEXT_MAX) }),
+  );
+}
+
+function* clusterFindings({ servers, shortage, loggedAheadMs, backupFailure }: WatchedFacts): Generator<Finding> {
+  if (shortage !== undefined) {
+    const text = `disk space is low, so new jobs and runs are refused with 507 (free: ${shortageText(shortage)})`;
+    yield { kind: 'storage-low', subject: '', text, advice: SPACE_ADVICE };
+  }
+  const clocks = servers.flatMap(({ reply }) => reply ?? []);
+  for (const { detail, advice } of checkTimeAhead(loggedAheadMs, clocks))
+    yield { kind: 'stalled-clock', subject: '', text: detail, advice: advice ?? '' };
+  if (typeof backupFailure === 'string')
+    yield {
+      kind: 'failed-backup',
+      subject: '',
+      text: backupFailure,
+      advice: 'Fix the cause. The leader keeps trying.',
+    };
+}
+
+function* serverFindings({ name, alive, reply }: WatchedServer, { shortage }: WatchedFacts): Generator<Finding> {
+  if (alive === false) {
+    const advice = `Start it. If its data is lost, run carillon cluster replace ${name}.`;
+    yield { kind: 'server-down', subject: name, text: `server ${name} is unreachable`, advice };
+  }
+  // `storage-low` already lists the servers.
+  if (reply?.report.diskRemainingSeconds === 0 && shortage === undefined)
+    yield { kind: 'low-disk', subject: name, text: `disk space is low on ${name}`, advice: SPACE_ADVICE };
+  for (const expiry of readDueExpiries(reply?.report.expiring)) {
+    const words = { text: expiryText(expiry), advice: EXPIRY_KINDS[expiry.kind].advice };
+    if (expiry.kind === 'token') yield { kind: 'token-expiry', subject: expiry.name, ...words };
+    else yield { kind: 'expiry', subject: `${expiry.kind} ${expiry.name}`, ...words };
+  }
+}
+
+/** Whether the facts show that a problem without a finding is gone. The problems of a removed server go with it. */
+export function isGone({ kind, subject }: ProblemName, facts: WatchedFacts): boolean {
+  const own = facts.servers.filter(({ name }) => name === subject);
+  const rules: Readonly<Record<ProblemKind, () => boolean>> = {
+    'server-down': () => own.every(({ alive }) => alive === true),
+    'no-quorum': () => true,
+    'low-disk': () => own.every(({ reply }) => reply !== undefined && reply.report.diskRemainingSeconds !== 0),
+    'storage-low': () => true,
+    'token-expiry': () => !facts.mayBeInUse(subject),
+    expiry: () => facts.servers.every(({ reply }) => reply?.report.expiring !== undefined),
+    'stalled-clock': () => true,
+    'failed-backup': () => facts.backupFailure === null,
+    damage: () => own.every(({ reply }) => reply !== undefined),
+  };
+  return rules[kind]();
+}

@@ -1,0 +1,45 @@
+/** Runs the watches for the cluster's own problems, while a notification rule asks for them. */
+import type { Clock, Timer } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Log } from '../../base/telemetry.ts';
+import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
+import { clusterRecipients, type Rules } from '../../messages/routing.ts';
+
+interface WatchesOptions {
+  readonly watches: readonly { round(): Promise<void>; reset(): void }[];
+  readonly rules: () => Rules;
+  /** What keeps the cluster below the feature level that records problems. */
+  readonly levelIssues: () => readonly string[];
+  readonly clock: Clock;
+  readonly log: Pick<Log, 'warn' | 'debug'>;
+}
+
+export const ROUND_MS = 10_000;
+
+/** Returns a function that stops them. */
+export function startWatches({ watches, rules, levelIssues, clock, log }: WatchesOptions): () => void {
+  let isStopped = false;
+  let warned = '';
+  const round = async (): Promise<void> => {
+    if (CLUSTER_EVENT_NAMES.every((event) => clusterRecipients(rules(), event).length === 0)) {
+      for (const watch of watches) watch.reset();
+      return;
+    }
+    for (const watch of watches) await watch.round();
+    const issues = levelIssues().join('; ');
+    if (issues !== '' && issues !== warned)
+      log.warn(`a rule asks for cluster problems, but only a lost quorum is reported while ${issues}`);
+    warned = issues;
+  };
+  const next = async (): Promise<void> => {
+    // The next round repeats whatever has failed.
+    await round().catch((error: unknown) => log.debug('the cluster could not be checked', { error: messageOf(error) }));
+    if (!isStopped) timer = later();
+  };
+  const later = (): Timer => clock.after(ROUND_MS, () => void next(), ROUND_MS / 20);
+  let timer = later();
+  return () => {
+    isStopped = true;
+    timer.cancel();
+  };
+}

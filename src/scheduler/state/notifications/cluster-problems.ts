@@ -1,0 +1,66 @@
+/** Records the cluster's own problems, so that each start and each recovery is notified once, whichever leader reports it. */
+
+import { HOUR_MS } from '../../../base/time-units.ts';
+import { type ProblemName, REPEAT_MS } from '../../../messages/cluster-events.ts';
+import type { Applied, ApplyContext } from '../core/apply-context.ts';
+import { hasFeature } from '../model/feature-level.ts';
+import type { Episode, ProblemNote } from '../model/notification-rows.ts';
+import { keys } from '../model/row-keys.ts';
+import type { RowLookup } from '../model/state-row.ts';
+import { queueNotification } from './notification-queue.ts';
+
+/** Per kind. A further problem waits until an episode has been over for an hour, and replaces it. */
+export const EPISODES_MAX = 20;
+
+export function noteProblem(applying: ApplyContext, note: ProblemNote): Applied {
+  const { state, loggedMs } = applying;
+  if (hasFeature(state, 'cluster-problems') && isNews(episodesOf(state), note, loggedMs)) record(applying, note);
+  return { result: { type: 'noted' }, answer: { type: 'noted' } };
+}
+
+export function episodesOf(rows: RowLookup): readonly Episode[] {
+  return rows.get(keys.problems)?.episodes ?? [];
+}
+
+export function findEpisode(episodes: readonly Episode[], { kind, subject }: ProblemName): Episode | undefined {
+  return episodes.find(({ problem }) => problem.kind === kind && problem.subject === subject);
+}
+
+/** Whether the note would start or end an episode. */
+export function isNews(episodes: readonly Episode[], note: ProblemNote, nowMs: number): boolean {
+  const last = findEpisode(episodes, note);
+  if (last === undefined)
+    return note.text !== null && (!isFull(episodes, note) || findStale(episodes, note, nowMs) !== undefined);
+  return (last.endedMs === null) === (note.text === null);
+}
+
+function isFull(episodes: readonly Episode[], { kind }: ProblemName): boolean {
+  return episodes.filter(({ problem }) => problem.kind === kind).length >= EPISODES_MAX;
+}
+
+function findStale(episodes: readonly Episode[], { kind }: ProblemName, nowMs: number): Episode | undefined {
+  return episodes.find(({ problem, endedMs }) => problem.kind === kind && nowMs - (endedMs ?? nowMs) >= HOUR_MS);
+}
+
+function record(applying: ApplyContext, note: ProblemNote): void {
+  const { state, loggedMs } = applying;
+  const { text, advice = '', occurrence } = note;
+  const episodes = episodesOf(state);
+  const last = findEpisode(episodes, note);
+  const replaced = last ?? (isFull(episodes, note) ? findStale(episodes, note, loggedMs) : undefined);
+  const episode: Episode = {
+    ...(last?.endedMs === null ? { ...last, endedMs: loggedMs } : newEpisode(applying, note, last)),
+    ...(occurrence !== undefined && { occurrence }),
+  };
+  state.put(keys.problems, { type: 'problems', episodes: [...episodes.filter((one) => one !== replaced), episode] });
+  const happening = text === null ? 'cluster-recovered' : 'cluster-problem';
+  queueNotification(applying, { type: 'cluster', happening, problem: episode.problem, advice, atMs: loggedMs });
+}
+
+function newEpisode({ loggedMs, index }: ApplyContext, { kind, subject, text }: ProblemNote, last?: Episode): Episode {
+  return {
+    problem: { id: `${kind}-${loggedMs}-${index}`, kind, subject, text: text ?? '', sinceMs: loggedMs },
+    endedMs: null,
+    repeats: last !== undefined && loggedMs - (last.endedMs ?? 0) < REPEAT_MS ? last.repeats + 1 : 0,
+  };
+}

@@ -1,0 +1,60 @@
+/** Connects the watches for the cluster's own problems to a server. */
+import { levelIssues } from '../api/cluster/level-issues.ts';
+import { clusterStatus } from '../api/cluster/membership-handlers.ts';
+import type { BriefReport } from '../api/cluster-problems/find-problems.ts';
+import { ProblemWatch, type ProblemWatchOptions } from '../api/cluster-problems/problem-watch.ts';
+import { QuorumWatch, type QuorumWatchOptions } from '../api/cluster-problems/quorum-watch.ts';
+import { startWatches } from '../api/cluster-problems/start-watches.ts';
+import type { ApiContext } from '../api/request.ts';
+import { levelOf } from '../base/features.ts';
+import type { Log } from '../base/telemetry.ts';
+import type { NotificationSender } from '../messages/sender.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import { openServerSurvey, type SurveyMember } from './node-survey.ts';
+
+interface NodeProblemsOptions extends Pick<ProblemWatchOptions, 'reader'>, Pick<QuorumWatchOptions, 'self' | 'disk'> {
+  readonly context: ApiContext;
+  readonly sender: NotificationSender;
+  readonly member: SurveyMember | undefined;
+  readonly hasBackups: boolean;
+  readonly report: () => BriefReport;
+  readonly log: Log;
+}
+
+export interface NodeProblems {
+  /** For the backup schedule; see `ScheduleOptions`. */
+  readonly onOutcome: (failure: string | null | undefined) => void;
+  readonly notify: (text: string) => void;
+  readonly stop: () => void;
+}
+
+export function watchProblems(options: NodeProblemsOptions): NodeProblems {
+  const { context, reader, sender, member, self, log } = options;
+  const { backend, clock, makeRequestId } = context;
+  const level = levelOf('cluster-problems');
+  const hasLevel = (): boolean => (reader.get(keys.meta)?.featureLevel ?? 0) >= level;
+  let backupFailure: string | null | undefined = options.hasBackups ? undefined : null;
+  const report = async (): Promise<BriefReport> => ({ ...options.report(), quorum: quorum.standing });
+  const survey = openServerSurvey(member, self.node, report, 'survey.servers');
+  const quorum = new QuorumWatch({
+    ...{ ...options, clock, survey },
+    checks: async () => (await backend.health()).checks,
+    members: async () => (await backend.cluster.servers()).known.map(({ node }) => node),
+  });
+  const problems = new ProblemWatch({
+    ...{ backend, reader, clock, makeRequestId, survey },
+    servers: async () => (await clusterStatus(context)).servers,
+    backupFailure: () => backupFailure,
+  });
+  return {
+    onOutcome(failure) {
+      backupFailure = failure;
+    },
+    notify: (text) => void sender.notify(text, hasLevel()),
+    stop: startWatches({
+      ...{ clock, log, watches: [quorum, problems] },
+      rules: () => sender.post,
+      levelIssues: () => (hasLevel() ? [] : levelIssues(backend.cluster.serverLevels(), level)),
+    }),
+  };
+}
