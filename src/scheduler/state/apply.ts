@@ -141,8 +141,6 @@ function jobOfCommand(state: State, command: ClientCommand): string | undefined 
     case 'backfill-schedules':
     case 'purge-queue':
     case 'stage-payload':
-    case 'note-problem':
-      return noteProblem(applying, command.note);
     case 'note-stream':
     case 'settle-ranges':
     case 'discard-upload':
@@ -231,6 +229,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return changeAgents(applying, command);
     case 'note':
       return addAuditNotes(applying, command.notes);
+    case 'note-problem':
+      return noteProblem(applying, command.note);
     case 'note-attention':
       return noteAttention(applying, command.notes);
     case 'note-stream':
