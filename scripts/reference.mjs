@@ -21,6 +21,7 @@ const { MISS_REASONS, SKIP_REASONS } = await load('jobs/fire');
 const { FIRE_WORDS } = await load('jobs/runs/describe-outcome');
 const { EXECUTORS } = await load('jobs/executor-kinds/executor-kinds');
 const { HAPPENINGS } = await load('jobs/happening');
+const { CLUSTER_EVENTS, PROBLEM_KINDS } = await load('messages/cluster-events');
 const { RECEIVERS } = await load('messages/receivers/receivers');
 const { PROCESSORS: PROCESSOR_KINDS } = await load('jobs/options/processor-kinds');
 const { VARIABLES } = await load('jobs/options/templates');
@@ -117,6 +118,7 @@ export function referencePages(operations = API) {
       'Receivers are defined in the `--notifications-file`, and processors in the `processors` field of a job. The [notifications guide](../notifications.md) explains both.',
       `## Event types\n\n${meanings('Event type', HAPPENINGS)}`,
       EVENT,
+      clusterProblems(),
       `## Variables\n\nIn templates, write them as \`{{.JobName}}\`.\n\n${meanings('Variable', VARIABLES)}`,
       ...Object.entries(RECEIVERS).map(([name, { does: meaning, options }]) =>
         optionsText(`Receiver ${name}`, sentence(meaning), options),
@@ -211,6 +213,29 @@ export const WRITTEN_PAGES = {
   'imports.md': ['Imports', 'how jobs from cron, Kubernetes and Dkron compare with their source'],
   'dkron.md': ['Differences from Dkron', 'validation and API behaviour'],
 };
+
+function problemMeaning([kind, { meaning, afterMs }]) {
+  return [kind, afterMs === 0 ? meaning : `${meaning}; reported after ${afterMs / 1_000} seconds`];
+}
+
+function clusterProblems() {
+  return `## Cluster problems
+
+A rule gets these event types only if \`on\` lists them. Its \`labels\` and \`owner\` apply only to jobs.
+
+${meanings('Event type', CLUSTER_EVENTS)}
+
+The servers check every ten seconds, and for expiry every minute. Agents are not checked.
+
+${meanings('Kind', Object.fromEntries(Object.entries(PROBLEM_KINDS).map(problemMeaning)))}
+
+- **The event** also has \`kind\` and \`problem\`, with \`id\`, \`subject\`, \`since\` and \`advice\`. A problem and its recovery share \`problem.id\`. The NATS subject is \`carillon.<cluster>.events.cluster.<happening>\`; scoped tokens do not get it.
+- **Incidents.** \`job.name\` and \`JobName\` identify the problem, as in \`cluster-main-server-down-s2\`, and \`Success\` is \`true\` for the recovery. Use them to open and resolve incidents. Heartbeat monitors get a failure, then a success, and no regular pings.
+- **Recovery** is sent once the problem has been gone for 30 seconds. Each time that it returns within a day, this time quadruples, up to an hour. A receiver that was unreachable until then gets only the recovery, which describes the problem.
+- **Limit.** At most 20 problems of one kind are reported at a time. Each counts until an hour after its recovery.
+- **A lost quorum** is sent by one surviving server, and retried every minute for a day; \`notification list\` does not show it. Each isolated server sends its own. If all servers are down, nothing is sent.
+- **While feature level 13 is held** or a backup is being restored, only a lost quorum is reported. The servers log a warning about the hold.`;
+}
 
 const EVENT = `## The event
 

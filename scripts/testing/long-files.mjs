@@ -18,6 +18,7 @@ export const LONG = {
     'integration/cluster-outage',
     'integration/cluster-outlook',
     'integration/cluster-peers',
+    'integration/cluster-problems',
     'integration/cluster-quarantine',
     'integration/cluster-disk-space',
     'integration/cluster-secrets',

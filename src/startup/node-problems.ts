@@ -35,7 +35,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const hasLevel = (): boolean => (reader.get(keys.meta)?.featureLevel ?? 0) >= level;
   let backupFailure: string | null | undefined = options.hasBackups ? undefined : null;
   const report = async (): Promise<BriefReport> => ({ ...options.report(), quorum: quorum.standing });
-  const survey = openServerSurvey(member, self.node, report, 'survey.servers');
+  const survey = openServerSurvey(member, self.node, report, 'problems');
   const quorum = new QuorumWatch({
     ...{ ...options, clock, survey },
     checks: async () => (await backend.health()).checks,

@@ -39,6 +39,11 @@ export class SmallDisks {
       await this.#mount('-o', `remount,size=${(await this.#usedMib(directory)) + mib}m`, directory);
   }
 
+  /** Where the test sees a mounted directory. */
+  pathOf(directory: string): string {
+    return `/proc/${this.#holder.pid}/root${directory}`;
+  }
+
   close(): void {
     this.#holder.kill();
   }
@@ -52,7 +57,7 @@ export class SmallDisks {
   }
 
   async #usedMib(directory: string): Promise<number> {
-    const { blocks, bfree, bsize } = await statfs(`/proc/${this.#holder.pid}/root${directory}`);
+    const { blocks, bfree, bsize } = await statfs(this.pathOf(directory));
     return Math.ceil(((blocks - bfree) * bsize) / 2 ** 20);
   }
 }

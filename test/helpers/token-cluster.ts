@@ -14,12 +14,16 @@ export interface Login {
 
 export type TokenCluster = Awaited<ReturnType<typeof startTokenCluster>>;
 
-/** Returns as soon as every server is ready. */
-export async function startTokenCluster(names: readonly string[], encryption: 'off' | 'required' = 'off') {
+/** Returns as soon as every server is ready. `on` selects the events that are published on NATS. */
+export async function startTokenCluster(
+  names: readonly string[],
+  encryption: 'off' | 'required' = 'off',
+  on?: readonly string[],
+) {
   const directory = await temporaryDirectory();
   const [keyFile, rulesFile, caFile] = [join(directory, 'key'), join(directory, 'rules'), join(directory, 'ca')];
   await carillon(['cluster', 'key', keyFile]);
-  await writeFile(rulesFile, JSON.stringify({ receivers: { bus: { type: 'nats' } }, rules: [{ to: ['bus'] }] }));
+  await writeFile(rulesFile, JSON.stringify({ receivers: { bus: { type: 'nats' } }, rules: [{ to: ['bus'], on }] }));
   if (encryption !== 'off') await writeFile(caFile, (await carillon(['cluster', 'ca', keyFile])).out);
   const admin = (await carillon(['cluster', 'token', keyFile])).out.trim();
   const cluster = await JoinedCluster.create(names, admin);

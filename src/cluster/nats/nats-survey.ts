@@ -11,7 +11,7 @@ import { decodeFrame, encodeFrame } from '../transport/json-frame.ts';
 import type { NatsConnection } from './nats-connection.ts';
 import { Subjects } from './nats-transport.ts';
 
-export type SurveyTopic = 'survey' | 'survey.servers';
+export type SurveyTopic = 'survey' | 'problems';
 
 export interface SurveyOptions {
   readonly connection: Pick<NatsConnection, 'publish' | 'subscribe'>;

@@ -6,6 +6,7 @@
  */
 
 import type { AskOutcome } from '../../actors/actor.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Undelivered } from '../../messages/notification.ts';
 import type { NotifierAnswer, NotifierMessage } from '../../messages/notifier-actor.ts';
 import type { NotificationSubscription } from '../../messages/subscriptions.ts';
@@ -22,6 +23,7 @@ import { SlowRuns } from './slow-runs.ts';
 
 export interface NotificationDispatcherOptions {
   readonly state: State;
+  readonly clock: Pick<Clock, 'monotonic'>;
   readonly leader: Pick<
     Leader,
     'nowMs' | 'term' | 'cache' | 'propose' | 'after' | 'bindToActor' | 'isBlackout' | 'quarantine'
@@ -44,6 +46,8 @@ const REFUSED_MS = 1_000;
 const SUBSCRIPTIONS_MAX = 100;
 /** A new leader delays deadline checks this long: runs that ended during the failover may have met them. */
 const RESULTS_GRACE_MS = 10_000;
+/** The maximum is below the longest backoff, so that the retries during a stall end. */
+const STALL_MS = { min: 60_000, max: 59 * 60_000 };
 
 export class NotificationDispatcher {
   readonly #options: NotificationDispatcherOptions;
@@ -64,6 +68,8 @@ export class NotificationDispatcher {
   #isGraceOver = false;
   /** Suspended while a restore finishes. The leader resets afterwards and would send everything again. */
   #isSuspended = false;
+  /** Since when notifications have been waiting at this cluster time. */
+  #stall: { readonly nowMs: number; readonly sinceMs: number } | undefined;
 
   constructor(options: NotificationDispatcherOptions) {
     this.#options = options;
@@ -112,11 +118,21 @@ export class NotificationDispatcher {
   }
 
   #readDue(): void {
-    const { state, leader } = this.#options;
-    if (this.#isReading || (state.meta.messages?.due ?? 0) === 0) return;
+    const isEmpty = (this.#options.state.meta.messages?.due ?? 0) === 0;
+    if (isEmpty) this.#stall = undefined;
+    if (this.#isReading || isEmpty) return;
     this.#isReading = true;
     this.#isBehind = false;
-    this.#scan(...keys.until('message', leader.nowMs));
+    this.#scan(...keys.until('message', this.#dueUntilMs()));
+  }
+
+  /** Retries continue while cluster time is stalled, since one of them may report just that. */
+  #dueUntilMs(): number {
+    const { leader, clock } = this.#options;
+    const { nowMs } = leader;
+    if (this.#stall?.nowMs !== nowMs) this.#stall = { nowMs, sinceMs: clock.monotonic() };
+    const stalledMs = Math.floor(clock.monotonic() - this.#stall.sinceMs);
+    return stalledMs < STALL_MS.min ? nowMs : nowMs + Math.min(stalledMs, STALL_MS.max);
   }
 
   #scan(from: string, to: string): void {

@@ -176,6 +176,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
     this.#deadlines = new WaitDeadlines(state, this, this.#pace.sweepMs);
     this.#notifications = new NotificationDispatcher({
       state,
+      clock,
       leader: this,
       askMessenger: (message, deadlineMs, answered) => this.#ask(options.messenger, message, deadlineMs, answered),
     });

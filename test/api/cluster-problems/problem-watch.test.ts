@@ -1,0 +1,202 @@
+/** The leader's watch, with the real state machine and scripted reports. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { BriefReport } from '../../../src/api/cluster-problems/find-problems.ts';
+import { ProblemWatch } from '../../../src/api/cluster-problems/problem-watch.ts';
+import { ROUND_MS } from '../../../src/api/cluster-problems/start-watches.ts';
+import { problemKey } from '../../../src/messages/cluster-events.ts';
+import { EPISODES_MAX, episodesOf } from '../../../src/scheduler/state/notifications/cluster-problems.ts';
+import { Machine, NOON_MS } from '../../scheduler/machine.ts';
+
+const NAMES = ['s1', 's2', 's3'];
+const HEALTHY: BriefReport = { expiring: [], diskRemainingSeconds: null };
+const DUE = { expiresMs: NOON_MS + 3_600_000, hasExpired: false };
+
+class World {
+  readonly machine = new Machine();
+  readonly servers = new Map<string, BriefReport | 'down' | 'silent'>(NAMES.map((name) => [name, HEALTHY]));
+  backupFailure: string | null | undefined = null;
+  submissions = 0;
+  #watch = this.#newWatch();
+  #seen = 0;
+
+  failOver(): void {
+    this.#watch = this.#newWatch();
+  }
+
+  /** Returns the new notifications: `+` for a problem, and `-` for a recovery. */
+  async pass(seconds: number): Promise<readonly string[]> {
+    const { machine } = this;
+    for (let ms = 0; ms < seconds * 1_000; ms += ROUND_MS) {
+      machine.clock.advance(ROUND_MS);
+      machine.nowMs = machine.clock.now();
+      await this.#watch.round();
+    }
+    const fresh = [...machine.rows().values()]
+      .flatMap((row) => (row.type === 'message' && row.about.type === 'cluster' ? row.about : []))
+      .slice(this.#seen);
+    this.#seen += fresh.length;
+    return fresh.map(
+      ({ happening, problem }) => `${happening === 'cluster-problem' ? '+' : '-'}${problemKey(problem)}`,
+    );
+  }
+
+  #newWatch(): ProblemWatch {
+    const { machine, servers } = this;
+    return new ProblemWatch({
+      reader: { get: (key) => (key === 'meta' ? machine.state.meta : machine.state.get(key)) as never },
+      clock: machine.clock,
+      makeRequestId: () => '',
+      backend: {
+        isLeading: () => true,
+        submit: async ({ intent }) => {
+          this.submissions += 1;
+          // A deposed leader may report the same change.
+          for (const _copy of [1, 2]) machine.submit(intent);
+          return { type: 'noted' };
+        },
+      },
+      servers: async () => [...servers].map(([name, report]) => ({ name, node: name, alive: report !== 'down' })),
+      survey: async () =>
+        new Map(
+          [...servers].flatMap(([node, report]) =>
+            typeof report === 'string' ? [] : [[node, { report, aheadMs: 0, errorMs: 0 }]],
+          ),
+        ),
+      backupFailure: () => this.backupFailure,
+    });
+  }
+}
+
+test('a dead server and its return are each reported once, across failovers and without further entries', async () => {
+  const world = new World();
+
+  world.servers.set('s2', 'down');
+  assert.deepEqual(await world.pass(70), ['+server-down s2']);
+  world.failOver();
+  assert.deepEqual(await world.pass(300), []);
+  world.servers.set('s2', HEALTHY);
+  world.failOver();
+
+  assert.deepEqual(await world.pass(300), ['-server-down s2']);
+  assert.equal(world.submissions, 2);
+});
+
+test('rolling restarts are not reported', async () => {
+  const world = new World();
+
+  for (const name of [...NAMES, ...NAMES]) {
+    world.servers.set(name, 'down');
+    assert.deepEqual(await world.pass(60), []);
+    world.servers.set(name, HEALTHY);
+  }
+});
+
+test('an unknown finding is no recovery, but the removal of its server is', async () => {
+  const world = new World();
+  const problems = ['failed-backup', 'low-disk s2', 'expiry nats-ca s2'].sort();
+  world.backupFailure = 'no space';
+  world.servers.set('s2', { diskRemainingSeconds: 0, expiring: [{ kind: 'nats-ca', name: 's2', ...DUE }] });
+  assert.deepEqual(
+    (await world.pass(60)).toSorted(),
+    problems.map((one) => `+${one}`),
+  );
+
+  world.backupFailure = undefined;
+  world.servers.set('s2', 'silent');
+  assert.deepEqual(await world.pass(300), []);
+  world.backupFailure = null;
+  world.servers.delete('s2');
+
+  assert.deepEqual(
+    (await world.pass(60)).toSorted(),
+    problems.map((one) => `-${one}`),
+  );
+});
+
+test('a token stays a problem when restarted servers forget its use, until it is revoked', async () => {
+  const world = new World();
+  const record = { type: 'set-record', kind: 'token', name: 'ci' } as const;
+  world.machine.submit({ ...record, value: { hash: 'a', role: 'viewer', expiresMs: DUE.expiresMs } });
+  for (const name of NAMES) world.servers.set(name, { ...HEALTHY, expiring: [{ kind: 'token', name: 'ci', ...DUE }] });
+  assert.deepEqual(await world.pass(10), ['+token-expiry ci']);
+
+  for (const name of NAMES) world.servers.set(name, HEALTHY);
+  assert.deepEqual(await world.pass(300), []);
+  world.machine.submit({ ...record, value: null });
+
+  assert.deepEqual(await world.pass(60), ['-token-expiry ci']);
+});
+
+test('three full disks that cause 507s are one problem', async () => {
+  const world = new World();
+  const { state } = world.machine;
+
+  for (const name of NAMES) world.servers.set(name, { ...HEALTHY, diskRemainingSeconds: 0 });
+  state.meta = { ...state.meta, shortage: { isScarce: true, servers: NAMES.map((name) => ({ name, freeBytes: 1 })) } };
+
+  assert.deepEqual(await world.pass(300), ['+storage-low']);
+});
+
+test('a stalled clock is reported, and recovers when the clocks catch up', async () => {
+  const world = new World();
+
+  world.machine.apply({ type: 'note-wishes', nowMs: NOON_MS + 300_000, wishes: [] });
+
+  assert.deepEqual([await world.pass(200), await world.pass(200)], [['+stalled-clock'], ['-stalled-clock']]);
+});
+
+test('damage that healed between two rounds is reported once, and later damage until it has healed', async () => {
+  const world = new World();
+  const report = (foundMs: number, isHealed: boolean): Promise<readonly string[]> => {
+    world.servers.set('s2', { ...HEALTHY, damage: [{ part: 'state', cause: 'a wrong checksum', foundMs, isHealed }] });
+    world.failOver();
+    return world.pass(200);
+  };
+
+  assert.deepEqual([await report(1, true), await report(1, true)], [['+damage s2', '-damage s2'], []]);
+  assert.deepEqual([await report(2, false), await report(3, true)], [['+damage s2'], ['-damage s2']]);
+});
+
+test('a flapping problem soon stays open, and recovers when it stops', async () => {
+  const world = new World();
+  const sent: string[] = [];
+
+  for (let flap = 0; flap < 20; flap += 1) {
+    world.backupFailure = flap % 2 === 0 ? 'no space' : null;
+    sent.push(...(await world.pass(180)));
+  }
+
+  assert.equal(sent.map(([sign]) => sign).join(''), '+-+-+');
+  assert.deepEqual(await world.pass(480), ['-failed-backup']);
+});
+
+test('many problems of one kind are bounded, hide no other kind, and make room an hour after their recovery', async () => {
+  const world = new World();
+  const expiring = Array.from({ length: 30 }, (_, at) => ({ kind: 'token', name: `t${at}`, ...DUE }) as const);
+
+  world.servers.set('s1', { ...HEALTHY, expiring }).set('s2', 'down');
+  assert.deepEqual((await world.pass(100)).slice(EPISODES_MAX), ['+server-down s2']);
+  world.servers.set('s1', { ...HEALTHY, expiring: expiring.slice(1) });
+  assert.deepEqual(await world.pass(100), ['-token-expiry t0']);
+  world.machine.clock.advance(3_600_000);
+
+  assert.deepEqual(await world.pass(20), [`+token-expiry t${EPISODES_MAX}`]);
+  assert.equal(episodesOf(world.machine.state).length, EPISODES_MAX + 1);
+});
+
+test('nothing is proposed while level 13 is held or a backup is restored, and the problem is reported afterwards', async () => {
+  for (const obstacle of [{ featureLevel: 13 }, { restoring: { backup: 'b', after: '', rows: 0 } }]) {
+    const world = new World();
+    const { state } = world.machine;
+    const { meta } = state;
+    world.servers.set('s2', 'down');
+
+    state.meta = { ...meta, ...obstacle };
+    await world.pass(100);
+    assert.equal(world.submissions, 0);
+    state.meta = meta;
+
+    assert.deepEqual(await world.pass(100), ['+server-down s2']);
+  }
+});

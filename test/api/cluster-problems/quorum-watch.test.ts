@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { QuorumWatch } from '../../../src/api/cluster-problems/quorum-watch.ts';
+import { ROUND_MS, startWatches } from '../../../src/api/cluster-problems/start-watches.ts';
+import { silentLog } from '../../../src/base/telemetry.ts';
+import type { Rule } from '../../../src/messages/routing.ts';
+import { VirtualClock } from '../../base/virtual-clock.ts';
+
+class World {
+  readonly clock = new VirtualClock(0);
+  readonly files = new Map<string, Uint8Array>();
+  hasLeader = false;
+  isReceiverDown = false;
+  readonly #watches = new Map<string, QuorumWatch>();
+  readonly #sent: string[] = [];
+
+  start(node: string): this {
+    const watch = new QuorumWatch({
+      self: { node, name: node },
+      checks: async () => [{ name: 'leader', isOk: this.hasLeader, detail: 'no leader is known' }],
+      members: async () => ['s1', 's2', 's3', 's4', 's5', 's6', 's7'],
+      survey: async () =>
+        new Map(
+          [...this.#watches].map(([id, { standing }]) => [
+            id,
+            { report: { quorum: standing }, aheadMs: 0, errorMs: 0 },
+          ]),
+        ),
+      sender: {
+        send: async ({ cluster }, only) => {
+          this.#sent.push(`${node} ${cluster?.happening} to ${only ?? 'all'}`);
+          return this.isReceiverDown ? [{ receiver: 'ops', error: 'is down' }] : [];
+        },
+      },
+      disk: {
+        readFile: async () => this.files.get(node),
+        replaceFile: async (_name, bytes) => void this.files.set(node, bytes),
+      },
+      clock: this.clock,
+      log: silentLog,
+    });
+    this.#watches.set(node, watch);
+    return this;
+  }
+
+  async pass(seconds: number): Promise<readonly string[]> {
+    for (let ms = 0; ms < seconds * 1_000; ms += ROUND_MS) {
+      this.clock.advance(ROUND_MS);
+      await Promise.all([...this.#watches.values()].map((watch) => watch.round()));
+    }
+    return this.#sent.splice(0);
+  }
+}
+
+test('one survivor reports a lost quorum and its return, although it restarts and another server comes back', async () => {
+  const world = new World().start('s3').start('s2');
+
+  assert.deepEqual([await world.pass(60), await world.pass(10)], [[], ['s2 cluster-problem to all']]);
+  assert.deepEqual(await world.start('s2').start('s1').pass(300), []);
+  world.hasLeader = true;
+
+  assert.deepEqual(await world.pass(300), ['s2 cluster-recovered to all']);
+  assert.deepEqual(await world.start('s2').pass(300), []);
+});
+
+test('a lost quorum is retried for the receivers that lack it, and a damaged file does not stop it', async () => {
+  const world = new World();
+  world.files.set('s1', Buffer.from('{"news":'));
+  world.start('s1').isReceiverDown = true;
+  await world.pass(70);
+
+  world.isReceiverDown = false;
+
+  assert.deepEqual(await world.pass(300), ['s1 cluster-problem to ops']);
+});
+
+test('nothing is checked until a rule asks, and then a held level is logged once', async () => {
+  const clock = new VirtualClock(0);
+  const rules: Rule[] = [{ labels: {}, on: null, to: ['ops'] }];
+  const calls: string[] = [];
+  const stop = startWatches({
+    watches: [{ round: async () => void calls.push('round'), reset: () => {} }],
+    rules: () => ({ rules, receivers: new Map(), ownersOn: [] }),
+    levelIssues: () => ['hold-feature-level is set on s1'],
+    clock,
+    log: { ...silentLog, warn: (line) => void calls.push(line) },
+  });
+
+  for (let round = 0; round < 5; round += 1) {
+    if (round === 2) rules.push({ labels: {}, on: ['cluster-problem'], to: ['ops'] });
+    if (round === 4) stop();
+    clock.advance(ROUND_MS * 1.1);
+    await turn();
+  }
+
+  assert.match(calls.join('|'), /^round\|[^|]+ while hold-feature-level is set on s1\|round$/);
+});
