@@ -16,9 +16,16 @@ export interface Disk {
   openStorage(name: string, memoryBytes?: number): Promise<Storage>;
   /** Opens or creates a journal (an append-only store), which must not be open. It is listed and removed as a store. */
   openJournal(name: string): Promise<Journal>;
+  /**
+   * Reads all files of a closed store, and returns whether one fails its checksums. That is no proof of damaged rows: the
+   * block may be obsolete, or belong to an interrupted compaction. Absent if there are no files.
+   */
+  hasBadBlocks?(name: string): Promise<boolean>;
   storageNames(): Promise<readonly string[]>;
   /** Deletes a closed store. Does nothing if it is missing. */
   removeStorage(name: string): Promise<void>;
+  /** Renames a closed store, replacing any store of the new name. Does nothing if it is missing. */
+  moveStorage(name: string, newName: string): Promise<void>;
   /** Returns the last durable content, or undefined if the file is missing. */
   readFile(name: string): Promise<Uint8Array | undefined>;
   /** Atomic and durable: writes a temporary file, syncs it, renames it and syncs the directory. */

@@ -82,10 +82,29 @@ export const CLUSTER_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'Unreachable servers that this leader removed automatically.',
     'see `--remove-gone-after`. Find out why the server was unreachable',
   ),
+  carillon_damaged: gauge(
+    'Whether a part of the data directory is damaged: `state`, `log`, `output` or `node`.',
+    'absent until damage is found, and 0 once it is healed. See `carillon doctor`',
+    'part',
+  ),
+  carillon_damage_found_timestamp_seconds: gauge(
+    'When damage to a part of the data directory was last found.',
+    'check the disk, even if the node has healed itself',
+    'part',
+  ),
   carillon_state_comparisons_total: counter(
     "Comparisons of this server's state with another server's at the same log index.",
     'about one every ten seconds per server. Alert on `different`, which means state divergence',
     'outcome',
+  ),
+  carillon_state_scrubs_total: counter(
+    "Completed background checks of this server's whole stored state.",
+    'one after each start, and then one a day. `intact`, or `damaged`: check the disk',
+    'outcome',
+  ),
+  carillon_state_scrub_seconds: gauge(
+    'Duration of the last scrub, including its pauses.',
+    'grows with the state, and is ten times longer on a busy server',
   ),
   carillon_raft_fsync_seconds: histogram(
     FAST,
