@@ -263,7 +263,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
         ...{ context, reader, sender, disk, member: options.member, log: nodeLog },
         self: { node: node.self.node, name: settings.nodeName },
         hasBackups: settings.backupDir !== '',
-        report: outlook.latest,
+        report: () => ({ ...outlook.latest(), damage: node.damage() }),
       });
       const endBackups = startBackups({
         ...{ settings, backend, isLeader, metrics, log: nodeLog },

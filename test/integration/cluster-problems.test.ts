@@ -90,7 +90,7 @@ async function everyProblem(context: TestContext): Promise<void> {
 }
 
 async function damageState(directory: string): Promise<void> {
-  const name = (await readdir(directory)).find((one) => /^state-\d/.test(one)) ?? assert.fail('no state');
+  const name = (await readdir(directory)).find((one) => /^state($|-\d)/.test(one)) ?? assert.fail('no state');
   await writeFile(join(directory, name, 'CURRENT'), 'damaged');
 }
 
@@ -143,7 +143,10 @@ async function overNats(context: TestContext): Promise<void> {
   const [scoped, unscoped] = [await listen('team', { jobs: ['cluster-*'] }), await listen('ops', {})];
   const expect = expecter(() => unscoped);
 
-  for (const name of ['s2', 's3']) await cluster.stop(name);
+  for (const name of ['s2', 's3']) {
+    await cluster.nodes.get(name)?.stop();
+    cluster.nodes.delete(name);
+  }
   await expect('+no-quorum');
   await start('s2');
   await expect('-no-quorum', '+server-down s3');

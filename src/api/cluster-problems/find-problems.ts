@@ -2,6 +2,8 @@
 import type { ProblemKind, ProblemName } from '../../messages/cluster-events.ts';
 import { type ClusterShortage, shortageText } from '../../scheduler/state/model/meta-fields.ts';
 import type { ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
+import { type DamageReport, isDamageReport } from '../../store/damage.ts';
+import { damageFinding } from '../doctor/damage-rule.ts';
 import { checkTimeAhead } from '../doctor/go-live-rules.ts';
 import type { Outlook } from '../doctor/node-report.ts';
 import { SPACE_ADVICE } from '../doctor/outlook-rules.ts';
@@ -9,6 +11,7 @@ import { EXPIRY_KINDS, expiryText, readDueExpiries } from '../expiry/expiry.ts';
 
 /** What a server knows about itself without any I/O. Other versions read it; an absent field is unknown. */
 export interface BriefReport extends Partial<Outlook> {
+  readonly damage?: readonly DamageReport[];
   readonly quorum?: QuorumStanding;
 }
 
@@ -68,6 +71,7 @@ function* serverFindings({ name, alive, reply }: WatchedServer, { shortage }: Wa
     const advice = `Start it. If its data is lost, run carillon cluster replace ${name}.`;
     yield { kind: 'server-down', subject: name, text: `server ${name} is unreachable`, advice };
   }
+  yield* damageFindings(name, [reply?.report.damage].flat().filter(isDamageReport));
   // `storage-low` already lists the servers.
   if (reply?.report.diskRemainingSeconds === 0 && shortage === undefined)
     yield { kind: 'low-disk', subject: name, text: `disk space is low on ${name}`, advice: SPACE_ADVICE };
@@ -76,6 +80,16 @@ function* serverFindings({ name, alive, reply }: WatchedServer, { shortage }: Wa
     if (expiry.kind === 'token') yield { kind: 'token-expiry', subject: expiry.name, ...words };
     else yield { kind: 'expiry', subject: `${expiry.kind} ${expiry.name}`, ...words };
   }
+}
+
+/** All damaged parts of a server are one problem. */
+function* damageFindings(name: string, reports: readonly DamageReport[]): Generator<Finding> {
+  const [newest] = reports.toSorted((left, right) => right.foundMs - left.foundMs);
+  if (newest === undefined) return;
+  const worst = reports.find(({ isHealed }) => !isHealed) ?? newest;
+  const { detail: text, advice } = damageFinding(name, worst);
+  const occurrence = String(newest.foundMs);
+  yield { kind: 'damage', subject: name, text, advice: advice ?? '', occurrence, isOver: worst.isHealed };
 }
 
 /** Whether the facts show that a problem without a finding is gone. The problems of a removed server go with it. */

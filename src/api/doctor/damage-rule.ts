@@ -1,5 +1,5 @@
 /** The findings about damaged data directories, which belong to the check `disks`. */
-import { damageText, isDamageReport, RESTORE_REMEDY } from '../../store/damage.ts';
+import { type DamageReport, damageText, isDamageReport, RESTORE_REMEDY } from '../../store/damage.ts';
 import { type Facts, serverReports } from './facts.ts';
 import { failed, type Result, warning } from './findings.ts';
 
@@ -11,9 +11,11 @@ export function damageFindings(facts: Facts): readonly Result[] {
     [damage]
       .flat()
       .filter(isDamageReport)
-      .map((report) => {
-        const detail = `on ${name}, ${damageText(report)}`;
-        return report.isHealed ? warning(detail, CHECK_DISK) : failed(detail, `${CHECK_DISK} ${REPAIR}`);
-      }),
+      .map((report) => damageFinding(name, report)),
   );
+}
+
+export function damageFinding(name: string, report: DamageReport): Result {
+  const detail = `on ${name}, ${damageText(report)}`;
+  return report.isHealed ? warning(detail, CHECK_DISK) : failed(detail, `${CHECK_DISK} ${REPAIR}`);
 }
