@@ -73,6 +73,7 @@ export const LONG = {
     'integration/upgrade-hold',
     'integration/upgrade-to-encryption',
   ],
+  damage: ['integration/seeded-damage'],
   page: ['page/'],
   clients: ['clients/installation', 'clients/outbox', 'clients/typescript-package'],
   apps: ['apps/'],

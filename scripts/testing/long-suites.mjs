@@ -167,6 +167,7 @@ const EXTENDED = {
     debian: ['python3'],
     conda: { ...HELM, etcd: 'etcd', 'kube-apiserver': 'kubernetes-server' },
   },
+  damage: { about: '100 damaged files in the directories of three servers', items: testsOf('damage') },
   'full-length': {
     about: 'more kills, outages, random requests and differential sequences',
     items: FILES.filter(isSized).map((file) => test(file, { size: 'long' })),

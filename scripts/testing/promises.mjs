@@ -4,7 +4,7 @@ export const PROMISES = {
   P2: ['integration/kill-nine', 'integration/cluster-failover'],
   P3: ['integration/cluster-agents', 'integration/cluster-failover'],
   P4: ['integration/cluster-outbox', 'integration/cluster-restart'],
-  P5: ['integration/cluster-divergence'],
+  P5: ['integration/cluster-divergence', 'integration/damaged-data'],
   P6: ['integration/misbehaving-jobs'],
   P7: ['integration/storage-error', 'integration/cluster-disk-space'],
   P8: ['integration/node-lifecycle', 'integration/threats/agent', 'integration/threats/roles'],

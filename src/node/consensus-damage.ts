@@ -6,7 +6,7 @@ import type { Transport } from '../cluster/transport/transport.ts';
 import type { LogStore } from '../raft/log/log-store.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { hasFeature } from '../scheduler/state/model/feature-level.ts';
-import { CheckedStorage } from '../scheduler/storage/checked-storage.ts';
+import type { CheckedStorage } from '../scheduler/storage/checked-storage.ts';
 import type { DamageOptions } from '../scheduler/storage/damage-actor.ts';
 import type { OpenedState } from '../scheduler/storage/open-state.ts';
 import { stateMeta } from '../scheduler/storage/snapshot.ts';
@@ -23,6 +23,7 @@ interface DamageParts {
   readonly backend: { send(update: DamageUpdate): void };
   readonly opened: OpenedState;
   readonly state: State;
+  readonly storage: () => CheckedStorage;
   readonly storageName: () => string;
   readonly logStore: LogStore;
   /** Where this start found the log damaged, if it did. */
@@ -46,9 +47,9 @@ export async function loadDamage(parts: DamageParts): Promise<Omit<DamageOptions
     node: self.node,
     records: records.filter(({ isHealed }) => !isHealed),
     condition() {
-      const { storage } = state;
-      const checked = storage instanceof CheckedStorage ? storage : undefined;
-      isCaughtUp ||= (checked?.damage ? state.meta.appliedIndex : stateMeta(storage).index) >= committedIndex;
+      const storage = parts.storage();
+      // A damaged storage may refuse every read.
+      isCaughtUp ||= (storage.damage ? state.meta.appliedIndex : stateMeta(storage).index) >= committedIndex;
       const { voters = self.voters, outgoing = [] } = logStore.configurations.at(-1)?.configuration ?? {};
       return {
         storage: parts.storageName(),

@@ -112,7 +112,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     nowMs: system.clock.now(),
     findSource: () => findStateSource({ journal, ballot, clusterUuid, node: self.node }),
   });
-  let storageName = opened.name;
+  let { storage, name: storageName } = opened;
   const state = new State(opened.storage, self.knownLevel);
   const meta = stateMeta(opened.storage);
   const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta });
@@ -123,13 +123,13 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     ...options,
     opened,
     state,
+    storage: () => storage,
     storageName: () => storageName,
     logStore,
     logCause,
   });
   const schedules = new Schedules(zones, state);
   const { clock, log, metrics } = system;
-  let { storage } = opened;
   const snapshotPort = createSnapshotPort({
     disk,
     state,

@@ -28,7 +28,7 @@ function setup(content?: unknown, storages: readonly string[] = []) {
   };
   return {
     files,
-    stored: (): unknown => JSON.parse(new TextDecoder().decode(bytes)),
+    stored: (): unknown => JSON.parse(new TextDecoder().decode(bytes), (key, value) => (key === 'crc' ? undefined : value)),
     writes: () => writes,
   };
 }
@@ -238,3 +238,12 @@ function singleUseIdGenerator(): () => string {
     return NODE;
   };
 }
+
+test('an identity file that was altered is refused, even if it still looks valid', async () => {
+  const { files } = setup();
+  await openIdentity(files, OPTIONS);
+
+  const altered = setup(new TextDecoder().decode(await files.readFile('node.json')).replace(NODE, LOWEST));
+
+  await assert.rejects(openIdentity(altered.files, OPTIONS), /is not understood.*carillon cluster replace/);
+});

@@ -63,7 +63,7 @@ class Directory {
   }
 
   openState() {
-    return this.run(openVerifiedState({ disk: this.disk, log: silentLog, findSource: async () => 'nobody' }));
+    return this.run(openVerifiedState({ disk: this.disk, log: silentLog, nowMs: 0, findSource: async () => 'nobody' }));
   }
 }
 

@@ -110,7 +110,7 @@ test('a directory with an unreadable log is rejected as unusable, with or withou
   assertRefused(
     withBallot,
     DIRECTORY_UNUSABLE,
-    /only voter, so no other has the lost data: restore its data directory/,
+    /only voter, so no other has the lost data: move the data directory aside.*carillon restore/,
   );
   assertRefused(
     withoutBallot,

@@ -13,7 +13,7 @@ function deliver(channel: Channel, message: { readonly type: string }) {
   const actor = { send: (sent: unknown) => void received.push(sent) };
   const forwards = { receive: (_from: string, frame: unknown) => void received.push(frame) };
   const targets = {
-    consensus: { raft: actor, scheduler: actor, comparison: actor, forwards },
+    consensus: { raft: actor, scheduler: actor, comparison: actor, damage: actor, forwards },
     work: { executor: actor, output: actor },
   } as unknown as NodeSides;
   let listener = (_arrival: Arrival) => {};

@@ -81,6 +81,20 @@ export function diskSuite(name: string, create: () => Promise<DiskSubject>): voi
       assert.deepEqual(await disk.storageNames(), ['log', 'state-2']);
     });
 
+    check('a moved storage replaces the one with its new name, unless it is missing', async (disk) => {
+      for (const name of ['old', 'new']) {
+        const storage = await disk.openStorage(name);
+        await write(storage, put(name, '1'));
+        await storage.close();
+      }
+
+      await disk.moveStorage('old', 'new');
+      await disk.moveStorage('old', 'new');
+
+      assert.deepEqual(await disk.storageNames(), ['new']);
+      assert.deepEqual(await scan(await disk.openStorage('new'), ALL), ['old=1']);
+    });
+
     check('storages do not share rows', async (disk) => {
       const log = await disk.openStorage('log');
       const state = await disk.openStorage('state');

@@ -13,7 +13,11 @@ export function damageFindings(facts: Facts): readonly Result[] {
       .filter(isDamageReport)
       .map((report) => {
         const detail = `on ${name}, ${damageText(report)}`;
-        return report.isHealed ? warning(detail, CHECK_DISK) : failed(detail, `${CHECK_DISK} ${REPAIR}`);
+        return report.isHealed ? warning(detail, CHECK_DISK) : unhealed(detail);
       }),
   );
+}
+
+export function unhealed(detail: string): Result {
+  return failed(detail, `${CHECK_DISK} ${REPAIR}`);
 }

@@ -8,6 +8,8 @@ import { gatherFacts } from './gather-facts.ts';
 import { GO_LIVE_RULES } from './go-live-rules.ts';
 import type { CheckName } from './schemas.ts';
 import { SURVIVAL_RULES } from './survival-rules.ts';
+import { isCorruptionError } from '../../store/open-error.ts';
+import { unhealed } from './damage-rule.ts';
 
 export const DOCTOR_HANDLERS = { doctor: diagnose };
 
@@ -26,6 +28,7 @@ async function examine(context: ApiContext, request: ApiRequest): Promise<(check
     return (check) => RULES[check](facts);
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
-    return () => [unknown(error.message, 'See carillon health for this server, or ask another one.')];
+    const unchecked = unknown(error.message, 'See carillon health for this server, or ask another one.');
+    return (check) => [check === 'disks' && isCorruptionError(error) ? unhealed(error.message) : unchecked];
   }
 }

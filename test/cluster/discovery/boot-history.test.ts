@@ -36,3 +36,15 @@ test('a failed write of a boot number is reported', async (t) => {
 
   assert.match(String(await until('the write fails', async () => failures[0])), /cannot write .*heard-boots/);
 });
+
+test('an altered boot number is forgotten, because it would stop a healthy server', async (t) => {
+  const { disk, history } = await setup();
+  t.after(() => disk.close());
+  history.record(PEER, 2);
+  const stored = String(await until('it is written', () => disk.readFile('heard-boots')));
+  const intact = await openBootHistory(disk, () => {});
+
+  await disk.replaceFile('heard-boots', Buffer.from(stored.replace(':2', ':6')));
+
+  assert.deepEqual([intact.of(PEER), (await openBootHistory(disk, () => {})).of(PEER)], [2, 0]);
+});

@@ -49,3 +49,20 @@ test("a corrupt row in the node's store loses the result of only one attempt", a
     ['torn-mark', null],
   ]);
 });
+
+test('an altered result is not delivered, and its attempt counts as lost', async () => {
+  const clock = new VirtualClock();
+  const storage = new MemoryDatabase({ label: 'node', clock }).open();
+  const { key, value } = putFinish({ ...UNKNOWN_FINISH, execution: 'altered', finishedAtMs: 7_000 });
+  storage.write([{ type: 'put', key, value: Buffer.from(String(value).replace('7000', '6000')) }], () => {});
+  clock.advance(1);
+
+  const opening = openNodeStore(storage);
+  for (let turn = 0; turn < 9; turn += 1) {
+    await null;
+    clock.advance(1);
+  }
+  const { finishes, marks } = await opening;
+
+  assert.deepEqual([finishes, marks.map(({ execution }) => execution)], [[], ['altered']]);
+});

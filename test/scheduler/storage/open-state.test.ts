@@ -21,7 +21,9 @@ import { openSystemDisk } from '../../../src/store/system-disk.ts';
 import { RecordingLog } from '../../actors/harness.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { MemoryDrive } from '../../store/memory-disk.ts';
+import { writeDamage } from '../../../src/store/damage-records.ts';
 
+const DAMAGE = { part: 'state', cause: 'a bad row', foundMs: 0, isHealed: false } as const;
 const ROW_KEY = 'finished/0/1';
 
 /** A server's disk, which persists across restarts. */
@@ -148,9 +150,12 @@ test('a corrupt state that was set aside is removed once a new state has been re
   const server = new ServerDisk();
   const name = await server.fill();
   server.drive.database(name).decay(ROW_KEY, null);
-  await server.open('peers');
+  await server.open('log');
   server.restart();
   await server.fill();
+  for (let start = 0; start < 2; start += 1) await server.fill();
+  assert.deepEqual(await server.run(server.disk.storageNames()), [name, 'state-0'], 'the replay is not complete');
+  await server.run(writeDamage(server.disk, { ...DAMAGE, isHealed: true }, server.log));
 
   for (let start = 0; start < 2; start += 1) {
     assert.equal((await server.open())?.name, 'state-0');
@@ -158,6 +163,19 @@ test('a corrupt state that was set aside is removed once a new state has been re
   }
 
   assert.deepEqual(await server.run(server.disk.storageNames()), ['state-0']);
+});
+
+test('a restart ends a false alarm without a rebuild, but not a real one', async () => {
+  for (const isReal of [false, true]) {
+    const server = new ServerDisk();
+    const name = await server.fill(true);
+    await server.run(writeDamage(server.disk, { ...DAMAGE, storage: name }, server.log));
+    if (isReal) server.drive.database(name).decay(ROW_KEY, null);
+
+    const opened = await server.open('nobody');
+
+    assert.deepEqual([appliedIndexOf(opened), opened?.damage?.storage], [70, isReal ? name : undefined]);
+  }
 });
 
 test('a state is rebuilt if its meta row is missing, truncated or of the wrong type', async () => {
@@ -243,7 +261,7 @@ test('a divergence mark does not apply to a later state with the same name', asy
     server.restart();
   }
 
-  assert.deepEqual(names, ['state', 'state-0', 'state', 'state-0']);
+  assert.deepEqual(names, ['state', 'state-0', 'state-1', 'state-0']);
 });
 
 test('a crash at any step of a rebuild never brings the bad state back into use', async () => {

@@ -100,7 +100,7 @@ test('a snapshot install removes both a corrupt state that was set aside and its
   await target.filled(10, 20);
   target.drive.crash(() => 0, 'any-subset');
   const disk = target.drive.open();
-  const replacement = replaceWithEmptyState(disk, { name: 'state', kept: null }, false);
+  const replacement = replaceWithEmptyState(disk, { name: 'state', kept: null });
   await target.call((done) => void replacement.then(({ storage }) => storage.close()).then(() => done(null, null)));
   target.drive.crash(() => 0, 'any-subset');
   const receiver = await target.start();
@@ -112,6 +112,17 @@ test('a snapshot install removes both a corrupt state that was set aside and its
   await target.settle();
 
   assert.deepEqual(await target.storages(), ['state-70-3-1']);
+});
+
+test('a snapshot is not written into a kept state that came from the same snapshot', async () => {
+  const [source, target] = [new SnapshotServer(), new SnapshotServer()];
+  const { meta, chunks } = await source.chunks((await source.filled(10, 70)).port);
+  await replaceWithEmptyState(target.drive.open(), { name: 'state-70-3-1', kept: null });
+  target.drive.crash(() => 0, 'any-subset');
+
+  await target.install((await target.start()).port, meta, chunks);
+
+  assert.deepEqual(await target.storages(), ['state', 'state-70-3-2']);
 });
 
 test('a snapshot is unaffected by entries applied after it was opened', async () => {
