@@ -39,6 +39,7 @@ import { type ComparisonMessage, createComparisonActor } from '../scheduler/stor
 import { createDamageActor, type DamageMessage } from '../scheduler/storage/damage-actor.ts';
 import type { StoredAnswer } from '../scheduler/storage/flusher.ts';
 import { distrustState, openVerifiedState } from '../scheduler/storage/open-state.ts';
+import { createScrubActor, type ScrubMessage } from '../scheduler/storage/scrub-actor.ts';
 import { createSnapshotPort, stateMeta } from '../scheduler/storage/snapshot.ts';
 import {
   type ConfigurationMessage,
@@ -111,7 +112,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     nowMs: system.clock.now(),
     findSource: () => findStateSource({ journal, ballot, clusterUuid, node: self.node }),
   });
-  let storageName = opened.name;
+  let { storage, name: storageName } = opened;
   const state = new State(opened.storage, self.knownLevel);
   const meta = stateMeta(opened.storage);
   const logStore = await openLogStore({ journal, ballot, clusterUuid, state: meta });
@@ -122,6 +123,7 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     ...options,
     opened,
     state,
+    storage: () => storage,
     storageName: () => storageName,
     logStore,
     logCause,
@@ -133,8 +135,9 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     state,
     names: opened,
     clock,
-    onReplaced: (name) => {
+    onReplaced: (name, installed) => {
       storageName = name;
+      storage = installed.replacing(storage);
     },
   });
 
@@ -169,6 +172,11 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
   const outcomes = new OutcomeCounter(metrics, {
     fires: 'carillon_server_fires_total',
     runs: 'carillon_server_runs_total',
+  });
+  storage.onDamage = (found) => damage.send({ type: 'damaged', ...found });
+  system.spawn<ScrubMessage>({
+    name: 'scrub',
+    create: createScrubActor({ storage: () => storage, meta: () => state.meta }),
   });
   const stateActor = system.spawn<StateMessage, StoredAnswer>({
     name: 'state',

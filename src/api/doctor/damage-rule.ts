@@ -17,5 +17,9 @@ export function damageFindings(facts: Facts): readonly Result[] {
 
 export function damageFinding(name: string, report: DamageReport): Result {
   const detail = `on ${name}, ${damageText(report)}`;
-  return report.isHealed ? warning(detail, CHECK_DISK) : failed(detail, `${CHECK_DISK} ${REPAIR}`);
+  return report.isHealed ? warning(detail, CHECK_DISK) : unhealed(detail);
+}
+
+export function unhealed(detail: string): Result {
+  return failed(detail, `${CHECK_DISK} ${REPAIR}`);
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SnapshotReader, SnapshotWriter } from '../../../src/raft/model/raft-protocol.ts';
 import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
+import type { CheckedStorage } from '../../../src/scheduler/storage/checked-storage.ts';
 import { stateMeta } from '../../../src/scheduler/storage/snapshot.ts';
 import { replaceWithEmptyState } from '../../../src/scheduler/storage/state-names.ts';
 import { rowOf, SnapshotServer } from './snapshot-server.ts';
@@ -99,7 +100,7 @@ test('a snapshot install removes both a corrupt state that was set aside and its
   await target.filled(10, 20);
   target.drive.crash(() => 0, 'any-subset');
   const disk = target.drive.open();
-  const replacement = replaceWithEmptyState(disk, { name: 'state', kept: null }, false);
+  const replacement = replaceWithEmptyState(disk, { name: 'state', kept: null });
   await target.call((done) => void replacement.then(({ storage }) => storage.close()).then(() => done(null, null)));
   target.drive.crash(() => 0, 'any-subset');
   const receiver = await target.start();
@@ -111,6 +112,17 @@ test('a snapshot install removes both a corrupt state that was set aside and its
   await target.settle();
 
   assert.deepEqual(await target.storages(), ['state-70-3-1']);
+});
+
+test('a snapshot is not written into a kept state that came from the same snapshot', async () => {
+  const [source, target] = [new SnapshotServer(), new SnapshotServer()];
+  const { meta, chunks } = await source.chunks((await source.filled(10, 70)).port);
+  await replaceWithEmptyState(target.drive.open(), { name: 'state-70-3-1', kept: null });
+  target.drive.crash(() => 0, 'any-subset');
+
+  await target.install((await target.start()).port, meta, chunks);
+
+  assert.deepEqual(await target.storages(), ['state', 'state-70-3-2']);
 });
 
 test('a snapshot is unaffected by entries applied after it was opened', async () => {
@@ -226,4 +238,20 @@ test('a snapshot with an unsupported feature level is rejected as `newer-directo
 
   assert.equal(receiver.state.meta.appliedIndex, 20);
   assert.deepEqual(target.replaced, []);
+});
+
+test('a server that finds its state damaged while sending it reports that, and opens no further snapshot', async () => {
+  const source = new SnapshotServer();
+  const { state, port } = await source.filled(10, 70);
+  const finders: string[] = [];
+  (state.storage as CheckedStorage).onDamage = ({ foundBy }) => finders.push(foundBy);
+  await source.call<void>((done) => state.storage.write([{ type: 'delete', key: 'finished/70/5' }], done));
+
+  await assert.rejects(source.chunks(port), /does not match its checksum at log entry 70/);
+
+  await assert.rejects(
+    source.call((done) => port.open(done)),
+    /is damaged/,
+  );
+  assert.deepEqual(finders, ['snapshot']);
 });
