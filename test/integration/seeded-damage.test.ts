@@ -18,7 +18,7 @@ test(`a server recovers from each of ${COUNT} damages, and runs nothing altered 
   const random = testRandom();
   const cluster = await SupervisedCluster.start();
   t.after(() => cluster.close());
-  await cluster.call('s1', 'POST', '/v1/tokens', { body: { name: 'reader', role: 'viewer' }, status: 201 });
+  await cluster.call('s1', 'POST', '/v1/tokens/reader', { body: { role: 'viewer' }, status: 201 });
   for (const name of SERVERS) {
     // A restart moves the rows into tables.
     await cluster.leadAndRun(name);
