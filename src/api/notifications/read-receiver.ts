@@ -5,7 +5,7 @@ import { isJsonMap, type Json, splitKeywords } from '../../jobs/values/field-typ
 import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
 import { readRule, textOf } from '../../messages/rules-file.ts';
 import { openStored, type ReceiverOptions, type ReceiverRoute } from '../../messages/stored-receivers.ts';
-import { OWNER, PROBLEM_EVENTS } from '../../messages/subscriptions.ts';
+import { PROBLEM_EVENTS } from '../../messages/subscriptions.ts';
 import { parseJson, shorten } from '../json.ts';
 import { invalid } from '../problem.ts';
 import { RECEIVER_TYPES } from './schemas.ts';
@@ -52,8 +52,8 @@ function readSelection(
   const events = on ?? [...PROBLEM_EVENTS, ...CLUSTER_EVENT_NAMES];
   const own: ValidationError[] = [];
   const rule = readRule(
-    { on: splitKeywords(events).join() === 'none' ? null : events, labels, to: OWNER },
-    [OWNER],
+    { on: splitKeywords(events).join() === 'none' ? null : events, labels, to: 'any@example.org' },
+    [],
     '',
     own,
   );
