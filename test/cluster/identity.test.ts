@@ -28,7 +28,8 @@ function setup(content?: unknown, storages: readonly string[] = []) {
   };
   return {
     files,
-    stored: (): unknown => JSON.parse(new TextDecoder().decode(bytes), (key, value) => (key === 'crc' ? undefined : value)),
+    stored: (): unknown =>
+      JSON.parse(new TextDecoder().decode(bytes), (key, value) => (key === 'crc' ? undefined : value)),
     writes: () => writes,
   };
 }

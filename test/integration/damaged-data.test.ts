@@ -26,10 +26,16 @@ test('after a bit flips on the leader of three, it hands over, heals and reports
   assert.match(exit?.error ?? '', /the state is damaged.*transferring leadership.*The next start verifies it/s);
   assert.match(logs.join(), /Rebuilding it from the local log, and \S+\/state is kept until then/);
   assert.equal(await cluster.countRuns(), 3);
-  await until('the old state is removed', async () => !existsSync(join(cluster.directoryOf('s1'), 'state')) || undefined);
+  await until(
+    'the old state is removed',
+    async () => !existsSync(join(cluster.directoryOf('s1'), 'state')) || undefined,
+  );
   assert.match((await cluster.call('s1', 'GET', '/readyz?verbose')).text, /the state was damaged \(found at /);
   assert.match((await cluster.call('s1', 'GET', '/metrics')).text, /^carillon_damaged\{part="state"\} 0$/m);
-  assert.match((await cluster.call('s2', 'GET', '/v1/doctor')).text, /on s1, the state was damaged \(row .* is intact again/);
+  assert.match(
+    (await cluster.call('s2', 'GET', '/v1/doctor')).text,
+    /on s1, the state was damaged \(row .* is intact again/,
+  );
 });
 
 test('a single server survives lost output and a lost pointer file, and names the remedy for a damaged state', async () => {
@@ -58,7 +64,10 @@ test('a single server survives lost output and a lost pointer file, and names th
   assert.equal(findings.find(({ advice }) => advice?.includes('carillon restore'))?.status, 'failed');
   assert.equal(await metricOf(node, 'carillon_damaged{part="state"}'), 1);
   await node.stop();
-  await assert.rejects(startDevNode({ directory }), /with 6.*does not match its checksum.*move the data directory aside.*carillon restore/s);
+  await assert.rejects(
+    startDevNode({ directory }),
+    /with 6.*does not match its checksum.*move the data directory aside.*carillon restore/s,
+  );
 
   await rename(directory, `${directory}.old`);
   node = await startDevNode({ directory });

@@ -11,7 +11,8 @@ import { pick, SEED, testRandom } from '../helpers/seed.ts';
 
 const COUNT = Number(process.env['CARILLON_DAMAGES'] ?? 100);
 const KINDS = new RegExp(process.env['CARILLON_DAMAGE_KINDS'] ?? '');
-const REACTIONS = /from the local log|from the leader, |has been set aside|the Raft log was damaged|now refers to|cluster replace/g;
+const REACTIONS =
+  /from the local log|from the leader, |has been set aside|the Raft log was damaged|now refers to|cluster replace/g;
 
 test(`a server recovers from each of ${COUNT} damages, and runs nothing altered (seed ${SEED})`, async (t) => {
   assert(COUNT > 0, 'CARILLON_DAMAGES must be a positive number');
@@ -36,7 +37,10 @@ test(`a server recovers from each of ${COUNT} damages, and runs nothing altered 
       return KINDS.test(kind) ? harms.map((harm) => ({ title: `${harm} ${kind}`, harm, paths })) : [];
     });
     const fewest = Math.min(...cases.map(({ title }) => tries.get(title) ?? 0));
-    const { title, harm, paths } = pick(random, cases.filter((one) => (tries.get(one.title) ?? 0) === fewest));
+    const { title, harm, paths } = pick(
+      random,
+      cases.filter((one) => (tries.get(one.title) ?? 0) === fewest),
+    );
     tries.set(title, fewest + 1);
     const offset = damageFile(pick(random, paths), harm, random);
     hasPassed = false;

@@ -17,7 +17,8 @@ async function setupStore(t: TestContext) {
   const damage = new DamageStatus(clock, metrics);
   const stops: unknown[] = [];
   const options = { disk, clock, damage, log: new RecordingLog(), memoryBytes: 2 ** 20 };
-  const open = (): Promise<Storage> => openExpendableStore('output', { ...options, onStopProcess: (error) => stops.push(error) });
+  const open = (): Promise<Storage> =>
+    openExpendableStore('output', { ...options, onStopProcess: (error) => stops.push(error) });
   /** Stores a row in a table, and returns the path of a matching file. */
   const fill = async (file: RegExp): Promise<string> => {
     const storage = await open();
@@ -30,7 +31,9 @@ async function setupStore(t: TestContext) {
   return { disk, clock, damage, stops, open, fill };
 }
 
-test('a store that has lost a file is set aside and reported; one copy is kept, for a day', { slow: true }, async (t) => {
+test('a store that has lost a file is set aside and reported; one copy is kept, for a day', {
+  slow: true,
+}, async (t) => {
   const { disk, clock, damage, open, fill } = await setupStore(t);
 
   for (const file of [/ldb/, /CURRENT/, /MANIFEST/]) {
@@ -39,14 +42,19 @@ test('a store that has lost a file is set aside and reported; one copy is kept, 
     await (await open()).close();
 
     assert.deepEqual(await disk.storageNames(), ['output', 'output.damaged']);
-    assert.deepEqual(damage.reports.map(({ foundMs, isHealed }) => [foundMs, isHealed]), [[clock.now(), true]]);
+    assert.deepEqual(
+      damage.reports.map(({ foundMs, isHealed }) => [foundMs, isHealed]),
+      [[clock.now(), true]],
+    );
   }
   clock.advance(24 * 3_600_000);
   await open();
   assert.deepEqual([await disk.storageNames(), damage.reports], [['output'], []]);
 });
 
-test('damage that only a read finds stops the node once, and the next start sets the store aside', { slow: true }, async (t) => {
+test('damage that only a read finds stops the node once, and the next start sets the store aside', {
+  slow: true,
+}, async (t) => {
   const { disk, stops, open, fill } = await setupStore(t);
   await truncate(await fill(/ldb/), 20);
   const damaged = await open();

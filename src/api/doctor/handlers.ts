@@ -1,15 +1,15 @@
 /** The handler of `carillon doctor`: gathers the facts, and applies the rules. */
 import { CodedError } from '../../base/errors.ts';
+import { isCorruptionError } from '../../store/open-error.ts';
 import { readFields } from '../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { unhealed } from './damage-rule.ts';
 import { DOCTOR_OPERATIONS } from './definitions.ts';
 import { diagnosisOf, type Result, unknown } from './findings.ts';
 import { gatherFacts } from './gather-facts.ts';
 import { GO_LIVE_RULES } from './go-live-rules.ts';
 import type { CheckName } from './schemas.ts';
 import { SURVIVAL_RULES } from './survival-rules.ts';
-import { isCorruptionError } from '../../store/open-error.ts';
-import { unhealed } from './damage-rule.ts';
 
 export const DOCTOR_HANDLERS = { doctor: diagnose };
 

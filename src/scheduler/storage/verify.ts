@@ -16,7 +16,12 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 const ROWS_PER_PAGE = 2_000;
 
 /** Returns a description of the corruption, or null if there is none. Call it once, before the state is used. */
-export async function findCorruption(disk: Disk, name: string, storage: Storage, hasBadBlocks = false): Promise<string | null> {
+export async function findCorruption(
+  disk: Disk,
+  name: string,
+  storage: Storage,
+  hasBadBlocks = false,
+): Promise<string | null> {
   try {
     const noted = await disk.readFile(CLEAN_STOP_FILE);
     const isClean = noted !== undefined && Buffer.from(noted).toString('utf8') === cleanStopRecord(name, storage);

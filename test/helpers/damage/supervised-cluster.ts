@@ -4,7 +4,15 @@ import { createHash, randomBytes } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { callWithRetry, type RetryOptions } from '../call-with-retry.ts';
-import { type DevNode, NEWEST_LEVEL, type ProcessResult, type Reply, spawnNode, temporaryDirectory, until } from '../dev-node.ts';
+import {
+  type DevNode,
+  NEWEST_LEVEL,
+  type ProcessResult,
+  type Reply,
+  spawnNode,
+  temporaryDirectory,
+  until,
+} from '../dev-node.ts';
 import { freeJoinPort } from '../free-port.ts';
 import { findNatsServer } from '../nats-server.ts';
 
@@ -57,7 +65,10 @@ export class SupervisedCluster {
     for (const _name of SERVERS) addresses.push(`127.0.0.1:${await freeJoinPort()}`);
     const cluster = new SupervisedCluster(folder, addresses);
     await Promise.all(SERVERS.map(async (name) => (await cluster.#spawn(name)).process.up));
-    await until('the level is raised', async () => (await cluster.call('s1', 'GET', '/v1/cluster')).body['feature_level'] === NEWEST_LEVEL || undefined);
+    await until(
+      'the level is raised',
+      async () => (await cluster.call('s1', 'GET', '/v1/cluster')).body['feature_level'] === NEWEST_LEVEL || undefined,
+    );
     for (const name of SERVERS) {
       const body = { ...recordingJob(name, join(folder, 'ran')), tags: { on: name }, keep_output: 1_000_000 };
       await cluster.call('s1', 'POST', '/v1/jobs', { body, status: 201 });
@@ -99,7 +110,10 @@ export class SupervisedCluster {
     for (let isReplaced = false; logs.length <= EXITS_MAX; ) {
       const server = await this.#spawn(name);
       try {
-        if (isReplaced) await this.call(name === 's1' ? 's2' : 's1', 'POST', `/v1/cluster/servers/${name}/replace`, { timeoutMs: RECOVERY_MS });
+        if (isReplaced)
+          await this.call(name === 's1' ? 's2' : 's1', 'POST', `/v1/cluster/servers/${name}/replace`, {
+            timeoutMs: RECOVERY_MS,
+          });
         await this.#untilHealed(name);
         await this.leadAndRun(name);
         return [...logs, server.process.log()];
@@ -118,7 +132,10 @@ export class SupervisedCluster {
   /** Only the leader's copy of a job decides what runs. */
   async leadAndRun(name: string): Promise<void> {
     await until(`${name} leads`, async () => {
-      const { status } = (await this.server(name).node?.call('GET', '/v1/isleader', { headers: HEADERS }).catch(() => undefined)) ?? {};
+      const { status } =
+        (await this.server(name)
+          .node?.call('GET', '/v1/isleader', { headers: HEADERS })
+          .catch(() => undefined)) ?? {};
       if (status === 200) return true;
       await this.call(name, 'POST', `/v1/cluster/transfer?to=${name}`);
       return undefined;
@@ -141,7 +158,10 @@ export class SupervisedCluster {
   /** Also asserts that no altered command has run. */
   async countRuns(): Promise<number> {
     const lines = (await readFile(join(this.#folder, 'ran'), 'utf8')).split('\n').slice(0, -1);
-    assert.deepEqual(lines.filter((line) => line !== MARKER), []);
+    assert.deepEqual(
+      lines.filter((line) => line !== MARKER),
+      [],
+    );
     return lines.length;
   }
 
@@ -151,7 +171,8 @@ export class SupervisedCluster {
 
   async #untilHealed(name: string): Promise<void> {
     await this.server(name).process.up;
-    const isHealed = async (): Promise<true | undefined> => !(await this.call(name, 'GET', '/readyz?verbose')).text.includes('is damaged') || undefined;
+    const isHealed = async (): Promise<true | undefined> =>
+      !(await this.call(name, 'GET', '/readyz?verbose')).text.includes('is damaged') || undefined;
     await until(`${name} is healed`, isHealed, RECOVERY_MS);
   }
 
@@ -163,11 +184,25 @@ export class SupervisedCluster {
   async #spawn(name: string): Promise<Server> {
     // A server takes the first free port of the list.
     const addresses = new Set([this.#addresses[Number(name.slice(1)) - 1], ...this.#addresses]);
-    const args = ['--node-name', name, '--join', [...addresses].join(), '--http-addr', '127.0.0.1:0', '--tag', `on=${name}`];
+    const args = [
+      '--node-name',
+      name,
+      '--join',
+      [...addresses].join(),
+      '--http-addr',
+      '127.0.0.1:0',
+      '--tag',
+      `on=${name}`,
+    ];
     args.push('--cluster-key-file', join(this.#folder, 'key'), '--api-token-file', join(this.#folder, 'token'));
     const environment = { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` };
-    const server: Server = { process: await spawnNode('server', { directory: this.directoryOf(name), args, environment }) };
-    server.process.up.then((node) => Object.assign(server, { node }), () => {});
+    const server: Server = {
+      process: await spawnNode('server', { directory: this.directoryOf(name), args, environment }),
+    };
+    server.process.up.then(
+      (node) => Object.assign(server, { node }),
+      () => {},
+    );
     void server.process.ended.then((exit) => Object.assign(server, { exit }));
     this.#servers.set(name, server);
     return server;

@@ -2,7 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ActorRef } from '../../../src/actors/actor.ts';
 import type { RaftAnswer, RaftRequest } from '../../../src/raft/model/raft-protocol.ts';
-import { createDamageActor, type DamageMessage, type LocalCondition } from '../../../src/scheduler/storage/damage-actor.ts';
+import {
+  createDamageActor,
+  type DamageMessage,
+  type LocalCondition,
+} from '../../../src/scheduler/storage/damage-actor.ts';
 import type { DamageRecord } from '../../../src/store/damage-records.ts';
 import { RecordingLog, setup } from '../../actors/harness.ts';
 import { pick, testRandom } from '../../helpers/seed.ts';

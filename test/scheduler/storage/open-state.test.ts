@@ -16,12 +16,12 @@ import {
   whyDistrusted,
 } from '../../../src/scheduler/storage/open-state.ts';
 import { recordCleanStop } from '../../../src/scheduler/storage/verify.ts';
+import { writeDamage } from '../../../src/store/damage-records.ts';
 import type { Disk } from '../../../src/store/disk.ts';
 import { openSystemDisk } from '../../../src/store/system-disk.ts';
 import { RecordingLog } from '../../actors/harness.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { MemoryDrive } from '../../store/memory-disk.ts';
-import { writeDamage } from '../../../src/store/damage-records.ts';
 
 const DAMAGE = { part: 'state', cause: 'a bad row', foundMs: 0, isHealed: false } as const;
 const ROW_KEY = 'finished/0/1';
