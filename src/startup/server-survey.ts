@@ -10,7 +10,7 @@ import { storedSubscriptions } from '../messages/routing.ts';
 import type { NotificationConfig } from '../messages/sender.ts';
 import type { DamageReport } from '../store/damage.ts';
 import { measureSyncMs } from '../store/system-sync-probe.ts';
-import { basicReport, joinSurveys, type SurveyMember } from './node-survey.ts';
+import { basicReport, openServerSurvey, type SurveyMember } from './node-survey.ts';
 import { boundedProbe } from './outlook/bounded-probe.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 
@@ -70,13 +70,9 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
       server: { ...server, damage: options.damage() },
     };
   };
-  const surveyOthers = member === undefined ? undefined : joinSurveys(member, true, report);
   return {
     subscriptions: () => storedSubscriptions(notifications()),
-    async survey(nodes) {
-      const [others = [], own] = await Promise.all([surveyOthers?.(nodes.filter((node) => node !== nodeId)), report()]);
-      return new Map([...others, [nodeId, { report: own, aheadMs: 0, errorMs: 0 }]]);
-    },
+    survey: openServerSurvey(member, nodeId, report),
   };
 }
 

@@ -1,7 +1,9 @@
 /** The handler of `carillon doctor`: gathers the facts, and applies the rules. */
 import { CodedError } from '../../base/errors.ts';
+import { isCorruptionError } from '../../store/open-error.ts';
 import { readFields } from '../query.ts';
 import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { unhealed } from './damage-rule.ts';
 import { DOCTOR_OPERATIONS } from './definitions.ts';
 import { diagnosisOf, type Result, unknown } from './findings.ts';
 import { gatherFacts } from './gather-facts.ts';
@@ -26,6 +28,7 @@ async function examine(context: ApiContext, request: ApiRequest): Promise<(check
     return (check) => RULES[check](facts);
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
-    return () => [unknown(error.message, 'See carillon health for this server, or ask another one.')];
+    const unchecked = unknown(error.message, 'See carillon health for this server, or ask another one.');
+    return (check) => [check === 'disks' && isCorruptionError(error) ? unhealed(error.message) : unchecked];
   }
 }

@@ -37,6 +37,7 @@ import { checkLevel, hasFeature, isAtLevel } from './model/feature-level.ts';
 import type { RequestKey, Result } from './model/intent.ts';
 import type { StatusRow } from './model/status-row.ts';
 import { noteAttention } from './notifications/attention-notes.ts';
+import { noteProblem } from './notifications/cluster-problems.ts';
 import { settleNotifications } from './notifications/notification-queue.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
 import { setPause } from './queue/pauses.ts';
@@ -230,6 +231,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return changeAgents(applying, command);
     case 'note':
       return addAuditNotes(applying, command.notes);
+    case 'note-problem':
+      return noteProblem(applying, command.note);
     case 'note-attention':
       return noteAttention(applying, command.notes);
     case 'note-stream':
