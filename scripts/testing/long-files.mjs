@@ -7,6 +7,7 @@ export const LONG = {
     'integration/cluster-audit',
     'integration/cluster-forming',
     'integration/cluster-full-disk',
+    'integration/cluster-full-disk-results',
     'integration/cluster-identities',
     'integration/cluster-join',
     'integration/cluster-links',

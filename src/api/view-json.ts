@@ -223,6 +223,7 @@ export function writeLeader(view: NodeView): Readonly<Record<string, JsonOut>> {
     is_alive: view.isAlive,
     is_drained: view.isDrained,
     ...(view.isStalled && { stalled: true }),
+    ...(view.isDiskFull && { disk_full: true }),
     session: view.session,
     slots: view.slots,
     slots_used: view.slotsUsed,

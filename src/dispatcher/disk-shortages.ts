@@ -5,9 +5,11 @@
  */
 
 import type { Clock } from '../base/clock.ts';
+import { rateLimited } from '../base/log/rate-limited.ts';
 import type { Log } from '../base/telemetry.ts';
 import { type ClusterShortage, isSameShortage, shortageText } from '../scheduler/state/model/meta-fields.ts';
 import type { Shortage } from '../store/disk-space.ts';
+import { WriteBudget } from '../store/write-budget.ts';
 
 export interface DiskShortagesOptions {
   readonly clock: Pick<Clock, 'monotonic'>;
@@ -19,6 +21,7 @@ export interface DiskShortagesOptions {
 
 interface DiskReport {
   readonly shortage: Shortage | null;
+  readonly budget: WriteBudget;
   readonly atMs: number;
 }
 
@@ -28,15 +31,18 @@ const REPORT_TTL_MS = 10_000;
 const SUCCESSOR_REPORT_MS = 2_500;
 /** By this time a new leader has heard from all live servers. */
 const SETTLE_MS = 3_000;
+const WARNINGS_PER_MINUTE = 1;
 
 export class DiskShortages {
   readonly #options: DiskShortagesOptions;
   readonly #reports = new Map<string, DiskReport>();
+  readonly #limitedLog: Pick<Log, 'warn'>;
   #sinceMs = 0;
   #logged: ClusterShortage | null = null;
 
   constructor(options: DiskShortagesOptions) {
     this.#options = options;
+    this.#limitedLog = rateLimited(options.log, options.clock, WARNINGS_PER_MINUTE);
   }
 
   /** Call when this server gains or loses leadership. */
@@ -46,9 +52,25 @@ export class DiskShortages {
     this.#logged = null;
   }
 
-  record(node: string, shortage: Shortage | undefined): void {
+  record(node: string, shortage: Shortage | undefined, spareBytes = Number.POSITIVE_INFINITY): void {
     if (!this.#options.voters().includes(node)) return;
-    this.#reports.set(node, { shortage: shortage ?? null, atMs: this.#options.clock.monotonic() });
+    const budget = this.#reports.get(node)?.budget ?? new WriteBudget();
+    budget.measured(spareBytes);
+    this.#reports.set(node, { shortage: shortage ?? null, budget, atMs: this.#options.clock.monotonic() });
+  }
+
+  /** Budgets a large result. Returns false if it does not fit on a server that the quorum needs. */
+  takeSpace(bytes: number): boolean {
+    const voters = this.#options.voters();
+    const sinceMs = this.#options.clock.monotonic() - REPORT_TTL_MS;
+    const reports = voters.flatMap((node) => this.#reports.get(node) ?? []).filter(({ atMs }) => atMs >= sinceMs);
+    const fitting = reports.filter(({ budget }) => budget.fits(bytes)).length;
+    if (fitting < reports.length && fitting <= voters.length / 2) {
+      this.#limitedLog.warn('large results wait on their nodes until the servers have disk space for them');
+      return false;
+    }
+    for (const { budget } of reports) budget.take(bytes);
+    return true;
   }
 
   /**

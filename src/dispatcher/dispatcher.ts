@@ -17,11 +17,13 @@ import type { Log } from '../base/telemetry.ts';
 import type { FromNode, ToNode } from '../executors/protocol.ts';
 import { refusedFinish } from '../executors/results/finishes.ts';
 import type { Finish } from '../jobs/execution.ts';
+import { parseUid } from '../jobs/ids.ts';
 import { unpackFinish } from '../jobs/packed-finish.ts';
 import type { RaftAnswer } from '../raft/model/raft-protocol.ts';
 import type { ClusterTime } from '../scheduler/leader/cluster-time.ts';
 import type { Dispatching, Leader } from '../scheduler/leader/leader.ts';
 import { isAppended } from '../scheduler/leader/proposals.ts';
+import { idIndex } from '../scheduler/state/cluster/id-index.ts';
 import { jobRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import { recordsActivity } from '../scheduler/state/model/activity-rows.ts';
@@ -37,6 +39,7 @@ import { LeaderLease } from './failure-detector.ts';
 import { abandonedFinish, Orders, rowsOf } from './orders.ts';
 import { Outgoing } from './outgoing.ts';
 import { raiseLevel } from './raise-level.ts';
+import { ResultAdmission } from './result-admission.ts';
 import { openNames, Sessions } from './sessions.ts';
 
 export interface DispatcherOptions {
@@ -76,6 +79,7 @@ export class Dispatcher implements Dispatching<FromNode> {
   readonly #leader: Leader;
   readonly #sessions: Sessions;
   readonly #shortages: DiskShortages;
+  readonly #admission: ResultAdmission;
   readonly #lease: LeaderLease;
   readonly #orders = new Orders();
   readonly #outgoing: Outgoing;
@@ -104,6 +108,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     });
     const nameOf = (node: string) => this.#sessions.row(node)?.name;
     this.#shortages = new DiskShortages({ clock, log, voters: options.voters, nameOf });
+    this.#admission = new ResultAdmission(options.state, this.#shortages);
   }
 
   #newResults(): BurstResults {
@@ -189,10 +194,11 @@ export class Dispatcher implements Dispatching<FromNode> {
       case 'hello':
       case 'heartbeat':
         this.#options.time.heard(node, message.wallMs);
-        this.#shortages.record(node, message.shortage);
+        this.#shortages.record(node, message.shortage, message.spareBytes);
         if (message.type === 'hello') this.#sessions.hello(message);
         else {
           this.#sessions.heartbeat(message);
+          if (message.keptJobs !== undefined) this.#reportDeleted(node, message.keptJobs);
           if (message.held !== undefined) this.#leader.cache.roster.boundOrphans(node, message.boot, message.held);
         }
         return this.#refreshNode(node);
@@ -202,15 +208,27 @@ export class Dispatcher implements Dispatching<FromNode> {
         this.#sessions.leave(message);
         return this.#refreshNode(node);
       case 'result-part':
-        if (runLacking(this.#options.state, message.part)?.attempt?.node === node)
+        if (
+          runLacking(this.#options.state, message.part)?.attempt?.node === node &&
+          this.#admission.admitPart(message.part)
+        )
           this.#leader.propose({ type: 'stage-result', nowMs: this.#leader.nowMs, ...message.part });
         return;
       case 'packed-finish':
       case 'finish':
         this.#sessions.heard(node);
-        this.#results.take(node, message.finishes.map(unpackFinish));
+        this.#results.take(node, this.#admission.admitFinishes(message.finishes.map(unpackFinish)));
         return this.#flushSoon();
     }
+  }
+
+  /** A job may also be absent because this leader has yet to apply or restore it. */
+  #reportDeleted(node: string, keptJobs: readonly string[]): void {
+    const { state, toNode } = this.#options;
+    if (state.meta.restoring) return;
+    const isPast = (uid: string): boolean => (parseUid(uid)?.index ?? Number.POSITIVE_INFINITY) <= idIndex(state.meta);
+    const uids = keptJobs.filter((uid) => isPast(uid) && jobRow(state, uid) === undefined);
+    if (uids.length > 0) toNode(node, { type: 'jobs-deleted', uids });
   }
 
   #refreshNode(node: string): void {
@@ -364,6 +382,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     this.#sessions.prune((node) => roster.row(node) !== undefined);
     this.#sessions.forgetGone(nodes, busy);
     this.#orders.keep(open);
+    this.#admission.forget();
     this.#repeatOpen((ageMs) => isFirst || isTimeToRepeat(ageMs));
     if (isFirst) this.#refreshNodes(nodes);
     else this.#pollLiveness();

@@ -138,6 +138,7 @@ export class Sessions {
     this.#recordStatus(message);
     if (!row.isOpen) return this.#open(row, message);
     this.#recordExecutors(row, message);
+    this.#recordDisk(row);
     if (message.isContent !== true) this.#welcome(row, sentAtMs);
   }
 
@@ -352,6 +353,13 @@ export class Sessions {
   #recordExecutors({ node, session, executors: known }: NodeRow, { executors }: NodeState): void {
     if (executors === undefined || executors.join() === known?.join()) return;
     this.#options.propose({ type: 'note-executors', nowMs: this.#nowMs, node, session, executors });
+  }
+
+  /** Lets every server explain why the node takes no work. The next heartbeat repeats a dropped proposal. */
+  #recordDisk({ node, session, isDiskFull: wasFull }: NodeRow): void {
+    const isDiskFull = this.#full.has(node);
+    if (isDiskFull === (wasFull === true) || !hasFeature(this.#options.state, 'full-disks')) return;
+    this.#options.propose({ type: 'note-disk', nowMs: this.#nowMs, node, session, isDiskFull });
   }
 
   #close({ node, session }: NodeRow, hasLeft: boolean): void {

@@ -39,7 +39,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
     this.#options = options;
     this.#context = context;
     this.#membership = new Membership(options, context, () => this.#isIdle);
-    this.#writes = new WriteBehind(options.storage, context);
+    this.#writes = new WriteBehind(options, context);
     const shared = { ...options, context, writes: this.#writes };
     this.#outbox = new Outbox({ ...shared, leader: () => this.#membership.leader });
     this.#attempts = new Attempts({ ...shared, membership: this.#membership, outbox: this.#outbox });
@@ -76,6 +76,9 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
       case 'output-stored':
         this.#options.toWorkers?.(message);
         return this.#outbox.stored(message.execution, message.server);
+      case 'jobs-deleted':
+        for (const executor of new Set(this.#options.executors.values())) executor.deleteKept?.(message.uids);
+        return;
       case 'part-wanted':
         return this.#attempts.read(message);
       case 'ended':
@@ -140,6 +143,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
   #onTick(): void {
     this.#scheduleTick();
     this.#outbox.tidy();
+    this.#writes.retryPostponed();
     this.#attempts.releaseStored();
     this.#membership.pollDiskSpace();
     if (!this.#membership.hasDiskSpace) this.#attempts.refuseWaiting('storage-low', () => true);
@@ -162,8 +166,9 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
 
   #answerDrain(): void {
     if (!this.#membership.isDraining || this.#attempts.size > 0) return;
-    // All results must be durable first; `written` calls this method again.
-    if (!this.#writes.isIdle) return this.#writes.flush();
+    // All results that fit on the disk must be durable first; `written` calls this method again.
+    this.#writes.flush();
+    if (!this.#writes.isIdle) return;
     for (const reply of this.#drainReplies) reply({ type: 'drained' });
     this.#drainReplies = [];
   }

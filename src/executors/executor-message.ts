@@ -1,6 +1,7 @@
 /** Messages, replies and options of the executor actor, which runs the attempts that are assigned to a node. */
 
 import type { Shortage } from '../store/disk-space.ts';
+import type { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { Storage } from '../store/storage.ts';
 import type { Ending, Executor, ResumedRun } from './executor.ts';
 import type {
@@ -84,6 +85,8 @@ export interface ExecutorActorOptions
   readonly toWorkers?: (message: ToWorkerHost) => void;
   /** Checks free disk space and returns null if there is enough. Default: always enough. */
   readonly pollDiskSpace?: () => Shortage | null;
+  /** Default: no limit. */
+  readonly diskBudget?: Pick<DiskSpaceMonitor, 'spareBytes' | 'takeSpace'>;
   /** How long after sending an answered heartbeat the node may start attempts. Default 5,000. */
   readonly leaseMs?: number;
   /** Maximum number of queued attempts. Default 10,000. */

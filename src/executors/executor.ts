@@ -165,6 +165,10 @@ export interface Executor {
   cancel(execution: string, graceMs: number): void;
   /** Calls `answer` exactly once; with null if the execution is not running here and has no output from that offset. */
   read?(wanted: OutputRange, answer: (part: OutputPart | null) => void): void;
+  /** Returns the uids of the jobs whose output is kept on this node. */
+  keptJobs?(): readonly string[];
+  /** Deletes the kept output of these jobs. */
+  deleteKept?(uids: readonly string[]): void;
   /** Finds the runs that survived the node's restart. Called once, before any other method. */
   resume?(): Promise<readonly ResumedRun[]>;
   /** Signals that these outcomes are on disk or committed, so the executor can discard its copies. */

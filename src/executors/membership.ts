@@ -9,7 +9,7 @@ import type { ActorContext, Reply } from '../actors/actor.ts';
 import { SuspendDetector } from '../base/suspend-detector.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
-import type { NodeState, ToNode } from './protocol.ts';
+import { KEPT_JOBS_PER_HEARTBEAT, type NodeState, type ToNode } from './protocol.ts';
 import { SessionLease } from './session-lease.ts';
 
 const LEAVE_RESEND_MS = 200;
@@ -31,6 +31,8 @@ export class Membership {
   readonly #sleep = new SuspendDetector();
   #isDraining = false;
   #shortage: Shortage | null = null;
+  /** The jobs with kept output that the current round of heartbeats has yet to list. */
+  #unlistedJobs: string[] = [];
   #hasLeft = false;
   #hasAskedForSession = false;
   /** Monotonic deadline for resending `leave`; null when not leaving. */
@@ -107,7 +109,14 @@ export class Membership {
     // elsewhere, because each answer extends the time for which that attempt may outlive the node.
     const isContent = this.#lease.isFresh(this.#awakeMs()) && !isTriedAgain;
     const load = { session, held, outbox, ...(isContent ? { isContent } : this.#availableExecutors()) };
-    this.#options.toLeader(leader, { type: 'heartbeat', node, boot, ...load, ...this.#state() });
+    this.#options.toLeader(leader, {
+      type: 'heartbeat',
+      node,
+      boot,
+      ...load,
+      ...this.#state(),
+      ...this.#nextKeptJobs(),
+    });
   }
 
   /** Irreversible. Notifies the leader immediately so that it stops assigning work here. */
@@ -166,10 +175,19 @@ export class Membership {
     return { executors: this.#options.executorsHere?.() ?? [...this.#options.executors.keys()] };
   }
 
+  /** The node asks, because it may have been down when a job was deleted. */
+  #nextKeptJobs(): { readonly keptJobs?: readonly string[] } {
+    if (this.#unlistedJobs.length === 0)
+      this.#unlistedJobs = [...new Set(this.#options.executors.values())].flatMap((one) => one.keptJobs?.() ?? []);
+    return this.#unlistedJobs.length === 0 ? {} : { keptJobs: this.#unlistedJobs.splice(-KEPT_JOBS_PER_HEARTBEAT) };
+  }
+
   #state(): NodeState {
     const { clock } = this.#context;
     const shortage = this.#shortage === null ? {} : { shortage: this.#shortage };
-    return { isDraining: this.#isDraining, ...shortage, sentAtMs: clock.monotonic(), wallMs: clock.now() };
+    const { spareBytes = Number.POSITIVE_INFINITY } = this.#options.diskBudget ?? {};
+    const spare = this.#options.isServer && Number.isFinite(spareBytes) ? { spareBytes } : {};
+    return { isDraining: this.#isDraining, ...shortage, ...spare, sentAtMs: clock.monotonic(), wallMs: clock.now() };
   }
 
   /** Sends `leave` only while idle: attempts that arrived after the drain must first be refused and acknowledged. */

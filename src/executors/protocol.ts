@@ -78,6 +78,8 @@ export type ToNode =
     }
   /** Response to `leave`: a committed entry has closed the session, or it was already closed. */
   | { readonly type: 'left'; readonly boot: number; readonly session: number }
+  /** Those of a heartbeat's `keptJobs` that no longer exist. */
+  | { readonly type: 'jobs-deleted'; readonly uids: readonly string[] }
   /** These finishes are committed, or their executions no longer exist. The node can discard them. */
   | { readonly type: 'acknowledge'; readonly executions: readonly string[] };
 
@@ -127,6 +129,8 @@ export interface NodeState {
   /** The node starts no more attempts during this boot. */
   readonly isDraining: boolean;
   readonly shortage?: Shortage;
+  /** The disk space that a server has for large results. Absent if there is no limit, and in older builds. */
+  readonly spareBytes?: number;
   /** A worker that takes no new work for now. Older leaders ignore this, and their assignments are refused. */
   readonly isAway?: true;
   /** The node's monotonic clock. Opaque to the leader, which echoes it back. */
@@ -136,6 +140,8 @@ export interface NodeState {
   /** The available executors. Absent means unchanged. Older builds omit this. */
   readonly executors?: readonly string[];
 }
+
+export const KEPT_JOBS_PER_HEARTBEAT = 10;
 
 export type FromNode =
   | (NodeFacts & NodeState & { readonly type: 'hello' })
@@ -147,6 +153,8 @@ export type FromNode =
       /** Number of running and waiting executions. Older builds omit this. */
       readonly held?: number;
       readonly outbox: number;
+      /** The uids of some jobs whose output is kept on the node. Older leaders ignore this. */
+      readonly keptJobs?: readonly string[];
       /** The node's lease was renewed recently, so it needs no `welcome`. Older leaders send one anyway. */
       readonly isContent?: true;
     })

@@ -11,7 +11,14 @@ import { parseExecutionId } from '../jobs/ids.ts';
 import { selectableExecutors } from '../jobs/placement/node-executors.ts';
 import { progressOf } from '../jobs/runs/progress.ts';
 import { capRetryDelayMs } from '../jobs/runs/retry.ts';
-import type { FromNode, NodeFacts, NodeState, OutputChunk, PartResponse } from './protocol.ts';
+import {
+  type FromNode,
+  KEPT_JOBS_PER_HEARTBEAT,
+  type NodeFacts,
+  type NodeState,
+  type OutputChunk,
+  type PartResponse,
+} from './protocol.ts';
 import { INLINE_RESULT_BYTES_MAX, keepRawResult, NO_RESULT } from './result-limits.ts';
 import { FINISH_TAIL_BYTES } from './results/finishes.ts';
 import { RESULT_PART_LENGTH, RESULT_PARTS_MAX } from './results/result-parts.ts';
@@ -39,7 +46,9 @@ export function readAgentReport(message: Fields, agent: Agent, boot: number): Fr
     case 'heartbeat': {
       const load = { held: count(message['held']), outbox: count(message['outbox']) };
       const content = message['isContent'] === true ? { isContent: true as const } : {};
-      return { type: 'heartbeat', node, boot, session, ...load, ...content, ...readState(message) };
+      const keptJobs = list(message['keptJobs']).slice(0, KEPT_JOBS_PER_HEARTBEAT).map(printable);
+      const kept = keptJobs.length === 0 ? {} : { keptJobs };
+      return { type: 'heartbeat', node, boot, session, ...load, ...content, ...kept, ...readState(message) };
     }
     case 'leave':
       return { type: 'leave', node, boot, session };

@@ -46,6 +46,8 @@ export interface JobCheckContext extends TimingContext {
 
 export interface LiveNode extends HasExecutors {
   readonly isServer: boolean;
+  /** Set if its disk is too full to take work. A run may be pinned by either field. */
+  readonly fullDisk?: { readonly node: string; readonly name: string };
   /** Includes the built-in tags that jobs can select by. */
   readonly tags: Tags;
 }

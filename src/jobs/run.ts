@@ -146,6 +146,8 @@ export interface NodeShortage {
   readonly matching: number;
   /** Nodes without a free slot, or low on disk space. */
   readonly full: number;
+  /** How many of the `full` nodes are low on disk space. Absent if none, and below the feature `full-disks`. */
+  readonly diskFull?: number;
   readonly drained: number;
   /** Nodes without the job's executor, which are not counted as full or drained. Absent if there are none. */
   readonly incapable?: number;

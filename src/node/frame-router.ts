@@ -121,6 +121,7 @@ const WORK: Handlers<
   execute: toExecutor,
   cancel: toExecutor,
   reconcile: toExecutor,
+  'jobs-deleted': toExecutor,
   left: toExecutor,
   acknowledge: toExecutor,
   'output-stored': toExecutor,

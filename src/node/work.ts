@@ -84,6 +84,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
             server: self.node,
             storage: outputStorage,
             isGone: options.isJobGone,
+            takeSpace: (bytes) => diskSpace.takeSpace(bytes),
             checkAssignee: (execution, node, done) =>
               void options.isAssignee(execution, node).then(done, () => done(undefined)),
             others: () => options.servers().filter((server) => server !== self.node),
@@ -115,6 +116,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
       stored,
       resumed,
       pollDiskSpace: () => diskSpace.poll(),
+      diskBudget: diskSpace,
       leaseMs: timing.leaseMs,
       toLeader,
       toServer,

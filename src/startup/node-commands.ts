@@ -8,6 +8,7 @@ import { readProxyConfig, setProxy } from '../base/net/system-proxy-settings.ts'
 import { exitWithCode } from '../base/process/system-native-work.ts';
 import type { Log } from '../base/telemetry.ts';
 import { needsFrozenServer } from '../format-1/system-frozen-server.ts';
+import { releaseReserveToStart } from '../store/system-disk-reserve.ts';
 import { describeSearch, describeUp } from './banners.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import { deferEarlySighup, type LoadedConfig } from './config-reload.ts';
@@ -141,6 +142,7 @@ function nodeCommand(
         dataDir = loaded.settings.dataDir;
         const warning = ownershipWarning(dataDir);
         if (warning !== undefined) startupLog(loaded.settings.logLevel).warn(warning);
+        if (dataDir !== '') await releaseReserveToStart(dataDir, startupLog(loaded.settings.logLevel));
         phases.starting('its code to load');
         await start(loaded, load, options);
         phases.stopping('its last connections and timers to close');

@@ -1,6 +1,7 @@
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { Disk } from './disk.ts';
 import { type DiskSpace, formatFreeSpace, type Shortage, shortageOf } from './disk-space.ts';
+import { WriteBudget } from './write-budget.ts';
 
 export interface DiskSpaceMonitorOptions {
   readonly disk: Pick<Disk, 'room' | 'label'>;
@@ -14,6 +15,9 @@ export interface DiskSpaceMonitorOptions {
 export class DiskSpaceMonitor {
   readonly #options: DiskSpaceMonitorOptions;
   #shortage: Shortage | null = null;
+  readonly #budget = new WriteBudget();
+  /** Infinity if writes need no limit, and undefined before the first measurement. */
+  #freeBytes: number | undefined;
   #isMeasuring = false;
   /** The number of polls to skip, set when there is so much free space that it cannot run out in the meantime. */
   #pollsToSkip = 0;
@@ -27,6 +31,18 @@ export class DiskSpaceMonitor {
     return this.#shortage;
   }
 
+  /** The space that the leader may fill with large results; Infinity if there is no limit. */
+  get spareBytes(): number {
+    return this.#bytesAbove(FLOORS.log);
+  }
+
+  /** Budgets a write to the outbox or the output store. Returns false if it has to wait. */
+  takeSpace(bytes: number): boolean {
+    if (!this.#budget.fits(bytes)) return false;
+    this.#budget.take(bytes);
+    return true;
+  }
+
   poll(): Shortage | null {
     if (this.#pollsToSkip > 0) this.#pollsToSkip -= 1;
     else if (!this.#isMeasuring) {
@@ -37,19 +53,27 @@ export class DiskSpaceMonitor {
   }
 
   async #measure(): Promise<void> {
-    const { disk, metrics } = this.#options;
+    const { disk, metrics, minFreeBytes } = this.#options;
     try {
       const space = await disk.room();
       metrics.gauge('carillon_disk_free_bytes', space.freeBytes);
       if (space.sizeBytes !== undefined) metrics.gauge('carillon_disk_size_bytes', space.sizeBytes);
       if (space.freeFiles !== undefined) metrics.gauge('carillon_disk_free_files', space.freeFiles);
       this.#update(space);
-      if (shortageOf(space, this.#options.minFreeBytes + AMPLE_BYTES, null) === null) this.#pollsToSkip = SKIPPED_POLLS;
+      const isAmple = shortageOf(space, minFreeBytes + AMPLE_BYTES, null) === null;
+      if (isAmple) this.#pollsToSkip = SKIPPED_POLLS;
+      this.#freeBytes = isAmple || minFreeBytes === 0 ? Number.POSITIVE_INFINITY : space.freeBytes;
     } catch {
       // Keep the last measurement. A failing disk stops the node on its next write.
+      this.#freeBytes ??= Number.POSITIVE_INFINITY;
     } finally {
+      this.#budget.measured(this.#bytesAbove(FLOORS.local));
       this.#isMeasuring = false;
     }
+  }
+
+  #bytesAbove(floor: number): number {
+    return Math.max(0, (this.#freeBytes ?? 0) - floor * Math.min(this.#options.minFreeBytes, FLOOR_BASE_BYTES_MAX));
   }
 
   #update(space: DiskSpace): void {
@@ -71,6 +95,12 @@ export class DiskSpaceMonitor {
   }
 }
 
+/**
+ * The shares of `minFreeBytes` that large writes leave free for compaction. Both are below the half at which work stops
+ * starting, and the outbox's is lower, so that it can store the results that the log cannot take.
+ */
+const FLOORS = { log: 0.45, local: 0.3 } as const;
+const FLOOR_BASE_BYTES_MAX = 100 * 2 ** 20;
 /** More than a disk can write in five seconds. */
 const AMPLE_BYTES = 16 * 2 ** 30;
 const SKIPPED_POLLS = 4;

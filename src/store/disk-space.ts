@@ -16,7 +16,7 @@ export interface Shortage extends DiskSpace {
 }
 
 /** A shortage ends only 25% above its threshold, because the log and LevelDB use and free space in large steps. */
-const HYSTERESIS_FACTOR = 1.25;
+export const HYSTERESIS_FACTOR = 1.25;
 
 /** Converts free inodes to bytes: 1,024 inodes count as 100 MiB. */
 const FILE_BYTES = 100 * 1024;

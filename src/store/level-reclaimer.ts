@@ -27,6 +27,8 @@ import {
 
 export interface ReclaimOptions {
   readonly freeBytes: () => Promise<number>;
+  /** Called with the estimated garbage if compacting it needs more space than is free. */
+  readonly onNoSpace?: (garbageBytes: number) => Promise<void>;
   readonly log?: Pick<Log, 'warn'> | undefined;
   /** The time between checks for garbage. Default 10 s. */
   readonly intervalMs?: number;
@@ -66,15 +68,18 @@ export class Reclaimer {
   readonly #log: ReclaimOptions['log'];
   /** The live bytes that the last complete scan found, plus all that were written since it started. */
   #liveBytesMax = Number.POSITIVE_INFINITY;
+  readonly #onNoSpace: ReclaimOptions['onNoSpace'];
+  #garbageBytes = 0;
   #nextScanMs = 0;
   #blockedChecks = 0;
   #writes = 0;
   #checks = 0;
   #isChecking = false;
 
-  constructor(store: ReclaimedStore, { freeBytes, log, intervalMs = INTERVAL_MS }: ReclaimOptions) {
+  constructor(store: ReclaimedStore, { freeBytes, onNoSpace, log, intervalMs = INTERVAL_MS }: ReclaimOptions) {
     this.#store = store;
     this.#freeBytes = freeBytes;
+    this.#onNoSpace = onNoSpace;
     this.#log = log;
     this.#timer = setInterval(() => void this.#check(), intervalMs).unref();
   }
@@ -118,6 +123,7 @@ export class Reclaimer {
     let garbageBytes = 0;
     for (const file of files.filter((_, at) => at % stride === offset))
       garbageBytes += (stride * file.bytes * (await this.#suspectKeys(file)).length) / 2;
+    this.#garbageBytes = garbageBytes;
     return garbageBytes >= tolerated;
   }
 
@@ -149,9 +155,10 @@ export class Reclaimer {
       return false;
     }
     const missingBytes = await this.#missingBytes(stepBytes(files));
-    if (missingBytes > 0)
-      this.#blocked(`compaction needs up to ${bytesText(missingBytes)} more. Free that much, or enlarge the disk`);
-    return missingBytes === 0;
+    if (missingBytes === 0) return true;
+    await this.#onNoSpace?.(this.#garbageBytes);
+    this.#blocked(`compaction needs up to ${bytesText(missingBytes)} more. Free that much, or enlarge the disk`);
+    return false;
   }
 
   #blocked(why: string): void {

@@ -1,10 +1,12 @@
 import { execFile } from 'node:child_process';
-import { readdir, stat, statfs } from 'node:fs/promises';
+import type { Stats } from 'node:fs';
+import { lstat, readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { messageOf } from '../base/errors.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
 import type { DiskSpace } from './disk-space.ts';
+import { codeOf } from './open-error.ts';
 
 /** Measures the space available to unprivileged users on a directory's file system. */
 export class SystemDiskSpace {
@@ -40,11 +42,15 @@ async function readUnitBytes(directory: string): Promise<number | undefined> {
 
 type PartSize = { readonly name: string; readonly bytes: number };
 
-const PARTS: readonly (readonly [part: string, folder: RegExp])[] = [
+/** An entry of the data directory belongs to the first part that matches its name. */
+const PARTS: readonly (readonly [part: string, entry: RegExp])[] = [
   ['log', /^log\.journal$/],
-  ['state', /^state(-.*)?$/],
+  ['state', /^state(-(?!name).*)?$/],
   ['output', /^output$/],
   ['results', /^node$/],
+  ['kept', /^kept$/],
+  ['reserve', /^reserve$/],
+  ['other', /^/],
 ];
 /** The minimum time between measurements, since a large state has thousands of files. */
 const INTERVAL_MS = 60_000;
@@ -54,6 +60,7 @@ export class DataSize {
   readonly #directory: string;
   readonly #metrics: Pick<Metrics, 'gauge'>;
   readonly #log: Pick<Log, 'warn'>;
+  readonly #published = new Set<string>();
   #measuredMs = Number.NEGATIVE_INFINITY;
 
   constructor(directory: string, metrics: Pick<Metrics, 'gauge'>, log: Pick<Log, 'warn'>) {
@@ -71,19 +78,20 @@ export class DataSize {
   /** Never rejects. A part that cannot be measured keeps its last value, and does not affect the others. */
   async measure(): Promise<readonly PartSize[]> {
     const sizes: PartSize[] = [];
-    for (const [part, pattern] of PARTS) {
+    for (const [part] of PARTS) {
       try {
-        const entries = await readdir(this.#directory, { withFileTypes: true });
-        // A folder may be a symbolic link to another disk.
-        const folders = entries.filter((entry) => !entry.isFile() && pattern.test(entry.name));
+        const names = (await readdir(this.#directory)).filter((name) => partOf(name) === part);
         let bytes = 0;
-        for (const { name } of folders) bytes += await sizeOfFolder(join(this.#directory, name));
-        if (folders.length === 0) continue;
-        this.#metrics.gauge('carillon_data_bytes', bytes, { part });
-        sizes.push({ name: part, bytes });
+        // One of our folders may be a symbolic link to another disk.
+        for (const name of names) bytes += await sizeOf(join(this.#directory, name), part === 'other' ? lstat : stat);
+        if (names.length > 0) {
+          sizes.push({ name: part, bytes });
+          this.#published.add(part);
+        }
+        if (this.#published.has(part)) this.#metrics.gauge('carillon_data_bytes', bytes, { part });
       } catch (error) {
-        // A snapshot may replace the state's folder during the scan.
-        if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+        // A temporary directory is removed at shutdown.
+        if (codeOf(error) !== 'ENOENT')
           this.#log.warn('cannot measure the data directory', { part, error: messageOf(error) });
       }
     }
@@ -91,9 +99,23 @@ export class DataSize {
   }
 }
 
+function partOf(name: string): string | undefined {
+  return PARTS.find(([, pattern]) => pattern.test(name))?.[0];
+}
+
 export async function sizeOfFolder(folder: string): Promise<number> {
   let bytes = 0;
-  // LevelDB and the log may delete files during the scan.
-  for (const file of await readdir(folder)) bytes += (await stat(join(folder, file)).catch(() => null))?.size ?? 0;
+  for (const name of await readdir(folder)) bytes += await sizeOf(join(folder, name), lstat);
   return bytes;
+}
+
+async function sizeOf(path: string, inspect: (path: string) => Promise<Stats>): Promise<number> {
+  try {
+    const facts = await inspect(path);
+    return facts.isDirectory() ? await sizeOfFolder(path) : facts.size;
+  } catch (error) {
+    // Files are deleted during the scan, and only root may read `lost+found`.
+    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'EACCES') return 0;
+    throw error;
+  }
 }

@@ -10,6 +10,7 @@ import type { DiskSpace } from './disk-space.ts';
 import { openLevelStorage } from './level-storage.ts';
 import { codeOf, openError } from './open-error.ts';
 import type { Journal, Storage } from './storage.ts';
+import { releaseReserveToCompact } from './system-disk-reserve.ts';
 import { SystemDiskSpace } from './system-disk-space.ts';
 import { openSystemJournal } from './system-journal.ts';
 import { type SystemLock, takeLock } from './system-lock.ts';
@@ -85,6 +86,7 @@ class SystemDisk implements Disk {
     await makeDirectory(path).catch(() => {});
     const storage = await openLevelStorage(path, memoryBytes, {
       freeBytes: async () => (await this.room()).freeBytes,
+      onNoSpace: (garbageBytes) => releaseReserveToCompact(this.label, garbageBytes, this.#log),
       log: this.#log,
     });
     this.#opened.push(storage);

@@ -134,3 +134,17 @@ test('a server without a recent disk space report is not picked as the next lead
 
   assert.equal(shortages.successorOf('s1'), undefined);
 });
+
+test('large results are budgeted by what a quorum can store, until later reports have seen them', () => {
+  const { shortages } = setup(['silent', 'silent', 'silent']);
+  const report = (): void => {
+    for (const [node, mib] of Object.entries({ s1: 0, s2: 8, s3: 1_000 })) shortages.record(node, LOW, mib * MIB);
+  };
+
+  const admitted = Array.from({ length: 5 }, () => {
+    report();
+    return shortages.takeSpace(2 * MIB);
+  });
+
+  assert.deepEqual(admitted, [true, false, false, false, true]);
+});

@@ -75,6 +75,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'exception-groups',
   'failure-trends',
   'forwarded-event-keys',
+  'full-disks',
   'held-responses',
   'interrupted-runs',
   'job-contents',

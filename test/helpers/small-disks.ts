@@ -1,7 +1,7 @@
 /** Small tmpfs mounts in a mount namespace of their own, which outlives the nodes in it but not the test. Needs root. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { statfs } from 'node:fs/promises';
+import { stat, statfs, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { MAIN_COMMAND } from './dev-node.ts';
 
@@ -29,8 +29,28 @@ export class SmallDisks {
     this.#directories.push(directory);
   }
 
+  /** Without the servers' reserves. */
   usedMib(): Promise<number[]> {
-    return Promise.all(this.#directories.map((directory) => this.#usedMib(directory)));
+    return Promise.all(
+      this.#directories.map(async (directory) => (await this.#usedMib(directory)) - (await this.reserveMib(directory))),
+    );
+  }
+
+  async reserveMib(directory: string): Promise<number> {
+    return ((await stat(this.pathOf(`${directory}/reserve`)).catch(() => null))?.size ?? 0) / 2 ** 20;
+  }
+
+  /** Fills the disk to its last block, and returns the path of the filler. */
+  async fill(directory: string): Promise<string> {
+    const { bfree, bsize } = await statfs(this.pathOf(directory));
+    const filler = this.pathOf(`${directory}/filler`);
+    await writeFile(filler, Buffer.alloc(bfree * bsize));
+    return filler;
+  }
+
+  /** Translates a path of the nodes for the test. */
+  pathOf(path: string): string {
+    return `/proc/${this.#holder.pid}/root${path}`;
   }
 
   /** Resizes each disk so that this much is free. */
@@ -52,7 +72,7 @@ export class SmallDisks {
   }
 
   async #usedMib(directory: string): Promise<number> {
-    const { blocks, bfree, bsize } = await statfs(`/proc/${this.#holder.pid}/root${directory}`);
+    const { blocks, bfree, bsize } = await statfs(this.pathOf(directory));
     return Math.ceil(((blocks - bfree) * bsize) / 2 ** 20);
   }
 }

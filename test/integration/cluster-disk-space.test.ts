@@ -1,5 +1,7 @@
 /** Servers with low disk space, simulated by a threshold that no disk meets. */
 import assert from 'node:assert/strict';
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { Cluster } from '../helpers/cluster.ts';
 import { carillon, until } from '../helpers/dev-node.ts';
@@ -69,4 +71,31 @@ test('a full disk on one server has no effect, but full disks on a majority reje
     return status < 300 ? true : undefined;
   });
   await cluster.close();
+});
+
+test('an agent with a full disk is reported as that, and frees the output of a job deleted while it was down', async (context) => {
+  const cluster = await Cluster.start({ agents: { a1: 'disk=full' } });
+  context.after(() => cluster.close());
+  const untilText = (path: string, text: string) =>
+    until(`${path} has "${text}"`, async () => (await cluster.call('GET', path)).text.includes(text) || undefined);
+  const kept = join(await cluster.directoryOf('a1'), 'kept');
+  const dump = { command: 'seq 100000', keep_output: 1_000_000, tags: { disk: 'full' } };
+  const enqueue = (name: string) =>
+    cluster.call('POST', `/v1/jobs/${name}/runs`, { body: { runs: [{}] }, status: 202 });
+  for (const name of ['deleted', 'dump']) {
+    await cluster.call('PUT', `/v1/queues/${name}`, { body: dump });
+    await enqueue(name);
+    await untilText(`/v1/runs?job=${name}`, '"state":"succeeded"');
+  }
+  assert.equal((await readdir(kept)).length, 2);
+  await cluster.stop('a1');
+  await cluster.call('DELETE', '/v1/jobs/deleted');
+  await cluster.call('POST', '/v1/jobs', { body: { ...TICK, tags: dump.tags }, status: 201 });
+
+  await cluster.startAgent('a1', ['--tag', 'disk=full', ...LOW_DISK]);
+
+  await untilText('/v1/runs?job=tick', 'waits for a node with free disk space: 1 node matched, 1 with a full disk');
+  await untilText('/v1/runs?job=tick', 'no node had free disk space for it in time');
+  assert.match((await cluster.anyServer.cli('cluster', 'members')).out, /^a1 .*alive, disk full/m);
+  await until('one output is left', async () => (await readdir(kept)).length === 1 || undefined);
 });

@@ -299,6 +299,10 @@ export const LARGEST: Entries = {
     ...{ type: 'open-session', nowMs, node: 'n', boot: 1, name: 'n', isServer: false, slots: 1, version: '' },
     ...{ address: '', tags: Object.fromEntries(generate(100, (index) => [`tag-${index}`, 'x'])) },
   }),
+  'note-disk': (machine) => {
+    const [target] = addNodes(machine, 1);
+    return { type: 'note-disk', nowMs: machine.nowMs, ...(target as Target), isDiskFull: true };
+  },
   'note-executors': (machine) => {
     const [target] = addNodes(machine, 1);
     return { type: 'note-executors', nowMs: machine.nowMs, ...(target as Target), executors: generate(100, String) };

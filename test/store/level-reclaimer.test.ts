@@ -26,10 +26,13 @@ async function setup(context: TestContext, last: readonly Write[]) {
   }
   await write(earlier, put('a', '1'), put('z', '2'), ...last);
   await earlier.close();
-  const disk = { freeBytes: 20 * MIB, warnings: [] as string[] };
+  const disk = { freeBytes: 20 * MIB, reserveBytes: 0, warnings: [] as string[] };
   const freeBytes = async (): Promise<number> => disk.freeBytes;
+  const onNoSpace = async (garbageBytes: number): Promise<void> => {
+    if (garbageBytes > 6 * MIB) disk.freeBytes += disk.reserveBytes;
+  };
   const log = { warn: (text: string) => void disk.warnings.push(text) };
-  const storage = await openLevelStorage(path, MIB, { freeBytes, log, intervalMs: 5 });
+  const storage = await openLevelStorage(path, MIB, { freeBytes, onNoSpace, log, intervalMs: 5 });
   context.after(() => storage.close().then(() => rm(path, { recursive: true })));
   return {
     storage,
@@ -41,6 +44,15 @@ async function setup(context: TestContext, last: readonly Write[]) {
     },
   };
 }
+
+test('a compaction that does not fit on the disk asks for the reserve', async (context) => {
+  const { storage, disk, untilFreed } = await setup(context, DELETIONS);
+  Object.assign(disk, { freeBytes: MIB, reserveBytes: 20 * MIB });
+
+  storage.startReclaiming?.();
+
+  await untilFreed();
+});
 
 test('an idle store frees the space of rows deleted before a restart, once a step fits on the disk', async (context) => {
   const { storage, disk, untilFreed, assertNotFreed } = await setup(context, DELETIONS);

@@ -6,11 +6,14 @@ import { after, test } from 'node:test';
 import { POINTER_FILE } from '../../src/scheduler/storage/state-names.ts';
 import { DataSize } from '../../src/store/system-disk-space.ts';
 
-test('data size is reported per folder, including a state folder created by a snapshot', async () => {
+test('the parts cover the whole directory, including nested and unknown folders', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'carillon-size-'));
   after(() => rm(directory, { recursive: true }));
-  for (const [folder, bytes] of Object.entries({ 'log.journal': 700, 'state-2': 50, node: 3, kept: 9_999 })) {
-    await mkdir(join(directory, folder));
+  const folders = { 'log.journal': 700, 'state-2': 50, node: 3, 'kept/attempt': 9_999, 'unknown/a/b': 100 };
+  await writeFile(join(directory, 'reserve'), Buffer.alloc(20));
+  await symlink('.', join(directory, 'loop'));
+  for (const [folder, bytes] of Object.entries(folders)) {
+    await mkdir(join(directory, folder), { recursive: true });
     await writeFile(join(directory, folder, '000001'), Buffer.alloc(bytes));
   }
   await writeFile(join(directory, POINTER_FILE), 'state-2');
@@ -23,6 +26,9 @@ test('data size is reported per folder, including a state folder created by a sn
     ['carillon_data_bytes', 700, { part: 'log' }],
     ['carillon_data_bytes', 50, { part: 'state' }],
     ['carillon_data_bytes', 3, { part: 'results' }],
+    ['carillon_data_bytes', 9_999, { part: 'kept' }],
+    ['carillon_data_bytes', 20, { part: 'reserve' }],
+    ['carillon_data_bytes', 100 + 'state-2'.length + '.'.length, { part: 'other' }],
   ]);
 });
 

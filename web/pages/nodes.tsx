@@ -124,9 +124,9 @@ function isUnreachable({ statusText }: Member): boolean {
   return statusText === 'failed';
 }
 
-function stateOf({ statusText, is_drained: isDrained, stalled }: Member): Status {
+function stateOf({ statusText, is_drained: isDrained, stalled, disk_full: isDiskFull }: Member): Status {
   if (statusText === 'failed') return 'bad';
-  if (stalled) return 'late';
+  if (stalled || isDiskFull) return 'late';
   return statusText === 'left' || isDrained ? 'skip' : 'ok';
 }
 
@@ -135,6 +135,7 @@ function statusLabel(member: Member): string {
   const what = isLeader ? 'leader' : roleOf(member);
   if (statusText === 'failed') return `${what}, unreachable`;
   if (statusText === 'left') return `${what}, stopped`;
+  if (member.disk_full) return `${what}, disk full${isDrained ? ', drained' : ''}`;
   if (member.stalled) return `${what}, stalled`;
   return isDrained ? `${what}, drained${by === undefined ? '' : ` by ${by}`}` : what;
 }

@@ -70,9 +70,16 @@ export class ClusterInfoCache {
     await this.#reader.each('node', (row) => {
       rows += 1;
       for (const executor of selectableExecutors(row)) known.add(executor);
-      const { isServer, knownLevel = 1 } = row;
+      const { isServer, knownLevel = 1, node, name } = row;
+      const disk = row.isDiskFull && { fullDisk: { node, name } };
       if (row.isOpen && row.slots > 0)
-        nodes.push({ isServer, knownLevel, tags: tagsOfNode(row), executors: executorsOf(row) });
+        nodes.push({
+          isServer,
+          knownLevel,
+          tags: tagsOfNode(row),
+          executors: executorsOf(row),
+          ...disk,
+        });
     });
     this.#info = { ...this.#info, nodes, executors: [...known] };
     this.#skips = Math.floor(rows / NODES_PER_SKIP);

@@ -29,6 +29,7 @@ const MEMBER_FIELDS = {
   is_leader: bool('whether it is the leader'),
   is_alive: bool('whether the leader can reach it'),
   is_drained: bool('whether it is drained and receives no new work'),
+  disk_full: optional(bool('`true`: its disk is nearly full, and it receives no new work')),
   stalled: optional(bool('`true`: a worker that is blocked by a handler, and receives no new work')),
   session: integer('its session number'),
   slots: integer('how many attempts it can run at once'),

@@ -20,7 +20,10 @@ export const DISK_USAGE = object(
     free_bytes: integer('free space on the disk of its data directory'),
     remaining_seconds: orNull(integer('time until only `min-free-mib` is free; null unless the disk is filling up')),
     parts: listOf(
-      object({ name: text('`log`, `state`, `output` or `results`'), bytes: integer('the size of its files') }),
+      object({
+        name: text('`log`, `state`, `output`, `results`, `kept`, `reserve` or `other`'),
+        bytes: integer('the size of its files'),
+      }),
     ),
     jobs: listOf(JOB_DISK_USAGE),
   },

@@ -74,14 +74,16 @@ export class RunExplainer {
     const { job } = view;
     const blocker = this.#blocker(run);
     const tags = change?.tags ?? job.tags;
+    const pin = change?.node === undefined ? {} : { node: change.node };
     const isUnplaceable = nodes !== null && (blocker === 'node' || blocker === 'executor');
     // The recorded shortage may be outdated: since then a node may have come that only lacks a slot.
     const isOutdated = blocker === 'slot' && lack !== undefined && shortageBlocker(lack) !== 'slot';
     return {
-      lack: (isUnplaceable ? shortageAmong(nodes, { ...job, tags }) : undefined) ?? (isOutdated ? undefined : lack),
+      lack:
+        (isUnplaceable ? shortageAmong(nodes, { ...job, tags, ...pin }) : undefined) ?? (isOutdated ? undefined : lack),
       tags,
       executor: job.executor,
-      ...(change?.node === undefined ? {} : { node: change.node }),
+      ...pin,
       nodes,
       limits: job.limits === null ? [] : await this.#blockingLimits(run, blocker, job.limits),
       parents: blocker === 'parents' || state !== 'pending' ? awaitedParents(run, view) : [],

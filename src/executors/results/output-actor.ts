@@ -71,6 +71,8 @@ export interface OutputActorOptions {
    * `false` for an execution that no longer exists.
    */
   readonly checkAssignee?: (execution: string, node: string, done: (isAssignee: boolean | undefined) => void) => void;
+  /** Returns false if the disk cannot take this many bytes now. Default: it always can. */
+  readonly takeSpace?: (bytes: number) => boolean;
   /** Default 10 MB. */
   readonly jobBytesMax?: number;
 }
@@ -171,6 +173,11 @@ class OutputActor implements Actor<OutputMessage, OutputReply> {
     if (this.#pendingBytes + bytes.length > PENDING_BYTES_MAX) {
       // The disk is falling behind. The node keeps the tail and resends it.
       this.#context.log.warn('output store is behind: the node will resend this output later', { execution });
+      return;
+    }
+    if (this.#options.takeSpace?.(bytes.length) === false) {
+      // The node keeps the tail and resends it, unless its job was deleted.
+      if (this.#options.isGone(uidOfExecution(execution))) this.#acknowledge(execution, node);
       return;
     }
     this.#pending.set(execution, { node, bytes });

@@ -1,13 +1,18 @@
 import type { ActorContext } from '../../actors/actor.ts';
+import { rateLimited } from '../../base/log/rate-limited.ts';
+import type { Log } from '../../base/telemetry.ts';
 import type { PutWrite, Storage, Write } from '../../store/storage.ts';
-import type { ExecutorMessage, ExecutorReply } from '../executor-message.ts';
+import { UNBUDGETED_BYTES_MAX } from '../../store/write-budget.ts';
+import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../executor-message.ts';
 
 /** Interval of the write timer. A pending write is flushed on the second tick that it sees. */
 const TURN_MS = 50;
+const WARNINGS_PER_MINUTE = 1;
 
 /**
  * A write-behind buffer for the node store, flushed one batch at a time. A row deleted within 50 ms is never written,
- * so a short run whose result is acknowledged immediately costs no disk I/O. A write starts within 100 ms.
+ * so a short run whose result is acknowledged immediately costs no disk I/O. A write starts within 100 ms, unless it is
+ * large and the disk has no space for it.
  *
  * Its size is bounded by the executor actor's slot and outbox limits, since each attempt has at most three keys.
  */
@@ -18,11 +23,17 @@ export class WriteBehind {
   #young = new Map<string, Write>();
   #old = new Map<string, Write>();
   #inFlight: ReadonlyMap<string, Write> | null = null;
+  /** Puts that wait for disk space. */
+  readonly #postponed = new Map<string, Write>();
+  readonly #budget: ExecutorActorOptions['diskBudget'];
+  readonly #log: Pick<Log, 'warn'>;
   #isTimed = false;
 
-  constructor(storage: Storage, context: ActorContext<ExecutorMessage, ExecutorReply>) {
+  constructor({ storage, diskBudget }: ExecutorActorOptions, context: ActorContext<ExecutorMessage, ExecutorReply>) {
     this.#storage = storage;
     this.#context = context;
+    this.#budget = diskBudget;
+    this.#log = rateLimited(context.log, context.clock, WARNINGS_PER_MINUTE);
   }
 
   get isIdle(): boolean {
@@ -36,6 +47,7 @@ export class WriteBehind {
 
   /** Deletes a row, or cancels its write if that is still pending. */
   undo(key: string): void {
+    this.#postponed.delete(key);
     const waiting = this.#young.get(key) ?? this.#old.get(key);
     if (waiting?.type !== 'put') return this.#add({ type: 'delete', key });
     this.#young.delete(key);
@@ -54,7 +66,17 @@ export class WriteBehind {
   }
 
   #pending(key: string): Write | undefined {
-    return this.#young.get(key) ?? this.#old.get(key) ?? this.#inFlight?.get(key);
+    return this.#young.get(key) ?? this.#old.get(key) ?? this.#postponed.get(key) ?? this.#inFlight?.get(key);
+  }
+
+  /** Call periodically. */
+  retryPostponed(): void {
+    if (this.#postponed.size === 0) return;
+    this.#log.warn('large results or outputs wait in memory for disk space, and are lost if this node stops', {
+      count: this.#postponed.size,
+    });
+    for (const write of this.#postponed.values()) this.#add(write);
+    this.#postponed.clear();
   }
 
   turn(): void {
@@ -95,7 +117,14 @@ export class WriteBehind {
     this.#context.after(TURN_MS, { type: 'write' });
   }
 
-  #write(batch: ReadonlyMap<string, Write>): void {
+  #write(batch: Map<string, Write>): void {
+    for (const [key, write] of batch) {
+      if (write.type !== 'put' || write.value.length <= UNBUDGETED_BYTES_MAX) continue;
+      // In order, since nothing would delete an output that was stored without its finish.
+      if (this.#postponed.size === 0 && this.#budget?.takeSpace(write.value.length) !== false) continue;
+      this.#postponed.set(key, write);
+      batch.delete(key);
+    }
     if (batch.size === 0) return;
     this.#inFlight = batch;
     this.#storage.write([...batch.values()], (error) => this.#context.self.send({ type: 'written', error }));

@@ -123,6 +123,14 @@ export class ShellExecutor extends RunHost<ChildWork> {
     else detached.read(wanted, readKept);
   }
 
+  keptJobs(): readonly string[] {
+    return this.#kept?.jobs ?? [];
+  }
+
+  deleteKept(uids: readonly string[]): void {
+    this.#kept?.deleteJobs(uids);
+  }
+
   override keptUntil(untilMs: number): void {
     super.keptUntil(untilMs);
     for (const host of this.#detachedHosts) host.keptUntil(untilMs);

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { uidOfExecution } from '../../jobs/ids.ts';
 import type { OutputPart, OutputRange } from '../executor.ts';
 import { changesWithin } from '../streams.ts';
 import { type OutputEnd, readEnd, readPiece } from './system-output-files.ts';
@@ -12,6 +13,8 @@ const AGE_MS_MAX = 7 * 24 * 3_600_000;
 const PRUNE_MS = 3_600_000;
 
 interface Kept {
+  /** Its job. Undefined for a folder that this program did not create. */
+  readonly uid: string | undefined;
   readonly bytes: number;
   readonly endedMs: number;
 }
@@ -37,7 +40,7 @@ export class KeptOutputs {
   /** Registers a finished run. Does nothing if it has no files. */
   ended(execution: string, bytes: number): void {
     if (!existsSync(this.directoryOf(execution))) return;
-    this.#kept.set(execution, { bytes, endedMs: Date.now() });
+    this.#kept.set(execution, { uid: uidOfExecution(execution), bytes, endedMs: Date.now() });
     this.#prune();
   }
 
@@ -54,6 +57,16 @@ export class KeptOutputs {
     return { ...piece, writtenBytes: Math.max(writtenBytes, end), ...(streams.length === 0 ? {} : { streams }) };
   }
 
+  get jobs(): readonly string[] {
+    const uids = new Set<string>();
+    for (const { uid } of this.#kept.values()) if (uid !== undefined) uids.add(uid);
+    return [...uids];
+  }
+
+  deleteJobs(uids: readonly string[]): void {
+    for (const [execution, { uid }] of this.#kept) if (uid !== undefined && uids.includes(uid)) this.#delete(execution);
+  }
+
   close(): void {
     clearInterval(this.#timer);
   }
@@ -67,7 +80,8 @@ export class KeptOutputs {
       const files = await readdir(directory).catch(() => []);
       const facts = await Promise.all(files.map((file) => stat(join(directory, file)).catch(() => null)));
       const bytes = facts.reduce((sum, fact) => sum + (fact?.size ?? 0), 0);
-      found.push([execution, { bytes, endedMs: Math.max(0, ...facts.map((fact) => fact?.mtimeMs ?? 0)) }]);
+      const endedMs = Math.max(0, ...facts.map((fact) => fact?.mtimeMs ?? 0));
+      found.push([execution, { uid: uidOfExecution(execution), bytes, endedMs }]);
     }
     const newer = [...this.#kept];
     this.#kept.clear();
@@ -83,8 +97,12 @@ export class KeptOutputs {
       const isOld = Date.now() - kept.endedMs > AGE_MS_MAX;
       if (!isOld && bytes <= BYTES_MAX && this.#kept.size <= COUNT_MAX) return;
       bytes -= kept.bytes;
-      this.#kept.delete(execution);
-      void rm(this.directoryOf(execution), { recursive: true, force: true }).catch(() => {});
+      this.#delete(execution);
     }
+  }
+
+  #delete(execution: string): void {
+    this.#kept.delete(execution);
+    void rm(this.directoryOf(execution), { recursive: true, force: true }).catch(() => {});
   }
 }

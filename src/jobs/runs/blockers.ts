@@ -8,9 +8,14 @@ export const BLOCKERS = [
 export type Blocker = (typeof BLOCKERS)[number];
 
 /** Returns why no node has taken a run. */
-export function shortageBlocker({ matching, incapable }: NodeShortage): Blocker {
-  if (matching === 0) return 'node';
-  return matching === incapable ? 'executor' : 'slot';
+export function shortageBlocker(lack: NodeShortage): Blocker {
+  if (lack.matching === 0 || lacksDiskSpace(lack)) return 'node';
+  return lack.matching === lack.incapable ? 'executor' : 'slot';
+}
+
+/** Whether every node that could otherwise take the run has a full disk. */
+export function lacksDiskSpace({ matching, drained, incapable = 0, diskFull }: NodeShortage): boolean {
+  return diskFull === matching - drained - incapable;
 }
 
 /** Whether the run is held because of its job's condition, whatever nodes and limits there are. */

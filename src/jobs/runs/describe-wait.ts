@@ -2,7 +2,7 @@
 import type { LiveNode } from '../job-check.ts';
 import { matchesTags, parseTags, type Tags } from '../placement/placement.ts';
 import type { NodeShortage } from '../run.ts';
-import { type Blocker, isHeldBy } from './blockers.ts';
+import { type Blocker, isHeldBy, lacksDiskSpace } from './blockers.ts';
 import { describeReason, WAIT_DESCRIPTIONS } from './describe-outcome.ts';
 
 /** What the leader recorded when no node could take the run (`lack`), plus the context needed to explain it. */
@@ -40,9 +40,10 @@ export function describeWait(reason: string, context: WaitContext): string {
   if (blocker === 'purged') return 'to be cancelled, because its queue is being purged';
   if (parents.length > 0) return `for ${parents.join(' and ')} to finish`;
   if (limits.length > 0) return limits.map(describeLimitWait).join(' and ');
-  if (node !== undefined && reason !== 'overlap') return `for a free slot on ${node}, to which it is pinned`;
+  const wanted = lack !== undefined && lacksDiskSpace(lack) ? 'free disk space' : 'a free slot';
+  if (node !== undefined && reason !== 'overlap') return `for ${wanted} on ${node}, to which it is pinned`;
   const isNoneAble = lack !== undefined && lack.matching === (lack.incapable ?? 0);
-  const place = isNoneAble ? 'for a node' : 'for a node with a free slot';
+  const place = isNoneAble ? 'for a node' : `for a node with ${wanted}`;
   const recorded = blocker === undefined ? (WAIT_DESCRIPTIONS as Readonly<Record<string, string>>)[reason] : undefined;
   return `${recorded ?? place}${describeNodeShortage(context)}`;
 }
@@ -62,6 +63,8 @@ export function describeMiss(reason: string, context: WaitContext): string {
   const { matching = 1, incapable } = context.lack ?? {};
   if (matching === 0 && reason === 'no-target') return missingTags(context);
   if (matching === incapable && reason === 'no-target') return noExecutor(context);
+  if (context.lack !== undefined && lacksDiskSpace(context.lack) && reason === 'no-target')
+    return `no node had free disk space for it in time (start_within)${describeNodeShortage(context)}`;
   const { parents = [] } = context;
   if (reason === 'parents')
     return `${describeReason(reason)}${parents.length === 0 ? '' : `: ${parents.join(' or ')}`}`;
@@ -74,11 +77,12 @@ export function describeMiss(reason: string, context: WaitContext): string {
 /** Returns a suffix that explains why no node was available, or ''. */
 export function describeNodeShortage(context: WaitContext): string {
   if (context.lack === undefined) return '';
-  const { matching, full, drained, incapable = 0 } = context.lack;
+  const { matching, full, drained, incapable = 0, diskFull = 0 } = context.lack;
   if (matching === 0) return `: ${missingTags(context)}`;
   if (matching === incapable) return `: ${noExecutor(context)}`;
   const parts = [
-    ...(full === 0 ? [] : [`${full} full`]),
+    ...(full === diskFull ? [] : [`${full - diskFull} full`]),
+    ...(diskFull === 0 ? [] : [`${diskFull} with a full disk`]),
     ...(drained === 0 ? [] : [`${drained} drained`]),
     ...(incapable === 0 ? [] : [`${incapable} without its executor`]),
   ];

@@ -28,6 +28,7 @@ const QUIET: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'stage-result',
   'open-session',
   'close-session',
+  'note-disk',
   'note-executors',
   'note-stalls',
   'forget-nodes',

@@ -80,6 +80,15 @@ export function updateExecutors(applying: ApplyContext, command: Extract<Command
   events.push({ type: 'node-changed', node });
 }
 
+export function noteDisk({ state, events }: ApplyContext, command: Extract<Command, { type: 'note-disk' }>): void {
+  const { node, session, isDiskFull } = command;
+  const known = state.get(keys.node(node));
+  if (known === undefined || known.session !== session || !known.isOpen) return;
+  const { isDiskFull: _wasFull, ...row } = known;
+  state.put(keys.node(node), isDiskFull ? { ...row, isDiskFull } : row);
+  events.push({ type: 'node-changed', node });
+}
+
 export function noteStalls({ state, events }: ApplyContext, command: Extract<Command, { type: 'note-stalls' }>): void {
   for (const { node, session, isStalled } of command.workers) {
     const known = state.get(keys.node(node));

@@ -3,7 +3,15 @@
 import { CodedError } from '../../base/errors.ts';
 import { parseRunId, partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
 import { changeAgents } from './agents/apply-agents.ts';
-import { closeSession, drainNode, forgetNodes, noteStalls, openSession, updateExecutors } from './apply-sessions.ts';
+import {
+  closeSession,
+  drainNode,
+  forgetNodes,
+  noteDisk,
+  noteStalls,
+  openSession,
+  updateExecutors,
+} from './apply-sessions.ts';
 import { endDelays } from './apply-timers.ts';
 import { addAuditNotes, audited, dropOldAudit } from './audit/audit.ts';
 import { cancelBackfill, resumeBackfill, startBackfill } from './backfills/apply-backfills.ts';
@@ -318,6 +326,8 @@ function applyInternal(applying: ApplyContext, command: Exclude<Command, ClientC
       return closeSession(applying, command);
     case 'note-executors':
       return updateExecutors(applying, command);
+    case 'note-disk':
+      return noteDisk(applying, command);
     case 'note-stalls':
       return noteStalls(applying, command);
     case 'forget-nodes':

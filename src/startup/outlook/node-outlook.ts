@@ -14,6 +14,7 @@ import type { RunningNode } from '../../node/node.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { Disk } from '../../store/disk.ts';
 import { TREND_SAMPLE_MS } from '../../store/disk-trend.ts';
+import { keepReserve } from '../../store/system-disk-reserve.ts';
 import { DataSize } from '../../store/system-disk-space.ts';
 import type { NodeSettings } from '../settings/table.ts';
 import { boundedProbe } from './bounded-probe.ts';
@@ -40,6 +41,7 @@ export interface NodeOutlook {
 }
 
 const SHORTAGE_POLL_MS = 2_000;
+const RESERVE_POLL_MS = 10_000;
 const EXPIRY_POLL_MS = 60_000;
 /** A hung disk must not hold up a scrape or a survey, which then gets the previous result. */
 const REPORT_MS = 1_000;
@@ -75,12 +77,18 @@ export function openOutlook(options: OutlookOptions): NodeOutlook {
       };
       void repeat(TREND_SAMPLE_MS, () => disk.sample());
       void repeat(SHORTAGE_POLL_MS, () => disk.warn());
+      if (state !== null) void repeat(RESERVE_POLL_MS, () => checkReserve(options));
       void repeat(EXPIRY_POLL_MS, refreshExpiries);
       return () => {
         isStopped = true;
       };
     },
   };
+}
+
+async function checkReserve({ settings, disk, directory }: OutlookOptions): Promise<void> {
+  const minFreeBytes = settings.minFreeMib * 2 ** 20;
+  await keepReserve(directory, { ...(await disk.room()), minFreeBytes, uptimeMs: performance.now() });
 }
 
 function openDiskWatch(

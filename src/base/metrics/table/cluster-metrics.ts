@@ -32,7 +32,7 @@ export const CLUSTER_METRICS: Readonly<Record<string, MetricDefinition>> = {
 
   carillon_data_bytes: gauge(
     'Size of each part of the data directory.',
-    "measured every minute. `log`: the Raft log; `state`: jobs and runs; `output`: job output; `results`: this node's attempt results",
+    "measured every minute. `log`: the Raft log; `state`: jobs and runs; `output`: job output; `results`: this node's attempt results; `kept`: large outputs; `reserve`: the disk reserve; `other`: everything else",
     'part',
   ),
   carillon_messages_due: gauge(

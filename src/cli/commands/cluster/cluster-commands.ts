@@ -79,12 +79,12 @@ function agentText({ credential }: Member): string {
 }
 
 function statusText(
-  { id, statusText: status, is_drained: isDrained, stalled }: Member,
+  { id, statusText: status, is_drained: isDrained, stalled, disk_full: isDiskFull }: Member,
   unreachable: readonly string[],
 ): string {
   const shown =
     status === 'alive' && unreachable.includes(id) ? 'unreachable' : cellText(stalled === true ? 'stalled' : status);
-  return `${shown}${isDrained === true ? ', drained' : ''}`;
+  return `${shown}${isDrained === true ? ', drained' : ''}${isDiskFull === true ? ', disk full' : ''}`;
 }
 
 /** Omits the tags that have their own columns. */

@@ -247,7 +247,8 @@ export class Roster {
     const capable = this.#withExecutor(job).filter(isMatch);
     const undrained = capable.filter(({ row }) => row.isDrained !== true);
     const full = undrained.filter(({ isFull, freeSlots }) => isFull || freeSlots === 0).length;
-    const lack = { matching, full, drained: capable.length - undrained.length };
+    const diskFull = undrained.filter(({ isFull, row }) => isFull && row.isDiskFull).length;
+    const lack = { matching, full, drained: capable.length - undrained.length, ...(diskFull > 0 && { diskFull }) };
     const incapable = matching - capable.length;
     return incapable > 0 ? { ...lack, incapable } : lack;
   }

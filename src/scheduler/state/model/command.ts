@@ -267,6 +267,7 @@ type InternalChange =
   /** All servers support `level`, as does `version`. */
   | { readonly type: 'raise-level'; readonly level: number; readonly version: string }
   /** Records low disk space on the servers; null clears it. */
+  | (Target & { readonly type: 'note-disk'; readonly isDiskFull: boolean })
   | { readonly type: 'note-shortage'; readonly shortage: ClusterShortage | null }
   /** The subscriptions from the leader's notification rules. */
   | { readonly type: 'note-wishes'; readonly wishes: readonly NotificationSubscription[] }

@@ -231,6 +231,8 @@ export interface NodeRow {
   readonly sharing?: Sharing;
   /** A worker that sends only heartbeats, because a handler blocks it. */
   readonly isStalled?: true;
+  /** It takes no work because its disk is nearly full. */
+  readonly isDiskFull?: true;
   /** Cluster time at which its identity was revoked. */
   readonly revokedMs?: number;
   /** Its ephemeral identity has ended, so the node is forgotten as soon as it has no session or active attempt. */

@@ -201,6 +201,8 @@ export interface NodeView {
   readonly slots: number;
   readonly slotsUsed: number;
   readonly isStalled?: true;
+  /** It takes no work because its disk is nearly full. */
+  readonly isDiskFull?: true;
   readonly version: string;
   readonly address: string;
   readonly executors: readonly string[];
