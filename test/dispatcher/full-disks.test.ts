@@ -7,6 +7,7 @@ import { put, Server } from '../scheduler/server.ts';
 
 function setup(knownLevel = NEXT_LEVEL) {
   const server = new Server({ voters: ['s1'] });
+  server.machine.state.meta = { ...server.machine.state.meta, featureLevel: 13 };
   server.servers.add('s1');
   server.lead();
   server.hello('s1', { isServer: true, knownLevel, slots: 1 });

@@ -31,7 +31,7 @@ test(
   async (context) => {
     const [disks, directory] = [await openDisks(context), await temporaryDirectory()];
     await disks.mount(directory, 280);
-    const start = () => startDevNode({ directory, command: disks.command, args: ['--slots', String(RUNS)] });
+    const start = () => startDevNode({ directory, command: disks.command, args: ['--slots', '32'] });
     const untilReserved = () =>
       until('the reserve is complete', async () => (await disks.reserveMib(directory)) === 48 || undefined, WAIT_MS);
     const first = await start();
@@ -88,8 +88,7 @@ test(
     for (const server of cluster.servers.values())
       await until(
         'all runs have succeeded',
-        async () =>
-          (await server.call('GET', '/v1/runs/count?job=big&state=succeeded')).body['count'] === RUNS || undefined,
+        async () => (await server.call('GET', '/v1/jobs/big')).body['success_count'] === RUNS || undefined,
         WAIT_MS,
       );
   },
