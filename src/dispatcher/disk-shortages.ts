@@ -13,7 +13,7 @@ import { WriteBudget } from '../store/write-budget.ts';
 
 export interface DiskShortagesOptions {
   readonly clock: Pick<Clock, 'monotonic'>;
-  readonly log: Pick<Log, 'info' | 'warn'>;
+  readonly log: Log;
   readonly voters: () => readonly string[];
   /** Returns undefined for a node without a session, which is ignored until it has one. */
   readonly nameOf: (node: string) => string | undefined;

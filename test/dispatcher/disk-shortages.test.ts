@@ -1,6 +1,7 @@
 /** The cluster's disk space level, from the voters' reports. `scarce` means critically low, and `silent` no report. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { silentLog } from '../../src/base/telemetry.ts';
 import { DiskShortages } from '../../src/dispatcher/disk-shortages.ts';
 import type { ClusterShortage } from '../../src/scheduler/state/model/meta-fields.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
@@ -15,7 +16,7 @@ type Report = 'enough' | 'low' | 'scarce' | 'silent';
 function setup(reports: readonly Report[]) {
   const clock = new VirtualClock();
   const lines: string[] = [];
-  const log = { info: (line: string) => lines.push(line), warn: (line: string) => lines.push(line) };
+  const log = { ...silentLog, info: (line: string) => lines.push(line), warn: (line: string) => lines.push(line) };
   const voters = reports.map((_, position) => `s${position + 1}`);
   const shortages = new DiskShortages({ clock, log, voters: () => voters, nameOf: (node) => `name-of-${node}` });
   shortages.restart();
