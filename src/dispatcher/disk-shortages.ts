@@ -12,7 +12,7 @@ import type { Shortage } from '../store/disk-space.ts';
 import { WriteBudget } from '../store/write-budget.ts';
 
 export interface DiskShortagesOptions {
-  readonly clock: Pick<Clock, 'monotonic'>;
+  readonly clock: Clock;
   readonly log: Log;
   readonly voters: () => readonly string[];
   /** Returns undefined for a node without a session, which is ignored until it has one. */
