@@ -10,7 +10,7 @@ import { JumpGuard } from '../base/jump-guard.ts';
 import { SuspendDetector } from '../base/suspend-detector.ts';
 import type { Shortage } from '../store/disk-space.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from './executor-message.ts';
-import type { NodeState, ToNode } from './protocol.ts';
+import { KEPT_JOBS_PER_HEARTBEAT, type NodeState, type ToNode } from './protocol.ts';
 import { SessionLease } from './session-lease.ts';
 
 const LEAVE_RESEND_MS = 200;
@@ -33,6 +33,8 @@ export class Membership {
   readonly #sleep = new SuspendDetector();
   #isDraining = false;
   #shortage: Shortage | null = null;
+  /** The jobs with kept output that the current round of heartbeats has yet to list. */
+  #unlistedJobs: string[] = [];
   #hasLeft = false;
   #hasAskedForSession = false;
   /** Monotonic deadline for resending `leave`; null when not leaving. */
@@ -110,7 +112,14 @@ export class Membership {
     // elsewhere, because each answer extends the time for which that attempt may outlive the node.
     const isContent = this.#lease.isFresh(this.#awakeMs()) && !isTriedAgain;
     const load = { session, held, outbox, ...(isContent ? { isContent } : this.#availableExecutors()) };
-    this.#options.toLeader(leader, { type: 'heartbeat', node, boot, ...load, ...this.#state() });
+    this.#options.toLeader(leader, {
+      type: 'heartbeat',
+      node,
+      boot,
+      ...load,
+      ...this.#state(),
+      ...this.#nextKeptJobs(),
+    });
   }
 
   /** Irreversible. Notifies the leader immediately so that it stops assigning work here. */
@@ -169,13 +178,22 @@ export class Membership {
     return { executors: this.#options.executorsHere?.() ?? [...this.#options.executors.keys()] };
   }
 
+  /** The node asks, because it may have been down when a job was deleted. */
+  #nextKeptJobs(): { readonly keptJobs?: readonly string[] } {
+    if (this.#unlistedJobs.length === 0)
+      this.#unlistedJobs = [...new Set(this.#options.executors.values())].flatMap((one) => one.keptJobs?.() ?? []);
+    return this.#unlistedJobs.length === 0 ? {} : { keptJobs: this.#unlistedJobs.splice(-KEPT_JOBS_PER_HEARTBEAT) };
+  }
+
   #state(): NodeState {
     const { clock } = this.#context;
     const shortage = this.#shortage === null ? {} : { shortage: this.#shortage };
+    const { spareBytes = Number.POSITIVE_INFINITY } = this.#options.diskBudget ?? {};
+    const spare = this.#options.isServer && Number.isFinite(spareBytes) ? { spareBytes } : {};
     const wallMs = clock.now();
     const pendingJumpMs = this.#jumpGuard.pendingMs(wallMs);
     const clocks = { sentAtMs: clock.monotonic(), wallMs, ...(pendingJumpMs > 0 && { pendingJumpMs }) };
-    return { isDraining: this.#isDraining, ...shortage, ...clocks };
+    return { isDraining: this.#isDraining, ...shortage, ...spare, ...clocks };
   }
 
   /** Sends `leave` only while idle: attempts that arrived after the drain must first be refused and acknowledged. */

@@ -88,6 +88,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
             server: self.node,
             storage: outputStorage,
             isGone: options.isJobGone,
+            takeSpace: (bytes) => diskSpace.takeSpace(bytes),
             checkAssignee: (execution, node, done) =>
               void options.isAssignee(execution, node).then(done, () => done(undefined)),
             others: () => options.servers().filter((server) => server !== self.node),
@@ -119,6 +120,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
       stored,
       resumed,
       pollDiskSpace: () => diskSpace.poll(),
+      diskBudget: diskSpace,
       leaseMs: timing.leaseMs,
       toLeader,
       toServer,

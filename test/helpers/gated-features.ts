@@ -79,6 +79,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'exception-groups',
   'failure-trends',
   'forwarded-event-keys',
+  'full-disks',
   'held-responses',
   'interrupted-runs',
   'job-contents',
