@@ -63,10 +63,11 @@ export async function openExpendableStore(part: 'output' | 'node', options: Expe
 
 /** Keeps damage from the caller, which would end the process before it is recorded. Its scan or write never completes. */
 function guarded(storage: Storage, stop: (error: unknown) => Promise<void>): Storage {
-  let stopping: Promise<void> | undefined;
+  let isStopping = false;
   const stopsFor = (error: unknown): boolean => {
     if (!isCorruptionError(error)) return false;
-    stopping ??= stop(error);
+    if (!isStopping) void stop(error);
+    isStopping = true;
     return true;
   };
   return {
