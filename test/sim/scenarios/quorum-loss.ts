@@ -14,6 +14,7 @@ import { State } from '../../../src/scheduler/state/core/state.ts';
 import { KNOWN_LEVEL } from '../../../src/scheduler/state/model/feature-level.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../../src/scheduler/state/model/rows.ts';
+import { CheckedStorage } from '../../../src/scheduler/storage/checked-storage.ts';
 import { schedules } from '../../scheduler/machine.ts';
 import type { LostCluster } from '../checks/lost-cluster.ts';
 import { check, Violation } from '../checks/violation.ts';
@@ -220,7 +221,7 @@ function readState({ drive, knownLevel }: SimNode, world: World): SurvivorState 
   const [name = ''] = Buffer.from(drive.file('state-name') ?? 'state')
     .toString()
     .split('\n');
-  const storage = drive.database(name).open();
+  const storage = new CheckedStorage(drive.database(name).open());
   const uids: string[] = [];
   const nodes = new Set<string>();
   const { meta } = new State(storage, knownLevel);
