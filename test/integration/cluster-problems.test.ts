@@ -51,7 +51,14 @@ async function everyProblem(context: TestContext): Promise<void> {
   const { cluster, disks, backups, setClocks } = await startCluster(context);
   const receiver = await startWebReceiver();
   context.after(receiver.close);
-  const expect = expecter(() => receiver.requests.map(({ body }) => body));
+  const arrive = expecter(() => receiver.requests.map(({ body }) => body));
+  const isSettled = async (): Promise<true | undefined> =>
+    (await cluster.call('GET', '/v1/messages?consistent=true')).body['waiting'] === 0 || undefined;
+  // A new leader repeats a delivery that the log has not recorded yet.
+  const expect = async (...events: string[]): Promise<void> => {
+    await arrive(...events);
+    await until('the deliveries are recorded', isSettled);
+  };
   const job = { name: 'report', schedule: '@manually', command: 'true' };
   await cluster.call('PUT', '/v1/receivers/ops', { body: { type: 'webhook', url: receiver.url } });
 
@@ -83,7 +90,7 @@ async function everyProblem(context: TestContext): Promise<void> {
 
   const [second = '', survivor = ''] = cluster.servers.keys();
   await cluster.stop(second, 'SIGKILL');
-  await expect('+no-quorum');
+  await arrive('+no-quorum');
   await cluster.stop(survivor);
   await Promise.all(NAMES.map((name) => cluster.startServer(name)));
   await expect('-no-quorum', `-server-down ${dead}`);
