@@ -53,7 +53,7 @@ test("a corrupt row in the node's store loses the result of only one attempt", a
 test('an altered result is not delivered, and its attempt counts as lost', async () => {
   const clock = new VirtualClock();
   const storage = new MemoryDatabase({ label: 'node', clock }).open();
-  const { key, value } = putFinish({ ...UNKNOWN_FINISH, execution: 'altered', finishedAtMs: 7_000 });
+  const { key, value } = putFinish({ ...UNKNOWN_FINISH, execution: 'altered', outcome: 'failed', finishedAtMs: 7_000 });
   storage.write([{ type: 'put', key, value: Buffer.from(String(value).replace('7000', '6000')) }], () => {});
   clock.advance(1);
 

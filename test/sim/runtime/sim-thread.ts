@@ -81,6 +81,7 @@ export function placeOnThread(options: SimThreadOptions): NonNullable<Platform['
       state,
       stateActor: mainLink.ref('state'),
       calls: mainLink.ref('calls'),
+      damage: mainLink.ref('damage'),
       scheduler: mainLink.ref('scheduler'),
       reader: () => state.storage,
       follow: () => {},
