@@ -5,6 +5,7 @@ export interface BenchJob {
   readonly name: string;
   readonly schedule: string;
   readonly after?: readonly string[];
+  readonly keep_runs?: number;
   readonly tags: Readonly<Record<string, string>>;
   readonly executor: string;
   readonly executor_config: Readonly<Record<string, string>>;

@@ -25,6 +25,11 @@ function addRecords(machine: Machine): void {
   submit(machine, { type: 'set-record', kind: 'secret', name: 'db', value: { sealed: 's' } });
   if (machine.state.meta.featureLevel > 11)
     submit(machine, { type: 'set-record', kind: 'sign-out', name: 'ann', value: {} });
+  if (machine.state.meta.featureLevel > 13) {
+    const value = { type: 'slack', target: 'a', on: [], labels: {}, sealed: 's' } as const;
+    submit(machine, { type: 'set-record', kind: 'receiver', name: 'ops', value });
+    submit(machine, { type: 'set-record', kind: 'dismissal', name: 'notifications', value: { isDismissed: true } });
+  }
   submit(machine, { type: 'set-limit', name: 'db', units: 3 });
   submit(machine, { type: 'change-agents', action: 'create-token', token: { id: 't', hash: 'h', tags: {} } });
   for (const number of [1, 2]) {
