@@ -198,3 +198,39 @@ test('a bulk workflow retry says how to continue after a root that succeeded whi
 
   assert.deepEqual(runsOf('a', 'b'), [1, 1]);
 });
+
+test("a backfill of one parent does not repair a step's run for another parent", SLOW, async () => {
+  const jobs = { b: { after: 'a' }, c: { after: 'a' }, x: { after: 'b, c', after_any: true } };
+  const { fire, missing, post, runsOf } = await setup(jobs);
+  await fire(['b', 'x']);
+  await missing('b');
+  assert.deepEqual(runsOf('b', 'x'), [2, 2]);
+
+  await post(BULK);
+
+  assert.deepEqual(runsOf('b', 'x'), [2, 3]);
+});
+
+for (const stage of ['is running', 'awaits approval'])
+  test(`a bulk workflow retry leaves the remaining steps to a backfill that ${stage}`, SLOW, async () => {
+    const jobs = { b: { after: 'a' }, c: { after: 'a' }, d: { after: 'b', approve_within: '1h' }, e: { after: 'd' } };
+    const { fire, missing, post, runsOf, slow } = await setup(jobs);
+    await fire(['b', 'c']);
+    if (stage === 'is running') slow.add('b');
+    await missing('b');
+
+    for (const query of ['&preview=true', '']) assert.match(warningOf(await post(BULK + query)), /skipped 3 steps/);
+
+    assert.deepEqual(runsOf('b', 'c'), [2, 2]);
+  });
+
+for (const failed of [['b'], ['b', 'c']])
+  test(`a join runs once after a backfill of b and a bulk workflow retry of ${failed}`, SLOW, async () => {
+    const { fire, missing, post, runsOf } = await setup({ b: { after: 'a' }, c: { after: 'a' }, d: { after: 'b, c' } });
+    await fire(failed);
+    await missing('b');
+
+    await post(BULK);
+
+    assert.deepEqual(runsOf('d'), [1]);
+  });

@@ -8,6 +8,7 @@ import { findRun } from '../model/run-lookup.ts';
 import type { IndexSource } from '../model/sorted-index.ts';
 import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRetry, WorkflowRow } from '../model/workflow-rows.ts';
+import { followsEachParent } from '../workflows/join.ts';
 import { type Reset, withDescendants } from '../workflows/reset-steps.ts';
 
 export interface RetryPlan extends Reset {
@@ -15,6 +16,13 @@ export interface RetryPlan extends Reset {
   readonly repeats?: Work | undefined;
   /** How many steps are left to other repairs. */
   readonly spared?: number;
+}
+
+/** The backfill that has taken over a step, and continues with its children. */
+interface Backfill {
+  readonly work: Work;
+  /** Its workflow run, once it has started. */
+  readonly workflow: string | undefined;
 }
 
 /** A finished backfill has marked the run that it repaired. Finding any other takes many reads for each step. */
@@ -60,21 +68,29 @@ function claimsAmong(
   steps: readonly StepRow[],
 ): ReadonlyMap<StepRow, Work> {
   const claims = new Map<StepRow, Work>();
-  /** The workflow run of the backfill that has taken over each job, and continues with its children. */
-  const backfills = new Map<string, string>();
+  const backfills = new Map<string, Backfill>();
   let searches = 0;
   for (const step of steps.toReversed()) {
     const run = step.run === undefined ? undefined : findRun(source, step.run);
     if (run?.supersededBy === undefined && run?.phase !== 'succeeded' && ++searches > SEARCHES_MAX) continue;
     const [backfill] = step.after?.flatMap((parent) => backfills.get(parent) ?? []) ?? [];
-    const twin = backfill === undefined ? undefined : source.get(keys.step(backfill, step.job));
-    const work = workOfStep(source, workflow, twin?.state === 'succeeded' || twin?.state === 'active' ? twin : step);
+    const work = (backfill && workOfTwin(source, workflow, step, backfill)) ?? workOfStep(source, workflow, step);
     if (!isClaimed(work)) continue;
     claims.set(step, work);
     const other = work.run === undefined ? undefined : findRun(source, work.run)?.workflow;
-    if (other !== undefined) backfills.set(step.job, other.id);
+    if (step.branch === undefined) backfills.set(step.job, { work, workflow: other?.id });
   }
   return claims;
+}
+
+/** A step's twin is its job's step in a parent's backfill. A job that runs once per parent does other work there. */
+function workOfTwin(source: IndexSource, workflow: WorkflowRow, step: StepRow, backfill: Backfill): Work | undefined {
+  const job = source.get(keys.job(step.uid))?.job;
+  if (step.branch !== undefined || job === undefined || followsEachParent(job)) return undefined;
+  const twin = backfill.workflow === undefined ? undefined : source.get(keys.step(backfill.workflow, step.job));
+  if (twin?.state === 'succeeded' || twin?.state === 'active') return workOfStep(source, workflow, twin);
+  const isComing = twin === undefined ? backfill.work.state === 'in-progress' : twin.state === 'waiting';
+  return isComing && step.run === undefined ? { ...backfill.work, state: 'in-progress' } : undefined;
 }
 
 /** An owed step starts only if its parents succeed in this workflow run, so those run again even if they are done. */
