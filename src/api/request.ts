@@ -152,8 +152,8 @@ export interface WorkerPort {
 export interface NotificationPort {
   /** Sends a test notification to the job's channels, or to all channels if `job` is null. */
   readonly test: (job: JobView | null, only?: string) => Promise<readonly Tested[]>;
-  /** Brings this server's copy of the stored receivers up to date. */
-  readonly load: () => Promise<void>;
+  /** Brings this server's copy of the stored receivers up to date, unless it is at `recordsIndex`. */
+  readonly load: (recordsIndex?: number) => Promise<void>;
   /** Whether this server's rules file or flags define the receiver. */
   readonly isInSettings: (name: string) => boolean;
   /** Channel names that `notify` accepts in addition to email addresses. */

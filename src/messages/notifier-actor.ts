@@ -46,7 +46,7 @@ class NotifierActor implements Actor<NotifierMessage, NotifierAnswer> {
     if (loading === undefined) return this.#handle(message, reply);
     void loading.then(
       () => this.#handle(message, reply),
-      (error: unknown) => reply({ type: 'sent', undelivered: renderFailure(error) }),
+      (error: unknown) => reply({ type: 'sent', undelivered: failuresOf(message, error) }),
     );
   }
 
@@ -57,11 +57,20 @@ class NotifierActor implements Actor<NotifierMessage, NotifierAnswer> {
       message.type === 'send'
         ? this.#notifier.send(message.message, only)
         : this.#notifier.process(message.output, only);
-    void sending.catch(renderFailure).then((undelivered) => reply({ type: 'sent', undelivered }));
+    void sending
+      .catch((error: unknown) => failuresOf(message, error))
+      .then((undelivered) => reply({ type: 'sent', undelivered }));
   }
 }
 
-/** A notification that fails to render must not crash the server. */
-function renderFailure(error: unknown): readonly Undelivered[] {
-  return [{ receiver: '', error: messageOf(error).slice(0, ERROR_CHARACTERS) }];
+/** A notification that fails to render must not crash the server. A retry keeps its recipients; '' means all. */
+function failuresOf(request: NotifierRequest, cause: unknown): readonly Undelivered[] {
+  if (request.type === 'wishes') return [];
+  const { mayBeRepeated } = request.type === 'send' ? request.message : request.output;
+  const error = messageOf(cause).slice(0, ERROR_CHARACTERS);
+  return (request.only ?? ['']).map((receiver) => ({
+    receiver,
+    error,
+    ...(mayBeRepeated && { mayHaveIt: true as const }),
+  }));
 }

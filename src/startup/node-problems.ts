@@ -54,6 +54,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
     stop: startWatches({
       ...{ clock, log, watches: [quorum, problems] },
       rules: () => sender.post,
+      loadReceivers: () => context.messages.load(backend.tokens.recordsIndex()),
       levelIssues: () => (hasLevel() ? [] : levelIssues(backend.cluster.serverLevels(), level)),
     }),
   };

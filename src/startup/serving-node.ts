@@ -196,7 +196,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     workers: node.work.workers,
     messages: {
       test: (job, only) => sender.test(job && { ...summarizeJob(job), nextMs: job.nextMs }, only),
-      load: () => receivers.load(),
+      load: (recordsIndex) => receivers.load(recordsIndex),
       isInSettings: (name) => renewal.post.receivers.has(name),
       receivers: () => [...sender.post.receivers.keys()],
       hasMail: () => sender.post.mail !== null,

@@ -133,6 +133,12 @@ test('undelivered notifications need attention until they are dismissed, and aga
   assert.equal((await node.cli('notification', 'delete', 'gone')).out, 'gone is deleted\n');
   await runJob(node, 'second');
   await untilCount(1);
+  assert.match(
+    (await node.cli('notification', 'delete', 'ops')).error,
+    /1 pending notification .*notification dismiss/,
+  );
+  await node.cli('notification', 'dismiss');
+  assert.equal(await undelivered(), undefined);
   await node.stop();
 });
 

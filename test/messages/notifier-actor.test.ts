@@ -47,3 +47,16 @@ test('a notification waits for the stored receivers, and is retried if they cann
   assert.deepEqual(response, { type: 'sent', undelivered: [{ receiver: '', error: 'the state is closed' }] });
   assert.deepEqual(steps, ['loaded', 'sent']);
 });
+
+for (const step of ['load', 'send'])
+  test(`a retry keeps its recipients if ${step} rejects`, async () => {
+    const actor = createNotifierActor({ ...NOOP_NOTIFIER, [step]: () => Promise.reject(new Error('closed')) })();
+    const [only, message] = [['a', 'b'], { ...sampleNotification(), mayBeRepeated: true }];
+
+    const response = await new Promise((reply) =>
+      actor.receive({ type: 'send', message, only, recordsIndex: 1 }, reply),
+    );
+
+    const undelivered = only.map((receiver) => ({ receiver, error: 'closed', mayHaveIt: true }));
+    assert.deepEqual(response, { type: 'sent', undelivered });
+  });

@@ -91,6 +91,10 @@ function typeChecks(): string {
     'declare function assignable<From extends To, To>(): void;',
     ...each(INPUTS, (name) => `assignable<Released.${name}, Current.${name}>();`),
     ...each(OUTPUTS, (name) => `assignable<Current.${name}, Released.${name}>();`),
+    // The compiler lists the operations whose response no longer fits, for example because an enum has grown.
+    'type Misfits = { [N in Released.CallName]: Current.AnswerOf<N> extends Released.AnswerOf<N> ? never : N };',
+    // Releases add checks to `doctor`.
+    "assignable<Misfits[Released.CallName], 'doctor'>();",
     // Assignability alone misses a removed optional field.
     ...each(
       `${INPUTS} ${OUTPUTS} ${CLASSES}`,

@@ -231,7 +231,10 @@ function UndeliveredCard() {
         </thead>
         <tbody>
           {late.slice(0, SHOWN_MAX).map((message) => (
-            <Row key={`${message.since} ${message.job} ${message.what} ${message.run}`} message={message} />
+            <Row
+              key={`${message.since} ${message.problem ?? message.job} ${message.what} ${message.run}`}
+              message={message}
+            />
           ))}
         </tbody>
       </table>
@@ -244,11 +247,15 @@ function UndeliveredCard() {
 
 function Row({ message }: { readonly message: WaitingMessage }) {
   const nowMs = useNow();
-  const { job, what, run, next_try_at: next, undelivered } = message;
+  const { job, problem, what, run, next_try_at: next, undelivered } = message;
   return (
     <tr>
       <td className="key">
-        <Link href={`/jobs/${encodeSegment(job)}${run === null ? '' : `/runs/${encodeSegment(run)}`}`}>{job}</Link>{' '}
+        {problem === undefined ? (
+          <Link href={`/jobs/${encodeSegment(job)}${run === null ? '' : `/runs/${encodeSegment(run)}`}`}>{job}</Link>
+        ) : (
+          `(cluster: ${problem})`
+        )}{' '}
         {what}
       </td>
       <td className="soft">{undelivered.map(({ receiver, error }) => `${receiver}: ${error}`).join('; ')}</td>

@@ -44,15 +44,17 @@ export class ProblemWatch {
     this.#options = options;
   }
 
-  /** Call instead of a round that is skipped. */
-  reset(): void {
+  /** Call instead of a round while there is no subscriber. It drops open problems, which would become stale. */
+  async reset(): Promise<void> {
+    const { backend, reader } = this.#options;
     this.#foundMs = new Map();
+    if (backend.isLeading() && episodesOf(reader).some(({ endedMs }) => endedMs === null)) await this.#submit(null);
   }
 
   async round(): Promise<void> {
-    const { backend, reader, clock, makeRequestId } = this.#options;
+    const { backend, reader, clock } = this.#options;
     const earlier = this.#foundMs;
-    this.reset();
+    this.#foundMs = new Map();
     const meta = backend.isLeading() ? reader.get(keys.meta) : undefined;
     if (meta === undefined || !hasFeature({ meta }, 'cluster-problems') || isRestoring({ meta })) return;
     const facts = await this.#gather();
@@ -64,9 +66,13 @@ export class ProblemWatch {
       if (this.#foundMs.has(key) || !isNews(episodes, note, clock.now())) continue;
       const foundMs = earlier.get(key) ?? nowMs;
       this.#foundMs.set(key, foundMs);
-      if (nowMs - foundMs >= afterMs && backend.isLeading())
-        await backend.submit({ requestId: makeRequestId(), bodyHash: '', intent: { type: 'note-problem', note } });
+      if (nowMs - foundMs >= afterMs && backend.isLeading()) await this.#submit(note);
     }
+  }
+
+  async #submit(note: ProblemNote | null): Promise<void> {
+    const { backend, makeRequestId } = this.#options;
+    await backend.submit({ requestId: makeRequestId(), bodyHash: '', intent: { type: 'note-problem', note } });
   }
 
   async #gather(): Promise<WatchedFacts> {

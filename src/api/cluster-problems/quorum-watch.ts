@@ -54,9 +54,13 @@ export class QuorumWatch {
     return this.#latest?.news.happening === 'cluster-problem' ? 'reported' : this.#seen.standing;
   }
 
-  /** Call instead of a round that is skipped. */
-  reset(): void {
+  /** Call instead of a round while there is no subscriber. It drops open problems, which would become stale. */
+  async reset(): Promise<void> {
     this.#see('silent');
+    await this.#loading;
+    const latest = this.#latest;
+    if (latest?.news.happening === 'cluster-problem')
+      await this.#save({ ...latest, news: { ...latest.news, happening: 'cluster-recovered' }, unreached: [] });
   }
 
   async round(): Promise<void> {

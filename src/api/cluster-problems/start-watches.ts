@@ -6,8 +6,10 @@ import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
 import { clusterRecipients, type Rules } from '../../messages/routing.ts';
 
 interface WatchesOptions {
-  readonly watches: readonly { round(): Promise<void>; reset(): void }[];
+  readonly watches: readonly { round(): Promise<void>; reset(): Promise<void> }[];
   readonly rules: () => Rules;
+  /** Brings the stored receivers in `rules` up to date. */
+  readonly loadReceivers: () => Promise<void>;
   /** What keeps the cluster below the feature level that records problems. */
   readonly levelIssues: () => readonly string[];
   readonly clock: Clock;
@@ -17,12 +19,15 @@ interface WatchesOptions {
 export const ROUND_MS = 10_000;
 
 /** Returns a function that stops them. */
-export function startWatches({ watches, rules, levelIssues, clock, log }: WatchesOptions): () => void {
+export function startWatches({ watches, rules, loadReceivers, levelIssues, clock, log }: WatchesOptions): () => void {
   let isStopped = false;
   let warned = '';
+  const isWanted = (): boolean => CLUSTER_EVENT_NAMES.some((event) => clusterRecipients(rules(), event).length > 0);
   const round = async (): Promise<void> => {
-    if (CLUSTER_EVENT_NAMES.every((event) => clusterRecipients(rules(), event).length === 0)) {
-      for (const watch of watches) watch.reset();
+    // A server that has not read its receivers yet must not drop their problems.
+    if (!isWanted()) await loadReceivers();
+    if (!isWanted()) {
+      for (const watch of watches) await watch.reset();
       return;
     }
     for (const watch of watches) await watch.round();

@@ -92,9 +92,10 @@ export function channelWarnings(
 const SHOWN_MAX = 10;
 
 function writeNotification(view: NotificationView): WaitingMessage {
-  const { what, job, run, sinceMs, triedMs, tries, nextMs, undelivered } = view;
+  const { what, problem, job, run, sinceMs, triedMs, tries, nextMs, undelivered } = view;
   return {
     what,
+    ...(problem !== undefined && { problem }),
     job,
     run,
     since: writeInstant(sinceMs),

@@ -1,7 +1,7 @@
 /** Lists undelivered notifications (stored as "messages"): those still being retried, or those given up on. */
 
 import type { Happening } from '../../jobs/happening.ts';
-import type { ClusterEvent } from '../../messages/cluster-events.ts';
+import type { ProblemKind } from '../../messages/cluster-events.ts';
 import type { Undelivered } from '../../messages/notification.ts';
 import type { MessageRow } from '../../scheduler/state/model/notification-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
@@ -19,7 +19,8 @@ export interface NotificationFilter {
 export interface NotificationView {
   readonly key: string;
   /** `output` is an execution's output, sent to the job's processors. */
-  readonly what: Happening | ClusterEvent | 'output';
+  readonly what: Happening | 'output';
+  readonly problem?: ProblemKind;
   /** '' for the cluster's own problems, which are thus in no token's scope. */
   readonly job: string;
   readonly run: string | null;
@@ -51,9 +52,13 @@ export async function listNotifications(reader: DiskReader, filter: Notification
   return { items: isGivenUp ? items.filter(isKept) : items, total };
 }
 
-function subjectOf(about: MessageRow['about']): Pick<NotificationView, 'job' | 'run'> {
-  if (about.type === 'cluster') return { job: '', run: null };
-  return { job: about.job.name, run: about.type === 'output' ? about.run : (about.run?.id ?? null) };
+function subjectOf(about: MessageRow['about']): Pick<NotificationView, 'what' | 'problem' | 'job' | 'run'> {
+  if (about.type === 'cluster') {
+    const what = about.happening === 'cluster-problem' ? 'failed' : 'recovered';
+    return { what, problem: about.problem.kind, job: '', run: null };
+  }
+  if (about.type === 'output') return { what: 'output', job: about.job.name, run: about.run };
+  return { what: about.happening, job: about.job.name, run: about.run?.id ?? null };
 }
 
 function viewOf(
@@ -63,7 +68,6 @@ function viewOf(
 ): NotificationView {
   return {
     key,
-    what: about.type === 'output' ? 'output' : about.happening,
     ...subjectOf(about),
     sinceMs,
     triedMs,

@@ -1,5 +1,6 @@
 /** Handlers for stored receivers. As with secrets, the receiving server encrypts the options, and no response has them. */
 import { CodedError } from '../../base/errors.ts';
+import { pluralize } from '../../base/text/pluralize.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { sealedName, UNKNOWN_KEY } from '../../messages/stored-receivers.ts';
@@ -12,6 +13,7 @@ import { keyOf } from '../secrets/handlers.ts';
 import { expectResult, submit } from '../submit.ts';
 import { readReceiver } from './read-receiver.ts';
 import type { ListedReceiver } from './schemas.ts';
+import { COUNTED_MAX, undismissed } from './undelivered.ts';
 
 export const RECEIVER_HANDLERS = { 'receiver-set': setReceiver, 'receiver-delete': deleteReceiver };
 
@@ -45,7 +47,16 @@ async function deleteReceiver(context: ApiContext, request: ApiRequest): Promise
     throw new CodedError('conflict', `receiver '${name}' is in the servers' notification settings: remove it there`);
   expectResult(result, 'record');
   await readAfterWrite(context.messages.load());
-  return { status: 200, headers: {}, body: { name } };
+  return { status: 200, headers: warningHeader(await readAfterWrite(pendingWarnings(context, name))), body: { name } };
+}
+
+/** The notifications stay queued, since the receiver may be added again. */
+async function pendingWarnings({ backend, messages }: ApiContext, name: string): Promise<readonly string[]> {
+  if (messages.isInSettings(name)) return [];
+  const { length } = await undismissed(backend, { isGivenUp: false, limit: COUNTED_MAX }, name);
+  if (length === 0) return [];
+  const pending = `${length === COUNTED_MAX ? 'at least ' : ''}${pluralize(length, 'pending notification')}`;
+  return [`${pending} for ${name} will need attention: add the receiver again, or run carillon notification dismiss`];
 }
 
 export async function listReceivers(context: ApiContext): Promise<readonly ListedReceiver[]> {

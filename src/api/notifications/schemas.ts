@@ -13,15 +13,15 @@ import {
   word,
 } from '../../base/json/shape.ts';
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
-import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
 
-const WHAT = [...(Object.keys(HAPPENINGS) as Happening[]), 'output', ...CLUSTER_EVENT_NAMES] as const;
+const WHAT = [...(Object.keys(HAPPENINGS) as Happening[]), 'output'] as const;
 
 const UNDELIVERED = object({ receiver: text('the channel name or email address'), error: text('why delivery failed') });
 
 export const WAITING_MESSAGE = object(
   {
     what: word(WHAT, 'the event type; `output` is job output sent to the processors of the job'),
+    problem: optional(text('the kind of a cluster problem, whose `what` is `failed` or `recovered`')),
     job: text('the name of the job; empty for a cluster problem'),
     run: orNull(text('the run ID, or null')),
     since: time('when it happened'),

@@ -5,7 +5,10 @@ import type { NotificationFilter, NotificationView } from './list-notifications.
 import type { UndeliveredSummary } from './schemas.ts';
 
 /** Of each kind, since the web UI polls the summary. */
-const COUNTED_MAX = 100;
+export const COUNTED_MAX = 100;
+const PAGE = 500;
+/** Enough for the 10,000 retries that the queue holds. */
+const PAGES_MAX = 21;
 
 export async function summarizeUndelivered(backend: Backend): Promise<UndeliveredSummary | undefined> {
   const kinds = await Promise.all(
@@ -21,11 +24,25 @@ export async function summarizeUndelivered(backend: Backend): Promise<Undelivere
   };
 }
 
+/** With a `receiver`, it returns only the notifications that this receiver lacks. */
 export async function undismissed(
-  { notifications }: Backend,
-  filter: NotificationFilter,
+  { notifications }: Pick<Backend, 'notifications'>,
+  { isGivenUp, limit }: NotificationFilter,
+  receiver?: string,
 ): Promise<readonly NotificationView[]> {
-  const { items } = await notifications.list(filter);
-  const dismissedMs = items.length === 0 ? 0 : await notifications.dismissedMs();
-  return items.filter(({ sinceMs, tries }) => (filter.isGivenUp || tries > 0) && sinceMs > dismissedMs);
+  const found: NotificationView[] = [];
+  let filter: NotificationFilter = { isGivenUp, limit };
+  for (let pages = 0; pages < PAGES_MAX && found.length < limit; pages += 1) {
+    const { items } = await notifications.list(filter);
+    const last = items.at(-1);
+    if (last === undefined) break;
+    const dismissedMs = await notifications.dismissedMs();
+    const failed = items.filter(({ sinceMs, tries }) => (isGivenUp || tries > 0) && sinceMs > dismissedMs);
+    found.push(
+      ...failed.filter(({ undelivered }) => !receiver || undelivered.some((one) => one.receiver === receiver)),
+    );
+    if (items.length < filter.limit) break;
+    filter = { isGivenUp, limit: PAGE, after: last.key };
+  }
+  return found.slice(0, limit);
 }

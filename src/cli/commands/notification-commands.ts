@@ -58,7 +58,7 @@ function receiversText({ receivers }: Messages): string {
 
 function messagesText({ given_up: givenUp, waiting, items }: Messages, nowMs: number): string {
   const rows = items.map((item) => [
-    item.job || '-',
+    item.problem === undefined ? item.job : `(cluster: ${item.problem})`,
     item.what,
     relativeTime(item.since, nowMs),
     nextText(item, nowMs),

@@ -94,6 +94,8 @@ test('an undelivered problem is hidden from scoped tokens, and never arrives aft
 
   await noteAndWait('stalled', 3);
   assert.deepEqual([await waiting(backend), await waiting(scoped)], [1, 0]);
+  const [listed] = await cluster.send([{ method: 'GET', url: '/v1/messages' }]);
+  assert.match(listed?.text ?? '', /"what":"failed","problem":"stalled-clock","job":""/);
 
   assert.deepEqual(await noteAndWait(null, 90), ['cluster-recovered']);
   assert.equal(await waiting(backend), 0);

@@ -24,6 +24,10 @@ class World {
     this.#watch = this.#newWatch();
   }
 
+  skipRound(): Promise<void> {
+    return this.#watch.reset();
+  }
+
   /** Returns the new notifications: `+` for a problem, and `-` for a recovery. */
   async pass(seconds: number): Promise<readonly string[]> {
     const { machine } = this;
@@ -199,4 +203,16 @@ test('nothing is proposed while level 13 is held or a backup is restored, and th
 
     assert.deepEqual(await world.pass(100), ['+server-down s2']);
   }
+});
+
+test('after a time without subscribers, a lasting problem is reported again, and a past one is not', async () => {
+  const world = new World();
+  world.servers.set('s2', 'down').set('s3', 'down');
+  await world.pass(70);
+
+  for (const _round of [1, 2]) await world.skipRound();
+  assert.equal(world.submissions, 3);
+  world.servers.set('s2', HEALTHY);
+
+  assert.deepEqual(await world.pass(100), ['+server-down s3']);
 });

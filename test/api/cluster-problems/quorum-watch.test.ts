@@ -44,10 +44,10 @@ class World {
     return this;
   }
 
-  async pass(seconds: number): Promise<readonly string[]> {
+  async pass(seconds: number, step: 'round' | 'reset' = 'round'): Promise<readonly string[]> {
     for (let ms = 0; ms < seconds * 1_000; ms += ROUND_MS) {
       this.clock.advance(ROUND_MS);
-      await Promise.all([...this.#watches.values()].map((watch) => watch.round()));
+      await Promise.all([...this.#watches.values()].map((watch) => watch[step]()));
     }
     return this.#sent.splice(0);
   }
@@ -75,12 +75,23 @@ test('a lost quorum is retried for the receivers that lack it, and a damaged fil
   assert.deepEqual(await world.pass(300), ['s1 cluster-problem to ops']);
 });
 
+test('no recovery is sent after a time without subscribers', async () => {
+  const world = new World().start('s1');
+  await world.pass(70);
+
+  world.hasLeader = true;
+  await world.pass(10, 'reset');
+
+  assert.deepEqual(await world.start('s1').pass(300), []);
+});
+
 test('nothing is checked until a rule asks, and then a held level is logged once', async () => {
   const clock = new VirtualClock(0);
   const rules: Rule[] = [{ labels: {}, on: null, to: ['ops'] }];
   const calls: string[] = [];
   const stop = startWatches({
-    watches: [{ round: async () => void calls.push('round'), reset: () => {} }],
+    watches: [{ round: async () => void calls.push('round'), reset: async () => {} }],
+    loadReceivers: async () => {},
     rules: () => ({ rules, receivers: new Map(), ownersOn: [] }),
     levelIssues: () => ['hold-feature-level is set on s1'],
     clock,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listNotifications, type NotificationFilter } from '../../../src/api/notifications/list-notifications.ts';
+import { undismissed } from '../../../src/api/notifications/undelivered.ts';
 import { Machine, MINUTE_MS } from '../../scheduler/machine.ts';
 import { diskOf } from '../machine-disk.ts';
 
@@ -63,4 +64,12 @@ test('abandoned notifications are listed newest first, and are gone after eight 
   );
   assert.equal(times.length, 5);
   assert.deepEqual((await read({ isGivenUp: true })).items, []);
+});
+
+test('dismissed notifications do not hide later ones', async () => {
+  const { machine, read, settle } = setup();
+  settle();
+  const notifications = { list: read, receivers: async () => [], dismissedMs: async () => machine.nowMs - 1 };
+
+  assert.equal((await undismissed({ notifications }, { isGivenUp: false, limit: 2 })).length, 1);
 });

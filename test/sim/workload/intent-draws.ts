@@ -311,6 +311,7 @@ const INTENTS: IntentDraws = {
     weight: 1,
     level: 14,
     draw: ({ random }) => {
+      if (chance(random, 0.1)) return { type: 'note-problem', note: null };
       const text = chance(random, 0.5) ? 'trouble' : null;
       const note = { kind: 'damage', subject: pick(random, ['s1', 's2']), text, advice: 'Wait.' } as const;
       return { type: 'note-problem', note: chance(random, 0.5) ? note : { ...note, occurrence: '1' } };

@@ -18,6 +18,7 @@ import {
 } from '../model/record-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { MetaRow } from '../model/rows.ts';
+import { queueOpenProblems } from '../notifications/cluster-problems.ts';
 
 const RECORDS_MAX: Readonly<Record<RecordKind, number>> = {
   token: 1_000,
@@ -30,7 +31,8 @@ const RECORDS_MAX: Readonly<Record<RecordKind, number>> = {
 
 const NAME = new RegExp(`^${RECORD_NAME_PATTERN}$`);
 
-export function setRecord({ state, index, loggedMs, signature }: ApplyContext, change: RecordChange): Applied {
+export function setRecord(applying: ApplyContext, change: RecordChange): Applied {
+  const { state, index, loggedMs, signature } = applying;
   const { kind, name, value, isNew, instead } = change;
   const key = keys.record(kind, name);
   const known = state.get(key);
@@ -56,7 +58,7 @@ export function setRecord({ state, index, loggedMs, signature }: ApplyContext, c
     const createdMs = known?.createdMs ?? loggedMs;
     const stored = 'closed' in value ? nextVersion(calendar, value, changed) : value;
     state.put(key, { type: 'record', name, value: stored, createdMs, modifiedMs: loggedMs, ...signature });
-    if (kind === 'receiver') subscribe(state, value);
+    if (kind === 'receiver') subscribe(applying, name, value, known?.value as Records['receiver'] | undefined);
   }
   if (kind === 'calendar') state.meta = { ...state.meta, calendarsChanged: changed };
   const added = Number(state.get(key) !== undefined) - Number(known !== undefined);
@@ -68,7 +70,14 @@ export function setRecord({ state, index, loggedMs, signature }: ApplyContext, c
 const SUBSCRIPTIONS_MAX = 200;
 
 /** The leader stores the servers' subscriptions only every few seconds, and the next failure may come sooner. */
-function subscribe(state: State, { type, on, labels }: Records['receiver']): void {
+export function subscribe(
+  applying: ApplyContext,
+  name: string,
+  { type, on, labels }: Records['receiver'],
+  replaced?: Records['receiver'],
+): void {
+  const { state } = applying;
+  if (on.includes('cluster-problem') && !replaced?.on.includes('cluster-problem')) queueOpenProblems(applying, name);
   const { wishes = [] } = state.meta;
   const happenings = on.flatMap((event) => (isClusterEvent(event) ? [] : [event]));
   if (happenings.length === 0 || wishes.length >= SUBSCRIPTIONS_MAX) return;

@@ -27,13 +27,13 @@ import {
   type Restoring,
   type RowPart,
 } from '../model/meta-fields.ts';
-import type { RecordRow } from '../model/record-rows.ts';
+import type { RecordRow, Records } from '../model/record-rows.ts';
 import { readRow } from '../model/row-bytes.ts';
 import { keys } from '../model/row-keys.ts';
 import { ROW_KINDS } from '../model/row-kinds.ts';
 import type { MetaRow } from '../model/rows.ts';
 import { INDEX_GAP, idIndex, offsetForNow } from './id-index.ts';
-import { nextCalendarVersion } from './records.ts';
+import { nextCalendarVersion, subscribe } from './records.ts';
 import { dropParts, isPartInOrder, joinRow, stagePart } from './row-parts.ts';
 
 const KINDS = Object.values(ROW_KINDS);
@@ -239,10 +239,12 @@ function restoreMeta({ state }: ApplyContext, backup: MetaRow): void {
 }
 
 /** A record never replaces an existing one, since an admin may be using that token. */
-function restoreRecord({ state, index }: ApplyContext, key: string, row: RecordRow): void {
+function restoreRecord(applying: ApplyContext, key: string, row: RecordRow): void {
+  const { state, index } = applying;
   if (state.has(key)) return;
   state.put(key, row);
   const [kind = ''] = key.split('/');
+  if (kind === 'receiver') subscribe(applying, row.name, row.value as Records['receiver']);
   const { records } = state.meta;
   const count = (records as Readonly<Record<string, number>> | undefined)?.[kind] ?? 0;
   state.meta = { ...state.meta, records: { ...records, [kind]: count + 1, index } };

@@ -113,7 +113,7 @@ export type DirectIntent =
   | ({ readonly type: 'settle-failures' } & SettleFailures)
   /** From feature level 12. */
   | { readonly type: 'note-attention'; readonly notes: readonly AttentionNote[] }
-  | { readonly type: 'note-problem'; readonly note: ProblemNote }
+  | { readonly type: 'note-problem'; readonly note: ProblemNote | null }
   /** From feature level 12. */
   | ({ readonly type: 'promote-runs' } & PromoteRuns)
   | ({ readonly type: 'act-on-runs' } & ActOnRuns)

@@ -120,7 +120,7 @@ export interface ProblemsRow {
   readonly episodes: readonly Episode[];
 }
 
-export interface Episode extends Pick<ProblemNote, 'occurrence'> {
+export interface Episode extends Pick<ProblemNote, 'advice' | 'occurrence'> {
   readonly problem: ClusterProblem;
   readonly endedMs: number | null;
   /** How many times in a row the problem has returned soon after its recovery. */

@@ -161,7 +161,7 @@ export const ROW_KINDS = {
   }),
   problems: ofCluster('problems', 'kept', 'problems', { backup: 'skipped' }),
   receiver: ofCluster('record', 'kept', (name: string) => `receiver/${escaped(name)}`),
-  dismissal: ofCluster('record', 'kept', (name: string) => `dismissal/${escaped(name)}`, { backup: 'skipped' }),
+  dismissal: ofCluster('record', 'kept', (name: string) => `dismissal/${escaped(name)}`),
   audit: ofCluster('audit', 'expires', (list: AuditList, number: number) => `audit/${list}/${padded(number, 12)}`),
   versions: ofName('versions', 'expires', (name: string) => `versions/${escaped(name)}`),
   version: ofName(

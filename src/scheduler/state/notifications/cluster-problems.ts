@@ -12,10 +12,23 @@ import { queueNotification } from './notification-queue.ts';
 /** Per kind. A further problem waits until an episode has been over for an hour, and replaces it. */
 export const EPISODES_MAX = 20;
 
-export function noteProblem(applying: ApplyContext, note: ProblemNote): Applied {
+/** Null drops the open episodes without a notification: there is no subscriber, so the leader no longer checks them. */
+export function noteProblem(applying: ApplyContext, note: ProblemNote | null): Applied {
   const { state, loggedMs } = applying;
-  if (hasFeature(state, 'cluster-problems') && isNews(episodesOf(state), note, loggedMs)) record(applying, note);
+  if (hasFeature(state, 'cluster-problems')) {
+    const episodes = episodesOf(state);
+    if (note === null)
+      state.put(keys.problems, { type: 'problems', episodes: episodes.filter(({ endedMs }) => endedMs !== null) });
+    else if (isNews(episodes, note, loggedMs)) record(applying, note);
+  }
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
+}
+
+/** A new subscriber would otherwise get only the recoveries. */
+export function queueOpenProblems(applying: ApplyContext, receiver: string): void {
+  const news = { type: 'cluster', happening: 'cluster-problem', atMs: applying.loggedMs } as const;
+  for (const { problem, endedMs, advice = '' } of episodesOf(applying.state))
+    if (endedMs === null) queueNotification(applying, { ...news, problem, advice }, receiver);
 }
 
 export function episodesOf(rows: RowLookup): readonly Episode[] {
@@ -50,6 +63,7 @@ function record(applying: ApplyContext, note: ProblemNote): void {
   const replaced = last ?? (isFull(episodes, note) ? findStale(episodes, note, loggedMs) : undefined);
   const episode: Episode = {
     ...(last?.endedMs === null ? { ...last, endedMs: loggedMs } : newEpisode(applying, note, last)),
+    advice,
     ...(occurrence !== undefined && { occurrence }),
   };
   state.put(keys.problems, { type: 'problems', episodes: [...episodes.filter((one) => one !== replaced), episode] });

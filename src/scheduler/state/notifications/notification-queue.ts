@@ -26,9 +26,11 @@ const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000, cluster: 21_000 }
 /** Maximum old undelivered rows dropped per new one. */
 const DROPPED_MAX = 3;
 
-export function queueNotification(applying: ApplyContext, about: MessageRow['about']): void {
+/** Without a `receiver`, the rules select the recipients. */
+export function queueNotification(applying: ApplyContext, about: MessageRow['about'], receiver?: string): void {
   const { state, loggedMs } = applying;
-  const row = { type: 'message', about, sinceMs: loggedMs, triedMs: null, tries: 0, undelivered: null } as const;
+  const undelivered = receiver === undefined ? null : [{ receiver, error: 'not confirmed yet' }];
+  const row = { type: 'message', about, sinceMs: loggedMs, triedMs: null, tries: 0, undelivered } as const;
   if (hasCapacity(state, about.type)) return enqueue(applying, loggedMs, row);
   abandon(applying, { ...row, undelivered: [{ receiver: '', error: `${DUE_MAX[about.type]} others were waiting` }] });
 }
