@@ -188,7 +188,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   #watchClock(): void {
     const { time, state } = this.#options;
     time.stampMs(state.meta.loggedMs);
-    this.after(this.#pace.sweepMs, () => this.#watchClock(), IDLE_SLACK_MS);
+    this.after(2 * this.#pace.sweepMs, () => this.#watchClock(), IDLE_SLACK_MS);
   }
 
   receive(message: SchedulerMessage<NodeMessage>, reply: Reply<CompleteAnswer>): void {
