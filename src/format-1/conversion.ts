@@ -8,7 +8,7 @@
 import { CodedError } from '../base/errors.ts';
 import { readRowHash } from '../scheduler/state/core/overlay.ts';
 import { FIRST_NAME, pointToState, readStateNames, replaceWithEmptyState } from '../scheduler/storage/state-names.ts';
-import { findCorruption, recordCleanStop } from '../scheduler/storage/verify.ts';
+import { clearMarkers, findCorruption, recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Storage } from '../store/storage.ts';
 import { BatchWriter } from './batch-writer.ts';
@@ -78,6 +78,7 @@ export class Draft {
     await this.#storage.close();
     this.#storage = await this.#disk.openStorage(this.#name);
     const corruption = await findCorruption(this.#disk, this.#name, this.#storage);
+    await clearMarkers(this.#disk);
     if (corruption !== null) throw new CodedError('storage-failed', `the converted state is corrupt: ${corruption}`);
   }
 

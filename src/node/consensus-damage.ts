@@ -10,6 +10,7 @@ import type { CheckedStorage } from '../scheduler/storage/checked-storage.ts';
 import type { DamageOptions } from '../scheduler/storage/damage-actor.ts';
 import type { OpenedState } from '../scheduler/storage/open-state.ts';
 import { stateMeta } from '../scheduler/storage/snapshot.ts';
+import { markSuspect, recordCleanStop } from '../scheduler/storage/verify.ts';
 import { type DamageRecord, readDamage, writeDamage } from '../store/damage-records.ts';
 import type { DamageUpdate } from '../store/damage-status.ts';
 import type { Disk } from '../store/disk.ts';
@@ -42,6 +43,11 @@ export async function loadDamage(parts: DamageParts): Promise<Omit<DamageOptions
     await writeDamage(disk, record, system.log);
     if (record.part === 'state' && record.isHealed && opened.kept !== null) await disk.removeStorage(opened.kept);
   };
+  const allowRollback = async (): Promise<void> => {
+    await parts.storage().freeze();
+    await markSuspect(disk, parts.storageName());
+    await recordCleanStop(disk, parts.storageName(), parts.storage());
+  };
   let isCaughtUp = false;
   return {
     node: self.node,
@@ -54,6 +60,7 @@ export async function loadDamage(parts: DamageParts): Promise<Omit<DamageOptions
       return {
         storage: parts.storageName(),
         isCaughtUp,
+        needsSnapshot: state.meta.appliedIndex < logStore.base.index,
         hasRowChecksums: hasFeature(state, 'row-checksums'),
         isLogWounded: logStore.isWounded,
         isLogComplete: logStore.base.index === 0 && !logStore.isWounded,
@@ -62,6 +69,7 @@ export async function loadDamage(parts: DamageParts): Promise<Omit<DamageOptions
     },
     // If the old files cannot be removed now, a later start removes them.
     save: (record, done) => void save(record).then(done, done),
+    allowRollback: (done) => void allowRollback().then(done, done),
     toServer: (server, frame) => transport?.send(server, 'forward', encodeFrame(frame)),
   };
 }

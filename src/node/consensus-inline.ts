@@ -4,7 +4,7 @@ import { type ConsensusOptions, startConsensus } from './consensus.ts';
 import { type ConsensusHandle, type Platform, transferLeadership } from './platform.ts';
 import type { Work } from './work.ts';
 
-type SharedParts = 'self' | 'timing' | 'system' | 'transport' | 'backend' | 'messenger';
+type SharedParts = 'self' | 'timing' | 'minFreeBytes' | 'system' | 'transport' | 'backend' | 'messenger';
 
 export async function startInlineConsensus(
   { disk, zones, probes, secretBox }: Platform,

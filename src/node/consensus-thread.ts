@@ -22,6 +22,7 @@ import type { Self, Timing } from './self.ts';
 export interface ConsensusThreadConfig {
   readonly self: Self;
   readonly timing: Timing;
+  readonly minFreeBytes: number;
   readonly directory: string;
   /** Null on a standalone node. */
   readonly nats: NatsAccess | null;
@@ -59,13 +60,13 @@ export function consensusThread(options: {
   let control: ActorRef<ThreadMessage> | null = null;
   let metrics: ActorRef<MetricsMessage, string> | null = null;
   return {
-    async place({ self, timing, system }) {
+    async place({ self, timing, minFreeBytes, system }) {
       const early = takeEarlyWorker();
       const thread = new WorkerThread<ConsensusThreadConfig>({
         name: THREAD,
         entry: ENTRY,
         ...(early === undefined ? {} : { worker: early }),
-        config: { self, timing, directory: options.directory, nats: options.nats },
+        config: { self, timing, minFreeBytes, directory: options.directory, nats: options.nats },
         system,
         onStopProcess: options.onStopProcess,
         startDeadlineMs: START_DEADLINE_MS,

@@ -6,7 +6,7 @@
 import { type ActorRef, LARGE_MAILBOX } from '../actors/actor.ts';
 import type { ActorSystem } from '../actors/system.ts';
 import { CodedError } from '../base/errors.ts';
-import type { Log } from '../base/telemetry.ts';
+import { type Log, silentLog } from '../base/telemetry.ts';
 import { createCallsActor } from '../calls/calls-actor.ts';
 import type { CallsAnswer, CallsMessage } from '../calls/calls-message.ts';
 import { Forwarder } from '../calls/forwards.ts';
@@ -53,6 +53,7 @@ import { recordCleanStop } from '../scheduler/storage/verify.ts';
 import { RESTORE_REMEDY } from '../store/damage.ts';
 import type { DamageUpdate } from '../store/damage-status.ts';
 import type { Disk } from '../store/disk.ts';
+import { DiskSpaceMonitor } from '../store/disk-space-monitor.ts';
 import type { Journal } from '../store/storage.ts';
 import { loadDamage } from './consensus-damage.ts';
 import type { Self, Timing } from './self.ts';
@@ -60,6 +61,7 @@ import type { Self, Timing } from './self.ts';
 export interface ConsensusOptions {
   readonly self: Self;
   readonly timing: Timing;
+  readonly minFreeBytes: number;
   readonly system: ActorSystem;
   readonly disk: Disk;
   readonly zones: Zones;
@@ -174,9 +176,16 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
     runs: 'carillon_server_runs_total',
   });
   storage.onDamage = (found) => damage.send({ type: 'damaged', ...found });
+  // The main thread's monitor does the reporting.
+  const diskSpace = new DiskSpaceMonitor({
+    disk,
+    minFreeBytes: options.minFreeBytes,
+    metrics: { gauge: () => {} },
+    log: silentLog,
+  });
   system.spawn<ScrubMessage>({
     name: 'scrub',
-    create: createScrubActor({ storage: () => storage, meta: () => state.meta }),
+    create: createScrubActor({ storage: () => storage, meta: () => state.meta, diskSpace }),
   });
   const stateActor = system.spawn<StateMessage, StoredAnswer>({
     name: 'state',

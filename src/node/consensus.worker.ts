@@ -25,7 +25,7 @@ serveThread<ConsensusThreadConfig>({
     node: process.env['CARILLON_NODE_NAME'],
   }),
   metrics,
-  async start({ self, timing, directory, nats }, system, link) {
+  async start({ self, timing, minFreeBytes, directory, nats }, system, link) {
     disk = await openSystemDisk(directory, { lock: 'shared', log: system.log });
     // Actor names are public: they are values of the `actor` label, and part of StatsD names.
     system.spawn<MetricsMessage, string>({
@@ -55,6 +55,7 @@ serveThread<ConsensusThreadConfig>({
     const consensus = await startConsensus({
       self,
       timing,
+      minFreeBytes,
       system,
       disk,
       zones: openZones(),

@@ -82,12 +82,13 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
   const diskSpace = new DiskSpaceMonitor({ disk, minFreeBytes: config.minFreeBytes, metrics, log });
   const damage = new DamageStatus(clock, metrics);
   const transport = platform.connect?.(self) ?? null;
-  const { isServer, tags, slots, version, address } = config;
+  const { isServer, tags, slots, version, address, minFreeBytes } = config;
   const common = { self, timing, system, transport };
   const server = code === undefined ? null : new code.ServerSide({ config, platform, self, system, diskSpace, damage });
   const messenger = startNotifier(system, platform, () => server?.backend);
   // The consensus thread starts in parallel with the work side.
-  const consensusStarting = server === null ? undefined : platform.placeConsensus?.({ self, timing, system });
+  const consensusStarting =
+    server === null ? undefined : platform.placeConsensus?.({ self, timing, minFreeBytes, system });
   const starting = startWork({
     ...common,
     disk,
@@ -119,7 +120,7 @@ export async function startNode(config: NodeConfig, platform: Platform, code?: S
   const work = await awaitWork(starting, consensusStarting);
   if (server !== null) {
     server.output = work.output;
-    const parts = { ...common, work, backend: server.actor, messenger };
+    const parts = { ...common, minFreeBytes, work, backend: server.actor, messenger };
     const handle = await (consensusStarting ?? code?.startInlineConsensus?.(platform, parts));
     assert(handle !== undefined, 'a server must have a consensus handle');
     server.open(handle, work);

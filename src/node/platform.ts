@@ -100,6 +100,7 @@ export interface Platform {
   readonly placeConsensus?: (place: {
     readonly self: Self;
     readonly timing: Timing;
+    readonly minFreeBytes: number;
     readonly system: ActorSystem;
   }) => Promise<ConsensusHandle>;
 }

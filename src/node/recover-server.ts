@@ -105,7 +105,7 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   if (store !== undefined) {
     const term = store.hardState.term + 1;
     const level = offeredLevel({ knownLevel, heldLevel: options.heldLevel ?? (await readHeldLevel(disk)) });
-    if (resetToMs !== undefined) await resetClock(disk, state, options.zones, resetToMs);
+    if (resetToMs !== undefined) await resetClock(disk, state, options.zones, resetToMs, log);
     const keepsRuns = resetToMs !== undefined && !isRestoring(state);
     beginRecovery(state, { backup: clusterUuid, term, level, version, nowMs, oldNode, node, keepsRuns });
     await flush(state);

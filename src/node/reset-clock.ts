@@ -1,6 +1,7 @@
 /** The part of a recovery that takes a stopped server's state and outputs back to the true time. */
 import { promisify } from 'node:util';
-import { CodedError } from '../base/errors.ts';
+import { CodedError, messageOf } from '../base/errors.ts';
+import type { Log } from '../base/telemetry.ts';
 import { moveOutput, ORDER_PREFIX } from '../executors/results/output-store.ts';
 import { writeInstant } from '../jobs/schedule/time/instant.ts';
 import type { Zones } from '../jobs/schedule/time/zone.ts';
@@ -8,7 +9,9 @@ import { FalseFuture } from '../scheduler/rewind/false-future.ts';
 import { rewindState } from '../scheduler/rewind/rewind-state.ts';
 import type { State } from '../scheduler/state/core/state.ts';
 import type { Disk } from '../store/disk.ts';
-import { endOfPrefix } from '../store/storage.ts';
+import { setAside } from '../store/expendable-store.ts';
+import { corruptionError, isCorruptionError } from '../store/open-error.ts';
+import { endOfPrefix, isStorageKey, type Storage } from '../store/storage.ts';
 
 const ROWS_PER_PAGE = 100;
 
@@ -18,20 +21,26 @@ export function checkClockReset({ meta }: State, nowMs: number): void {
   throw new CodedError('invalid', `${times}: correct the clock first, or start the server as usual`);
 }
 
-export async function resetClock(disk: Disk, state: State, zones: Zones, nowMs: number): Promise<void> {
-  await rewindOutputs(disk, new FalseFuture(nowMs, state.meta.loggedMs));
+export async function resetClock(disk: Disk, state: State, zones: Zones, nowMs: number, log: Log): Promise<void> {
+  try {
+    const storage = await disk.openStorage('output');
+    await rewindOutputs(storage, new FalseFuture(nowMs, state.meta.loggedMs)).finally(() => storage.close());
+  } catch (error) {
+    if (!isCorruptionError(error)) throw error;
+    await setAside(disk, { part: 'output', cause: messageOf(error), foundMs: nowMs, isHealed: false }, log);
+  }
   await rewindState(state, zones, nowMs);
 }
 
 /** Otherwise a time that runs again would show the output of its early run. */
-async function rewindOutputs(disk: Disk, future: FalseFuture): Promise<void> {
-  const storage = await disk.openStorage('output');
+async function rewindOutputs(storage: Storage, future: FalseFuture): Promise<void> {
   const [scan, write] = [promisify(storage.scan.bind(storage)), promisify(storage.write.bind(storage))];
   for (let from = ORDER_PREFIX; ; ) {
     const rows = await scan({ from, to: endOfPrefix(ORDER_PREFIX), limit: ROWS_PER_PAGE });
+    if (!rows.every(({ key }) => isStorageKey(key))) throw corruptionError('a key is invalid');
     const writes = rows.flatMap(({ key }) => moveOutput(storage, key, (id) => future.renamed(id), future.nowMs));
     if (writes.length > 0) await write(writes);
-    if (rows.length < ROWS_PER_PAGE) return storage.close();
+    if (rows.length < ROWS_PER_PAGE) return;
     from = `${rows.at(-1)?.key}\0`;
   }
 }

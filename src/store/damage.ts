@@ -39,7 +39,8 @@ export function isDamageReport(value: unknown): value is DamageReport {
 
 /** The remedy for a server whose state exists nowhere else. */
 export const RESTORE_REMEDY =
-  'move the data directory aside, start with an empty one, and restore the newest backup with carillon restore FILE';
+  'move the data directory aside, start with an empty one, and restore the newest backup with carillon restore FILE. ' +
+  'Without a recent backup, save the jobs with carillon backup FILE --jobs-only --data-dir OLD_DIRECTORY';
 
 const WORDS: Readonly<Record<DamagedPart, readonly [subject: string, healed: string]>> = {
   state: ['the state', 'is intact again'],

@@ -25,7 +25,6 @@ export interface ExpendableOptions {
 
 export async function openExpendableStore(part: 'output' | 'node', options: ExpendableOptions): Promise<Storage> {
   const { disk, memoryBytes, clock, log, damage } = options;
-  const aside = `${part}.damaged`;
   const reportOf = (error: unknown): DamageReport => ({
     part,
     cause: messageOf(error),
@@ -42,23 +41,28 @@ export async function openExpendableStore(part: 'output' | 'node', options: Expe
   };
   const open = async (): Promise<Storage> => guarded(await disk.openStorage(part, memoryBytes), stop);
   const replace = async (report: DamageReport): Promise<Storage> => {
-    const healed = { ...report, isHealed: true };
-    await disk.moveStorage(part, aside);
-    await writeDamage(disk, healed, log);
-    damage.update(healed);
-    log.warn(`${damageText(healed)}. Check the disk; you can delete ${disk.label}/${aside}`);
+    damage.update(await setAside(disk, report, log));
     return open();
   };
   const earlier = await readDamage(disk, part);
   if (earlier?.isHealed === false) return replace(earlier);
   if (earlier !== null && isCurrent(earlier, clock.now())) damage.update(earlier);
-  else if (earlier !== null) await disk.removeStorage(aside);
+  else if (earlier !== null) await disk.removeStorage(`${part}.damaged`);
   try {
     return await open();
   } catch (error) {
     if (!isCorruptionError(error)) throw error;
     return replace(reportOf(error));
   }
+}
+
+/** The store must be closed. Returns the report as it was recorded. */
+export async function setAside(disk: Disk, report: DamageReport, log: Log): Promise<DamageReport> {
+  const [healed, aside] = [{ ...report, isHealed: true }, `${report.part}.damaged`];
+  await disk.moveStorage(report.part, aside);
+  await writeDamage(disk, healed, log);
+  log.warn(`${damageText(healed)}. Check the disk; you can delete ${disk.label}/${aside}`);
+  return healed;
 }
 
 /** Keeps damage from the caller, which would end the process before it is recorded. Its scan or write never completes. */

@@ -6,7 +6,7 @@ import { mayStartNativeWork, trackNativeWork } from '../base/process/system-nati
 import { openIterator } from './level-iterators.ts';
 import { type Entry, Pager, SCAN_BYTES } from './level-pager.ts';
 import { Reclaimer, type ReclaimOptions } from './level-reclaimer.ts';
-import { codeOf, openError } from './open-error.ts';
+import { codeOf, isCorruptionError, openError } from './open-error.ts';
 import type { Row, ScanRange, Storage, StorageSnapshot, Write } from './storage.ts';
 import { GroupCommit } from './system-group-commit.ts';
 import { countSnapshots, openHandle } from './system-level-handles.ts';
@@ -98,7 +98,7 @@ class LevelStorage extends GroupCommit implements Storage {
     countSnapshots(1);
     return {
       scan: (range, done) => {
-        if (this.#snapshots.has(pager)) this.#read(() => pager.page(range), done);
+        if (this.#snapshots.has(pager)) this.#read(() => pager.page(range), done, true);
         else setImmediate(done, this.closedError('a snapshot of'), []);
       },
       close: () => {
@@ -142,7 +142,12 @@ class LevelStorage extends GroupCommit implements Storage {
     return super.refusal() ?? (mayStartNativeWork() ? undefined : this.closedError());
   }
 
-  #read(entries: () => Promise<readonly Entry[]>, done: (error: Error | null, rows: readonly Row[]) => void): void {
+  /** Corruption in a snapshot fails only that scan: scrubs and backups read blocks that the server may never need. */
+  #read(
+    entries: () => Promise<readonly Entry[]>,
+    done: (error: Error | null, rows: readonly Row[]) => void,
+    isSnapshot = false,
+  ): void {
     const refusal = this.refusal();
     if (refusal !== undefined) {
       setImmediate(done, refusal, []);
@@ -154,7 +159,10 @@ class LevelStorage extends GroupCommit implements Storage {
           null,
           found.map(([key, value]) => ({ key, value })),
         ),
-      (error: unknown) => done(this.refusal() ?? this.fail('read', error), []),
+      (error: unknown) => {
+        const isFinal = !isSnapshot || !isCorruptionError(error);
+        done(this.refusal() ?? (isFinal ? this.fail('read', error) : this.errorOf('read', error)), []);
+      },
     );
   }
 }

@@ -51,9 +51,12 @@ export abstract class GroupCommit {
     return new CodedError('stopped', `${what} ${this.label} is closed`);
   }
 
+  protected errorOf(action: 'read' | 'write', cause: unknown): CodedError {
+    return new CodedError('storage-failed', `cannot ${action} ${this.label}: ${messageOf(cause)}`, { cause });
+  }
+
   protected fail(action: 'read' | 'write', cause: unknown): CodedError {
-    const message = `cannot ${action} ${this.label}: ${messageOf(cause)}`;
-    this.#failure ??= new CodedError('storage-failed', message, { cause });
+    this.#failure ??= this.errorOf(action, cause);
     return this.#failure;
   }
 

@@ -6,6 +6,7 @@ import type { BackupStore } from '../../src/backup/backup-store.ts';
 import { BackupSchedule } from '../../src/backup/schedule.ts';
 import { packBackup } from '../../src/backup/state-items.ts';
 import { type Sample, silentLog } from '../../src/base/telemetry.ts';
+import { DamageError } from '../../src/store/open-error.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 const HOUR_MS = 3_600_000;
@@ -165,6 +166,16 @@ describe('scheduled backups', () => {
     assert.equal(metric('carillon_backup_late_seconds'), 0);
   });
 
+  test('a scheduled backup of a damaged state fails, and the good one is not pruned', async () => {
+    const { files, poll, notifications } = setup(Date.UTC(2026, 0, 5), { keep: 1, isDamaged: true });
+    files.set(OLDER, BACKUP.length);
+
+    await poll();
+
+    assert.deepEqual([...files.keys()], [OLDER]);
+    assert.match(notifications.join(), /failed: .* is damaged: a bad row/);
+  });
+
   test('a backup that reads back damaged is deleted and taken again, and the older one stays until then', async () => {
     const { clock, files, poll, notifications, readBack } = setup(Date.UTC(2026, 0, 5), { keep: 1 });
     files.set(OLDER, 1);
@@ -218,7 +229,7 @@ describe('scheduled backups', () => {
   });
 });
 
-function setup(startMs: number, { keep = 10, hadJobs = true } = {}) {
+function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false } = {}) {
   const clock = new VirtualClock(startMs);
   const files = new Map<string, number>();
   const notifications: string[] = [];
@@ -259,6 +270,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true } = {}) {
         take: async () =>
           (async function* () {
             yield BACKUP;
+            if (isDamaged) throw new DamageError('a bad row');
           })(),
         isLeader: () => isLeader,
         hadJobs: () => hadJobs,

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { openLevelStorage } from '../../src/store/level-storage.ts';
 import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { scanRows, write } from '../suites/storage-calls.ts';
 
 /** Has no repetition, so that compression leaves it as it is. */
 const WORD = 'QZ8317XW';
@@ -58,5 +60,50 @@ test('a payload that is damaged while the server runs is reported, and replaces 
   assert.notEqual(code, 0, error);
   assert.deepEqual([await readdir(folder), await readFile(join(folder, 'backup'), 'utf8')], [['backup'], 'good']);
   await until('the damage is logged', async () => /run\/.* does not match its checksum/.test(node.log()) || undefined);
+  await node.stop();
+});
+
+test('a backup from a data directory omits a damaged job, and needs a stopped server', async () => {
+  const file = join(await temporaryDirectory(), 'backup');
+  const damaged = await restartedAfter(async (node) => {
+    for (const [name, command] of Object.entries({ bad: `echo ${WORD}`, good: 'true' }))
+      await node.call('POST', '/v1/jobs', { body: { name, command, schedule: '@manually' } });
+  });
+  const backUp = (...flags: string[]) => damaged.cli('backup', file, '--data-dir', damaged.directory, ...flags);
+  assert.match((await backUp('--jobs-only')).error, /in use/);
+  await damaged.stop();
+  await flipBit(damaged);
+  assert.match((await backUp()).error, /requires --jobs-only/);
+  assert.match((await backUp('--jobs-only', '--data-dir', `${file}-typo`)).error, /not the data directory/);
+
+  assert.match((await backUp('--jobs-only')).error, /is damaged, and was omitted/);
+
+  const node = await startDevNode();
+  const { code, error } = await node.cli('restore', file, '--jobs-only');
+  const names = (await node.call('GET', '/v1/jobs')).items.map((job) => job['name']);
+  assert.deepEqual([code, names], [0, ['good']], error);
+  await node.stop();
+});
+
+test('a damaged token grants no access', async () => {
+  const environment = { CARILLON_API_TOKEN: 't'.repeat(32) };
+  const bearer = (token: unknown) => ({ headers: { Authorization: `Bearer ${token}` } });
+  const first = await startDevNode({ environment });
+  const admin = bearer(environment.CARILLON_API_TOKEN);
+  const { body } = await first.call('POST', '/v1/tokens/reader', { ...admin, body: { role: 'viewer' } });
+  assert.equal((await first.call('GET', '/v1/tokens', bearer(body['token']))).status, 403);
+  await first.stop();
+  const storage = await openLevelStorage(join(first.directory, 'state'));
+  const rows = await scanRows(storage, { from: 'token', to: 'tokeo', limit: 10 });
+  const { key, value } = rows.find((row) => Buffer.from(row.value).includes('"viewer"')) ?? assert.fail('no token');
+  const altered = Buffer.from(Buffer.from(value).toString('latin1').replace('"viewer"', '"admin"'), 'latin1');
+  await write(storage, { type: 'put', key, value: altered });
+  await storage.close();
+
+  const node = await startDevNode({ directory: first.directory, environment });
+  const reply = await node.call('GET', '/v1/tokens', bearer(body['token'])).catch(() => undefined);
+
+  assert.notEqual(reply?.status, 200);
+  await until('the damage is logged', async () => /token.* does not match its checksum/.test(node.log()) || undefined);
   await node.stop();
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -10,7 +10,8 @@ import { promisify } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import { ClassicLevel } from 'classic-level';
 import { openLevelStorage } from '../../src/store/level-storage.ts';
-import { hasCode, put, write } from '../suites/storage-calls.ts';
+import { isCorruptionError } from '../../src/store/open-error.ts';
+import { ALL, hasCode, put, scan, text, write } from '../suites/storage-calls.ts';
 
 const run = promisify(execFile);
 
@@ -126,5 +127,21 @@ test('a scan in progress completes even if its snapshot is closed, and the stora
 
   assert.equal(await page, 100);
   await write(storage, put('later', '1'));
+  await storage.close();
+});
+
+test('corruption that a snapshot scan finds leaves the store usable', async (context) => {
+  const path = await setup(context);
+  const first = await openLevelStorage(path);
+  await write(first, put('old', 'x'.repeat(1_000)));
+  await first.close();
+  const storage = await openLevelStorage(path);
+  const table = (await readdir(path)).find((name) => name.endsWith('.ldb')) ?? assert.fail('no table');
+  await writeFile(join(path, table), Buffer.alloc(8, 0xff), { flag: 'r+' });
+
+  await assert.rejects(scan(storage.snapshot(), ALL), isCorruptionError);
+
+  await write(storage, put('recent', '1'));
+  assert.equal(text(storage.get('recent')), '1');
   await storage.close();
 });

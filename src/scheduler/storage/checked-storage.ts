@@ -31,6 +31,7 @@ export class CheckedStorage implements Storage {
   /** The batches that `get` may not see yet. */
   readonly #writing = new Set<readonly Write[]>();
   #writesChecksums = false;
+  #isFrozen = false;
   #lastMeta: { readonly stored: Uint8Array; readonly row: Uint8Array | null } | null = null;
   #damage: DamageError | null = null;
 
@@ -77,6 +78,7 @@ export class CheckedStorage implements Storage {
   }
 
   write(batch: readonly Write[], done: (error: Error | null) => void): void {
+    if (this.#isFrozen) return;
     this.#writesChecksums ||= batch.some(enablesChecksums);
     this.#writing.add(batch);
     this.#storage.write(
@@ -87,6 +89,14 @@ export class CheckedStorage implements Storage {
         this.#writing.delete(batch);
         done(error);
       },
+    );
+  }
+
+  /** For a process that is about to end: waits for the writes in flight. Later ones never complete, as after a crash. */
+  freeze(): Promise<void> {
+    this.#isFrozen = true;
+    return new Promise((resolve, reject) =>
+      this.#storage.write([], (error) => (error === null ? resolve() : reject(error))),
     );
   }
 

@@ -12,8 +12,11 @@ import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts'
 import { type DamagedPart, damageText, RESTORE_REMEDY, type StateDamage } from '../../store/damage.ts';
 import type { DamageRecord } from '../../store/damage-records.ts';
 
-/** `yielding`: it is damaged too, but lets the other server go first. `busy`: it is rebuilding, or is first in line. */
-type TurnAnswer = 'intact' | 'yielding' | 'busy';
+/**
+ * `yielding`: it is damaged too, but lets the other server go first. `busy`: it is rebuilding, or is first in line.
+ * `empty`: it cannot rebuild without a snapshot.
+ */
+type TurnAnswer = 'intact' | 'yielding' | 'busy' | 'empty';
 
 export type RebuildFrame =
   | { readonly type: 'rebuild-request'; readonly round: number }
@@ -30,6 +33,8 @@ export interface LocalCondition {
   readonly storage: string;
   /** The stored state contains all that the server knew to be committed when it started. */
   readonly isCaughtUp: boolean;
+  /** The state ends before the log begins. */
+  readonly needsSnapshot: boolean;
   readonly hasRowChecksums: boolean;
   readonly isLogWounded: boolean;
   /** The log starts at entry 1, so that it can rebuild the state. */
@@ -44,6 +49,8 @@ export interface DamageOptions {
   readonly condition: () => LocalCondition;
   /** Reports and stores a record. For a healed state, it also removes the old files. */
   readonly save: (record: DamageRecord, done: () => void) => void;
+  /** Stops writing the state, and leaves it so that a released build starts with it but this one does not. */
+  readonly allowRollback: (done: () => void) => void;
   readonly raft: () => ActorRef<RaftRequest, RaftAnswer>;
   /** Best-effort delivery. */
   readonly toServer: (server: string, frame: RebuildFrame) => void;
@@ -144,6 +151,8 @@ class DamageActor implements Actor<DamageMessage> {
     const { otherVoters, hasRowChecksums } = this.#options.condition();
     const obstacle = this.#round && this.#obstacle(this.#round.answers);
     if (obstacle !== null) this.#waitingLog.warn(`${damageText(record)}, and ${obstacle}`);
+    // Released builds do not answer, and can elect this server again.
+    if (otherVoters.length > 0 && this.#round?.answers.size === 0) this.#options.raft().send({ type: 'transfer' });
     const round = { id: this.#context.clock.now(), answers: new Map<string, TurnAnswer>() };
     this.#round = round;
     for (const voter of otherVoters) this.#options.toServer(voter, { type: 'rebuild-request', round: round.id });
@@ -152,7 +161,8 @@ class DamageActor implements Actor<DamageMessage> {
   }
 
   #answerTo(server: string): TurnAnswer {
-    const { isCaughtUp, isLogWounded } = this.#options.condition();
+    const { isCaughtUp, isLogWounded, needsSnapshot } = this.#options.condition();
+    if (needsSnapshot) return 'empty';
     if (this.#isStopping || !isCaughtUp || isLogWounded) return 'busy';
     if (this.#damage === undefined) return 'intact';
     if (this.#options.node < server && !this.#isPaused) return 'busy';
@@ -180,16 +190,21 @@ class DamageActor implements Actor<DamageMessage> {
   /** Returns why this server may not rebuild its state now, or null if it may. */
   #obstacle(answers: ReadonlyMap<string, TurnAnswer>): string | null {
     const { otherVoters, isLogComplete } = this.#options.condition();
-    const awaited = otherVoters.filter((voter) => (answers.get(voter) ?? 'busy') === 'busy');
+    const hasIntact = [...answers.values()].includes('intact');
+    // Only an intact server sends a snapshot.
+    const rebuilding: readonly TurnAnswer[] = hasIntact ? ['busy', 'empty'] : ['busy'];
+    const awaited = otherVoters.filter((voter) => rebuilding.includes(answers.get(voter) ?? 'busy'));
     if (awaited.length > 0)
       return `its rebuild waits for ${awaited.map(this.#options.nameOf).join(' and ')} to be reachable, upgraded and intact`;
-    if (!isLogComplete && ![...answers.values()].includes('intact'))
-      return `no server has an intact copy: ${RESTORE_REMEDY}`;
+    if (!isLogComplete && !hasIntact) return `no server has an intact copy: ${RESTORE_REMEDY}`;
     return this.#isPaused ? 'its rebuild waits until an hour after the previous one' : null;
   }
 
   #stop(record: DamageRecord): void {
     this.#isStopping = true;
+    const { otherVoters, isLogComplete } = this.#options.condition();
+    if (otherVoters.length === 0 && !isLogComplete)
+      return this.#options.allowRollback(() => this.#context.self.send({ type: 'stop', record }));
     this.#context.ask(this.#options.raft(), { type: 'transfer' }, TRANSFER_MS, () => ({ type: 'stop', record }));
   }
 }

@@ -24,7 +24,7 @@ import {
   replaceWithEmptyState,
   revertToFormat1,
 } from './state-names.ts';
-import { findCorruption } from './verify.ts';
+import { clearMarkers, findCorruption, noteBadBlocks } from './verify.ts';
 
 export interface OpenedState extends OpenedStorage {
   /** The state is empty and replaces an unusable one. */
@@ -48,6 +48,7 @@ export async function openVerifiedState({ disk, log, nowMs, findSource }: Openin
   const unhealed = earlier?.isHealed === false ? earlier : null;
   const { storage, fault } = await openAndVerify(disk, names.name);
   if (fault === null) {
+    await clearMarkers(disk);
     // The state was rebuilt from the log without a snapshot, so the old one no longer needs to be kept.
     if (names.kept !== null && unhealed === null && stateMeta(storage).index > 0) await pointToState(disk, names.name);
     return {
@@ -67,6 +68,7 @@ export async function openVerifiedState({ disk, log, nowMs, findSource }: Openin
   const from = source === 'log' ? 'the local log' : 'the leader';
   log.warn(`${found}. Rebuilding it from ${from}, and ${disk.label}/${fresh.kept} is kept until then. Check the disk`);
   await clearDistrust(disk);
+  await clearMarkers(disk);
   return { ...fresh, wasReset: true, damage };
 }
 
@@ -90,11 +92,10 @@ async function openAndVerify(disk: Disk, name: string): Promise<Verified> {
   const distrust = await whyDistrusted(disk, name);
   if (distrust !== null) return { storage: null, fault: distrust };
   try {
-    // Before opening, which may compact damaged blocks into new ones with valid checksums.
-    const hasBadBlocks = await disk.hasBadBlocks?.(name);
+    const isSuspect = await noteBadBlocks(disk, name);
     const { storage } = await openStateStorage(disk);
     if (holdsFormat1(storage)) await revertToFormat1(disk);
-    return { storage, fault: await findCorruption(disk, name, storage, hasBadBlocks) };
+    return { storage, fault: await findCorruption(disk, name, storage, isSuspect) };
   } catch (error) {
     if (!isCorruptionError(error)) throw error;
     return { storage: null, fault: messageOf(error) };

@@ -6,6 +6,7 @@
  *                      └─ differs ──► confirm on a new snapshot ──► report the damage
  */
 import type { Actor, ActorContext } from '../../actors/actor.ts';
+import type { DiskSpaceMonitor } from '../../store/disk-space-monitor.ts';
 import { endOfPrefix, type Row, type StorageSnapshot } from '../../store/storage.ts';
 import { isFatal } from '../state/core/quarantine.ts';
 import type { MetaRow } from '../state/model/rows.ts';
@@ -15,6 +16,7 @@ import { RowSum } from './row-sum.ts';
 export interface ScrubOptions {
   readonly storage: () => CheckedStorage;
   readonly meta: () => Pick<MetaRow, 'appliedIndex' | 'shortage'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'poll' | 'shortage'>;
 }
 
 export type ScrubMessage =
@@ -81,11 +83,12 @@ class ScrubActor implements Actor<ScrubMessage> {
 
   /** A scrub would keep the server from freeing space, so it starts again later. */
   get #isDiskLow(): boolean {
-    return this.#options.meta().shortage !== undefined;
+    return this.#options.meta().shortage !== undefined || this.#options.diskSpace.shortage !== null;
   }
 
   #poll(): void {
     this.#context.after(POLL_MS, { type: 'poll' }, POLL_MS / 10);
+    this.#options.diskSpace.poll();
     const { appliedIndex } = this.#options.meta();
     this.#isBusy = appliedIndex - this.#polledIndex >= BUSY_ENTRIES;
     this.#polledIndex = appliedIndex;

@@ -10,30 +10,30 @@ import { readRowHash } from '../state/core/overlay.ts';
 import { readMeta } from '../state/core/state.ts';
 import { RowSum } from './row-sum.ts';
 
-/** Records the state's name, index and hash at a clean shutdown. Emptied at each start. */
+/** Records the state's name, index and hash at a clean shutdown. Emptied at each successful start. */
 const CLEAN_STOP_FILE = 'clean-stop';
+/** If not empty, the state is verified even after a clean shutdown. Released builds ignore it, so a rollback still starts. */
+const SUSPECT_FILE = 'suspect-state';
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const ROWS_PER_PAGE = 2_000;
 
-/** Returns a description of the corruption, or null if there is none. Call it once, before the state is used. */
+/** Returns a description of the corruption, or null if there is none. Call it before the state is used. */
 export async function findCorruption(
   disk: Disk,
   name: string,
   storage: Storage,
-  hasBadBlocks = false,
+  isSuspect = false,
 ): Promise<string | null> {
   try {
     const noted = await disk.readFile(CLEAN_STOP_FILE);
     const isClean = noted !== undefined && Buffer.from(noted).toString('utf8') === cleanStopRecord(name, storage);
-    // Clear the marker, so that a crash from here on forces verification.
-    if (noted !== undefined && noted.length > 0) await disk.replaceFile(CLEAN_STOP_FILE, new Uint8Array());
-    if (isClean && !hasBadBlocks) return null;
+    if (isClean && !isSuspect) return null;
     const { type, appliedIndex } = readMeta(storage);
     const rowHash = readRowHash(storage);
     // The hash does not cover the meta row, which holds the applied index. Without it the state seems to be at entry 0.
     if (type !== 'meta' || (appliedIndex === 0 && rowHash !== 0)) return 'its metadata is missing';
     const snapshot = storage.snapshot();
-    const sum = await sumRows(snapshot, hasBadBlocks ? storage : null).finally(() => snapshot.close());
+    const sum = await sumRows(snapshot, isSuspect ? storage : null).finally(() => snapshot.close());
     return sum.damage(appliedIndex)?.finding ?? null;
   } catch (error) {
     if (error instanceof DamageError) return error.finding;
@@ -41,6 +41,24 @@ export async function findCorruption(
     if (isCorruptionError(error) || error instanceof SyntaxError || error instanceof TypeError) return messageOf(error);
     throw error;
   }
+}
+
+export function markSuspect(disk: Disk, name: string): Promise<void> {
+  return disk.replaceFile(SUSPECT_FILE, Buffer.from(name));
+}
+
+/** Returns whether the state is suspect. Call it before opening, which may compact bad blocks into ones with valid checksums. */
+export async function noteBadBlocks(disk: Disk, name: string): Promise<boolean> {
+  if ((await disk.readFile(SUSPECT_FILE))?.length) return true;
+  if (!(await disk.hasBadBlocks?.(name))) return false;
+  await markSuspect(disk, name);
+  return true;
+}
+
+/** Call it once the state is verified or replaced, so that a crash from here on forces verification. */
+export async function clearMarkers(disk: Disk): Promise<void> {
+  for (const file of [CLEAN_STOP_FILE, SUSPECT_FILE])
+    if ((await disk.readFile(file))?.length) await disk.replaceFile(file, NO_BYTES);
 }
 
 /** Call it after the final flush, so that the next start can skip verification. */

@@ -11,7 +11,14 @@ import type { DamageRecord } from '../../../src/store/damage-records.ts';
 import { RecordingLog, setup } from '../../actors/harness.ts';
 import { pick, testRandom } from '../../helpers/seed.ts';
 
-const INTACT = { storage: 'state', isCaughtUp: true, hasRowChecksums: true, isLogWounded: false, isLogComplete: false };
+const INTACT = {
+  storage: 'state',
+  isCaughtUp: true,
+  needsSnapshot: false,
+  hasRowChecksums: true,
+  isLogWounded: false,
+  isLogComplete: false,
+};
 const REBUILDING: DamageRecord = { part: 'state', cause: 'a bad row', foundMs: 0, isHealed: false };
 
 /** The damage actors of a cluster. Frames stay in `inFlight` until they are delivered. */
@@ -44,6 +51,7 @@ function setupServers(names: readonly string[], initial: Partial<LocalCondition>
         saved.push(record);
         done();
       },
+      allowRollback: (done) => done(),
       raft: () => raft,
       toServer: (to, frame) => inFlight.push(() => send(to, { ...frame, from: node })),
       nameOf: (name) => name,
@@ -128,4 +136,27 @@ test('a server whose new state is damaged too waits an hour before it rebuilds a
   damage('a');
 
   assert.deepEqual([run(3_590), run(20)], [[], ['a']]);
+});
+
+test('a damaged server keeps giving up leadership to servers that are too old to answer', () => {
+  const { damage, run, servers, transfers } = setupServers(['a', 'b', 'c']);
+  for (const name of ['b', 'c']) servers.delete(name);
+  damage('a');
+  run();
+  transfers.length = 0;
+
+  assert.deepEqual([run(1), transfers], [[], [{ type: 'transfer' }]]);
+});
+
+test('a damaged server waits for one that needs a snapshot only if a third can supply it', () => {
+  const outcomeOf = (names: readonly string[], isLogComplete: boolean): string => {
+    const { damage, run, start, log } = setupServers(names, { isLogComplete });
+    start('a', { isCaughtUp: false, needsSnapshot: true }, [REBUILDING]);
+    damage('b');
+    return run().length > 0 ? 'rebuilds' : (log.lines.at(-1)?.message ?? '');
+  };
+
+  assert.match(outcomeOf(['a', 'b'], false), /no server has an intact copy/);
+  assert.equal(outcomeOf(['a', 'b'], true), 'rebuilds');
+  assert.match(outcomeOf(['a', 'b', 'c'], true), /waits for a /);
 });

@@ -230,6 +230,19 @@ test('a corrupt state with no other copy is kept, and startup fails with `direct
   assert.equal(server.drive.database(name).size, 21);
 });
 
+test('a refused state keeps its clean stop, and is refused again after a compaction has hidden the bad block', async () => {
+  const server = new ServerDisk();
+  server.drive.database(await server.fill(true)).decay(ROW_KEY, null);
+
+  for (const hasBadBlocks of [true, false]) {
+    server.disk.hasBadBlocks = async () => hasBadBlocks;
+    await assert.rejects(server.open('nobody'), /does not match its checksum/);
+    server.restart();
+  }
+
+  assert.ok((await server.run(server.disk.readFile('clean-stop')))?.length);
+});
+
 test('a state marked as diverged is never reused, even if its hash is valid', async () => {
   const server = new ServerDisk();
   const name = await server.fill(true);

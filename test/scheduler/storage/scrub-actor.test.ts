@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MetaRow } from '../../../src/scheduler/state/model/rows.ts';
 import { createScrubActor, type ScrubMessage } from '../../../src/scheduler/storage/scrub-actor.ts';
+import type { Shortage } from '../../../src/store/disk-space.ts';
 import { setup } from '../../actors/harness.ts';
 import { CHECKED_LEVEL, CheckedState } from './checked-state.ts';
 
@@ -12,9 +13,14 @@ function setupScrub(featureLevel = CHECKED_LEVEL) {
   const { system, clock, settle, metrics } = setup();
   const server = new CheckedState({ rows: 1_000, featureLevel, clock });
   const current = { server };
+  const diskSpace = { shortage: null as Shortage | null, poll: () => null };
   system.spawn<ScrubMessage>({
     name: 'scrub',
-    create: createScrubActor({ storage: () => current.server.storage, meta: () => current.server.state.meta }),
+    create: createScrubActor({
+      storage: () => current.server.storage,
+      meta: () => current.server.state.meta,
+      diskSpace,
+    }),
   });
   const advance = (ms: number): void => {
     clock.advance(ms);
@@ -24,6 +30,7 @@ function setupScrub(featureLevel = CHECKED_LEVEL) {
   return {
     server,
     current,
+    diskSpace,
     advance,
     count,
     /** Lets a due scrub start and finish, and returns the number of steps that it took. */
@@ -126,4 +133,17 @@ test('a busy server scrubs more slowly', () => {
   busy.server.state.setMeta('appliedIndex', 1_000);
 
   assert.ok(busy.scrub() > 5 * quiet.scrub());
+});
+
+test("a scrub waits while only this server's disk is low", () => {
+  const { diskSpace, scrub, advance, count } = setupScrub();
+  advance(START_MS);
+
+  diskSpace.shortage = { freeBytes: 1, isScarce: false };
+  scrub();
+  assert.equal(count('intact'), 0);
+  diskSpace.shortage = null;
+  scrub();
+
+  assert.equal(count('intact'), 1);
 });

@@ -33,7 +33,7 @@ export interface SimThreadOptions {
 
 export function placeOnThread(options: SimThreadOptions): NonNullable<Platform['placeConsensus']> {
   const { incarnation, random, log, disk, zones, probes, hopMs, onStopProcess } = options;
-  return async ({ self, timing, system: mainSystem }) => {
+  return async ({ self, timing, minFreeBytes, system: mainSystem }) => {
     const mainPort = new VirtualPort(incarnation.main, hopMs);
     const consensusPort = new VirtualPort(incarnation.consensus, hopMs);
     mainPort.other = consensusPort;
@@ -64,6 +64,7 @@ export function placeOnThread(options: SimThreadOptions): NonNullable<Platform['
     const consensus = await startConsensus({
       self,
       timing,
+      minFreeBytes,
       system,
       disk,
       zones,

@@ -28,6 +28,7 @@ import { contentsJson, contentsText, jobsText, listText, Progress } from './back
 interface BackupFlags extends ClientFlags {
   readonly jobsOnly?: boolean;
   readonly outputs?: boolean;
+  readonly dataDir?: string;
   readonly force?: boolean;
 }
 
@@ -52,20 +53,33 @@ export function backupCommand(): Command {
       '--outputs',
       'include the full output of runs; it can be read from the backup file, but a restore keeps only the last 4 KiB of each output',
     )
+    .option('--data-dir <dir>', 'with --jobs-only: read the data directory of a stopped server whose state is damaged')
     .option('--force', 'overwrite an existing file')
     .exitOverride(exitOnUsageError)
     .addHelpText(
       'after',
       '\nExamples:\n  carillon backup /backups/\n  carillon backup - | ssh store "cat > prod.jsonl.gz"',
     );
-  sessionAction<BackupFlags>(backup, (session, flags, file = '') => takeBackup(session, flags, file));
+  sessionAction<BackupFlags>(backup, (session, flags, file = '') =>
+    takeBackup(session, flags, file, backup.parent?.version() ?? ''),
+  );
   backup.addCommand(showCommand());
   backup.addCommand(listCommand());
   return backup;
 }
 
-async function takeBackup(session: Session, flags: BackupFlags, target: string): Promise<number> {
-  const { client, isJson } = session;
+async function openBackup(session: Session, flags: BackupFlags, version: string): Promise<ClientFile> {
+  const fields = { jobs_only: flags.jobsOnly?.toString(), outputs: flags.outputs?.toString() };
+  if (flags.dataDir === undefined)
+    return session.client.download({ operation: 'backup', query: definedFields(fields) });
+  if (flags.jobsOnly !== true || flags.outputs === true)
+    throw new CodedError('invalid', '--data-dir requires --jobs-only, and cannot be used with --outputs');
+  const { directoryBackup } = await import('./directory-backup.ts');
+  return directoryBackup(flags.dataDir, version, (text) => session.warn(text));
+}
+
+async function takeBackup(session: Session, flags: BackupFlags, target: string, version: string): Promise<number> {
+  const { isJson } = session;
   if (target === '-' && process.stdout.isTTY)
     throw new CodedError('invalid', 'cannot write a backup to a terminal: specify a file or redirect the output');
   if (isS3(target))
@@ -74,8 +88,7 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
     session.warn("'verify' is the destination of a new backup; to verify one, use carillon backup show FILE --verify");
   // Fail before the servers do any work.
   checkTarget(target, flags);
-  const fields = { jobs_only: flags.jobsOnly?.toString(), outputs: flags.outputs?.toString() };
-  const file = await client.download({ operation: 'backup', query: definedFields(fields) });
+  const file = await openBackup(session, flags, version);
   const warning = file.header('Carillon-Warning');
   if (warning !== undefined) session.warn(warning);
   const contents = new BackupContents();
@@ -89,7 +102,7 @@ async function takeBackup(session: Session, flags: BackupFlags, target: string):
         progress.show(contents.rows);
       }
     } catch (cause) {
-      if (!(cause instanceof CodedError) || cause.code === 'invalid') throw cause;
+      if (!(cause instanceof CodedError) || cause.code === 'invalid' || flags.dataDir !== undefined) throw cause;
       throw new CodedError(cause.code, `${cause.message}\n${INTERRUPTED}`, { cause });
     } finally {
       progress.end();

@@ -1,0 +1,93 @@
+/** Reads a jobs-only backup from a stopped server's data directory: the last resort if its state is too damaged to start. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { BackupItem } from '../../../backup/backup-format.ts';
+import { backupName } from '../../../backup/backup-store.ts';
+import { packBackup, stateItems } from '../../../backup/state-items.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { SystemClock } from '../../../base/system-clock.ts';
+import type { ClientFile } from '../../../client/client.ts';
+import { readIdentity } from '../../../cluster/identity.ts';
+import { needsFrozenServer } from '../../../format-1/system-frozen-server.ts';
+import { HASH_KEY } from '../../../scheduler/state/core/overlay.ts';
+import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
+import { keys } from '../../../scheduler/state/model/row-keys.ts';
+import { verifiedMeta, verifiedRow } from '../../../scheduler/storage/row-checksum.ts';
+import { readStateNames } from '../../../scheduler/storage/state-names.ts';
+import { noteBadBlocks } from '../../../scheduler/storage/verify.ts';
+import type { Row, StorageSnapshot } from '../../../store/storage.ts';
+import { openSystemDisk } from '../../../store/system-disk.ts';
+
+type Warn = (text: string) => void;
+
+const DAMAGED: Uint8Array = new Uint8Array(0);
+
+export async function directoryBackup(directory: string, version: string, warn: Warn): Promise<ClientFile> {
+  if (!existsSync(join(directory, 'node.json')) || needsFrozenServer(directory)) throw noStateError(directory);
+  const disk = await openSystemDisk(directory);
+  try {
+    const [identity, { name }] = [await readIdentity(disk), await readStateNames(disk)];
+    if (identity === undefined || !(await disk.storageNames()).includes(name)) throw noStateError(directory);
+    await noteBadBlocks(disk, name);
+    const storage = await disk.openStorage(name);
+    const clock = new SystemClock();
+    const items = stateItems({
+      ...{ isJobsOnly: true, hasOutputs: false, uuid: identity.clusterUuid ?? '', version, clock },
+      takeSnapshot: (starts) => blankingDamage(storage.snapshot(starts)),
+      readOutput: async () => undefined,
+    });
+    async function* bytes(): AsyncGenerator<Uint8Array> {
+      try {
+        yield* packBackup(omittingDamage(items, warn));
+      } finally {
+        await disk.close();
+      }
+    }
+    warn('check the jobs before you restore them: a damaged state can have altered, outdated or missing ones');
+    const disposition = `filename="${backupName(identity.clusterName, clock.now())}"`;
+    return { bytes: bytes(), header: (header) => (header === 'Content-Disposition' ? disposition : undefined) };
+  } catch (error) {
+    await disk.close();
+    throw error;
+  }
+}
+
+function noStateError(directory: string): CodedError {
+  return new CodedError('invalid', `--data-dir ${directory}: not the data directory of a server with data format 2`);
+}
+
+/** Keeps the keys of damaged rows, because a short page would end the scan. */
+function blankingDamage(snapshot: StorageSnapshot): StorageSnapshot {
+  return {
+    scan: (range, done) =>
+      snapshot.scan(range, (error, stored) => {
+        const rows = stored.map((row) => ({ key: row.key, value: intactValue(row) }));
+        const lacksMeta = rows.some(({ key, value }) => key === keys.meta && value === DAMAGED);
+        done(lacksMeta ? new CodedError('invalid', "the state's metadata is damaged") : error, rows);
+      }),
+    close: () => snapshot.close(),
+  };
+}
+
+function intactValue({ key, value }: Row): Uint8Array {
+  if (key === HASH_KEY) return value;
+  const row = (key === keys.meta ? verifiedMeta(value) : verifiedRow(key, value)) ?? DAMAGED;
+  try {
+    decodeRow(row);
+    return row;
+  } catch {
+    return DAMAGED;
+  }
+}
+
+async function* omittingDamage(
+  batches: AsyncIterable<readonly BackupItem[]>,
+  warn: Warn,
+): AsyncGenerator<readonly BackupItem[]> {
+  for await (const items of batches)
+    yield items.filter((item) => {
+      if (item.type !== 'row' || item.row.value !== '') return true;
+      warn(`row ${JSON.stringify(item.row.key)} is damaged, and was omitted`);
+      return false;
+    });
+}
