@@ -39,7 +39,7 @@ export class RetainedRuns<Run extends { readonly execution: string }> {
     }
     const isFull = this.#keptBytes + ending.output.length > KEPT_BYTES_MAX;
     const kept = isFull ? { ...ending, output: ending.output.slice(-LAST_BYTES) } : ending;
-    this.#kept.set(execution, { run, ending: kept });
+    this.#kept.set(execution, { run, ending: withResultOffHeap(kept) });
     this.#keptBytes += kept.output.length;
     return 'kept';
   }
@@ -52,4 +52,16 @@ export class RetainedRuns<Run extends { readonly execution: string }> {
     this.#keptBytes -= this.#kept.get(execution)?.ending?.output.length ?? 0;
     this.#kept.delete(execution);
   }
+}
+
+/** Every slot may hold a large result, and the host's heap is small. */
+function withResultOffHeap(ending: Ending): Ending {
+  if (ending.result === null) return ending;
+  const bytes = Buffer.from(ending.result);
+  return {
+    ...ending,
+    get result(): string {
+      return bytes.toString();
+    },
+  };
 }

@@ -21,6 +21,9 @@ export interface DetachHooks<Work> {
   end(): void;
 }
 
+/** Longer results are sent immediately, since a batch of them could exhaust the heap. */
+const BATCHED_RESULT_LENGTH_MAX = 16 * 1024;
+
 /** Serves the node's messages. If the node disconnects, stops all work and exits, unless `outlive` gives hooks. */
 export function openHost<Work>(
   niceness: number,
@@ -30,16 +33,17 @@ export function openHost<Work>(
   setNiceness(niceness);
   closeInheritedFiles();
   let outgoing: FromHost[] = [];
+  const flush = (): void => {
+    const list = outgoing;
+    outgoing = [];
+    // A failed send means that the node is gone, which `disconnect` also reports.
+    if (list.length > 0 && process.connected) process.send?.(list, undefined, undefined, () => {});
+  };
   const host = open((message) => {
     hooks?.onSent(message);
     outgoing.push(message);
-    if (outgoing.length > 1) return;
-    setImmediate(() => {
-      const list = outgoing;
-      outgoing = [];
-      // A failed send means that the node is gone, which `disconnect` also reports.
-      if (process.connected) process.send?.(list, undefined, undefined, () => {});
-    });
+    if (message.type === 'ended' && (message.ending.result?.length ?? 0) > BATCHED_RESULT_LENGTH_MAX) flush();
+    else if (outgoing.length === 1) setImmediate(flush);
   });
   const hooks = outlive(host);
   process.on('message', (list) => {

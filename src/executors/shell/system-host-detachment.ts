@@ -6,6 +6,7 @@
  */
 import { execFile } from 'node:child_process';
 import { createServer, type Socket } from 'node:net';
+import type { Ending } from '../executor.ts';
 import type { ChildWork, FromHost } from '../hosts/host-protocol.ts';
 import type { NodeLease } from '../hosts/node-lease.ts';
 import { RetainedRuns } from '../hosts/retained-runs.ts';
@@ -27,6 +28,11 @@ const WHOLE_GRACE = Number.POSITIVE_INFINITY;
 
 /** Message types forwarded to the host. Newer builds may send others, which are ignored. */
 const TO_HOST: ReadonlySet<string> = new Set(['cancel', 'read', 'kept-until']);
+
+/** Returns bytes, since a socket would queue strings on the host's small heap. */
+function encodeEnding(execution: string, ending: Ending): Buffer {
+  return Buffer.from(encodeLine({ type: 'ended', execution, ending }));
+}
 
 export class HostDetachment implements DetachHooks<ChildWork> {
   readonly #host: Host<ChildWork>;
@@ -64,7 +70,7 @@ export class HostDetachment implements DetachHooks<ChildWork> {
     if (message.type !== 'ended') return;
     const { execution, ending } = message;
     const fate = this.#runs.ended(execution, ending, this.#hasNode);
-    if (fate === 'kept') this.#node?.write(encodeLine({ type: 'ended', execution, ending }));
+    if (fate === 'kept') this.#node?.write(encodeEnding(execution, ending));
     else if (fate === 'forgotten') this.#endIfDone();
   }
 
@@ -120,7 +126,7 @@ export class HostDetachment implements DetachHooks<ChildWork> {
     socket.write(encodeLine({ type: 'runs', runs: all.map(({ run }) => run) }));
     for (const known of all) {
       if (known.ending === null) continue;
-      socket.write(encodeLine({ type: 'ended', execution: known.run.execution, ending: known.ending }));
+      socket.write(encodeEnding(known.run.execution, known.ending));
     }
     readMessages<ToDetachedHost>(socket, (message) => this.#onMessage(message));
     socket.on('close', () => {

@@ -147,3 +147,20 @@ test('a running job can outlive a node restart, unless it would be retried on an
   while (!shell.survivors().includes(nonRetryableTask.execution)) await run(shell, taskOf(shellConfig('sleep 0.05')));
   assert.deepEqual(shell.survivors(), [nonRetryableTask.execution]);
 });
+
+test('a host process retains more unstored results than its heap could hold', async (context) => {
+  const hostsFolder = join(directory, 'large');
+  const options = { environment: process.env, inheritEnvironment: false, hostsFolder, log: silentLog };
+  const [shell, restartedShell] = [new ShellExecutor({ ...options, outlivedMs: 60_000 }), new ShellExecutor(options)];
+  context.after(() => restartedShell.close());
+  const [file, result] = [join(directory, 'result'), JSON.stringify('x'.repeat(800_000))];
+  writeFileSync(file, `result=${result}`);
+  const tasks = Array.from({ length: 200 }, () => taskOf(shellConfig(`cat ${file} >$CARILLON_REPORT`)));
+
+  const reasons = await Promise.all(tasks.map(async (task) => (await run(shell, task)).reason));
+  shell.leave();
+  const resumed = await Promise.all((await restartedShell.resume()).map(({ ending }) => ending));
+
+  assert.deepEqual([...new Set(reasons)], ['']);
+  assert.equal(resumed.filter((ending) => ending.result === result).length, tasks.length);
+});
