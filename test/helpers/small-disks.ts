@@ -59,11 +59,6 @@ export class SmallDisks {
       await this.#mount('-o', `remount,size=${(await this.#usedMib(directory)) + mib}m`, directory);
   }
 
-  /** Where the test sees a mounted directory. */
-  pathOf(directory: string): string {
-    return `/proc/${this.#holder.pid}/root${directory}`;
-  }
-
   close(): void {
     this.#holder.kill();
   }
