@@ -144,6 +144,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
     this.#scheduleTick();
     this.#outbox.tidy();
     this.#writes.retryPostponed();
+    this.#answerDrain();
     this.#attempts.releaseStored();
     this.#membership.pollDiskSpace();
     if (!this.#membership.hasDiskSpace) this.#attempts.refuseWaiting('storage-low', () => true);
@@ -166,7 +167,7 @@ class ExecutorActor implements Actor<ExecutorMessage, ExecutorReply> {
 
   #answerDrain(): void {
     if (!this.#membership.isDraining || this.#attempts.size > 0) return;
-    // All results that fit on the disk must be durable first; `written` calls this method again.
+    // All results that fit on the disk must be durable first; `written` and `tick` call this method again.
     this.#writes.flush();
     if (!this.#writes.isIdle) return;
     for (const reply of this.#drainReplies) reply({ type: 'drained' });

@@ -88,7 +88,7 @@ export async function startWork(options: WorkOptions): Promise<Work> {
             server: self.node,
             storage: outputStorage,
             isGone: options.isJobGone,
-            takeSpace: (bytes) => diskSpace.takeSpace(bytes),
+            takeSpace: (bytes) => diskSpace.takeSpace(bytes, 'output'),
             checkAssignee: (execution, node, done) =>
               void options.isAssignee(execution, node).then(done, () => done(undefined)),
             others: () => options.servers().filter((server) => server !== self.node),

@@ -33,13 +33,18 @@ export class DiskSpaceMonitor {
 
   /** The space that the leader may fill with large results; Infinity if there is no limit. */
   get spareBytes(): number {
-    return this.#bytesAbove(FLOORS.log);
+    return Math.max(0, (this.#freeBytes ?? 0) - this.#marginBytes('log'));
+  }
+
+  /** False while recent writes may count twice: in the budget, and in the measurement. */
+  get isSettled(): boolean {
+    return this.#budget.isSettled;
   }
 
   /** Budgets a write to the outbox or the output store. Returns false if it has to wait. */
-  takeSpace(bytes: number): boolean {
-    if (!this.#budget.fits(bytes)) return false;
-    this.#budget.take(bytes);
+  takeSpace(bytes: number, purpose: Purpose): boolean {
+    if (!this.#budget.fits(bytes, LOCAL_COPIES, this.#marginBytes(purpose))) return false;
+    this.#budget.take(bytes, LOCAL_COPIES);
     return true;
   }
 
@@ -67,13 +72,13 @@ export class DiskSpaceMonitor {
       // Keep the last measurement. A failing disk stops the node on its next write.
       this.#freeBytes ??= Number.POSITIVE_INFINITY;
     } finally {
-      this.#budget.measured(this.#bytesAbove(FLOORS.local));
+      this.#budget.measured(this.#freeBytes ?? 0);
       this.#isMeasuring = false;
     }
   }
 
-  #bytesAbove(floor: number): number {
-    return Math.max(0, (this.#freeBytes ?? 0) - floor * Math.min(this.#options.minFreeBytes, FLOOR_BASE_BYTES_MAX));
+  #marginBytes(purpose: Purpose): number {
+    return MARGINS[purpose] * Math.min(this.#options.minFreeBytes, MARGIN_BASE_BYTES_MAX);
   }
 
   #update(space: DiskSpace): void {
@@ -96,11 +101,14 @@ export class DiskSpaceMonitor {
 }
 
 /**
- * The shares of `minFreeBytes` that large writes leave free for compaction. Both are below the half at which work stops
- * starting, and the outbox's is lower, so that it can store the results that the log cannot take.
+ * The shares of `minFreeBytes` that large writes leave free. All are below the half at which work stops starting. The
+ * outbox holds the only copy of a result, so it leaves just enough for the node to keep running, or to shut down.
  */
-const FLOORS = { log: 0.45, local: 0.3 } as const;
-const FLOOR_BASE_BYTES_MAX = 100 * 2 ** 20;
+const MARGINS = { log: 0.45, output: 0.3, outbox: 0.16, shutdown: 0.02 } as const;
+type Purpose = keyof typeof MARGINS;
+/** LevelDB copies a row from its write-ahead log to a table, at the latest during the next start. */
+const LOCAL_COPIES = 2;
+const MARGIN_BASE_BYTES_MAX = 100 * 2 ** 20;
 /** More than a disk can write in five seconds. */
 const AMPLE_BYTES = 16 * 2 ** 30;
 const SKIPPED_POLLS = 4;

@@ -20,11 +20,16 @@ export class WriteBudget {
     this.#takenBytes = [0, ...this.#takenBytes.slice(0, MEASUREMENTS - 1)];
   }
 
-  fits(bytes: number): boolean {
-    return this.#takenBytes.reduce((sum, taken) => sum + taken, COPIES * bytes) <= this.#spareBytes;
+  /** Whether the last measurement has seen every write. */
+  get isSettled(): boolean {
+    return this.#takenBytes.every((taken) => taken === 0);
   }
 
-  take(bytes: number): void {
-    this.#takenBytes[0] += COPIES * bytes;
+  fits(bytes: number, copies = COPIES, marginBytes = 0): boolean {
+    return this.#takenBytes.reduce((sum, taken) => sum + taken, copies * bytes + marginBytes) <= this.#spareBytes;
+  }
+
+  take(bytes: number, copies = COPIES): void {
+    this.#takenBytes[0] += copies * bytes;
   }
 }

@@ -4,10 +4,13 @@ import type { Log } from '../../base/telemetry.ts';
 import type { PutWrite, Storage, Write } from '../../store/storage.ts';
 import { UNBUDGETED_BYTES_MAX } from '../../store/write-budget.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../executor-message.ts';
+import { executionOfKey, finishKey, startRecordKey } from './node-store.ts';
 
 /** Interval of the write timer. A pending write is flushed on the second tick that it sees. */
 const TURN_MS = 50;
 const WARNINGS_PER_MINUTE = 1;
+
+type Purpose = 'outbox' | 'shutdown';
 
 /**
  * A write-behind buffer for the node store, flushed one batch at a time. A row deleted within 50 ms is never written,
@@ -23,7 +26,7 @@ export class WriteBehind {
   #young = new Map<string, Write>();
   #old = new Map<string, Write>();
   #inFlight: ReadonlyMap<string, Write> | null = null;
-  /** Puts that wait for disk space. */
+  /** Writes that wait for disk space. */
   readonly #postponed = new Map<string, Write>();
   readonly #budget: ExecutorActorOptions['diskBudget'];
   readonly #log: Pick<Log, 'warn'>;
@@ -36,7 +39,9 @@ export class WriteBehind {
     this.#log = rateLimited(context.log, context.clock, WARNINGS_PER_MINUTE);
   }
 
+  /** After `flush`: whether everything is durable that the disk has space for. */
   get isIdle(): boolean {
+    if (this.#postponed.size > 0 && this.#budget?.isSettled === false) return false;
     return this.#inFlight === null && !this.#isWaiting;
   }
 
@@ -72,8 +77,8 @@ export class WriteBehind {
   /** Call periodically. */
   retryPostponed(): void {
     if (this.#postponed.size === 0) return;
-    this.#log.warn('large results or outputs wait in memory for disk space, and are lost if this node stops', {
-      count: this.#postponed.size,
+    this.#log.warn('large results or outputs wait in memory for disk space, and may be lost if this node stops', {
+      count: new Set([...this.#postponed.keys()].map(executionOfKey)).size,
     });
     for (const write of this.#postponed.values()) this.#add(write);
     this.#postponed.clear();
@@ -82,17 +87,19 @@ export class WriteBehind {
   turn(): void {
     this.#isTimed = false;
     if (this.#inFlight === null) {
-      this.#write(this.#old);
+      this.#write(this.#old, 'outbox');
       this.#old = this.#young;
       this.#young = new Map();
     }
     this.#awaitTurn();
   }
 
-  /** Writes everything pending now. Does nothing while a batch is in flight; call again after `written`. */
+  /** For a shutdown: writes all that fits. Does nothing while a batch is in flight; call again after `written`. */
   flush(): void {
     if (this.#inFlight !== null) return;
-    this.#write(new Map([...this.#old, ...this.#young]));
+    const batch = new Map([...this.#postponed, ...this.#old, ...this.#young]);
+    this.#postponed.clear();
+    this.#write(batch, 'shutdown');
     this.#old = new Map();
     this.#young = new Map();
   }
@@ -117,11 +124,18 @@ export class WriteBehind {
     this.#context.after(TURN_MS, { type: 'write' });
   }
 
-  #write(batch: Map<string, Write>): void {
-    for (const [key, write] of batch) {
-      if (write.type !== 'put' || write.value.length <= UNBUDGETED_BYTES_MAX) continue;
-      // In order, since nothing would delete an output that was stored without its finish.
-      if (this.#postponed.size === 0 && this.#budget?.takeSpace(write.value.length) !== false) continue;
+  #mustWait(write: Write, purpose: Purpose): boolean {
+    const execution = executionOfKey(write.key);
+    // Without its finish, nothing would delete an output, and the attempt still needs its start record.
+    if (this.#postponed.has(finishKey(execution))) return true;
+    if (write.type !== 'put' || write.key === startRecordKey(execution)) return false;
+    return write.value.length > UNBUDGETED_BYTES_MAX && this.#budget?.takeSpace(write.value.length, purpose) === false;
+  }
+
+  #write(batch: Map<string, Write>, purpose: Purpose): void {
+    const rankOf = (key: string): number => (key.startsWith(finishKey('')) ? 0 : 1);
+    for (const [key, write] of [...batch].sort(([left], [right]) => rankOf(left) - rankOf(right))) {
+      if (!this.#mustWait(write, purpose)) continue;
       this.#postponed.set(key, write);
       batch.delete(key);
     }
