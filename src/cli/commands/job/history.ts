@@ -66,7 +66,14 @@ function addExecutions(job: Command): void {
     if (total > rows.length) noteMore(session, `${rows.length} of ${total} attempts; --limit shows more`, flags.limit);
     if (!isJson) {
       const runs = itemsOf(await ask({ operation: 'runs', name, query: { _end: String(RUNS_MAX) } }));
-      print(waitingText(runs.filter(({ state }) => state === 'pending').length));
+      const pending = runs.filter(({ state }) => state === 'pending');
+      const id = pending.at(-1)?.id;
+      if (id !== undefined) {
+        // It may have started, or even been removed, in the meantime.
+        const reply = await ask({ operation: 'run-get', id }).catch(() => undefined);
+        const oldest = reply && answerOf(reply);
+        print(waitingText(pending.length, oldest?.state === 'pending' ? oldest.why : undefined));
+      }
     }
     return 0;
   });
@@ -80,10 +87,9 @@ interface ExecutionsFlags extends ClientFlags {
 }
 
 /** Reports the number of pending runs, which the table omits because they have no executions yet. */
-function waitingText(runs: number): string {
-  if (runs === 0) return '';
-  if (runs === RUNS_MAX) return `${runs} runs or more wait for a node with a free slot\n`;
-  return `${runs} ${runs === 1 ? 'run waits' : 'runs wait'} for a node with a free slot\n`;
+function waitingText(runs: number, why = 'waits'): string {
+  if (runs === 1) return `1 run ${why}\n`;
+  return `${runs} runs${runs === RUNS_MAX ? ' or more' : ''} ${why.replace(/^waits/, 'wait')}\n`;
 }
 
 function executionTable(rows: readonly Execution[], zone: string | undefined): string {

@@ -128,6 +128,17 @@ test('`job attempts` mentions pending runs, which have no attempts yet', async (
   assert.equal(out, 'no executions\n1 run waits for a node with a free slot\n');
 });
 
+test('`job attempts` reports a full disk as the reason for waiting', async () => {
+  const { cli, backend } = await serve();
+  backend.stored.set('a', jobView('a'));
+  const lack = { matching: 1, full: 1, drained: 0, diskFull: 1 };
+  backend.finished.set('x', { run: runView('x', { state: 'pending', lack }), executions: [], job: null });
+
+  const { out } = await cli(['job', 'executions', 'a']);
+
+  assert.match(out, /1 run waits for a node with free disk space: 1 node matched, 1 with a full disk/);
+});
+
 test('`job attempts` requests no more runs than fit in a NATS response', async () => {
   const { cli, backend } = await serve();
   backend.stored.set('a', jobView('a'));
