@@ -42,8 +42,8 @@ export class DiskSpaceMonitor {
   }
 
   /** Budgets a write to the outbox or the output store. Returns false if it has to wait. */
-  takeSpace(bytes: number, purpose: Purpose): boolean {
-    if (!this.#budget.fits(bytes, LOCAL_COPIES, this.#marginBytes(purpose))) return false;
+  takeSpace(bytes: number, purpose: Purpose, compactionBytes = 0): boolean {
+    if (!this.#budget.fits(bytes, LOCAL_COPIES, this.#marginBytes(purpose) + compactionBytes)) return false;
     this.#budget.take(bytes, LOCAL_COPIES);
     return true;
   }

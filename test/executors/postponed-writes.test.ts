@@ -53,6 +53,18 @@ test('a result that does not fit keeps its start record, and does not delay a sm
   assert.deepEqual(await outcomesAfterRestart(), { large: 'lost', small: 'succeeded' });
 });
 
+test('a running node leaves space to compact its stored results until they are acknowledged', async () => {
+  const { world, finish } = await setup(16.085);
+  finish('first', 20_000);
+  finish('second', 20_000);
+  assert.deepEqual(world.executor.storedIds, ['first']);
+
+  world.send({ type: 'acknowledge', executions: ['first'] });
+  world.advance(1_500);
+
+  assert.deepEqual(world.executor.storedIds, ['first', 'second']);
+});
+
 test('a drain stores every result that fits, even if that takes new measurements, and then completes', async () => {
   const { finish, drain, outcomesAfterRestart } = await setup(2.05);
   finish('large', 60_000);

@@ -28,6 +28,9 @@ export class WriteBehind {
   #inFlight: ReadonlyMap<string, Write> | null = null;
   /** Writes that wait for disk space. */
   readonly #postponed = new Map<string, Write>();
+  /** The sizes of the large rows written since the start. LevelDB may copy them all in one compaction. */
+  readonly #largeRows = new Map<string, number>();
+  #largeBytes = 0;
   readonly #budget: ExecutorActorOptions['diskBudget'];
   readonly #log: Pick<Log, 'warn'>;
   #isTimed = false;
@@ -53,6 +56,8 @@ export class WriteBehind {
   /** Deletes a row, or cancels its write if that is still pending. */
   undo(key: string): void {
     this.#postponed.delete(key);
+    this.#largeBytes -= this.#largeRows.get(key) ?? 0;
+    this.#largeRows.delete(key);
     const waiting = this.#young.get(key) ?? this.#old.get(key);
     if (waiting?.type !== 'put') return this.#add({ type: 'delete', key });
     this.#young.delete(key);
@@ -124,18 +129,24 @@ export class WriteBehind {
     this.#context.after(TURN_MS, { type: 'write' });
   }
 
-  #mustWait(write: Write, purpose: Purpose): boolean {
+  /** Budgets the write. Returns false if it has to wait. */
+  #admit(write: Write, purpose: Purpose): boolean {
     const execution = executionOfKey(write.key);
     // Without its finish, nothing would delete an output, and the attempt still needs its start record.
-    if (this.#postponed.has(finishKey(execution))) return true;
-    if (write.type !== 'put' || write.key === startRecordKey(execution)) return false;
-    return write.value.length > UNBUDGETED_BYTES_MAX && this.#budget?.takeSpace(write.value.length, purpose) === false;
+    if (this.#postponed.has(finishKey(execution))) return false;
+    if (write.type !== 'put' || write.key === startRecordKey(execution)) return true;
+    const bytes = write.value.length;
+    if (bytes <= UNBUDGETED_BYTES_MAX) return true;
+    if (this.#budget?.takeSpace(bytes, purpose, purpose === 'shutdown' ? 0 : this.#largeBytes) === false) return false;
+    this.#largeRows.set(write.key, bytes);
+    this.#largeBytes += bytes;
+    return true;
   }
 
   #write(batch: Map<string, Write>, purpose: Purpose): void {
     const rankOf = (key: string): number => (key.startsWith(finishKey('')) ? 0 : 1);
     for (const [key, write] of [...batch].sort(([left], [right]) => rankOf(left) - rankOf(right))) {
-      if (!this.#mustWait(write, purpose)) continue;
+      if (this.#admit(write, purpose)) continue;
       this.#postponed.set(key, write);
       batch.delete(key);
     }
