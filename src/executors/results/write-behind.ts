@@ -4,10 +4,13 @@ import type { Log } from '../../base/telemetry.ts';
 import type { PutWrite, Storage, Write } from '../../store/storage.ts';
 import { UNBUDGETED_BYTES_MAX } from '../../store/write-budget.ts';
 import type { ExecutorActorOptions, ExecutorMessage, ExecutorReply } from '../executor-message.ts';
+import { executionOfKey, finishKey, startRecordKey } from './node-store.ts';
 
 /** Interval of the write timer. A pending write is flushed on the second tick that it sees. */
 const TURN_MS = 50;
 const WARNINGS_PER_MINUTE = 1;
+
+type Purpose = 'outbox' | 'shutdown';
 
 /**
  * A write-behind buffer for the node store, flushed one batch at a time. A row deleted within 50 ms is never written,
@@ -23,8 +26,11 @@ export class WriteBehind {
   #young = new Map<string, Write>();
   #old = new Map<string, Write>();
   #inFlight: ReadonlyMap<string, Write> | null = null;
-  /** Puts that wait for disk space. */
+  /** Writes that wait for disk space. */
   readonly #postponed = new Map<string, Write>();
+  /** The sizes of the large rows written since the start. LevelDB may copy them all in one compaction. */
+  readonly #largeRows = new Map<string, number>();
+  #largeBytes = 0;
   readonly #budget: ExecutorActorOptions['diskBudget'];
   readonly #log: Pick<Log, 'warn'>;
   #isTimed = false;
@@ -36,7 +42,9 @@ export class WriteBehind {
     this.#log = rateLimited(context.log, context.clock, WARNINGS_PER_MINUTE);
   }
 
+  /** After `flush`: whether everything is durable that the disk has space for. */
   get isIdle(): boolean {
+    if (this.#postponed.size > 0 && this.#budget?.isSettled === false) return false;
     return this.#inFlight === null && !this.#isWaiting;
   }
 
@@ -48,6 +56,8 @@ export class WriteBehind {
   /** Deletes a row, or cancels its write if that is still pending. */
   undo(key: string): void {
     this.#postponed.delete(key);
+    this.#largeBytes -= this.#largeRows.get(key) ?? 0;
+    this.#largeRows.delete(key);
     const waiting = this.#young.get(key) ?? this.#old.get(key);
     if (waiting?.type !== 'put') return this.#add({ type: 'delete', key });
     this.#young.delete(key);
@@ -72,8 +82,8 @@ export class WriteBehind {
   /** Call periodically. */
   retryPostponed(): void {
     if (this.#postponed.size === 0) return;
-    this.#log.warn('large results or outputs wait in memory for disk space, and are lost if this node stops', {
-      count: this.#postponed.size,
+    this.#log.warn('large results or outputs wait in memory for disk space, and may be lost if this node stops', {
+      count: new Set([...this.#postponed.keys()].map(executionOfKey)).size,
     });
     for (const write of this.#postponed.values()) this.#add(write);
     this.#postponed.clear();
@@ -82,17 +92,19 @@ export class WriteBehind {
   turn(): void {
     this.#isTimed = false;
     if (this.#inFlight === null) {
-      this.#write(this.#old);
+      this.#write(this.#old, 'outbox');
       this.#old = this.#young;
       this.#young = new Map();
     }
     this.#awaitTurn();
   }
 
-  /** Writes everything pending now. Does nothing while a batch is in flight; call again after `written`. */
+  /** For a shutdown: writes all that fits. Does nothing while a batch is in flight; call again after `written`. */
   flush(): void {
     if (this.#inFlight !== null) return;
-    this.#write(new Map([...this.#old, ...this.#young]));
+    const batch = new Map([...this.#postponed, ...this.#old, ...this.#young]);
+    this.#postponed.clear();
+    this.#write(batch, 'shutdown');
     this.#old = new Map();
     this.#young = new Map();
   }
@@ -117,11 +129,24 @@ export class WriteBehind {
     this.#context.after(TURN_MS, { type: 'write' });
   }
 
-  #write(batch: Map<string, Write>): void {
-    for (const [key, write] of batch) {
-      if (write.type !== 'put' || write.value.length <= UNBUDGETED_BYTES_MAX) continue;
-      // In order, since nothing would delete an output that was stored without its finish.
-      if (this.#postponed.size === 0 && this.#budget?.takeSpace(write.value.length) !== false) continue;
+  /** Budgets the write. Returns false if it has to wait. */
+  #admit(write: Write, purpose: Purpose): boolean {
+    const execution = executionOfKey(write.key);
+    // Without its finish, nothing would delete an output, and the attempt still needs its start record.
+    if (this.#postponed.has(finishKey(execution))) return false;
+    if (write.type !== 'put' || write.key === startRecordKey(execution)) return true;
+    const bytes = write.value.length;
+    if (bytes <= UNBUDGETED_BYTES_MAX) return true;
+    if (this.#budget?.takeSpace(bytes, purpose, purpose === 'shutdown' ? 0 : this.#largeBytes) === false) return false;
+    this.#largeRows.set(write.key, bytes);
+    this.#largeBytes += bytes;
+    return true;
+  }
+
+  #write(batch: Map<string, Write>, purpose: Purpose): void {
+    const rankOf = (key: string): number => (key.startsWith(finishKey('')) ? 0 : 1);
+    for (const [key, write] of [...batch].sort(([left], [right]) => rankOf(left) - rankOf(right))) {
+      if (this.#admit(write, purpose)) continue;
       this.#postponed.set(key, write);
       batch.delete(key);
     }
