@@ -17,7 +17,7 @@ jobs:
         include:
           - suites: runtimes old-releases benchmarks
           - suites: clients apps proxies brokers keycloak
-          - suites: year fuzzer
+          - suites: year fuzzer damage
           - suites: deploy
           - suites: systemd kubernetes
           - suites: full-length

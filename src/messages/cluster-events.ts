@@ -58,5 +58,5 @@ export const REPEAT_MS = 86_400_000;
 
 /** How long a problem must be gone before it has recovered. It grows with each repeat, so a flapping problem stays open. */
 export function quietMs(repeats: number): number {
-  return Math.min(3_600_000, 30_000 * 4 ** repeats);
+  return Math.min(3_600_000, 30_000 * 2 ** (2 * repeats));
 }
