@@ -97,6 +97,14 @@ export class DataSize {
     }
     return sizes;
   }
+
+  /** Returns the size of each attempt's folder in `kept/`. */
+  async keptOutputs(): Promise<ReadonlyMap<string, number>> {
+    const folder = join(this.#directory, 'kept');
+    const sizes = new Map<string, number>();
+    for (const name of await readdir(folder).catch(() => [])) sizes.set(name, await sizeOf(join(folder, name), lstat));
+    return sizes;
+  }
 }
 
 function partOf(name: string): string | undefined {

@@ -14,8 +14,9 @@ import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
 import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { MissView } from '../../scheduler/state/model/views.ts';
-import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
+import type { StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, ownStateOf, stepsOf } from '../../scheduler/state/model/workflow-views.ts';
+import { claimsAmong } from '../../scheduler/state/workflow-repairs/spare-steps.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
 import { oldestWaitingRun } from '../runs/waiting-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -95,18 +96,26 @@ function failedWorkflow(reader: DiskReader, uid: string): Symptoms['workflow'] {
 
 /** Whether every failed step has been discarded, or repaired outside the workflow run. */
 function isSettled(reader: DiskReader, row: WorkflowRow): boolean {
-  let [examined, settled] = [0, 0];
-  for (const step of stepsOf(reader, row)) {
-    if (++examined > STEPS_MAX) return false;
-    if (stepKindOf(step) !== 'failed' || step.state === 'upstream-failed') continue;
+  const steps: StepRow[] = [];
+  for (const step of stepsOf(reader, row)) if (steps.push(step) > STEPS_MAX) return false;
+  const failed = steps.filter((step) => stepKindOf(step) === 'failed');
+  const causes = failed.filter(({ state }) => state !== 'upstream-failed');
+  let isRestDone: boolean | undefined;
+  for (const step of causes) {
     const run = step.run === undefined ? undefined : findRun(reader, step.run);
     const work = run && workOfRun(reader, run);
-    // Only another run of the whole workflow also runs the steps that this failure has held back.
-    const isDone = work?.state === 'done' && (row.counts.failed === 1 || isInSuccessOf(reader, row.job, work.run));
-    if (work?.state !== 'dismissed' && !isDone) return false;
-    settled += 1;
+    if (work?.state === 'dismissed') continue;
+    if (work?.state !== 'done') return false;
+    isRestDone ??= areHeldBackDone(reader, row, failed);
+    if (!isRestDone && !isInSuccessOf(reader, row.job, work.run)) return false;
   }
-  return settled > 0;
+  return causes.length > 0;
+}
+
+/** Whether backfills have run all steps that the failures held back. */
+function areHeldBackDone(reader: DiskReader, row: WorkflowRow, failed: readonly StepRow[]): boolean {
+  const claims = claimsAmong(reader, row, failed);
+  return failed.every((step) => step.state !== 'upstream-failed' || claims.get(step)?.state === 'done');
 }
 
 /** Whether the run belongs to a successful workflow run of the job `root`. */

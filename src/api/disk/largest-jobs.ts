@@ -5,7 +5,7 @@
  * keeps splitting the largest range until it belongs to one job, and then measures that job's ranges of all kinds.
  */
 import { OUTPUT_PREFIX } from '../../executors/results/output-store.ts';
-import { parseUid, uidFromKey, uidKey } from '../../jobs/ids.ts';
+import { parseUid, uidFromKey, uidKey, uidOfExecution } from '../../jobs/ids.ts';
 import { keys, prefixOf } from '../../scheduler/state/model/row-keys.ts';
 import { KIND_NAMES, type KindName, ROW_KINDS } from '../../scheduler/state/model/row-kinds.ts';
 import { endOfPrefix } from '../../store/storage.ts';
@@ -44,13 +44,19 @@ const COLUMNS: Partial<Record<KindName, Column>> = {
   schedulesDue: 'schedule_bytes',
 };
 
-/** Largest first. */
-export async function largestJobs(state: DiskReader, output: DiskReader): Promise<readonly JobDiskUsage[]> {
+/** Largest first. `keptOutputs` has the size of each attempt's output files. */
+export async function largestJobs(
+  state: DiskReader,
+  output: DiskReader,
+  keptOutputs: ReadonlyMap<string, number> = new Map(),
+): Promise<readonly JobDiskUsage[]> {
   const tables = await openTables(state, output);
   const jobs: JobDiskUsage[] = [];
-  for (const uid of await findCandidates(tables)) {
+  const kept = sumByJob(keptOutputs);
+  for (const uid of new Set([...(await findCandidates(tables)), ...[...kept.keys()].slice(0, JOBS_MAX)])) {
+    const keptBytes = kept.get(uid) ?? 0;
     const name = state.get(keys.job(uid))?.job.name ?? null;
-    const job = { name, bytes: 0, run_bytes: 0, payload_bytes: 0, schedule_bytes: 0, output_bytes: 0 };
+    const job = { name, bytes: keptBytes, run_bytes: 0, payload_bytes: 0, schedule_bytes: 0, output_bytes: keptBytes };
     await Promise.all(
       tables.map(async (table) => {
         const bytes = await bytesOfJob(table, uid);
@@ -61,6 +67,16 @@ export async function largestJobs(state: DiskReader, output: DiskReader): Promis
     jobs.push(job);
   }
   return jobs.sort((left, right) => right.bytes - left.bytes).slice(0, JOBS_MAX);
+}
+
+/** Largest first. */
+function sumByJob(outputs: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
+  const sums = new Map<string, number>();
+  for (const [execution, bytes] of outputs) {
+    const uid = uidOfExecution(execution);
+    if (uid !== undefined) sums.set(uid, (sums.get(uid) ?? 0) + bytes);
+  }
+  return new Map([...sums].sort(([, left], [, right]) => right - left));
 }
 
 /** Omits empty kinds, and the small indexes that are sorted by time. */

@@ -23,5 +23,5 @@ export function skipWarnings(count: number, noun = 'run'): readonly string[] {
 export async function missingWarnings(context: ApiContext): Promise<readonly string[]> {
   const level = levelOf('owed-work');
   if (await hasFeatureLevel(context, level)) return [];
-  return [`a concurrent repair can run the same times ${untilLevel(context, level)}`];
+  return [`another repair can run the same times again ${untilLevel(context, level)}`];
 }

@@ -109,7 +109,10 @@ function openDiskWatch(
     isRefusing: () => Boolean(state?.get(keys.meta)?.shortage),
     measure: async () => ({
       parts: await size.measure(),
-      jobs: state && outputStorage ? await largestJobs(state, new DiskReader(() => outputStorage)) : [],
+      jobs:
+        state && outputStorage
+          ? await largestJobs(state, new DiskReader(() => outputStorage), await size.keptOutputs())
+          : [],
     }),
   });
 }

@@ -8,7 +8,8 @@ import { promisify } from 'node:util';
 import { largestJobs } from '../../../src/api/disk/largest-jobs.ts';
 import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { putOutput } from '../../../src/executors/results/output-store.ts';
-import { uidOf } from '../../../src/jobs/ids.ts';
+import { runIdOf, uidOf } from '../../../src/jobs/ids.ts';
+import { CAUSE } from '../../../src/jobs/run.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { openLevelStorage } from '../../../src/store/level-storage.ts';
 import type { Write } from '../../../src/store/storage.ts';
@@ -68,5 +69,17 @@ test('rows in the write buffer count too, and a deleted job has no name', async 
   assert.deepEqual(
     jobs.map(({ name, bytes }) => `${name} ${Math.round(bytes / 10_000)}`),
     ['null 7', 'null 2'],
+  );
+});
+
+test('output files count for their job', async (context) => {
+  const run = runIdOf(uidOf(1, 1), CAUSE.schedule, 1_000);
+  const files = new Map([`${run}-0-1`, `${run}-0-2`, 'lost+found'].map((name) => [name, 500]));
+
+  const jobs = await largestJobs(await readerOf(context, []), await readerOf(context, []), files);
+
+  assert.deepEqual(
+    jobs.map((job) => [job.bytes, job.output_bytes]),
+    [[1_000, 1_000]],
   );
 });

@@ -234,3 +234,15 @@ for (const failed of [['b'], ['b', 'c']])
 
     assert.deepEqual(runsOf('d'), [1]);
   });
+
+for (const isFailing of [false, true])
+  test(`a workflow needs attention until the steps after a backfilled one succeed: ${isFailing}`, SLOW, async () => {
+    const { fire, missing, failing, ok } = await setup({ b: { after: 'a' }, c: { after: 'b' } });
+    await fire(['b']);
+    if (isFailing) failing.add('c');
+
+    await missing('b');
+
+    const kind = at(await ok('GET', '/v1/attention?job=a&consistent=true'), 'items.0.kind');
+    assert.equal(kind, isFailing ? 'failed-workflow' : undefined);
+  });

@@ -62,7 +62,8 @@ export function spareSteps(
   return { ...plan, repeats: repeated[0], spared: claims.size - repeated.length };
 }
 
-function claimsAmong(
+/** Returns the steps whose work is done or in progress elsewhere. `steps` are newest first. */
+export function claimsAmong(
   source: IndexSource,
   workflow: WorkflowRow,
   steps: readonly StepRow[],
