@@ -49,7 +49,7 @@ export async function createWorld(
   await admin.require(`PUT /v1/calendars/${LASTING}`, { closed: ['sat-sun'] });
   await admin.require(`PUT /v1/secrets/${LASTING}`, { value: randomUUID() });
   const jetStream = await connectTo(cluster.jetStream.url);
-  const witness = await Witness.start(ledger.deliveries);
+  const witness = await Witness.start(ledger.deliveries, cluster.network.hubHost);
   await writeFile(join(fields.directory, 'functions/witness.mjs'), witness.module);
   return { ...fields, admin, outsiders, jetStream, ledger, coverage, submissions: [], witness };
 }

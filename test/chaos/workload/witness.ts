@@ -1,8 +1,10 @@
 /** The HTTP service that every handler calls. It records the attempt, and tells the handler to fail or what to return. */
+
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Delivery } from '../checks/ledger.ts';
+import { Relay } from '../cluster/relay.ts';
 import { fingerprint, type TextShape, textOf } from './texts.ts';
 
 export interface Behaviour {
@@ -33,10 +35,15 @@ export class Witness {
     this.#handle(request, response).catch(() => response.destroy());
   });
 
-  static async start(deliveries: Delivery[]): Promise<Witness> {
+  #hubOrigin = '';
+
+  /** Servers have their own network namespaces, from which they reach only `hubHost`. */
+  static async start(deliveries: Delivery[], hubHost: string): Promise<Witness> {
     const witness = new Witness();
     witness.deliveries = deliveries;
     await once(witness.#server.listen(0, '127.0.0.1').unref(), 'listening');
+    const relay = await Relay.start(hubHost, { host: '127.0.0.1', port: Number(new URL(witness.url).port) });
+    witness.#hubOrigin = `http://${hubHost}:${relay.port}`;
     return witness;
   }
 
@@ -45,7 +52,7 @@ export class Witness {
   }
 
   receiverUrl(key: string): string {
-    return new URL(`${RECEIVER_PATH}${key}`, this.url).href;
+    return `${this.#hubOrigin}${RECEIVER_PATH}${key}`;
   }
 
   /** The handler of a shell job. */
