@@ -54,7 +54,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
     stop: startWatches({
       ...{ clock, log, watches: [quorum, problems] },
       rules: () => sender.post,
-      loadReceivers: () => context.messages.load(backend.tokens.recordsIndex()),
+      loadReceivers: async () => context.messages.load(backend.tokens.recordsIndex()),
       levelIssues: () => (hasLevel() ? [] : levelIssues(backend.cluster.serverLevels(), level)),
     }),
   };

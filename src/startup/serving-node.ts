@@ -150,7 +150,6 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const node: RunningNode = {
     ...started,
     async stop() {
-      receivers.stop();
       await started.stop();
       phases.stopping('its notifications to be sent');
       await closeMessenger();
@@ -159,7 +158,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const rows = leaderRows(node);
   const { jobMetrics: jobsMax, queueMetrics: queuesMax, dkronMetrics: hasDkronNames } = settings;
   const backend = node.backend as ServerBackend;
-  receivers.start(backend, node.system.clock);
+  receivers.start(backend);
   const scraping = { ...rows, clock: node.system.clock, metrics };
   const stateMetrics = new StateMetrics({ ...scraping, jobsMax, hasDkronNames });
   const access = createAccess(options, backend, node.system.clock);

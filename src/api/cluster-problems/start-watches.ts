@@ -24,8 +24,10 @@ export function startWatches({ watches, rules, loadReceivers, levelIssues, clock
   let warned = '';
   const isWanted = (): boolean => CLUSTER_EVENT_NAMES.some((event) => clusterRecipients(rules(), event).length > 0);
   const round = async (): Promise<void> => {
-    // A server that has not read its receivers yet must not drop their problems.
-    if (!isWanted()) await loadReceivers();
+    const loading = loadReceivers();
+    // An unreadable state must not hold up a report, but unread receivers must not lose their problems.
+    if (isWanted()) loading.catch(() => {});
+    else await loading;
     if (!isWanted()) {
       for (const watch of watches) await watch.reset();
       return;

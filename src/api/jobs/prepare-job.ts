@@ -82,6 +82,8 @@ export async function prepareJob(
     await requireFeatureLevel(context, "'attention' in notify.on", levelOf('attention-notifications'));
   if (job.executor === 'http' && /\dxx/i.test(String(job.executorConfig?.['expectCode'])))
     await requireFeatureLevel(context, 'a status class in expectCode', levelOf('job-defaults'));
+  // Another server may just have stored the receiver.
+  if (channelWarnings(job, messages).length > 0) await messages.load().catch(() => {});
   const isRunAsked = isPresent(request.query, 'runoncreate');
   const whyNot = isRunAsked ? whyNotRun(job) : undefined;
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];

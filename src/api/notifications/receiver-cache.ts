@@ -1,10 +1,7 @@
 /** Keeps the stored receivers decrypted in a server's memory, so that it can also send without a quorum. */
-import type { Clock, Timer } from '../../base/clock.ts';
 import type { SecretBox } from '../../cluster/secret-box.ts';
 import { type ReceiverOptions, type StoredReceiver, sealedName } from '../../messages/stored-receivers.ts';
 import type { Backend } from '../backend.ts';
-
-const POLL_MS = 1_000;
 
 type Source = Pick<Backend, 'notifications' | 'tokens'>;
 
@@ -20,27 +17,16 @@ export class ReceiverCache {
   #index = 0;
   #reading: Promise<void> = Promise.resolve();
   #next: Promise<void> | null = null;
-  #timer: Timer | undefined;
 
   constructor(box: SecretBox | undefined, onChange: (receivers: readonly StoredReceiver[]) => void) {
     this.#box = box;
     this.#onChange = onChange;
   }
 
-  /** Polls, because a listener would make the state track every change. */
-  start(backend: Source, clock: Clock): void {
+  start(backend: Source): void {
     this.#start(backend);
-    const check = async (): Promise<void> => this.load(backend.tokens.recordsIndex());
-    const poll = (): void => {
-      // The state is unreadable while a snapshot replaces it. The next poll tries again.
-      check().catch(() => {});
-      this.#timer = clock.after(POLL_MS, poll, POLL_MS / 2);
-    };
-    poll();
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
+    // The state is unreadable while a snapshot replaces it. The next use tries again.
+    this.load().catch(() => {});
   }
 
   /** Reads the receivers, unless the cache is at `recordsIndex`. A read in flight may be too old, so callers share the next. */

@@ -88,14 +88,14 @@ class ScrubActor implements Actor<ScrubMessage> {
 
   #poll(): void {
     this.#context.after(POLL_MS, { type: 'poll' }, POLL_MS / 10);
-    this.#options.diskSpace.poll();
     const { appliedIndex } = this.#options.meta();
     this.#isBusy = appliedIndex - this.#polledIndex >= BUSY_ENTRIES;
     this.#polledIndex = appliedIndex;
     const [storage, last, nowMs] = [this.#options.storage(), this.#last, this.#context.clock.monotonic()];
-    if (this.#isRunning || this.#isDiskLow || storage.damage !== null) return;
     const isSame = last?.storage === storage && last.hadChecksums === storage.writesChecksums;
     if (isSame && nowMs - last.startedMs < SCRUB_EVERY_MS) return;
+    this.#options.diskSpace.poll();
+    if (this.#isRunning || this.#isDiskLow || storage.damage !== null) return;
     this.#startedMs = nowMs;
     this.#start('verify', storage);
   }
