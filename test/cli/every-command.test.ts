@@ -80,6 +80,7 @@ const OTHERS: Readonly<Record<string, string>> = {
   'job run': '--node',
   'run wait': '--batch',
   'queue schedule': '--concurrency-key --header',
+  'notification add': '--header',
   exec: '--node',
   'job pause': '--until',
   'queue pause': '--until',
