@@ -35,10 +35,13 @@ export async function scrub({ scale, progress, startNode }: BenchContext): Promi
 }
 
 async function measure({ urls: [url = ''], firstResponseMs }: NodeProcess): Promise<Omit<Figure, 'benchmark'>[]> {
-  const connection = new HttpConnection(url);
+  let connection = new HttpConnection(url);
   try {
     await putJob(connection, { ...noopJob(EVERY_SECOND_JOB, '* * * * * *'), keep_runs: SCRUB_MS_MAX / 1_000 });
+    // A scrub outlasts the server's keep-alive timeout.
+    connection.close();
     const scrubMs = await untilScrubbed(url);
+    connection = new HttpConnection(url);
     const toMs = 1_000 * Math.floor(Date.now() / 1_000);
     await pause(SETTLE_MS);
     return [
