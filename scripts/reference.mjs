@@ -1,22 +1,20 @@
 // Generates docs/reference/ from tables in the source: `npm run reference`. test/reference.test.ts checks that the pages are current.
 // In those tables, `standard` is a default value, `does` a summary, and `answer` a response.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { limitFiles } from './client-limits.mjs';
-
-const root = fileURLToPath(new URL('..', import.meta.url));
-const load = (path) => import(pathToFileURL(`${root}dist/src/${path}.js`).href);
+import { commandsPage } from './reference/commands.mjs';
+import { load, root } from './reference/load.mjs';
+import { code, page, sentence, table } from './reference/markdown.mjs';
+import { operationsPage } from './reference/operations.mjs';
+import { responsesPage } from './reference/responses.mjs';
 
 const { API } = await load('api/dispatch');
-const { COMMON_QUERY } = await load('api/operation-table');
-const { fieldDescription, openApiDocument } = await load('api/openapi');
 const { PROBLEMS } = await load('api/problem');
 const { METRICS } = await load('base/metrics/metrics');
-const { registerClientCommands } = await load('cli/commands/client-commands');
 const { JOB_FILE_SCHEMA } = await load('cli/formats/job-file-schema');
 const { NODE_EXITS } = await load('startup/exit-codes');
 const { OTHER_EXITS } = await load('cli/exit-codes');
-const { agentCommand, devCommand, serverCommand } = await load('startup/node-commands');
 const { MISS_REASONS, SKIP_REASONS } = await load('jobs/fire');
 const { FIRE_WORDS } = await load('jobs/runs/describe-outcome');
 const { EXECUTORS } = await load('jobs/executor-kinds/executor-kinds');
@@ -31,17 +29,13 @@ const { DOCUMENT_FIELDS, JOB_FIELDS } = await load('jobs/job-fields');
 const { REQUIRED } = await load('startup/settings/definition');
 const { DATA_DIRECTORY, PROCESSORS, HOST_NAME, SETTINGS, variableOf } = await load('startup/settings/table');
 const { publicName } = await load('startup/settings/renamed');
-const { Command } = await import('commander');
-const program = new Command('carillon');
-await registerClientCommands(program);
 
 /** Returns the pages by file name. Tests can pass their own table of `operations`. */
 export function referencePages(operations = API) {
-  const { schemas } = openApiDocument(operations, COMMON_QUERY, '').components;
   return {
     'README.md': page(
       'Reference',
-      'These pages are generated from the source by `npm run reference`. For guides, see the [README](../../README.md#documentation).',
+      'For guides, see the [README](../../README.md#documentation). These pages are also generated:',
       table(['Page', 'Contents'], INDEX),
       'These pages list rules, limits and exceptions by subject. They are not generated: edit them directly.',
       table(
@@ -75,20 +69,8 @@ export function referencePages(operations = API) {
       "A job's `executor` determines how it runs, and `executor_config` holds the executor's options. As in Dkron, all options are strings; numbers and booleans are converted.",
       ...Object.entries(EXECUTORS).map(([name, kind]) => executorText(name, kind)),
     ),
-    'operations.md': page(
-      'API operations',
-      'Every operation is available over HTTP and NATS, with the same JSON. NATS subjects start with `carillon.<cluster>.api.`, and the request is one JSON object with the names, IDs and query fields. The [API guide](../api.md) describes both transports, and `GET /v1/openapi.json` returns an OpenAPI document.',
-      'The server ignores `Content-Type` and does not accept compressed bodies. If a response exceeds the NATS `max_payload`, the server truncates it and explains how in `Carillon-Warning`; a job or a paginated list is rejected with 413 instead.',
-      'Streams send a keep-alive (a comment or a `waiting` message) at least every 10 s. At most 1,000 clients can watch one server for changes. Once half of that capacity is in use, change streams end after an hour over HTTP, and after a minute for a plain NATS request.',
-      ...operations.map(operationText),
-      `## Common parameters\n\n${paramTable(COMMON_QUERY)}`,
-    ),
-    'answers.md': page(
-      'API responses',
-      'Times are RFC 3339 in UTC. Later versions may add fields, and job fields at their default may be omitted. `output` contains the last 256,000 bytes of an attempt, followed by the failure reason, such as `exit status 3`. One response carries up to 8 MiB of full outputs; further outputs are truncated to their tail. Consecutive scheduled times that were skipped or missed for the same reason form one item.',
-      'The `Carillon-Replaced` header is `true` if the request replaced an existing job, `Carillon-Unknown-Fields` counts the fields of a job that were ignored, `X-Whom` identifies the responding node, and `Carillon-Warning` lists fields that the operation ignored.',
-      ...Object.entries(schemas).map(([name, schema]) => `## ${name}\n\n${schemaTable(schema)}`),
-    ),
+    'operations.md': operationsPage(operations),
+    'answers.md': responsesPage(operations),
     'outcomes.md': page(
       'Outcomes',
       'A scheduled time is `open` until its run starts, and `ran` afterwards; the attempts of the run show how it ended. If the job did not run, the time is `skipped` or `missed`, with a reason. Consecutive times with the same outcome and reason are stored as one range, and each job keeps its newest 20,000 ranges. Without `max_backlog`, a job with 90,000 waiting runs rejects manual runs and backfills; at 100,000, scheduled runs are `shed`. See [Troubleshooting](../troubleshooting.md#a-job-did-not-run) for fixes.',
@@ -169,11 +151,7 @@ export function referencePages(operations = API) {
           .map(([name, { status, meaning }]) => [code(name), String(status), meaning]),
       ),
     ),
-    'commands.md': page(
-      'Commands',
-      'The same information is available from `carillon COMMAND --help`.',
-      ...commandTexts(),
-    ),
+    'commands.md': commandsPage(),
   };
 }
 
@@ -324,26 +302,6 @@ function meanings(title, words) {
   );
 }
 
-function page(title, ...parts) {
-  return `# ${title}\n\n${parts.join('\n\n')}\n`;
-}
-
-function table(head, rows) {
-  const line = (cells) =>
-    `| ${cells
-      .map((cell) =>
-        String(cell)
-          .replace(/(?<!\\)\|/g, '\\|')
-          .replace(/\n/g, ' '),
-      )
-      .join(' | ')} |`;
-  return [line(head), line(head.map(() => '---')), ...rows.map(line)].join('\n').replace(/ {2}\|/g, ' |');
-}
-
-function code(text) {
-  return `\`${text}\``;
-}
-
 function formatDefault(standard, kind) {
   if (standard === null) return 'none';
   return code(typeof standard === 'string' ? standard || '""' : String(kind.write(standard)));
@@ -362,132 +320,12 @@ function formatDefaults(standards) {
     .join('; ');
 }
 
-function operationText({ name, does, role, http, nats, query = {}, fields, body, answer, ...row }) {
-  const { isStream, isDuplex, isSocket, isOpen, status = 200 } = row;
-  const paths = http.map((route) => code(route.replace(/:(\w+)/g, '{$1}'))).join(', ');
-  const requestText =
-    body === undefined
-      ? ''
-      : ` ${isSocket ? 'Each message' : isDuplex ? 'Each request line' : 'The request body'} is ${shapeText(body.schema)}.`;
-  const inputText = fields === undefined ? [] : [`Body fields:\n\n${paramTable(fields)}`];
-  const events = isStream ? answer.schema.anyOf : undefined;
-  const shown =
-    events === undefined
-      ? `${isStream || isDuplex || isSocket ? 'a stream of ' : ''}${shapeText(answer.schema)}`
-      : 'these events';
-  return [
-    `## ${name}\n\n${does[0].toUpperCase()}${does.slice(1)}. ${paths}${nats === null ? '' : `; NATS ${code(nats)}`}.${requestText} Requires ${isOpen ? 'no token' : `the ${code(role)} role`}, and returns ${status} with ${shown}.`,
-    ...(events === undefined ? [] : [eventTable(events)]),
-    ...(Object.keys(query).length === 0 ? [] : [paramTable(query)]),
-    ...inputText,
-  ].join('\n\n');
-}
-
-function eventTable(events) {
-  return table(
-    ['Event', 'Fields'],
-    events.map(({ properties: { type, ...others } }) => [
-      type.enum.map(code).join(', '),
-      Object.entries(others)
-        .map(([name, { description }]) => (description === undefined ? code(name) : `${code(name)}: ${description}`))
-        .join('; '),
-    ]),
-  );
-}
-
-function paramTable(params) {
-  return table(
-    ['Field', 'Meaning', 'Allowed'],
-    Object.entries(params).map(([name, param]) => [
-      code('isMap' in param && name === 'metadata' ? 'metadata[name]=value' : name),
-      fieldDescription(param),
-      'isMap' in param ? 'a map of strings' : param.allowed,
-    ]),
-  );
-}
-
-/** Describes a type. A schema with a title is linked to the page of API responses. */
-function shapeText({ title, $ref, type, anyOf, allOf, items, enum: words, format, additionalProperties }) {
-  const name = title ?? $ref?.split('/').at(-1);
-  if (name !== undefined) return `[${name}](${title === undefined ? '' : 'answers.md'}#${name.toLowerCase()})`;
-  if (words !== undefined) return words.map((word) => code(word === '' ? '""' : word)).join(', ');
-  if (allOf !== undefined)
-    return `${shapeText(allOf[0])} with ${Object.keys(allOf[1].properties).map(code).join(', ')}`;
-  if (anyOf !== undefined) return anyOf.map(shapeText).join(' or ');
-  if (type === 'array') return `a list of ${shapeText(items)}`;
-  if (type === 'object') return additionalProperties === undefined ? 'an object' : 'a map';
-  if (format === 'date-time') return 'time';
-  return TYPES[type] ?? 'any JSON';
-}
-
-const TYPES = { string: 'string', integer: 'integer', number: 'number', boolean: 'boolean', null: 'null' };
-
-function schemaTable({ properties = {}, required = [] }) {
-  return table(
-    ['Field', 'Type', 'Meaning'],
-    Object.entries(properties).map(([name, schema]) => [
-      code(name),
-      `${shapeText(schema)}${required.includes(name) ? '' : '; optional'}`,
-      schema.description ?? '',
-    ]),
-  );
-}
-
 function exitTable(codes) {
   const hasRemedies = codes.some(({ remedy }) => remedy !== undefined);
   return table(
     ['Code', 'Meaning', ...(hasRemedies ? ['Remedy'] : [])],
     codes.map(({ code: number, meaning, remedy = '' }) => [String(number), meaning, ...(hasRemedies ? [remedy] : [])]),
   );
-}
-
-function commandTexts() {
-  const texts = [];
-  const walk = (command, path) => {
-    if (command._hidden) return;
-    const alias = command.alias() === undefined ? '' : ` Alias: ${code(path.replace(/\S+$/, command.alias()))}.`;
-    if (command.commands.length > 0) {
-      if (alias !== '') texts.push(`## ${path}\n\n${sentence(command.description())}${alias}`);
-      for (const child of command.commands) walk(child, `${path} ${child.name()}`);
-      if (command.registeredArguments.length === 0) return;
-    }
-    const operands = command.registeredArguments.map((argument) => {
-      const name = `${argument.name()}${argument.variadic ? '...' : ''}`;
-      return argument.required ? `<${name}>` : `[${name}]`;
-    });
-    const commandFlags = command.options.filter(({ hidden, flags }) => !hidden && !COMMON_FLAGS.has(flags));
-    const options = commandFlags.map(({ flags, description }) => [code(flags), description]);
-    const title = [path, ...operands].join(' ').replace(/[<>[\]]/g, (bracket) => `\\${bracket}`);
-    texts.push(
-      `## ${title}\n\n${sentence(command.description())}${alias}${options.length === 0 ? '' : `\n\n${table(['Option', 'Meaning'], options)}`}`,
-    );
-  };
-  const [first] = program.commands[0].commands;
-  const shared = first.options.filter(({ flags }) => COMMON_FLAGS.has(flags));
-  walk(program, 'carillon');
-  const nodes = [devCommand('0'), serverCommand('0'), agentCommand('0')].map(
-    (command) =>
-      `## carillon ${command.name()}\n\n${sentence(command.description())} Its flags are the [settings](settings.md).`,
-  );
-  const commonTable = table(
-    ['Option', 'Meaning'],
-    shared.map(({ flags, description }) => [code(flags), description]),
-  );
-  return [...nodes, `## Common client options\n\n${commonTable}`, ...texts];
-}
-
-/** The options shared by all commands that contact a server. */
-const COMMON_FLAGS = new Set();
-{
-  const leaves = (command) =>
-    command._hidden ? [] : command.commands.length === 0 ? [command] : command.commands.flatMap(leaves);
-  const clientCommands = leaves(program).filter(({ options }) => options.some(({ long }) => long === '--url'));
-  const all = clientCommands.map(({ options }) => new Set(options.map(({ flags }) => flags)));
-  for (const flags of all[0]) if (all.every((commandFlags) => commandFlags.has(flags))) COMMON_FLAGS.add(flags);
-}
-
-function sentence(text) {
-  return `${text[0].toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -33,3 +33,14 @@ test('the limits of each client library are up to date', async () => {
     );
   }
 });
+
+test('each generated page is marked below its title, and its headings have distinct anchors', () => {
+  const generated = readdirSync(FOLDER).filter((name) => name.endsWith('.md') && !(name in WRITTEN_PAGES));
+
+  for (const name of generated) {
+    const text = readFileSync(join(FOLDER, name), 'utf8');
+    const anchors = (text.match(/(?<=^#+ ).*/gm) ?? []).map((heading) => heading.toLowerCase().replaceAll(' ', '-'));
+    assert.match(text.split('\n')[2] ?? '', /^> Generated .*`npm run reference`/, name);
+    assert.deepEqual(anchors, [...new Set(anchors)], name);
+  }
+});

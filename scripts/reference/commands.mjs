@@ -1,0 +1,97 @@
+// Generates commands.md from the command tree.
+import { Command } from 'commander';
+import { load } from './load.mjs';
+import { code, listOf, page, sentence, table } from './markdown.mjs';
+import { linkedRows, sharedTables, sharedTableTexts } from './shared-tables.mjs';
+
+const { registerClientCommands } = await load('cli/commands/client-commands');
+const { agentCommand, devCommand, serverCommand } = await load('startup/node-commands');
+const program = new Command('carillon');
+await registerClientCommands(program);
+
+const HEAD = ['Option', 'Meaning'];
+
+const SHARED = [
+  {
+    title: 'HTTP job options',
+    usedBy: ['job add', 'job update'],
+    only: ['--http-url', '--method', '--header', '--body', '--expect-code', '--expect-body'],
+  },
+  { title: 'Job options', usedBy: ['job add', 'job update', 'job put', 'queue create', 'queue schedule'] },
+  { title: 'Enqueue options', usedBy: ['job run', 'queue enqueue', 'queue schedule', 'run retry'] },
+  {
+    title: 'Run filters',
+    usedBy: ['run list', 'run count', 'run search', 'run now', 'run retry', 'run cancel', 'run discard'],
+  },
+  { title: 'Bulk action options', usedBy: ['run now', 'run cancel', 'run retry', 'run discard'] },
+  { title: 'Failure filters', usedBy: ['queue failures', 'queue retry', 'queue discard'] },
+  { title: 'Missed time options', usedBy: ['job missed', 'job backfill'] },
+  { title: 'Acknowledgement options', usedBy: ['job acknowledge', 'queue acknowledge'] },
+  {
+    title: 'Workflow step options',
+    usedBy: ['workflow approve', 'workflow reject', 'workflow mark', 'workflow retry'],
+  },
+  { title: 'Job file options', usedBy: ['plan', 'apply', 'rehearse'] },
+  { title: 'Import options', usedBy: ['import crontab', 'import dkron', 'import kubernetes'] },
+];
+
+export function commandsPage() {
+  const commands = visibleCommands(program, []);
+  const clients = commands.filter(({ isClient }) => isClient);
+  const common = clients[0].rows.filter(([flags]) =>
+    clients.every(({ rows }) => rows.some(([other]) => other === flags)),
+  );
+  const isCommon = (row) => common.some(([flags, meaning]) => flags === row[0] && meaning === row[1]);
+  const sections = new Map(
+    commands.map(({ name, rows, isClient }) => [name, isClient ? rows.filter((row) => !isCommon(row)) : rows]),
+  );
+  const tables = sharedTables(SHARED, sections);
+  const others = commands.filter(({ isClient, command }) => !isClient && !isGroup(command));
+  return page(
+    'Commands',
+    'The same information is available from `carillon COMMAND --help`. Options that several commands take are listed once, under [Common client options](#common-client-options) and [Shared options](#shared-options).',
+    ...[devCommand('0'), serverCommand('0'), agentCommand('0')].map(
+      (command) =>
+        `## carillon ${command.name()}\n\n${sentence(command.description())} Its flags are the [settings](settings.md).`,
+    ),
+    '## Common client options',
+    `All commands below take these options, except ${listOf(others.map(({ name }) => code(name)))}.`,
+    table(HEAD, common),
+    ...commands.flatMap(({ name, command }) => [
+      introduction(name, command),
+      ...linkedRows({ name, rows: sections.get(name), tables, head: HEAD, lead: 'Takes the' }),
+    ]),
+    '## Shared options',
+    ...sharedTableTexts(tables, HEAD),
+  );
+}
+
+/** The commands that get a section. A group gets one only to show its alias. */
+function visibleCommands(parent, path) {
+  return parent.commands
+    .filter(({ _hidden }) => !_hidden)
+    .flatMap((command) => {
+      const words = [...path, command.name()];
+      const children = visibleCommands(command, words);
+      if (isGroup(command) && command.alias() === undefined) return children;
+      const rows = command.options
+        .filter(({ hidden }) => !hidden)
+        .map(({ flags, description }) => [code(flags), description]);
+      const isClient = command.options.some(({ long }) => long === '--url');
+      return [{ name: words.join(' '), command, rows, isClient }, ...children];
+    });
+}
+
+function isGroup(command) {
+  return command.commands.length > 0 && command.registeredArguments.length === 0;
+}
+
+function introduction(name, command) {
+  const path = `carillon ${name}`;
+  const operands = command.registeredArguments.map((argument) => {
+    const operand = `${argument.name()}${argument.variadic ? '...' : ''}`;
+    return argument.required ? `\\<${operand}\\>` : `\\[${operand}\\]`;
+  });
+  const alias = command.alias() === undefined ? '' : ` Alias: ${code(path.replace(/\S+$/, command.alias()))}.`;
+  return `## ${[path, ...operands].join(' ')}\n\n${sentence(command.description())}${alias}`;
+}
