@@ -88,3 +88,31 @@ test('the commands tell open work from repaired work, and report what they skip'
   await cluster.runFor(5_000);
   assert.match(await cli('job missed mail'), /^the schedules of mail are overdue since/);
 });
+
+test('times between a backup and its restore are backfilled only with --restored, and once', {
+  slow: true,
+}, async (t) => {
+  const cluster = new VirtualCluster(1);
+  await cluster.start();
+  const restored = { backup: 'b', untilMs: Date.parse('2026-01-01T14:00:00Z') };
+  cluster.state.meta = { ...cluster.state.meta, restored };
+  cluster.replica.patchMeta({ restored });
+  const body = { name: 'bill', command: 'bill', schedule: '30 12 * * *', timezone: 'UTC', targets: 1 };
+  await cluster.send([{ method: 'POST', url: '/v1/jobs', body }]);
+  await cluster.runFor(2_000);
+  cluster.crash(cluster.server);
+  cluster.jump(2 * HOUR_MS);
+  await cluster.start();
+  await cluster.runFor(2_000);
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'succeeded', outputBytes: 0 });
+  const cli = await commandsFor(t, cluster);
+  const successes = async (): Promise<number> => JSON.parse(await cli('job get bill --json')).success_count;
+
+  assert.match(await cli('job backfill --all --missing'), /--restored/);
+  assert.equal(await successes(), 0);
+
+  for (const _ of ['first', 'repeated']) {
+    await cli('job backfill --all --missing --restored');
+    assert.equal(await successes(), 1);
+  }
+});

@@ -319,3 +319,15 @@ test('the schedule preview of a saved job includes a run moved by an earlier cal
 
   assert.equal(nextDue(machine.schedules.preview(view.job, origin)), Date.UTC(2026, 0, 5));
 });
+
+test('editing the schedule drops a moved time, unless the edit follows its run', () => {
+  const outcomesAfterEdit = (day: number): readonly string[] => {
+    const { machine, uid, job } = monthlyJob('next', ['01-04']);
+    advance(machine, day - 1, uid);
+    machine.put({ ...job, schedule: '0 9 20 * *' });
+    advance(machine, 5, uid);
+    return outcomes(machine, uid);
+  };
+
+  assert.deepEqual([outcomesAfterEdit(4), outcomesAfterEdit(5)], [[], ['05 open']]);
+});
