@@ -52,10 +52,6 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'carillon run failures', before: 'carillon dev; until_up' },
     { prefix: 'carillon queue history', before: 'carillon queue create emails' },
     { prefix: 'carillon queue show sync-crm', before: 'carillon queue create sync-crm' },
-    {
-      prefix: 'carillon job why backup',
-      before: "carillon job put --name backup --schedule '0 3 * * *' --command date",
-    },
     { prefix: 'backfill=', before: "carillon job put --name extract --schedule '0 3 * * *' --command date" },
   ],
   'docs/jobs.md': [{ prefix: 'carillon job add report', before: 'carillon dev --functions-dir functions; until_up' }],
