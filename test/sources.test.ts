@@ -97,7 +97,7 @@ test('only entry points use Math.random', () => {
 
 test('only transitions.ts and the data migration call `storeRun` from outside the run store', () => {
   const callers = SOURCES.filter(
-    ({ path, text }) => !path.startsWith('src/format-1/') && /\bstoreRun\(/.test(withoutComments(text)),
+    ({ path, text }) => !path.includes('/format-1/') && /\bstoreRun\(/.test(withoutComments(text)),
   );
 
   assert.deepEqual(callers.map(({ path }) => posix.basename(path)).sort(), ['run-store.ts', 'transitions.ts']);
@@ -198,8 +198,6 @@ function mayImport(path: string, imported: string): boolean {
 }
 
 function folderOf(path: string): string {
-  // `apply` converts the rows of old backups, so the row converters are in the scheduler's layer.
-  if (path.startsWith('src/format-1/rows/')) return 'scheduler';
   const [, folder, ...rest] = path.split('/');
   return rest.length === 0 ? '' : (folder ?? '');
 }

@@ -1,10 +1,10 @@
 /** Writes a conversion's rows in batches. Each batch has its own `State`, so no cache outlives it. */
 import { State } from '../scheduler/state/core/state.ts';
+import type { OldRow } from '../scheduler/state/format-1/old-rows.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
 import type { Storage } from '../store/storage.ts';
 import type { OldState } from './contract.ts';
-import type { OldRow } from './rows/old-rows.ts';
 import type { Syncing } from './sync-rows.ts';
 
 /** These bound the memory, and the time for which a batch holds up the frozen server's thread. */

@@ -7,13 +7,13 @@
 
 import { CodedError } from '../base/errors.ts';
 import { readRowHash } from '../scheduler/state/core/overlay.ts';
+import { type OldRow, prefixOf } from '../scheduler/state/format-1/old-rows.ts';
 import { FIRST_NAME, pointToState, readStateNames, replaceWithEmptyState } from '../scheduler/storage/state-names.ts';
 import { clearMarkers, findCorruption, recordCleanStop } from '../scheduler/storage/verify.ts';
 import type { Disk } from '../store/disk.ts';
 import type { Storage } from '../store/storage.ts';
 import { BatchWriter } from './batch-writer.ts';
 import type { OldState } from './contract.ts';
-import { type OldRow, prefixOf } from './rows/old-rows.ts';
 import { settleKey, unsettledKeyOf } from './settle-keys.ts';
 import { SourceHashes } from './source-hashes.ts';
 import { ownersOf, syncRow } from './sync-rows.ts';

@@ -6,13 +6,13 @@
 import { hashKey, partsOfRun } from '../jobs/ids.ts';
 import { storeRun } from '../scheduler/state/core/run-store.ts';
 import { addTimer } from '../scheduler/state/core/timers.ts';
+import { convertLine, uidInKey } from '../scheduler/state/format-1/convert-rows.ts';
+import { isBehindKey } from '../scheduler/state/format-1/convert-runs.ts';
+import type { OldLine, OldRow, OldRun } from '../scheduler/state/format-1/old-rows.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { findRun } from '../scheduler/state/model/run-lookup.ts';
 import type { Run } from '../scheduler/state/model/run-row.ts';
 import { timerId } from '../scheduler/state/model/timer-kinds.ts';
-import { convertLine, uidInKey } from './rows/convert-rows.ts';
-import { isBehindKey } from './rows/convert-runs.ts';
-import type { OldLine, OldRow, OldRun } from './rows/old-rows.ts';
 import type { Syncing } from './sync-rows.ts';
 
 /** Returns the key of a `line/` row if this row shows that it needs `settleKey`. */

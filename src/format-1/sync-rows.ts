@@ -6,12 +6,31 @@
 import { type ExecutionIdParts, parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import { findStatus, type Writing } from '../scheduler/state/core/apply-context.ts';
 import { deleteRun, storeRun, storeTargetWait } from '../scheduler/state/core/run-store.ts';
+import {
+  convertMeta,
+  DERIVED,
+  reserveStatus,
+  storeOldRow,
+  uidInKey,
+} from '../scheduler/state/format-1/convert-rows.ts';
+import {
+  asQueued,
+  convertAttempt,
+  convertRun,
+  convertWait,
+  ordinalOfWait,
+  withWait,
+} from '../scheduler/state/format-1/convert-runs.ts';
+import {
+  type OldRow,
+  type OldRun,
+  type OldStatus,
+  type OldWait,
+  prefixOf,
+} from '../scheduler/state/format-1/old-rows.ts';
 import { afterPrefix, type KeyOfKind, keys } from '../scheduler/state/model/row-keys.ts';
 import type { ExecutionRow } from '../scheduler/state/model/rows.ts';
 import { isFannedOut, numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
-import { convertMeta, DERIVED, reserveStatus, storeOldRow, uidInKey } from './rows/convert-rows.ts';
-import { asQueued, convertAttempt, convertRun, convertWait, ordinalOfWait, withWait } from './rows/convert-runs.ts';
-import { type OldRow, type OldRun, type OldStatus, type OldWait, prefixOf } from './rows/old-rows.ts';
 
 export interface Syncing extends Writing {
   /** Reads the old state as it is now. */

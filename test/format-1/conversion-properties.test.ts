@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { convertState, Draft } from '../../src/format-1/conversion.ts';
-import { uidInKey } from '../../src/format-1/rows/convert-rows.ts';
-import type { OldRow, OldRun } from '../../src/format-1/rows/old-rows.ts';
+import { uidInKey } from '../../src/scheduler/state/format-1/convert-rows.ts';
+import type { OldRow, OldRun } from '../../src/scheduler/state/format-1/old-rows.ts';
 import { assignedAttempts } from '../../src/scheduler/state/history/large-run.ts';
 import { runView } from '../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';

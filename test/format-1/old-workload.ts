@@ -3,9 +3,9 @@
  * clients, nodes and the leader. `open` rows are unfinished attempts, and `later` rows are timers.
  */
 import { type Random, seededRandom } from '../../src/base/random.ts';
-import type { OldRow } from '../../src/format-1/rows/old-rows.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { DEFAULT_RETRY } from '../../src/jobs/runs/retry.ts';
+import type { OldRow } from '../../src/scheduler/state/format-1/old-rows.ts';
 import type { Command, Target } from '../../src/scheduler/state/model/command.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { FrozenMachine } from '../scheduler/frozen-machine.ts';

@@ -1,10 +1,10 @@
 /** Copies a backup's rows into an empty storage. Those of data format 1 are converted as by a restore. */
 import { CodedError, messageOf } from '../../base/errors.ts';
-import { convertMeta } from '../../format-1/rows/convert-rows.ts';
-import type { OldRow } from '../../format-1/rows/old-rows.ts';
-import { restoreOldRow } from '../../format-1/rows/restore-rows.ts';
 import type { Violation } from '../../scheduler/invariants/inspection.ts';
 import { State } from '../../scheduler/state/core/state.ts';
+import { convertMeta } from '../../scheduler/state/format-1/convert-rows.ts';
+import type { OldRow } from '../../scheduler/state/format-1/old-rows.ts';
+import { restoreOldRow } from '../../scheduler/state/format-1/restore-rows.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { isStorageKey, type Row, type Storage } from '../../store/storage.ts';
 import type { BackupHead, BackupItem } from '../backup-format.ts';

@@ -1,8 +1,8 @@
 /** A string payload may contain JSON of any depth, which must never be processed as a value. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { convertOverrides } from '../../../src/format-1/rows/convert-overrides.ts';
 import { withoutPlainSecrets } from '../../../src/jobs/secrets/plain-secrets.ts';
+import { convertOverrides } from '../../../src/scheduler/state/format-1/convert-overrides.ts';
 import { overrides } from '../run-overrides.ts';
 
 const nested = (depth: number, inner = '') => '['.repeat(depth) + inner + ']'.repeat(depth);

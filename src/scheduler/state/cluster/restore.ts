@@ -9,14 +9,14 @@
  */
 
 import { depthOfJson } from '../../../base/text/json-depth.ts';
-import { convertMeta } from '../../../format-1/rows/convert-rows.ts';
-import { isOnlyInFormat1, OLD_TYPES, type OldRow } from '../../../format-1/rows/old-rows.ts';
-import { restoreOldRow } from '../../../format-1/rows/restore-rows.ts';
 import { restoreAgentRow } from '../agents/apply-agents.ts';
 import { addAuditNotes } from '../audit/audit.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import { restoreResponse } from '../core/response-expiry.ts';
 import type { State } from '../core/state.ts';
+import { convertMeta } from '../format-1/convert-rows.ts';
+import { isOnlyInFormat1, OLD_TYPES, type OldRow } from '../format-1/old-rows.ts';
+import { restoreOldRow } from '../format-1/restore-rows.ts';
 import { AUDIT_LISTS } from '../model/audit-rows.ts';
 import { FORMAT_2_LEVEL, hasFeature, type WrittenRow } from '../model/feature-level.ts';
 import {

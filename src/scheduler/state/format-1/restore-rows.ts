@@ -5,14 +5,14 @@
  *   execution/ ──► held/ ──► job/ ──► open/ ──► run/ (takes its attempt) ──► status/ (queues it) ──► wait/
  */
 
-import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
-import type { Writing } from '../../scheduler/state/core/apply-context.ts';
-import { storeRun, storeTargetWait } from '../../scheduler/state/core/run-store.ts';
-import type { State } from '../../scheduler/state/core/state.ts';
-import { afterPrefix, keys } from '../../scheduler/state/model/row-keys.ts';
-import type { ExecutionRow } from '../../scheduler/state/model/rows.ts';
-import { findRun } from '../../scheduler/state/model/run-lookup.ts';
-import { isFannedOut } from '../../scheduler/state/model/run-row.ts';
+import { parseExecutionId, partsOfRun } from '../../../jobs/ids.ts';
+import type { Writing } from '../core/apply-context.ts';
+import { storeRun, storeTargetWait } from '../core/run-store.ts';
+import type { State } from '../core/state.ts';
+import { afterPrefix, keys } from '../model/row-keys.ts';
+import type { ExecutionRow } from '../model/rows.ts';
+import { findRun } from '../model/run-lookup.ts';
+import { isFannedOut } from '../model/run-row.ts';
 import { reserveStatus, storeOldRow, uidInKey } from './convert-rows.ts';
 import { asQueued, convertRun, convertWait, ordinalOfWait, withWait } from './convert-runs.ts';
 import type { OldRow, OldRun, OldWait } from './old-rows.ts';

@@ -2,12 +2,12 @@
  * The cluster-wide list of pending triggers becomes the list of a uid that no job has, which is drained before any
  * job's own. Workflow runs, steps and joins are valid as they are, but joins need an index.
  */
-import type { Writing } from '../../scheduler/state/core/apply-context.ts';
-import { addTimer, removeTimer } from '../../scheduler/state/core/timers.ts';
-import { CONVERTED_LIST } from '../../scheduler/state/dependencies/trigger-lists.ts';
-import { afterPrefix, keys } from '../../scheduler/state/model/row-keys.ts';
-import { timerId } from '../../scheduler/state/model/timer-kinds.ts';
-import type { JoinRow, TriggerRow } from '../../scheduler/state/model/workflow-rows.ts';
+import type { Writing } from '../core/apply-context.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
+import { CONVERTED_LIST } from '../dependencies/trigger-lists.ts';
+import { afterPrefix, keys } from '../model/row-keys.ts';
+import { timerId } from '../model/timer-kinds.ts';
+import type { JoinRow, TriggerRow } from '../model/workflow-rows.ts';
 import type { OldMeta } from './old-rows.ts';
 
 export function storeTrigger({ state }: Writing, key: string, old: TriggerRow | undefined): void {

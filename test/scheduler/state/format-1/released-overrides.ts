@@ -1,6 +1,7 @@
 /** Recorded from release 5c8facfa: for each request, its hash, the stored overrides, and the executor's options. */
-import type { OldOverrides } from '../../../src/format-1/rows/convert-overrides.ts';
-import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts';
+
+import type { ExecutorConfig } from '../../../../src/jobs/options/option-reader.ts';
+import type { OldOverrides } from '../../../../src/scheduler/state/format-1/convert-overrides.ts';
 
 interface RecordedRequest {
   readonly body: string;

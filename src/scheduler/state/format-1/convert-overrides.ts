@@ -1,16 +1,16 @@
 /** Converts a run's overrides from format 1, which stored the payload and inputs as options of the job's executor. */
-import { compactJson } from '../../base/json/json-parts.ts';
-import { depthOfJson, JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
-import type { Payload } from '../../jobs/executor-kinds/executor-kind.ts';
-import { payloadOptionOf } from '../../jobs/executor-kinds/executor-kinds.ts';
-import type { RunOverrides } from '../../jobs/run.ts';
-import { variablesOfRun } from '../../jobs/runs/run-executor.ts';
-import { readReferences } from '../../jobs/secrets/payload-references.ts';
-import { escapeExactly, mentionsSecrets } from '../../jobs/secrets/references.ts';
-import type { InputValues } from '../../jobs/values/inputs.ts';
-import { inputText, WRITTEN_INPUT } from '../../jobs/values/raw-input.ts';
-import { VARIABLE_NAME, writeVariables } from '../../jobs/values/variables.ts';
-import { withPayloadInputs } from '../../jobs/workflows/run-inputs.ts';
+import { compactJson } from '../../../base/json/json-parts.ts';
+import { depthOfJson, JSON_DEPTH_MAX } from '../../../base/text/json-depth.ts';
+import type { Payload } from '../../../jobs/executor-kinds/executor-kind.ts';
+import { payloadOptionOf } from '../../../jobs/executor-kinds/executor-kinds.ts';
+import type { RunOverrides } from '../../../jobs/run.ts';
+import { variablesOfRun } from '../../../jobs/runs/run-executor.ts';
+import { readReferences } from '../../../jobs/secrets/payload-references.ts';
+import { escapeExactly, mentionsSecrets } from '../../../jobs/secrets/references.ts';
+import type { InputValues } from '../../../jobs/values/inputs.ts';
+import { inputText, WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
+import { VARIABLE_NAME, writeVariables } from '../../../jobs/values/variables.ts';
+import { withPayloadInputs } from '../../../jobs/workflows/run-inputs.ts';
 
 export interface OldOverrides
   extends Pick<RunOverrides, 'executor' | 'executorConfig' | 'tags' | 'targets' | 'node' | 'event' | 'storedPayload'> {

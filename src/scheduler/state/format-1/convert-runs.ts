@@ -1,8 +1,8 @@
 /** Builds a run's one row from its format-1 rows: the run, the latest attempt of its first target, and its wait. */
 
-import { reasonCodeOf } from '../../jobs/runs/reason-code.ts';
-import { type ExecutionRow, NEVER_MS } from '../../scheduler/state/model/rows.ts';
-import { isBackoff, type Phase, type RunRow, type Wait } from '../../scheduler/state/model/run-row.ts';
+import { reasonCodeOf } from '../../../jobs/runs/reason-code.ts';
+import { type ExecutionRow, NEVER_MS } from '../model/rows.ts';
+import { isBackoff, type Phase, type RunRow, type Wait } from '../model/run-row.ts';
 import { convertOverrides } from './convert-overrides.ts';
 import type { OldRun, OldWait } from './old-rows.ts';
 

@@ -4,13 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { convertState } from '../../../src/format-1/conversion.ts';
-import { hashKey, partsOfRun } from '../../../src/jobs/ids.ts';
-import type { EnqueueOptions } from '../../../src/jobs/runs/enqueue-options.ts';
-import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import { FrozenMachine } from '../../scheduler/frozen-machine.ts';
-import { checkState } from '../../scheduler/invariants.ts';
-import { newDisk, oldStateOf, storedIn } from '../old-state.ts';
+import { convertState } from '../../src/format-1/conversion.ts';
+import { hashKey, partsOfRun } from '../../src/jobs/ids.ts';
+import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
+import { keys } from '../../src/scheduler/state/model/row-keys.ts';
+import { FrozenMachine } from '../scheduler/frozen-machine.ts';
+import { checkState } from '../scheduler/invariants.ts';
+import { newDisk, oldStateOf, storedIn } from './old-state.ts';
 
 const KEYED = { concurrencyKey: 'a' };
 

@@ -4,13 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { storeTriggerList } from '../../../src/format-1/rows/convert-workflows.ts';
-import { HASH_KEY } from '../../../src/scheduler/state/core/overlay.ts';
-import type { RestoredRow } from '../../../src/scheduler/state/model/meta-fields.ts';
-import { FrozenMachine } from '../../scheduler/frozen-machine.ts';
-import { checkState } from '../../scheduler/invariants.ts';
-import { Machine } from '../../scheduler/machine.ts';
-import { settle } from '../../scheduler/workflow-graph.ts';
+import { HASH_KEY } from '../../../../src/scheduler/state/core/overlay.ts';
+import { storeTriggerList } from '../../../../src/scheduler/state/format-1/convert-workflows.ts';
+import type { RestoredRow } from '../../../../src/scheduler/state/model/meta-fields.ts';
+import { FrozenMachine } from '../../frozen-machine.ts';
+import { checkState } from '../../invariants.ts';
+import { Machine } from '../../machine.ts';
+import { settle } from '../../workflow-graph.ts';
 
 function startRun(machine: Machine, name: string): string {
   const result = machine.submit({ type: 'run-job', name });

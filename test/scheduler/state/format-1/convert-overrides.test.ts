@@ -1,10 +1,10 @@
 /** Migrates a run's overrides of its job, stored as `change`, from storage format 1 to format 2. */
 import assert from 'node:assert/strict';
-import { convertOverrides } from '../../../src/format-1/rows/convert-overrides.ts';
-import type { ExecutorConfig } from '../../../src/jobs/options/option-reader.ts';
-import { secretsOfCaller } from '../../../src/jobs/secrets/referenced-secrets.ts';
-import { overrides } from '../../api/run-overrides.ts';
-import { test } from '../../helpers/slow.ts';
+import type { ExecutorConfig } from '../../../../src/jobs/options/option-reader.ts';
+import { secretsOfCaller } from '../../../../src/jobs/secrets/referenced-secrets.ts';
+import { convertOverrides } from '../../../../src/scheduler/state/format-1/convert-overrides.ts';
+import { overrides } from '../../../api/run-overrides.ts';
+import { test } from '../../../helpers/slow.ts';
 import { RELEASED_OVERRIDES } from './released-overrides.ts';
 
 const RUN = '/v1/jobs/job/run';

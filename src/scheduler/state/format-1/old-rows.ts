@@ -1,13 +1,13 @@
 /** The rows of data format 1 that differ from today's. `readRow` decodes both formats. */
 
-import type { FireReason } from '../../jobs/fire.ts';
-import type { RunState } from '../../jobs/run.ts';
-import type { RunKeyRow, SerialQueueRow } from '../../scheduler/state/model/queue-rows.ts';
-import type { MetaRow, PurgeRow } from '../../scheduler/state/model/rows.ts';
-import type { Ending, Run, WaitRow } from '../../scheduler/state/model/run-row.ts';
-import type { StateRow } from '../../scheduler/state/model/state-row.ts';
-import type { QueuePurge, StatusRow } from '../../scheduler/state/model/status-row.ts';
-import type { RunView } from '../../scheduler/state/model/views.ts';
+import type { FireReason } from '../../../jobs/fire.ts';
+import type { RunState } from '../../../jobs/run.ts';
+import type { RunKeyRow, SerialQueueRow } from '../model/queue-rows.ts';
+import type { MetaRow, PurgeRow } from '../model/rows.ts';
+import type { Ending, Run, WaitRow } from '../model/run-row.ts';
+import type { StateRow } from '../model/state-row.ts';
+import type { QueuePurge, StatusRow } from '../model/status-row.ts';
+import type { RunView } from '../model/views.ts';
 import type { OldOverrides } from './convert-overrides.ts';
 
 export type OldRow = Changed | Exclude<StateRow, Pick<Changed, 'type'>> | { readonly type: (typeof OLD_TYPES)[number] };

@@ -3,18 +3,18 @@
  * order of the calls, or on earlier versions of a row. Counters are not copied: `storeRun` and `addTimer` keep them.
  */
 
-import { parseRunId, uidFromKey } from '../../jobs/ids.ts';
-import type { RunEnd } from '../../jobs/run.ts';
-import type { Writing } from '../../scheduler/state/core/apply-context.ts';
-import type { State } from '../../scheduler/state/core/state.ts';
-import { addTimer, removeTimer } from '../../scheduler/state/core/timers.ts';
-import type { SerialQueueRow } from '../../scheduler/state/model/queue-rows.ts';
-import { type KeyOfKind, keys } from '../../scheduler/state/model/row-keys.ts';
-import type { FinishedRow, MetaRow } from '../../scheduler/state/model/rows.ts';
-import { historyEntry, historyText } from '../../scheduler/state/model/run-history.ts';
-import type { StateRow } from '../../scheduler/state/model/state-row.ts';
-import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
-import type { JoinRow, TriggerRow } from '../../scheduler/state/model/workflow-rows.ts';
+import { parseRunId, uidFromKey } from '../../../jobs/ids.ts';
+import type { RunEnd } from '../../../jobs/run.ts';
+import type { Writing } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { addTimer, removeTimer } from '../core/timers.ts';
+import type { SerialQueueRow } from '../model/queue-rows.ts';
+import { type KeyOfKind, keys } from '../model/row-keys.ts';
+import type { FinishedRow, MetaRow } from '../model/rows.ts';
+import { historyEntry, historyText } from '../model/run-history.ts';
+import type { StateRow } from '../model/state-row.ts';
+import { NEW_STATUS, type StatusRow } from '../model/status-row.ts';
+import type { JoinRow, TriggerRow } from '../model/workflow-rows.ts';
 import { convertOverrides, type OldOverrides } from './convert-overrides.ts';
 import { convertAttempt } from './convert-runs.ts';
 import { storeJoin, storeTrigger, storeTriggerList } from './convert-workflows.ts';
