@@ -12,6 +12,7 @@ import { secretsOfCaller, secretsOfJob } from '../../jobs/secrets/referenced-sec
 import { consumedSubjects, triggersOf } from '../../jobs/triggers.ts';
 import { asWrittenVariables, readInputs } from '../../jobs/values/inputs.ts';
 import { readVariables } from '../../jobs/values/variables.ts';
+import { hasScope } from '../../scheduler/state/core/writes.ts';
 import type { DesiredJob, Intent, JobResult } from '../../scheduler/state/model/intent.ts';
 import type { TokenLimits } from '../../scheduler/state/model/record-rows.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
@@ -30,8 +31,16 @@ interface ScopeCheck {
 
 const SCOPE_LENGTH = 32;
 
-export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, intent: Wanted): Promise<Wanted> {
+export async function authorizeIntent(
+  check: ScopeCheck,
+  intent: Exclude<Intent, { type: 'put-jobs' }>,
+): Promise<Intent> {
   const { backend, limits, refuse } = check;
+  if (hasScope(intent, 'cluster')) throw refuse('cluster-wide resources');
+  if (hasScope(intent, 'job')) {
+    await ownJob(check, intent.name);
+    return intent;
+  }
   switch (intent.type) {
     case 'put-job':
       return { ...intent, ...(await authorizePut(check, intent)) };
@@ -109,18 +118,6 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       if (stored !== undefined) authorizeRun(check, stored.job, intent.change);
       return intent;
     }
-    case 'take-job':
-    case 'unquarantine-job':
-    case 'forget-runs':
-    case 'promote-runs':
-    case 'remove-schedule':
-    case 'backfill-schedules':
-    case 'settle-ranges':
-    case 'purge-queue':
-    case 'stage-payload':
-    case 'discard-upload':
-      await ownJob(check, intent.name);
-      return intent;
     case 'cancel-workflow':
       // Throws if a job that it could affect is out of scope.
       await backend.workflows.affectedBy(intent.workflow, undefined);
@@ -137,19 +134,6 @@ export async function authorizeIntent<Wanted extends Intent>(check: ScopeCheck, 
       if (stored !== undefined) authorizeRun(check, stored.job, run?.change);
       return intent;
     }
-    case 'note-results':
-    case 'restore':
-    case 'put-jobs':
-    case 'set-limit':
-    case 'set-record':
-    case 'change-agents':
-    case 'note':
-    case 'note-attention':
-    case 'note-problem':
-    case 'note-stream':
-    case 'note-deliveries':
-    case 'set-settings':
-      throw refuse('cluster-wide resources');
     default:
       return unreachable(intent);
   }

@@ -14,6 +14,7 @@ import { startsLater, withEnqueueDefaults } from '../../jobs/runs/enqueue-option
 import { isRestoring, RESTORING_MESSAGE } from '../state/cluster/restore.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
 import { REUSED_ID, storedResponse } from '../state/core/idempotency.ts';
+import { isKnownWrite } from '../state/core/writes.ts';
 import { isUnchanged } from '../state/jobs/apply-jobs.ts';
 import type { ClientCommand, JobPut, Target } from '../state/model/command.ts';
 import { hasFeature } from '../state/model/feature-level.ts';
@@ -91,30 +92,6 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'drain-node':
     case 'undrain-node':
       return completeDrain(completing, request, intent.name, intent.type === 'drain-node');
-    case 'set-pause':
-    case 'cancel-backfill':
-    case 'resume-backfill':
-    case 'take-job':
-    case 'unquarantine-job':
-    case 'set-limit':
-    case 'set-record':
-    case 'note':
-    case 'note-attention':
-    case 'note-problem':
-    case 'note-deliveries':
-    case 'stage-payload':
-    case 'note-stream':
-    case 'settle-ranges':
-    case 'backfill-schedules':
-    case 'discard-upload':
-    case 'note-results':
-    case 'forget-runs':
-    case 'promote-runs':
-    case 'purge-queue':
-    case 'cancel-workflow':
-    case 'mark-step':
-    case 'restore':
-      return command({ ...intent, nowMs, request });
     case 'settle-failures':
     case 'act-on-runs':
     case 'retry-workflow':
@@ -132,7 +109,7 @@ export function complete(completing: CompletionContext, call: WriteCall): Comple
     case 'set-settings':
       return command({ type: 'set-settings', nowMs, request, settings: intent.settings });
     default:
-      return unreachable(intent);
+      return isKnownWrite(intent) ? command({ ...intent, nowMs, request }) : unreachable(intent);
   }
 }
 

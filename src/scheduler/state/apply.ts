@@ -1,7 +1,7 @@
 /** Applies one committed entry to the state. Deterministic: it uses no clock, randomness or locale. */
 
 import { CodedError } from '../../base/errors.ts';
-import { parseRunId, partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
+import { partsOfRun, uidOfExecution } from '../../jobs/ids.ts';
 import { changeAgents } from './agents/apply-agents.ts';
 import {
   closeSession,
@@ -19,7 +19,7 @@ import { idIndex, newLeaderMeta } from './cluster/id-index.ts';
 import { setRecord } from './cluster/records.ts';
 import { endRestore, isRestoring, RESTORING_MESSAGE, restore } from './cluster/restore.ts';
 import { acknowledgeJob, endEmptiedProblems } from './core/acknowledgements.ts';
-import { type Applied, type ApplyContext, jobNamed, jobRow, refused, StaleCommand } from './core/apply-context.ts';
+import { type Applied, type ApplyContext, jobRow, refused, StaleCommand } from './core/apply-context.ts';
 import { storedResponse, storeResponse } from './core/idempotency.ts';
 import {
   contain,
@@ -31,6 +31,7 @@ import {
 import { expireResponses, recordJumps } from './core/response-expiry.ts';
 import { recordGap } from './core/retention-time.ts';
 import type { State } from './core/state.ts';
+import { commandRules, isKnownWrite } from './core/writes.ts';
 import { noteStream, settleRanges } from './events/apply-streams.ts';
 import { noteDeliveries } from './events/note-deliveries.ts';
 import { discardUpload, stagePayload } from './events/stored-payloads.ts';
@@ -115,50 +116,16 @@ export function apply(
 }
 
 function applyContainedRequest(entry: ApplyContext, command: ClientCommand): void {
+  if (!isKnownWrite(command)) return unknownCommand(command);
   const { state, events } = entry;
   const { request } = command;
   const signature = request.by === undefined ? {} : { by: request.by };
   const applying = { ...entry, command: command.type, signature, cap: request.cap };
-  const uid = jobOfCommand(state, command);
+  const uid = commandRules(command).jobUid(command, state);
   if (contain(applying, uid, () => answerRequest(applying, command))) return;
   const result = failedRequest(uid === undefined ? undefined : jobRow(state, uid)?.job.name);
   contain(applying, undefined, () => storeResponse(applying, request, result));
   events.push(answered(request, result));
-}
-
-/** The uid of the one job that the command changes, if there is one. */
-function jobOfCommand(state: State, command: ClientCommand): string | undefined {
-  switch (command.type) {
-    case 'run-job':
-    case 'run-jobs':
-    case 'start-backfill':
-    case 'put-schedules':
-    case 'delete-job':
-      return command.uid;
-    case 'put-job':
-    case 'toggle-job':
-      return command.closing?.uid;
-    case 'stop-run':
-      return parseRunId(command.run)?.uid;
-    case 'set-pause':
-      return command.of.type === 'job' ? jobNamed(state, command.of.name)?.uid : undefined;
-    case 'take-job':
-    case 'unquarantine-job':
-    case 'settle-failures':
-    case 'promote-runs':
-    case 'act-on-runs':
-    case 'remove-schedule':
-    case 'backfill-schedules':
-    case 'purge-queue':
-    case 'stage-payload':
-    case 'note-stream':
-    case 'settle-ranges':
-    case 'discard-upload':
-    case 'forget-runs':
-      return jobNamed(state, command.name)?.uid;
-    default:
-      return undefined;
-  }
 }
 
 function answerRequest(applying: ApplyContext, command: ClientCommand): void {
@@ -188,13 +155,8 @@ const STALE: Result = { type: 'refused', code: 'conflict', message: 'the job cha
 
 function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
   if (isRestoring(applying.state) && command.type !== 'restore') return refused('conflict', RESTORING_MESSAGE);
-  const isRepair =
-    (command.type === 'settle-failures' || command.type === 'act-on-runs') &&
-    !['discard', 'cancel'].includes(command.action);
-  const { type } = command;
-  const isRun =
-    type === 'run-job' || type === 'run-jobs' || type === 'promote-runs' || type === 'start-backfill' || isRepair;
-  const refusal = isRun ? refusedByQuarantine(applying.state, command.name) : undefined;
+  const guarded = commandRules(command).quarantineGuard(command);
+  const refusal = guarded === undefined ? undefined : refusedByQuarantine(applying.state, guarded);
   if (refusal !== undefined) return { result: refusal, answer: refusal };
   switch (command.type) {
     case 'put-job':

@@ -1,6 +1,5 @@
 /** Derives audit records by comparing the rows before and after a client command. */
 import { definedFields } from '../../../base/defined-fields.ts';
-import { unreachable } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { type Job, type ShortJob, shortJob } from '../../../jobs/job.ts';
 import { hasPauseEnded, type Pause } from '../../../jobs/pause.ts';
@@ -13,7 +12,6 @@ import type { AuditedFields, AuditRow } from '../model/audit-rows.ts';
 import type { ClientCommand } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { PauseChange, Result } from '../model/intent.ts';
-import type { RecordKind } from '../model/record-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 
@@ -38,7 +36,7 @@ export function captureBefore(state: State, command: ClientCommand): Before {
 export function changesOf(
   state: State,
   command: ClientCommand,
-  { before, result }: { readonly before: Before; readonly result: Result },
+  { operation, before, result }: { readonly operation: string; readonly before: Before; readonly result: Result },
 ): readonly AuditRecord[] {
   if (command.type === 'delete-job' && result.type === 'job') {
     const { cancelledRuns, deletedFailures: failed = 0 } = result.job;
@@ -47,39 +45,37 @@ export function changesOf(
   }
   if (result.type === 'backfill') {
     const { backfill, times } = result;
-    return times === 0 ? [] : [{ operation: operationOf(command), about: result.job, after: { backfill, times } }];
+    return times === 0 ? [] : [{ operation, about: result.job, after: { backfill, times } }];
   }
   if (result.type === 'schedules' && (command.type === 'put-schedules' || command.type === 'remove-schedule')) {
     const listed: readonly { readonly key: string }[] = 'puts' in command ? command.puts : [command];
     const changed = listed.filter((_, place) => (result.outcomes[place] ?? 'unchanged') !== 'unchanged');
     const after = changed.length === 1 ? { key: changed[0]?.key } : { schedules: changed.length };
-    return changed.length === 0 ? [] : [{ operation: operationOf(command), about: command.name, after }];
+    return changed.length === 0 ? [] : [{ operation, about: command.name, after }];
   }
   if (command.type === 'backfill-schedules' && result.type === 'schedules') {
     const times = result.backfill?.enqueued ?? 0;
-    return times === 0 ? [] : [{ operation: operationOf(command), about: command.name, after: { times } }];
+    return times === 0 ? [] : [{ operation, about: command.name, after: { times } }];
   }
   if (command.type === 'settle-ranges' && result.type === 'job') {
     const range = command.from === undefined ? 'all' : `${command.from}-${command.to}`;
-    return [{ operation: operationOf(command), about: command.name, after: { range } }];
+    return [{ operation, about: command.name, after: { range } }];
   }
   if (command.type === 'purge-queue' && result.type === 'job') {
     const after = { ...(command.only === null ? {} : { only: command.only }), runs: result.job.purge?.runs ?? 0 };
-    return [{ operation: operationOf(command), about: command.name, after }];
+    return [{ operation, about: command.name, after }];
   }
   if (result.type === 'workflow') {
     const { workflow, steps } = result;
     if (command.type === 'mark-step') {
       const { step, as, reason } = command;
-      return [{ operation: operationOf(command), about: step, after: { workflow, as, reason } }];
+      return [{ operation, about: step, after: { workflow, as, reason } }];
     }
     const only = command.type === 'retry-workflow' && command.isAlone && { only: command.from };
-    return steps === 0
-      ? []
-      : [{ operation: operationOf(command), about: result.job, after: { workflow, steps, ...only } }];
+    return steps === 0 ? [] : [{ operation, about: result.job, after: { workflow, steps, ...only } }];
   }
   if ('jobs' in before) return [...before.jobs].flatMap(([name, job]) => jobChange(name, job, jobNamed(state, name)));
-  if (result.type === 'run') return [{ operation: operationOf(command), about: result.run.job, run: result.run.id }];
+  if (result.type === 'run') return [{ operation, about: result.run.job, run: result.run.id }];
   if (command.type === 'run-jobs' && command.isUnbatched === true && result.type === 'runs') {
     const runs = result.runs.filter(({ type }) => type === 'run').length;
     return runs === 0 ? [] : [{ operation: ENQUEUE, about: command.name, after: { runs } }];
@@ -87,19 +83,19 @@ export function changesOf(
   if (command.type === 'run-jobs') {
     const [only] = result.type === 'runs' && command.events?.length === 1 ? result.runs : [];
     if (only?.type === 'run' && hasFeature(state, 'forwarded-event-keys'))
-      return only.isRepeated ? [] : [{ operation: operationOf(command), about: command.name, run: only.run.id }];
+      return only.isRepeated ? [] : [{ operation, about: command.name, run: only.run.id }];
     // Like a single event that is refused, a batch of refused events leaves no row.
     const isRefused = result.type === 'runs' && result.runs.every(({ type }) => type === 'refused');
-    return command.events !== undefined && isRefused ? [] : [{ operation: operationOf(command), about: command.name }];
+    return command.events !== undefined && isRefused ? [] : [{ operation, about: command.name }];
   }
   if (command.type === 'act-on-runs' && result.type === 'acted') {
     const after = { selector: command.selector, runs: result.changed };
-    return result.changed === 0 ? [] : [{ operation: operationOf(command), about: command.name, after }];
+    return result.changed === 0 ? [] : [{ operation, about: command.name, after }];
   }
   if (command.type === 'promote-runs' && result.type === 'promoted') {
     const { name: about, run, only, group } = command;
     const what = run === undefined ? { after: { ...definedFields({ only, group }), runs: result.runs } } : { run };
-    return result.runs === 0 ? [] : [{ operation: operationOf(command), about, ...what }];
+    return result.runs === 0 ? [] : [{ operation, about, ...what }];
   }
   if (command.type === 'settle-failures' && command.edit !== undefined && result.type === 'settled') {
     const {
@@ -116,23 +112,21 @@ export function changesOf(
     const runs = result.outcomes.filter(
       (one) => one.type === 'discarded' || (one.type === 'retried' && !one.isRepeated),
     );
-    const record = { operation: operationOf(command), about: subjectName(command, result) };
+    const record = { operation, about: subjectName(command, result) };
     return runs.length === 0 ? [] : [{ ...record, after: { runs: runs.length } }];
   }
   if (result.type === 'jobs')
-    return result.jobs.flatMap((noted) =>
-      noted.type === 'job' ? [{ operation: operationOf(command), about: noted.job.job.name }] : [],
-    );
+    return result.jobs.flatMap((noted) => (noted.type === 'job' ? [{ operation, about: noted.job.job.name }] : []));
   if (command.type === 'set-record' && command.kind === 'sign-out') {
     // Any viewer can sign out, and must not be able to push changes out of the audit log that way.
     const isByAdmin = command.value !== null && command.value.isOwn === undefined;
-    return isByAdmin ? [{ operation: operationOf(command), about: command.name }] : [];
+    return isByAdmin ? [{ operation, about: command.name }] : [];
   }
   const after = auditedFieldsOf(state, command);
   // Always audit a token, secret or calendar: the change may be in a hidden field.
   if (command.type !== 'set-record' && isSameJson(before.thing, after)) return [];
   const changed = withoutEqual(before.thing, after);
-  return [{ operation: operationOf(command), about: subjectName(command, result), ...changed }];
+  return [{ operation, about: subjectName(command, result), ...changed }];
 }
 
 function jobsOf(command: ClientCommand): readonly string[] | undefined {
@@ -245,89 +239,6 @@ function withoutEqual(
     ...(before === undefined ? {} : { before: only(before) }),
     ...(after === undefined ? {} : { after: only(after) }),
   };
-}
-
-const RECORD_OPERATIONS: Readonly<Record<RecordKind, readonly [set: string, remove: string]>> = {
-  token: ['token-create', 'token-revoke'],
-  secret: ['secret-set', 'secret-delete'],
-  calendar: ['calendar-put', 'calendar-delete'],
-  receiver: ['receiver-set', 'receiver-delete'],
-  dismissal: ['message-dismiss', ''],
-  'sign-out': ['session-revoke', ''],
-};
-
-function operationOf(command: ClientCommand): string {
-  switch (command.type) {
-    case 'run-job':
-      return command.isEvent === true ? 'hook' : 'run';
-    case 'run-jobs':
-      return command.events === undefined ? 'run-many' : 'hook';
-    case 'stop-run':
-      return 'run-stop';
-    case 'drain-node':
-      return command.isDrained ? 'node-drain' : 'node-undrain';
-    case 'set-pause':
-      return command.pause === null ? 'resume' : 'pause';
-    case 'start-backfill':
-      return 'backfill-start';
-    case 'resume-backfill':
-      return 'backfill-resume';
-    case 'cancel-backfill':
-      return 'backfill-cancel';
-    case 'take-job':
-      return 'take';
-    case 'unquarantine-job':
-      return 'unquarantine';
-    case 'set-limit':
-      return command.units === null ? 'limit-delete' : 'limit-set';
-    case 'set-record':
-      return RECORD_OPERATIONS[command.kind][command.value === null ? 1 : 0];
-    case 'forget-runs':
-      return 'delete-executions';
-    case 'settle-failures':
-      return command.action === 'discard' ? 'queue-discard' : 'queue-retry';
-    case 'promote-runs':
-      return command.run === undefined ? 'queue-run-now' : 'run-now';
-    case 'act-on-runs':
-      return `runs-${command.action}`;
-    case 'put-schedules':
-      return 'queue-schedule';
-    case 'remove-schedule':
-      return 'queue-unschedule';
-    case 'backfill-schedules':
-      return 'queue-schedule-backfill';
-    case 'settle-ranges':
-      return `ranges-${command.action}`;
-    case 'purge-queue':
-      return 'queue-purge';
-    case 'cancel-workflow':
-      return 'workflow-cancel';
-    case 'mark-step':
-      return 'workflow-mark';
-    case 'retry-workflow':
-      return 'workflow-retry';
-    case 'set-settings':
-      return 'settings-set';
-    case 'note-results':
-    // The rest are audited through their job rows, audit themselves, or are not audited.
-    case 'put-job':
-    case 'put-jobs':
-    case 'toggle-job':
-    case 'delete-job':
-    case 'change-agents':
-    case 'note':
-    case 'note-attention':
-    case 'note-problem':
-    case 'note-stream':
-    case 'note-deliveries':
-    case 'stage-payload':
-    case 'discard-upload':
-    case 'restore':
-    case 'refuse':
-      return command.type;
-    default:
-      return unreachable(command);
-  }
 }
 
 function subjectName(command: ClientCommand, result: Result): string {

@@ -11,6 +11,7 @@ import { type Job, shortJob } from '../../../jobs/job.ts';
 import type { Applied, ApplyContext } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
+import { commandRules } from '../core/writes.ts';
 import {
   AUDIT_LISTS,
   AUDIT_MAX,
@@ -30,32 +31,16 @@ const DROPPED_PER_ENTRY = 3;
 /** Cluster-wide limit on individually recorded refusals. */
 export const REFUSALS_PER_MINUTE = 60;
 
-const RUN_COMMANDS: ReadonlySet<ClientCommand['type']> = new Set<ClientCommand['type']>([
-  'run-job',
-  'start-backfill',
-  'cancel-backfill',
-  'resume-backfill',
-  'run-jobs',
-  'stop-run',
-  'promote-runs',
-  'act-on-runs',
-  'put-schedules',
-  'remove-schedule',
-  'backfill-schedules',
-  'settle-failures',
-  'cancel-workflow',
-  'retry-workflow',
-]);
-
 /** Applies a client command and records its changes. */
 export function audited(applying: ApplyContext, command: ClientCommand, act: () => Applied): Applied {
   const { state } = applying;
   const before = captureBefore(state, command);
   const applied = act();
   if (applied.result.type === 'refused') return applied;
-  for (const done of changesOf(state, command, { before, result: applied.result })) {
+  const [list, operation] = commandRules(command).audit(command);
+  for (const done of changesOf(state, command, { operation, before, result: applied.result })) {
     if (done.operation === ENQUEUE && mergeEnqueue(applying, done)) continue;
-    add(applying, RUN_COMMANDS.has(command.type) ? 'run' : 'change', done);
+    add(applying, list, done);
   }
   return applied;
 }

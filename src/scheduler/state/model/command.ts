@@ -138,7 +138,7 @@ export interface AssignItem {
 
 export type Command = ClientCommand | (InternalChange & Stamp);
 
-interface Stamp {
+export interface Stamp {
   readonly nowMs: number;
   /** The clock jumps up to `nowMs` that the leader has not yet seen applied. From feature level 13. */
   readonly jumps?: readonly ClockJump[];
