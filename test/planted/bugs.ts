@@ -118,7 +118,7 @@ export const BUGS: readonly Bug[] = [
     },
     changes: [
       {
-        file: 'api/access/scoped-backend.js',
+        file: 'api/access/scoped-runs.js',
         from: 'selection.scan({ ...query, ...own })',
         to: 'selection.scan(query)',
       },
