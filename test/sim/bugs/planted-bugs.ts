@@ -391,7 +391,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a cancelled run is retried',
-    file: 'scheduler/state/runs/apply-finishes.js',
+    file: 'scheduler/state/runs/decide-finish.js',
     find: 'if (run.isStopped === true)',
     replace: 'if (run.isStopped === null)',
     seedsMax: 60,

@@ -27,7 +27,7 @@ const UNDELIVERED: ReadonlySet<string> = new Set([
 /** After this many refusals a run backs off before it is queued again, so that it cannot flood the log. */
 const PROMPT_REQUEUES = 5;
 
-interface FreeAttempt {
+export interface FreeAttempt {
   /** What to record. An attempt that was ended on purpose is `cancelled`. */
   readonly finish: Finish;
   readonly run: RunRow;
