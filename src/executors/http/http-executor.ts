@@ -21,6 +21,8 @@ import { retryOfResponse } from './system-retry-headers.ts';
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 /** A redirect body up to this size is drained so that its connection can be reused. */
 const REDIRECT_BYTES_MAX = 2 * 1024;
+/** Shared, because every request closes, and capturing a stack is slow. */
+const CLOSED = new Error('the connection was closed');
 
 /** Makes one HTTP request per attempt, following redirects and reusing connections. Runs in the node's own process. */
 export class HttpExecutor implements Executor {
@@ -73,7 +75,9 @@ class Exchange {
   readonly #mask: Mask;
   readonly #ended: (ending: Ending) => void;
   /** Shared by all requests, because the timeout applies to the whole attempt. */
-  readonly #deadline: AbortSignal;
+  readonly #deadline: NodeJS.Timeout;
+  /** The deadline also ends requests that outlast the attempt, such as a redirect whose body stalls. */
+  readonly #unclosed = new Set<ClientRequest>();
   readonly #bodyStart = new BodyStart(BODY_START_BYTES);
   #bodyBytes = 0;
   #hop: Hop;
@@ -82,6 +86,7 @@ class Exchange {
   #request: ClientRequest | null = null;
   #response: IncomingMessage | null = null;
   #isCancelled = false;
+  #isTimedOut = false;
   #isOver = false;
 
   constructor(
@@ -95,7 +100,10 @@ class Exchange {
     this.#mask = mask;
     this.tail = new Tail(outputBytesMax, mask);
     this.#ended = ended;
-    this.#deadline = AbortSignal.timeout(options.timeoutMs);
+    this.#deadline = setTimeout(() => {
+      this.#isTimedOut = true;
+      for (const request of this.#unclosed) request.destroy();
+    }, options.timeoutMs).unref();
     this.#hop = options;
     this.#send(options);
   }
@@ -117,10 +125,7 @@ class Exchange {
     if (loading === undefined) return this.#open(hop, isNew);
     this.#request = null;
     loading.then(
-      (files) => {
-        this.#open(hop, isNew, files);
-        if (this.#isCancelled) this.cancel();
-      },
+      (files) => this.#open(hop, isNew, files),
       (error: unknown) => this.#refuse(error),
     );
   }
@@ -135,17 +140,27 @@ class Exchange {
   #open(hop: Hop, isNew: boolean, files?: TlsFiles): void {
     let request: ClientRequest;
     try {
-      request = this.#agents.open(hop, this.#options.tls, this.#deadline, isNew, files);
+      request = this.#agents.open(hop, this.#options.tls, isNew, files);
     } catch (error) {
       return this.#refuse(error);
     }
     this.#request = request;
+    this.#unclosed.add(request);
     this.#response = null;
     request.setSocketKeepAlive(true, KEEP_ALIVE_PROBE_MS);
     request.on('response', (response) => this.#onResponse(request, response));
     request.on('error', (error) => this.#onBroken(request, error));
-    request.on('close', () => this.#onBroken(request, new Error('the connection was closed')));
+    request.on('close', () => {
+      this.#unclosed.delete(request);
+      this.#onBroken(request, CLOSED);
+      this.#releaseDeadline();
+    });
     request.end(hop.body);
+    if (this.#isCancelled || this.#isTimedOut) request.destroy();
+  }
+
+  #releaseDeadline(): void {
+    if (this.#isOver && this.#unclosed.size === 0) clearTimeout(this.#deadline);
   }
 
   #onResponse(request: ClientRequest, response: IncomingMessage): void {
@@ -233,7 +248,7 @@ class Exchange {
   #onBroken(request: ClientRequest, error: Error): void {
     if (this.#isOver || request !== this.#request) return;
     if (this.#isCancelled) return this.#end('cancelled', '');
-    if (this.#deadline.aborted) {
+    if (this.#isTimedOut) {
       this.#writeError(
         `no complete response within ${this.#options.timeoutMs / 1_000} s${viaProxyText(this.#hop.url)}`,
       );
@@ -269,6 +284,7 @@ class Exchange {
   ): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#releaseDeadline();
     this.#ended(endingOf(this.tail.end(), { outcome, reason, ...extra }, this.#mask));
   }
 

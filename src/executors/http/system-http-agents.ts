@@ -11,7 +11,8 @@ import { commandAs, type JobUsers, jobUsers } from '../../base/process/system-jo
 import type { TlsOptions } from '../../jobs/options/http-options.ts';
 import { type Hop, isSafeMethod } from './http-redirect.ts';
 
-const IDLE_SOCKETS_MAX = 16;
+/** Per origin. Enough for a node's slots, so that each wave of a burst finds the connections of the last. */
+const IDLE_SOCKETS_MAX = 64;
 /** Idle timeout, shorter than the time after which firewalls silently drop connections. */
 const IDLE_MS = 30_000;
 /** One agent per set of TLS options. An evicted agent finishes its requests, and its idle connections expire. */
@@ -61,13 +62,12 @@ export class HttpAgents {
   }
 
   /** Throws if a TLS file is unreadable or a header is invalid. `isNew` forces a new connection. */
-  open(hop: Hop, tls: TlsOptions, signal: AbortSignal, isNew: boolean, files?: TlsFiles): ClientRequest {
+  open(hop: Hop, tls: TlsOptions, isNew: boolean, files?: TlsFiles): ClientRequest {
     const isOnce = isNew || !isSafeMethod(hop);
     const { method, url } = hop;
     const options = {
       method,
       headers: sentHeaders(hop, this.#userAgent),
-      signal,
       maxHeaderSize: HEADER_BYTES_MAX,
       // Many small servers end lines with a bare LF or send the length twice.
       insecureHTTPParser: true,

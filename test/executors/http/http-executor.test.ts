@@ -301,6 +301,38 @@ test('the idle timeout closes unused connections, but not one waiting for a resp
   server.close();
 });
 
+test('the time limit closes a redirect whose body stalls, also after the attempt has ended', async (context) => {
+  const stalling = createServer((_, response) =>
+    response.writeHead(302, { location: base, 'content-length': '9' }).write('x'),
+  );
+  await once(stalling.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => stalling.close().closeAllConnections());
+  const closed = once(stalling, 'connection').then(([socket]) =>
+    once(socket, 'close', { signal: AbortSignal.timeout(10_000) }),
+  );
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+
+  const { outcome } = await call('', {
+    url: `http://127.0.0.1:${(stalling.address() as AddressInfo).port}`,
+    timeout: '60',
+  });
+  context.mock.timers.tick(60_000);
+
+  assert.equal(outcome, 'succeeded');
+  await closed;
+});
+
+test("a wave of 32 requests reuses the previous wave's connections", async () => {
+  const wave = () => Promise.all(Array.from({ length: 32 }, () => call('/')));
+  await wave();
+  await new Promise(setImmediate);
+  const connections = ports.size;
+
+  await wave();
+
+  assert.equal(ports.size, connections);
+});
+
 test('the Retry-After and Carillon-Retry response headers control the retry', async () => {
   const retryDelayFor = async (status: number) => (await call(`/busy/${status}`, { expectCode: '200' })).retryInMs;
 
