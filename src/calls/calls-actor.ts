@@ -45,6 +45,8 @@ export interface CallsOptions {
   readonly state: State;
   readonly scheduler: ActorRef<CompleteMessage, CompleteAnswer>;
   readonly raft: ActorRef<RaftRequest, RaftAnswer>;
+  /** Called when clients start or stop waiting on this server. */
+  readonly onAttended: (isAttended: boolean) => void;
   /** Best effort: the message may be lost. */
   readonly toServer: (server: string, message: ForwardMessage) => void;
   readonly nameOf: (node: string) => string;
@@ -105,7 +107,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   #leader: string | null = null;
   #nextId = 1;
   #clients = 0;
-  /** Whether clients are waiting on this server, as last reported to Raft; null before the first report. */
+  /** Whether clients are waiting on this server, as last reported; null before the first report. */
   #isAttended: boolean | null = null;
   #checkTimer: Timer | null = null;
   /** When that timer fires (monotonic). */
@@ -140,7 +142,7 @@ class CallsActor implements Actor<CallsMessage, CallsAnswer> {
   receive(message: CallsMessage, reply: Reply<CallsAnswer>): void {
     this.#handle(message, reply);
     const isAttended = this.#pending.size > 0 || this.#watchers.size > 0;
-    if (isAttended !== this.#isAttended) this.#options.raft.send({ type: 'attended', isAttended });
+    if (isAttended !== this.#isAttended) this.#options.onAttended(isAttended);
     this.#isAttended = isAttended;
   }
 

@@ -30,8 +30,8 @@ export interface BurstResultsOptions {
 const DEFER_MS_MAX = 1_000;
 /** The same for each routine result. They expire one by one, since all at once would delay the remaining fires. */
 const DEFER_ROUTINE_MS_MAX = 5_000;
-/** How long routine results wait for a full entry. */
-const BATCH_MS_MAX = 250;
+/** The same while due jobs wait for slots, which can last. Nodes would resend the results after two seconds. */
+const BATCH_MS_MAX = 1_500;
 /** At this many held results, all are recorded. */
 const HELD_MAX = 10_000;
 /** How long a freed slot waits for the node's other slots. */
@@ -82,8 +82,8 @@ export class BurstResults {
     return hasFreedSlots;
   }
 
-  /** Proposes the results whose turn has come. `isRefilling`: they can share a commit with new assignments. */
-  drain(isRefilling: boolean, propose: (finishes: readonly Finish[]) => void): void {
+  /** Proposes the results whose turn has come. */
+  drain(propose: (finishes: readonly Finish[]) => void): void {
     const { leader, clock, finishes } = this.#options;
     const { cache, burst } = leader;
     const nowMs = clock.monotonic();
@@ -92,10 +92,7 @@ export class BurstResults {
     const isWithin = (sinceMs: number | null, limitMs: number): boolean =>
       sinceMs !== null && nowMs - sinceMs < limitMs;
 
-    const isBatching =
-      burst !== null &&
-      (finishes.held < FINISHES_MAX || !isRefilling) &&
-      isWithin(finishes.heldSinceMs ?? nowMs, BATCH_MS_MAX);
+    const isBatching = burst !== null && isWithin(finishes.heldSinceMs ?? nowMs, BATCH_MS_MAX);
     const mayHold = isBatching || burst === 'firing';
     finishes.releaseHeld(mayHold && finishes.held < HELD_MAX ? nowMs - DEFER_ROUTINE_MS_MAX : nowMs);
 

@@ -280,7 +280,7 @@ export class Dispatcher implements Dispatching<FromNode> {
     const { waiting, held } = this.#finishes;
     const fillsFirst = waiting + held >= MANY_FINISHES || this.#leader.cache.due.nextMs <= this.#leader.nowMs;
     if (hasFreedSlots && fillsFirst) this.#leader.fillSlots();
-    this.#results.drain(hasFreedSlots, (finishes) => this.#proposeFinishes(finishes));
+    this.#results.drain((finishes) => this.#proposeFinishes(finishes));
     if (hasFreedSlots && !fillsFirst) this.#leader.fillSlots();
   }
 

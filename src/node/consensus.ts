@@ -286,6 +286,10 @@ export async function startConsensus(options: ConsensusOptions): Promise<Consens
       state,
       scheduler,
       raft,
+      onAttended(isAttended) {
+        raft.send({ type: 'attended', isAttended });
+        stateActor.send({ type: 'attended', isAttended });
+      },
       toServer: (server, message) => forwards.send(server, message),
       nameOf,
       removeGoneAfterMs: timing.removeGoneAfterMs,

@@ -46,7 +46,7 @@ function setupActor(options: { readonly removeGoneAfterMs?: number } = {}) {
     name: 'raft',
     create: () => ({
       receive(message, reply) {
-        if (message.type !== 'attended') raftRequests.push(message);
+        raftRequests.push(message);
         if (message.type === 'status') reply(raftState.status);
         if (message.type === 'configure') {
           if (raftState.takesEffect) raftState.status = statusOf(['a', 'b']);
@@ -63,6 +63,7 @@ function setupActor(options: { readonly removeGoneAfterMs?: number } = {}) {
       state: new Machine().state,
       scheduler: { address: 'test/scheduler', send: () => {}, ask: () => {} },
       raft,
+      onAttended: () => {},
       toServer: (to, message) => sent.push({ to, message }),
       nameOf: (node) => node.toUpperCase(),
       removeGoneAfterMs: options.removeGoneAfterMs ?? 0,

@@ -35,7 +35,7 @@ test('when many jobs are due at once, the leader starts their runs before record
   server.advance(10 * SECOND_MS, ['n1']);
 
   const types = server.proposed.map(({ type }) => type).filter((type) => type === 'fire' || type === 'finish');
-  assert.deepEqual(types, ['fire', 'fire', 'fire', 'fire', 'fire', 'finish']);
+  assert.deepEqual(types, [...Array(8).fill('fire'), 'finish']);
 
   server.onApplied = () => {};
   server.refuse = (command) => (command.type === 'fire' ? 'overloaded' : null);
@@ -46,7 +46,7 @@ test('when many jobs are due at once, the leader starts their runs before record
   assert.equal(server.machine.run(second)?.state, 'succeeded');
 });
 
-/** Between two sweeps, so that every `fire` command is full. */
+/** Between two sweeps, so that the leader has loaded all jobs. */
 const DUE_MS = NOON_MS + 12 * SECOND_MS;
 
 function serverWithBurst(slots: number, jobs: number, changes: Parameters<typeof makeJob>[0] = {}): Server {
@@ -56,13 +56,13 @@ function serverWithBurst(slots: number, jobs: number, changes: Parameters<typeof
   return server;
 }
 
-/** Only the first of three `fire` commands is committed. */
+/** The first 284 jobs have fired. Two full `fire` commands are not committed yet. */
 function serverInMidBurst(changes: Parameters<typeof makeJob>[0] = {}): Server {
-  const server = serverWithBurst(1_000, 600, changes);
+  const server = serverWithBurst(1_000, 684, changes);
   server.advance(DUE_MS - 1 - server.machine.clock.now(), ['n1']);
   server.isHolding = true;
-  server.advance(2, ['n1']);
-  server.releaseSome(1);
+  server.advance(12, ['n1']);
+  server.releaseSome(4);
   return server;
 }
 
@@ -79,6 +79,89 @@ function report(server: Server, executions: readonly string[], outcome: 'succeed
 function resultsPerEntry(server: Server): readonly number[] {
   return server.commands('finish').map(({ finishes }) => finishes.length);
 }
+
+function firesPerEntry(server: Server): readonly number[] {
+  return server.commands('fire').map(({ items }) => items.length);
+}
+
+function advanceTo(server: Server, atMs: number): void {
+  server.advance(atMs - server.machine.clock.now(), ['n1']);
+}
+
+test("a burst's first entry is small and gets a head start, and the next ones grow without waiting for its commit", () => {
+  const server = serverWithBurst(100, 100);
+  advanceTo(server, DUE_MS - 1);
+  server.isHolding = true;
+  assert.deepEqual(firesPerEntry(server), []);
+
+  advanceTo(server, DUE_MS + 9);
+
+  assert.deepEqual(firesPerEntry(server), [4]);
+
+  advanceTo(server, DUE_MS + 10);
+
+  assert.deepEqual(firesPerEntry(server), [4, 16, 64, 16]);
+  assert.deepEqual(ordered(server), [], 'nothing starts before its entry is committed');
+});
+
+test('19 due jobs share one entry, and 20 are a burst each time', () => {
+  const [few, many] = [serverWithBurst(100, 19), serverWithBurst(100, 20)];
+
+  for (const server of [few, many]) advanceTo(server, DUE_MS + 61 * SECOND_MS);
+
+  assert.deepEqual(firesPerEntry(few), [19, 19]);
+  assert.deepEqual(firesPerEntry(many), [4, 16, 4, 16]);
+});
+
+test('an edit just before the due time keeps a job out of the burst', () => {
+  const server = serverWithBurst(100, 30);
+  advanceTo(server, DUE_MS - 1);
+  const uid = put(server, { name: 'job-0', schedule: '40 * * * * *' });
+
+  advanceTo(server, DUE_MS + 10);
+
+  assert.equal(ordered(server).length, 29);
+  assert.equal(statusRow(server.machine.state, uid).openRuns, 0);
+});
+
+test('routine results give the last runs of a burst a quarter of a second to start', () => {
+  const server = serverWithBurst(100, 30);
+  advanceTo(server, DUE_MS + 10);
+
+  report(server, ordered(server));
+  advanceTo(server, DUE_MS + 250);
+
+  assert.deepEqual(resultsPerEntry(server), []);
+
+  advanceTo(server, DUE_MS + 310);
+
+  assert.deepEqual(resultsPerEntry(server), [30]);
+});
+
+test('the jobs of a burst that find no slot become pending runs after half a second', () => {
+  const server = serverWithBurst(4, 30);
+
+  advanceTo(server, DUE_MS + 499);
+
+  assert.equal(server.machine.state.meta.waits, 0);
+
+  advanceTo(server, DUE_MS + 600);
+
+  assert.equal(server.machine.state.meta.waits, 26);
+});
+
+test('a single due job starts before the state is flushed', () => {
+  const server = serverWithBurst(4, 1);
+
+  advanceTo(server, DUE_MS + 20);
+
+  assert.equal(ordered(server).length, 1);
+  assert.equal(server.storedIndex, server.machine.state.meta.appliedIndex - 1);
+
+  advanceTo(server, DUE_MS + 50);
+
+  assert.equal(server.storedIndex, server.machine.state.meta.appliedIndex);
+});
 
 test('routine results wait until the last fire of a burst is applied, but a failure does not', { slow: true }, () => {
   const server = serverInMidBurst();
@@ -108,11 +191,11 @@ test('routine results wait for at most five seconds, and their orders are not re
   report(server, ordered(server));
   server.advance(5 * SECOND_MS + 50, ['n1']);
 
-  assert.deepEqual(resultsPerEntry(server), [100, 100]);
+  assert.deepEqual(resultsPerEntry(server), [100, 100, 84]);
 
   server.advance(5 * SECOND_MS, ['n1']);
 
-  assert.equal(ordered(server).length, 200);
+  assert.equal(ordered(server).length, 284);
 });
 
 test('in a long burst, only the results that have waited for five seconds are recorded', { slow: true }, () => {
@@ -147,7 +230,7 @@ test("while many jobs wait for slots, a node's slots are refilled together, and 
   slow: true,
 }, () => {
   const server = serverWithBurst(4, 400);
-  server.advance(DUE_MS + 1 - server.machine.clock.now(), ['n1']);
+  server.advance(DUE_MS + 11 - server.machine.clock.now(), ['n1']);
 
   for (const execution of ordered(server).slice(0, 3)) report(server, [execution]);
 
@@ -163,7 +246,7 @@ test("while many jobs wait for slots, a node's slots are refilled together, and 
   assert.equal(ordered(server).length, 9, 'longer runs delay a free slot only briefly');
   assert.deepEqual(resultsPerEntry(server), []);
 
-  server.advance(300, ['n1']);
+  server.advance(1_550, ['n1']);
 
   assert.deepEqual(resultsPerEntry(server), [5]);
 });
@@ -191,12 +274,12 @@ test('a failure does not overtake an earlier success of its job', { slow: true }
   const server = serverWithBurst(4, 400);
   const manual = startRun(server, 'report');
   const uid = put(server, { name: 'report', schedule: '9 * * * * *' });
-  server.advance(DUE_MS + 1 - server.machine.clock.now(), ['n1']);
+  server.advance(DUE_MS + 11 - server.machine.clock.now(), ['n1']);
   const scheduled = ordered(server).filter((execution) => !execution.startsWith(manual));
 
   report(server, scheduled);
   report(server, [`${manual}-0-1`], 'failed');
-  server.advance(SECOND_MS, ['n1']);
+  server.advance(2 * SECOND_MS, ['n1']);
 
   assert.equal(statusRow(server.machine.state, uid).status, 'failed');
   assert.deepEqual(resultsPerEntry(server), [2, 2]);

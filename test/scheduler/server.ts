@@ -232,6 +232,7 @@ export class Server {
         state: machine.state,
         scheduler: this.scheduler,
         raft,
+        onAttended: (isAttended) => this.state.send({ type: 'attended', isAttended }),
         toServer: (server, message) => this.forwards.send(server, message),
         nameOf: (node) => node,
         removeGoneAfterMs: 0,
@@ -289,7 +290,7 @@ export class Server {
   }
 
   /** Applies everything that the other server has proposed. */
-  follow({ proposed, term }: Server): void {
+  follow({ proposed, term }: Pick<Server, 'proposed' | 'term'>): void {
     const entries = proposed.map((command): Entry => {
       return { index: this.nextIndex(), term, kind: 'command', data: encodeCommand(command) };
     });

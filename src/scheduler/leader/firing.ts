@@ -14,6 +14,7 @@ import { COMMAND_ITEMS_MAX, COMMAND_TARGETS_MAX, type FireItem, type Target } fr
 import { keys } from '../state/model/row-keys.ts';
 import type { JobRow } from '../state/model/rows.ts';
 import { Backlog } from './backlog.ts';
+import { type Burst, BurstPace } from './burst-pace.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
 import type { Placed } from './cache/roster.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
@@ -36,9 +37,6 @@ export interface Fired {
   readonly items: readonly FireItem[];
 }
 
-/** The phase of a burst of due jobs: they are being fired, or wait for slots. Null if there is no burst. */
-export type Burst = 'firing' | 'backlog' | null;
-
 /** A paused job's first skip is recorded immediately, and further skips at this interval. */
 const PAUSED_EVERY_MS = 60_000;
 /** Recheck delay for a job whose stored next time has come, but is not due by this server's time zone data. */
@@ -55,24 +53,24 @@ interface FirePass {
 export class Firing {
   readonly #options: FiringOptions;
   readonly #backlog = new Backlog();
-  /** The last job of the newest full command, until that command is applied. */
-  #lastOfBurst: string | undefined;
+  #pace: BurstPace;
 
   constructor(options: FiringOptions) {
     this.#options = options;
+    this.#pace = new BurstPace(options.cache);
   }
 
   restart(): void {
     this.#backlog.clear();
+    this.#pace = new BurstPace(this.#options.cache);
   }
 
   forget(uid: string): void {
     this.#backlog.remove(uid);
   }
 
-  get burst(): Burst {
-    if (this.#lastOfBurst !== undefined && this.#options.cache.reservations.has(this.#lastOfBurst)) return 'firing';
-    return this.#backlog.size >= COMMAND_ITEMS_MAX ? 'backlog' : null;
+  burstAt(monotonicMs: number): Burst {
+    return this.#pace.phase(monotonicMs, this.#backlog.size);
   }
 
   wantsSlots(nowMs: number): boolean {
@@ -81,7 +79,7 @@ export class Firing {
 
   /** When `fire` is next needed, even if no slot frees up. */
   get nextMs(): number {
-    return Math.min(this.#dueMs, this.#backlog.nextMs);
+    return Math.max(this.#pace.resumeMs, Math.min(this.#dueMs, this.#backlog.nextMs));
   }
 
   get #dueMs(): number {
@@ -93,8 +91,10 @@ export class Firing {
   fire(nowMs: number, monotonicMs: number): readonly Fired[] {
     const { state, cache, quarantine } = this.#options;
     const { due, paused, roster } = cache;
+    if (this.#pace.tryOpen(nowMs, monotonicMs)) this.#backlog.pauseAdmission(nowMs);
+    let budget = Math.min(this.#pace.passJobs(nowMs, monotonicMs), roster.placementsPerTurn);
+    if (budget === 0) return [];
     const commands = new Commands();
-    if (this.burst !== 'firing') this.#lastOfBurst = undefined;
     const fire = (uid: string, mayBacklog: boolean) => {
       const wasReserved = cache.reservations.has(uid);
       const pass = { nowMs, monotonicMs, mayBacklog };
@@ -105,7 +105,6 @@ export class Firing {
         if (!wasReserved) cache.reservations.release(uid);
       } else if (links.length > 0) commands.add(uid, links, overlapCheckCost(state, uid));
     };
-    let budget = Math.min(COMMAND_ITEMS_MAX, roster.placementsPerTurn);
     if (this.#backlog.size > 0 && roster.freeSlots > 0) {
       // A backlog for full nodes must not starve due jobs that have free nodes.
       const leftForDue = this.#dueMs <= nowMs ? Math.floor(budget / 2) : 0;
@@ -123,7 +122,7 @@ export class Firing {
       oldest = this.#backlog.oldest;
     }
     const packed = commands.packed();
-    for (const { uids } of packed) if (uids.length === COMMAND_ITEMS_MAX) this.#lastOfBurst = uids.at(-1);
+    this.#pace.endPass(nowMs, monotonicMs, packed.at(-1)?.uids.at(-1), this.wantsSlots(nowMs));
     return packed;
   }
 

@@ -8,8 +8,8 @@ import type { Command, SlotOffer } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import type { WriteCall } from '../state/model/intent.ts';
 import type { EventsMessage, LeadingMessage } from '../storage/state-actor.ts';
+import type { Burst } from './burst-pace.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
-import type { Burst } from './firing.ts';
 import type { LeaderQuarantine } from './leader-quarantine.ts';
 
 export interface CompleteMessage {

@@ -25,10 +25,11 @@ import { hasFeature } from '../state/model/feature-level.ts';
 import type { CompleteAnswer } from '../state/model/intent.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { LeadingMessage } from '../storage/state-actor.ts';
+import type { Burst } from './burst-pace.ts';
 import { LeaderCache, type SweepResult } from './cache/leader-cache.ts';
 import { ClientRequests, type ClientRequestsOptions } from './client-requests.ts';
 import type { ClusterTime } from './cluster-time.ts';
-import { type Burst, Firing } from './firing.ts';
+import { Firing } from './firing.ts';
 import { type Genesis, proposeGenesis } from './genesis.ts';
 import { afterRead, type Dispatching, type Leader, type SchedulerMessage } from './leader.ts';
 import { LeaderQuarantine } from './leader-quarantine.ts';
@@ -281,7 +282,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
   }
 
   get burst(): Burst {
-    return this.#firing.burst;
+    return this.#firing.burstAt(this.#context.clock.monotonic());
   }
 
   pollSoon(): void {

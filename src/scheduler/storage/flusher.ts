@@ -39,6 +39,9 @@ const FLUSH_EVERY_MS = 1_000;
 /** This many dirty rows indicate a burst. Its rows will change again soon, so the flush waits longer. */
 const BURST_ROWS = 8_000;
 const BURST_FLUSH_MS = 3_000;
+/** A generous estimate of the time that due jobs take to start. */
+const START_MS = 20;
+const START_MS_PER_JOB = 5;
 /** How long repeated calls of `postpone` can delay one flush. */
 const POSTPONED_MS_MAX = 10_000;
 /**
@@ -87,6 +90,10 @@ export class Flusher {
     return this.#isFlushing;
   }
 
+  get hasReaders(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   /** Backpressure: applying pauses while too many rows are unflushed, which makes Raft slow down proposals. */
   get isBehind(): boolean {
     return this.#options.state.unflushed >= this.#flushRows + EXCESS_ROWS_MAX;
@@ -111,11 +118,12 @@ export class Flusher {
     this.#isHurried = true;
   }
 
-  /** Delays the next flush, unless it is hurried. For a burst of due jobs, whose results will change the same rows. */
-  postpone(): void {
+  /** Delays the next flush, unless it is hurried. Due jobs start first, and their results will change the same rows. */
+  postpone(jobs: number): void {
     const nowMs = this.#options.clock.monotonic();
     this.#postponedSinceMs ??= nowMs;
-    this.#postponedUntilMs = Math.min(nowMs + FLUSH_EVERY_MS, this.#postponedSinceMs + POSTPONED_MS_MAX);
+    const untilMs = Math.max(nowMs + START_MS, this.#postponedUntilMs) + jobs * START_MS_PER_JOB;
+    this.#postponedUntilMs = Math.min(untilMs, nowMs + FLUSH_EVERY_MS, this.#postponedSinceMs + POSTPONED_MS_MAX);
   }
 
   /** Writes the applied changes now, or schedules that. */

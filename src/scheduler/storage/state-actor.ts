@@ -11,11 +11,11 @@ import type { Entry, RaftAnswer, RaftEvent, RaftRequest, RoleStatus } from '../.
 import { apply } from '../state/apply.ts';
 import { jobNamed } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
-import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
 import type { StateEvent } from '../state/model/event.ts';
 import { formedCluster } from '../state/model/settings.ts';
 import { ALL_CHANGED, type Changes } from './changes.ts';
 import { isHashPoint, type StateHash } from './comparison.ts';
+import { DeferredStarts } from './deferred-starts.ts';
 import { commandOf } from './entry-command.ts';
 import { Flusher, type StoredAnswer } from './flusher.ts';
 
@@ -31,6 +31,10 @@ export type StateMessage =
       readonly outcome: AskOutcome<RaftAnswer>;
     }
   | { readonly type: 'continue' }
+  /** Ends the deferral of a burst's entries. */
+  | { readonly type: 'resume' }
+  /** Whether clients wait for a write or a run on this server. */
+  | { readonly type: 'attended'; readonly isAttended: boolean }
   | { readonly type: 'failed'; readonly error: Error }
   | { readonly type: 'flush' }
   | { readonly type: 'encode' }
@@ -132,12 +136,14 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
   #isStopping = false;
   #commitIndex: number;
   readonly #storing: Flusher;
+  readonly #deferred = new DeferredStarts((delayMs) => this.#context.after(delayMs, { type: 'resume' }));
   readonly #failureLog: Pick<Log, 'error'>;
   /** Linearizable reads waiting for the next ReadIndex request. */
   #readers: Reader[] = [];
   /** Job reads waiting for this server to apply an index. */
   #behind: { readonly index: number; readonly reader: Reader }[] = [];
   #isAskingRaft = false;
+  #isAttended = false;
 
   constructor(options: StateOptions, context: ActorContext<StateMessage, StoredAnswer>) {
     this.#options = options;
@@ -160,11 +166,11 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     switch (message.type) {
       case 'await-stored':
         if (message.isLinearizable === true) return this.#readLinearizable({ job: null, reply });
-        return this.#storing.whenStored(this.#options.state.meta.appliedIndex, reply);
+        return this.#storing.whenStored(this.#resume(), reply);
       case 'read-job':
         if (message.isLinearizable) return this.#readLinearizable({ job: message.name, reply });
         // Wait for at least one entry: a server that lost its disk knows no jobs yet.
-        return this.#read({ job: message.name, reply }, Math.max(1, this.#options.state.meta.appliedIndex));
+        return this.#read({ job: message.name, reply }, Math.max(1, this.#resume()));
       case 'read-index':
         return this.#takeReadIndex(message);
       case 'flush':
@@ -174,7 +180,13 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
       case 'committed':
         for (const entry of message.entries) this.#queue.push(entry);
         this.#commitIndex = Math.max(this.#commitIndex, message.commitIndex);
+        if (this.#mayDefer && this.#deferred.defer(message.entries)) return;
         return this.#work();
+      case 'attended':
+        this.#isAttended = message.isAttended;
+        return void this.#resume();
+      case 'resume':
+        return void this.#resume();
       case 'continue':
         this.#isContinuing = false;
         return this.#work();
@@ -198,7 +210,20 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     }
   }
 
+  get #mayDefer(): boolean {
+    const isAwaited = this.#isAttended || this.#isAskingRaft || this.#behind.length > 0 || this.#storing.hasReaders;
+    return !isAwaited && this.#role.role === 'follower' && this.#role.leader !== null;
+  }
+
+  /** Starts applying the deferred entries. Returns the index that a local read must see. */
+  #resume(): number {
+    const { lastIndex } = this.#deferred;
+    if (lastIndex > 0) this.#work();
+    return Math.max(lastIndex, this.#options.state.meta.appliedIndex);
+  }
+
   #work(): void {
+    this.#deferred.end();
     if (this.#isContinuing || this.#isStopping) return;
     const { state } = this.#options;
     const { records, agents } = state.meta;
@@ -249,7 +274,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
         if (event.type === 'apply-failed') this.#reportFailure(event);
         all.push(event);
       }
-      if (command?.type === 'fire' && command.items.length === COMMAND_ITEMS_MAX) this.#storing.postpone();
+      if (command?.type === 'fire') this.#storing.postpone(command.items.length);
       // Workers are idle until these orders have left the thread.
       if (command?.type === 'assign' && command.offers !== undefined && isLeading(this.#role)) break;
       // Check after every entry, since one may hold hundreds of results.
@@ -297,6 +322,7 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     if (this.#readers.length >= READERS_MAX) return reader.reply({ type: 'unreadable', code: 'overloaded' });
     this.#readers.push(reader);
     this.#askReadIndex();
+    this.#resume();
   }
 
   #read(reader: Reader, index: number): void {

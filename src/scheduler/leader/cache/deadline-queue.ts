@@ -54,6 +54,15 @@ export class DeadlineQueue {
     }
   }
 
+  /** Whether at least `count` keys are due. */
+  hasDue(nowMs: number, count: number): boolean {
+    if (this.size < count || this.nextMs > nowMs) return false;
+    const due: Deadline[] = [];
+    while (due.length < count && this.nextMs <= nowMs) due.push(this.#heap.pop() as Deadline);
+    for (const deadline of due) this.#heap.push(deadline);
+    return due.length === count;
+  }
+
   take(nowMs: number, max = Number.POSITIVE_INFINITY): string[] {
     const due: string[] = [];
     while (due.length < max && this.nextMs <= nowMs) {

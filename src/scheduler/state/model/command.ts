@@ -327,6 +327,11 @@ export function encodeCommand(command: Command): Uint8Array {
   return bytes;
 }
 
+/** How a command starts if `type` is its first field. For hints, which must not cost a decoding. */
+export function commandPrefix(type: Command['type']): Buffer {
+  return Buffer.from(`[${COMMAND_VERSION},{"type":"${type}"`);
+}
+
 /** Throws for an unknown version: the server must stop, never skip a command. */
 export function decodeCommand(data: Uint8Array): Command {
   const text = Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('utf8');
