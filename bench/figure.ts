@@ -9,6 +9,7 @@ export const MEASURES = [
   'p99Ms',
   'p999Ms',
   'maxMs',
+  'latenessMs',
   'sharePercent',
   'ratio',
   'count',
@@ -34,6 +35,8 @@ export interface Figure {
   /** The operation and its concurrency, such as `shell echo, 8 clients`. */
   readonly label: string;
   readonly measures: Readonly<Partial<Record<Measure, number>>>;
+  /** The measures of each round, in order, if this figure is their median. */
+  readonly rounds?: readonly Figure['measures'][];
   /** Context for interpreting the result, or the reason why there is none. */
   readonly note?: string;
   /** Fails the command, but keeps the other figures. */

@@ -33,6 +33,7 @@ export const FULL_SCALE: Scale = {
   jobsPutSeconds: 30,
   backlogs: [10_000, 500_000, 5_000_000],
   searchedRuns: 1_000_000,
+  dueSchedules: 30_000,
   switchRuns: 100_000,
   switchServers: 3,
   preparedDirectory: null,

@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Latencies } from './latencies.ts';
 
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+
 export interface Machine {
   readonly cpu: string;
   readonly cores: number;
@@ -27,7 +29,7 @@ export function describeMachine(): Machine {
     memoryGigabytes: totalmem() / 2 ** 30,
     kernel: release(),
     node: process.version,
-    carillon: versionOf(),
+    carillon: versionOf(ROOT),
     commit: commitOf(),
     date: new Date().toISOString(),
     load: loadavg()[0] ?? 0,
@@ -64,19 +66,20 @@ export function measureSync(milliseconds: number): SyncLatency {
   return { perSecond: (1_000 * latencies.count) / (performance.now() - startedAtMs), p50Ms, p99Ms };
 }
 
-function versionOf(): string {
-  const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
+export function versionOf(checkout: string): string {
+  const text = readFileSync(join(checkout, 'package.json'), 'utf8');
   return (JSON.parse(text) as { readonly version: string }).version;
 }
 
-/** Returns `unknown` outside a checkout, and flags uncommitted changes. */
+/** Returns `unknown` outside a checkout, and flags uncommitted changes other than to results and pages. */
 function commitOf(): string {
-  const directory = fileURLToPath(new URL('.', import.meta.url));
   const git = (...args: readonly string[]) =>
-    execFileSync('git', ['-C', directory, ...args], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
+    execFileSync('git', ['-C', ROOT, ...args], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
   try {
     const commit = git('rev-parse', '--short=12', 'HEAD');
-    return git('status', '--porcelain') === '' ? commit : `${commit} with changes`;
+    return git('status', '--porcelain', '--', ':!bench/results', ':!*.md', ':!*.svg') === ''
+      ? commit
+      : `${commit} with changes`;
   } catch {
     return 'unknown';
   }

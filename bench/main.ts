@@ -13,6 +13,7 @@ import { startCluster } from './cluster.ts';
 import { cost } from './cost.ts';
 import { DISTANCE_LOADS, distance } from './distance/distance.ts';
 import { DKRON_LOADS, DKRON_SIDES, dkron } from './dkron/dkron.ts';
+import { LATENESS_TARGETS } from './dkron/scheduled.ts';
 import { ENCRYPTION_TARGETS, encryption } from './encryption.ts';
 import { entries } from './entries.ts';
 import {
@@ -37,6 +38,7 @@ import { page } from './page/page.ts';
 import { PRODUCTION_LOADS, PRODUCTION_TARGETS, production } from './production/production.ts';
 import { SOAK_TARGETS, soak } from './production/soak.ts';
 import { createProgress } from './progress.ts';
+import { RESULT_NAMES, saveResult } from './publish/results.ts';
 import { put } from './put.ts';
 import { delayed, QUEUE_LOADS, QUEUE_TARGETS, queues } from './queues/queues.ts';
 import { QUEUE_SIDES } from './queues/sides.ts';
@@ -49,7 +51,7 @@ import { ROW_TARGETS, rows } from './rows.ts';
 import { runAndWait } from './run-and-wait.ts';
 import type { Scale } from './scale.ts';
 import { outage } from './schedules/outage.ts';
-import { SCHEDULE_TARGETS, schedules } from './schedules/schedules.ts';
+import { DUE_AT_ONCE_TARGET, SCHEDULE_LOADS, SCHEDULE_TARGETS, schedules } from './schedules/schedules.ts';
 import { SCRUB_TARGETS, scrub } from './scrub.ts';
 import { SEARCH_TARGETS, search } from './search.ts';
 import { measureWakeUp } from './wake-up.ts';
@@ -101,6 +103,8 @@ const WAKE_UP_MS = 300;
 
 const { values, positionals } = readCommandLine();
 const scale = readScale();
+const resultName = RESULT_NAMES.find((name) => name === values.save);
+if (resultName !== values.save) fail(`--save ${values.save}: expected one of ${RESULT_NAMES.join(', ')}`);
 const directory = resolve(values.out ?? join('bench', 'out'));
 await mkdir(directory, { recursive: true });
 const progress = createProgress(process.stderr, join(directory, 'results.log'));
@@ -145,10 +149,12 @@ const targets = [
   ...RECLAIM_TARGETS,
   ...formatSwitchTargets(scale),
   ...DKRON_TARGETS,
+  ...LATENESS_TARGETS,
   ...QUEUE_TARGETS,
   ...CELERY_TARGETS,
   ...PRODUCTION_TARGETS,
   ...SCHEDULE_TARGETS,
+  DUE_AT_ONCE_TARGET,
   ...SEARCH_TARGETS,
   ...SCRUB_TARGETS,
   ...SOAK_TARGETS,
@@ -161,6 +167,10 @@ await writeFile(join(directory, 'report.json'), `${JSON.stringify(report, null, 
 await writeFile(join(directory, 'report.md'), writeMarkdown(report));
 process.stdout.write(writeMarkdown(report));
 process.stderr.write(`\nwritten: ${join(directory, 'report.md')} and report.json\n`);
+if (resultName !== undefined && sections.every(({ error }) => error === undefined)) {
+  saveResult(resultName, report, process.argv.slice(2));
+  process.stderr.write(`saved: bench/results/${resultName}.json; \`npm run bench:publish\` updates the pages\n`);
+}
 // A missed target is only reported. A failed benchmark fails the command.
 const hasFailed = sections.some(
   ({ error, figures }) => error !== undefined || figures.some((figure) => figure.isFailure),
@@ -169,7 +179,7 @@ process.exit(hasFailed ? 1 : 0);
 
 function readCommandLine() {
   const names = [...BENCHMARKS.keys()].join(', ');
-  const usage = `npm run bench -- [BENCHMARK…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--backlogs N,…] [--runs N] [--servers N] [--prepared DIR [--fill-only]] [--rounds N] [--sides NAME,…] [--loads NAME,…] [--baseline DIR] [--keep N] [--rate N] [--workers N] [--agents N] [--cluster] [--url URL,…] [--out DIR]; benchmarks: ${names}`;
+  const usage = `npm run bench -- [BENCHMARK…] [--seconds N] [--best-of N] [--warm-up N] [--kills N] [--stored N,…] [--backlogs N,…] [--runs N] [--servers N] [--prepared DIR [--fill-only]] [--rounds N] [--sides NAME,…] [--loads NAME,…] [--baseline DIR] [--keep N] [--rate N] [--workers N] [--agents N] [--cluster] [--url URL,…] [--out DIR] [--save NAME]; benchmarks: ${names}`;
   const parsed = readArguments('bench', usage, {
     allowPositionals: true,
     options: {
@@ -193,6 +203,7 @@ function readCommandLine() {
       agents: { type: 'string' },
       cluster: { type: 'boolean' },
       url: { type: 'string' },
+      save: { type: 'string' },
       out: { type: 'string' },
     },
   });
@@ -217,6 +228,7 @@ function readScale(): Scale {
       ...DKRON_LOADS,
       ...DISTANCE_LOADS,
       ...BURST_LOADS,
+      ...SCHEDULE_LOADS,
     ]),
     baselineDirectory: values.baseline === undefined ? null : resolve(values.baseline),
     keptResults: parseInteger('keep', values.keep, FULL_SCALE.keptResults, 10_000_000),
@@ -231,6 +243,7 @@ function readScale(): Scale {
     jobCounts: parseSizes('stored', values.stored) ?? FULL_SCALE.jobCounts,
     backlogs: parseSizes('backlogs', values.backlogs) ?? FULL_SCALE.backlogs,
     searchedRuns: parseInteger('runs', values.runs, FULL_SCALE.searchedRuns, 10_000_000),
+    dueSchedules: parseInteger('runs', values.runs, FULL_SCALE.dueSchedules, 10_000_000),
     switchRuns: parseInteger('runs', values.runs, FULL_SCALE.switchRuns, 10_000_000),
     switchServers: parseInteger('servers', values.servers, FULL_SCALE.switchServers, 5),
     preparedDirectory: values.prepared === undefined ? null : resolve(values.prepared),

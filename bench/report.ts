@@ -109,6 +109,7 @@ const TITLES: Readonly<Record<Measure, string>> = {
   p99Ms: 'p99 ms',
   p999Ms: 'p99.9 ms',
   maxMs: 'max ms',
+  latenessMs: 'lateness ms',
   sharePercent: 'share %',
   ratio: 'ratio',
   count: 'count',

@@ -6,13 +6,13 @@ export type Measures = Figure['measures'] & { readonly perSecond: number };
 
 export class Rounds {
   readonly #benchmark: string;
-  readonly #resultsByLabel = new Map<string, Measures[]>();
+  readonly #resultsByLabel = new Map<string, Figure['measures'][]>();
 
   constructor(benchmark: string) {
     this.#benchmark = benchmark;
   }
 
-  add(label: string, measures: Measures): void {
+  add(label: string, measures: Figure['measures']): void {
     const results = this.#resultsByLabel.get(label);
     if (results === undefined) this.#resultsByLabel.set(label, [measures]);
     else results.push(measures);
@@ -22,22 +22,24 @@ export class Rounds {
     return this.#resultsByLabel.has(label);
   }
 
-  /** Returns each label's median round by throughput. With an even number of rounds, averages the middle two. */
+  /** Returns each label's median round by throughput, or else by lateness. With an even number of rounds, averages the middle two. */
   medians(): Figure[] {
     return [...this.#resultsByLabel].map(([label, results]) => {
+      const rank = ({ perSecond, latenessMs = 0 }: Figure['measures']): number => perSecond ?? latenessMs;
+      const unit = results[0]?.perSecond === undefined ? 'in ms' : 'per second';
       // Idle rounds all have the same rate, so CPU time breaks ties.
       const sorted = results.toSorted(
-        (left, right) => left.perSecond - right.perSecond || (left.nodeCpuUs ?? 0) - (right.nodeCpuUs ?? 0),
+        (left, right) => rank(left) - rank(right) || (left.nodeCpuUs ?? 0) - (right.nodeCpuUs ?? 0),
       );
-      const rates = sorted.map(({ perSecond }) => Math.round(perSecond).toLocaleString('en-US'));
-      const note = `the median of ${results.length}, per second: ${rates.join(', ')}`;
+      const ranks = sorted.map((round) => Math.round(rank(round)).toLocaleString('en-US'));
+      const note = `the median of ${results.length}, ${unit}: ${ranks.join(', ')}`;
       const middle = sorted.slice(Math.ceil(sorted.length / 2) - 1, Math.floor(sorted.length / 2) + 1);
       const measures: Partial<Record<Measure, number>> = {};
       for (const measure of MEASURES) {
         const values = middle.flatMap((round) => round[measure] ?? []);
         if (values.length > 0) measures[measure] = median(values);
       }
-      return { benchmark: this.#benchmark, label, measures, note };
+      return { benchmark: this.#benchmark, label, measures, rounds: results, note };
     });
   }
 

@@ -32,6 +32,8 @@ export interface Scale {
   /** Waiting runs of one job. `backlog` compares each size with no backlog. */
   readonly backlogs: readonly number[];
   readonly searchedRuns: number;
+  /** Queue schedules in the load `due-at-once`. */
+  readonly dueSchedules: number;
   /** The stored runs and the servers of `format-switch`. */
   readonly switchRuns: number;
   readonly switchServers: number;

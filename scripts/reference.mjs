@@ -201,7 +201,7 @@ export const WRITTEN_PAGES = {
   'workflows.md': ['Workflows and backfills', 'states, joins, retries, approvals'],
   'triggers.md': ['Webhook and NATS triggers', 'senders, payloads, JetStream, dropped messages'],
   'limits.md': ['Limits and retention', 'sizes, counts and the `keep_*` fields'],
-  'capacity.md': ['Capacity and scaling', 'sizing, the ceiling of one cluster, partitioning between clusters'],
+  'capacity.md': ['Capacity and scaling', 'sizing, the throughput of one cluster, partitioning between clusters'],
   'api.md': ['API conventions', 'headers, stale reads, phases, partial writes, WebSockets'],
   'web-ui.md': ['Web UI', 'markers, keys and actions'],
   'monitoring.md': ['Monitoring', 'problems, health warnings, links, queue figures'],

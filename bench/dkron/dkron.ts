@@ -1,40 +1,37 @@
 /**
- * Compares Carillon with Dkron and the minimal baseline in alternating rounds. Each side is a new, warmed-up cluster of
- * three servers and two agents. Measures a synchronous shell echo and the idle cost.
+ * Compares Carillon with Dkron and the minimal baseline in alternating rounds. Each side is a cluster of three
+ * servers and two agents: a new one for the scheduled loads, and another, warmed up, for manual runs of a shell echo.
  */
 import { findBaseline } from '../baseline.ts';
 import { startCluster } from '../cluster.ts';
 import { DEFAULT_CLUSTER, nodeNames } from '../cluster-config.ts';
+import { repeatIfVoid } from '../due-time.ts';
 import { fetchEcho, putEcho, runEcho } from '../echo.ts';
-import { DKRON_MEMORY, type Figure } from '../figure.ts';
+import { DKRON_MEMORY, type Figure, type Measure } from '../figure.ts';
 import {
   type BenchContext,
   clientsText,
   closedLoop,
+  discard,
   isSelected,
-  pause,
   type SystemUnderTest,
   warmUp,
-  watchCosts,
 } from '../harness.ts';
 import { peakResidentBytes } from '../processes.ts';
 import { type Measures, Rounds } from '../rounds.ts';
 import { findDkron, startDkron } from './dkron-cluster.ts';
+import { BASELINE, FETCH, IDLE, LATENESS } from './labels.ts';
 import { startMinimalCluster } from './minimal-cluster.ts';
+import { measureScheduled } from './scheduled.ts';
 
 const CLIENTS = [32, 1] as const;
 const SERVERS = nodeNames(DEFAULT_CLUSTER).servers;
-const FETCH = '32 clients using fetch';
 const MINIMAL = 'the minimal baseline';
-const BASELINE = 'the baseline';
-const IDLE = 'per idle second';
-/** Both runtimes keep collecting garbage for a while after a load. */
-const COOL_DOWN_MS = 20_000;
-/** CPU time has a resolution of 10 ms per thread. */
-const IDLE_SECONDS_MIN = 10;
+const SCHEDULED_LOADS = ['bursts', 'idle'];
+const MANUAL_LOADS = ['throughput', 'latency', 'fetch'];
 
 export const DKRON_SIDES: readonly string[] = ['cluster', 'baseline-cluster', 'dkron', 'minimal'];
-export const DKRON_LOADS: readonly string[] = ['throughput', 'latency', 'fetch', 'idle'];
+export const DKRON_LOADS: readonly string[] = [...SCHEDULED_LOADS, ...MANUAL_LOADS];
 
 export async function dkron(context: BenchContext): Promise<Figure[]> {
   const benchmark = 'dkron';
@@ -53,34 +50,48 @@ export async function dkron(context: BenchContext): Promise<Figure[]> {
   ] as const;
   const rounds = new Rounds(benchmark);
   const peakBytes = new Map<string, number>();
+  const failures = new Map<string, Figure>();
+  const hasAny = (loads: readonly string[]): boolean => loads.some((load) => isSelected(scale.loads, load));
   for (let round = 1; round <= scale.rounds; round += 1) {
     for (const [key, side, start] of sides) {
       if (!start || !isSelected(scale.sides, key)) continue;
-      progress.step(`dkron: round ${round} of ${scale.rounds}, ${side}`);
-      const system = await start();
-      const record: RecordResult = (label, measures) => {
-        rounds.add(`${side}, ${label}`, measures);
-        progress.result({ benchmark, label, measures });
+      const record = (figure: Figure): void => {
+        const label = `${side}, ${figure.label}`;
+        if (figure.isFailure) failures.set(label, { ...figure, label });
+        else rounds.add(label, figure.measures);
+        progress.result({ ...figure, label });
       };
-      try {
-        // The minimal baseline has one hard-coded job and no background work.
-        if (side !== MINIMAL) await putEcho(system);
-        await measureRuns(context, system, record);
-        if (side === MINIMAL) continue;
+      const onNewCluster = async <Result>(measure: (system: SystemUnderTest) => Promise<Result>): Promise<Result> => {
+        progress.step(`dkron: round ${round} of ${scale.rounds}, ${side}`);
+        const system = await start();
+        try {
+          // The minimal baseline has one hard-coded job, and no schedules.
+          if (side !== MINIMAL) await putEcho(system);
+          return await measure(system);
+        } finally {
+          await discard(system);
+        }
+      };
+      if (side !== MINIMAL && hasAny(SCHEDULED_LOADS)) {
+        const figures = await repeatIfVoid((slack) => onNewCluster((system) => measureScheduled(scale, system, slack)));
+        for (const figure of figures) record(figure);
+      }
+      if (!hasAny(MANUAL_LOADS)) continue;
+      await onNewCluster(async (system) => {
+        await measureRuns(context, system, (label, measures) => record({ benchmark, label, measures }));
+        if (side === MINIMAL) return;
         const servers = system.processes.filter(({ name }) => SERVERS.includes(name));
         peakBytes.set(side, Math.max(peakBytes.get(side) ?? 0, ...servers.map(({ pid }) => peakResidentBytes(pid))));
-        if (isSelected(scale.loads, 'idle')) await measureIdle(context, system, record);
-      } finally {
-        await system.close();
-      }
+      });
     }
   }
-  const share = (other: string, label: string, measure?: 'p50Ms' | 'nodeCpuUs'): Figure[] => {
+  const share = (other: string, label: string, measure?: Measure): Figure[] => {
     const [ours, theirs] = [`Carillon, ${label}`, `${other}, ${label}`];
-    if (!rounds.has(ours) || !rounds.has(theirs)) return [];
+    if ([ours, theirs].some((row) => !rounds.has(row) || failures.has(row))) return [];
     return [rounds.share(`${label}: ${measure ?? 'per second'} as a share of ${other}'s`, ours, theirs, measure)];
   };
   const sharesOf = (other: string): Figure[] => [
+    ...Object.values(LATENESS).flatMap((label) => share(other, label, 'latenessMs')),
     ...[...CLIENTS.map(clientsText), FETCH].flatMap((label) => share(other, label)),
     ...share(other, clientsText(1), 'p50Ms'),
     ...share(other, IDLE, 'nodeCpuUs'),
@@ -91,7 +102,8 @@ export async function dkron(context: BenchContext): Promise<Figure[]> {
     measures: { megabytes: bytes / 1e6 },
     note: 'the largest server in any round',
   }));
-  return [...rounds.medians(), ...memory, ...['Dkron', BASELINE, MINIMAL].flatMap(sharesOf)];
+  const medians = rounds.medians().filter(({ label }) => !failures.has(label));
+  return [...medians, ...failures.values(), ...memory, ...['Dkron', BASELINE, MINIMAL].flatMap(sharesOf)];
 }
 
 type RecordResult = (label: string, measures: Measures) => void;
@@ -107,12 +119,4 @@ async function measureRuns(context: BenchContext, system: SystemUnderTest, recor
   const fetchLoad = { system, clients: CLIENTS[0], seconds, call: fetchEcho };
   await closedLoop(fetchLoad);
   record(FETCH, await closedLoop(fetchLoad));
-}
-
-async function measureIdle({ scale }: BenchContext, system: SystemUnderTest, record: RecordResult): Promise<void> {
-  await pause(COOL_DOWN_MS);
-  const idleSeconds = Math.max(IDLE_SECONDS_MIN, scale.roundSeconds);
-  const costs = watchCosts(system);
-  await pause(idleSeconds * 1_000);
-  record(IDLE, { perSecond: 1, ...costs(idleSeconds) });
 }

@@ -7,22 +7,58 @@ import { promisify } from 'node:util';
 import { freePort } from '../../test/helpers/free-port.ts';
 import { ChildGroup } from '../child-group.ts';
 import type { Program } from '../debian-programs.ts';
-import { pause, type SystemUnderTest } from '../harness.ts';
+import { pause, type SystemUnderTest, waitFor } from '../harness.ts';
 
 export type Database = SystemUnderTest & { readonly children: ChildGroup };
 
+export const REPLICAS = ['replica-1', 'replica-2'] as const;
+/** A new replica's writes are durable only once it has rewritten its append-only file. */
+const SYNCING_REPLICA = [
+  'master_link_status:up',
+  'aof_enabled:1',
+  'aof_rewrite_in_progress:0',
+  'aof_rewrite_scheduled:0',
+];
 const START_MS_MAX = 60_000;
 const POLL_MS = 5;
 /** Debian's `nobody` and `nogroup`, because PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
 
-export async function startRedis({ path, environment }: Program): Promise<Database> {
+export async function startRedis(program: Program): Promise<Database> {
+  return addRedis(await ChildGroup.open(), program, 'redis');
+}
+
+/** The first URL is the primary's, and the others are those of its two replicas. */
+export async function startReplicatedRedis(program: Program): Promise<Database> {
   const group = await ChildGroup.open();
-  const port = await freePort();
-  const address = ['--bind', '127.0.0.1', '--port', String(port), '--dir', group.directory];
+  const primary = await addRedis(group, program, 'redis', ['--repl-diskless-sync-delay', '0']);
+  const { hostname, port } = new URL(primary.urls[0] ?? '');
+  const all = [primary];
+  for (const name of REPLICAS) all.push(await addRedis(group, program, name, ['--replicaof', hostname, port]));
+  const urls = all.flatMap((server) => server.urls);
+  const isReplicating = async (): Promise<boolean> => {
+    const [, ...replicas] = await Promise.all(urls.map((url) => probe(new URL(url), 'INFO\r\n')));
+    return replicas.every((info) => SYNCING_REPLICA.every((line) => info.includes(line)));
+  };
+  if (!(await waitFor(isReplicating, START_MS_MAX))) {
+    await group.close();
+    throw new Error('the Redis replicas did not catch up');
+  }
+  return { ...primary, urls, processes: all.flatMap(({ processes }) => processes) };
+}
+
+async function addRedis(
+  group: ChildGroup,
+  { path, environment }: Program,
+  name: string,
+  flags: readonly string[] = [],
+): Promise<Database> {
+  const [port, data] = [await freePort(), join(group.directory, name)];
+  await mkdir(data);
+  const address = ['--bind', '127.0.0.1', '--port', String(port), '--dir', data];
   const durabilityFlags = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
-  group.start('redis', [path, ...address, ...durabilityFlags, '--maxclients', '19000'], { env: environment });
-  return awaitStartup(group, 'redis', `redis://127.0.0.1:${port}`);
+  group.start(name, [path, ...address, ...durabilityFlags, '--maxclients', '19000', ...flags], { env: environment });
+  return awaitStartup(group, name, `redis://127.0.0.1:${port}`);
 }
 
 export async function startPostgres({ path, environment }: Program): Promise<Database> {
@@ -72,16 +108,21 @@ export async function untilReady(group: ChildGroup, url: string): Promise<void> 
 }
 
 /** Probes in the database's own protocol, with `PING` or a startup message. */
-function isReady({ protocol, hostname, port }: URL): Promise<boolean> {
-  const [probe, expected] = protocol === 'redis:' ? ['PING\r\n', '+PONG'] : [startupMessage('bench'), 'R'];
+async function isReady(url: URL): Promise<boolean> {
+  const [request, expected] = url.protocol === 'redis:' ? ['PING\r\n', '+PONG'] : [startupMessage('bench'), 'R'];
+  return (await probe(url, request)).startsWith(expected);
+}
+
+/** Returns the first chunk of the response, or an empty string. */
+function probe({ hostname, port }: URL, request: string | Buffer): Promise<string> {
   return new Promise((resolve) => {
-    const socket = connect(Number(port), hostname, () => socket.write(probe));
+    const socket = connect(Number(port), hostname, () => socket.write(request));
     socket.once('data', (response) => {
-      resolve(response.toString('latin1').startsWith(expected));
+      resolve(response.toString('latin1'));
       socket.destroy();
     });
-    socket.once('error', () => resolve(false));
-    socket.once('close', () => resolve(false));
+    socket.once('error', () => resolve(''));
+    socket.once('close', () => resolve(''));
   });
 }
 

@@ -9,8 +9,12 @@ export function openClient(endpoint: Endpoint, role: Role = 'producer'): Promise
   return open[endpoint.kind](endpoint, role);
 }
 
+export async function importCarillon(library: Endpoint['library']): Promise<typeof current> {
+  return library === undefined ? current : import(pathToFileURL(library).href);
+}
+
 async function openCarillon({ urls, library }: Endpoint): Promise<Client> {
-  const { connect } = library === undefined ? current : ((await import(pathToFileURL(library).href)) as typeof current);
+  const { connect } = await importCarillon(library);
   const carillon = await connect(urls);
   return {
     async create(name, keptResults) {

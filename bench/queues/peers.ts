@@ -1,12 +1,15 @@
 /** Adapters for the client libraries of BullMQ, pg-boss and NATS JetStream. */
+import type { EventEmitter } from 'node:events';
 import { pathToFileURL } from 'node:url';
 import { CLIENTS_FILE } from './clients.ts';
 import { type Client, DELAY_MS, type Endpoint, type Payload, type Role } from './queue.ts';
+import { type RedisConnection, waitForReplica } from './replica-wait.ts';
 
-export async function openBullMq({ urls: [url = ''] }: Endpoint): Promise<Client> {
+export async function openBullMq({ urls: [url = '', ...replicas] }: Endpoint): Promise<Client> {
   const { Queue, Worker, Redis } = await importLibraries();
   // Each worker adds a blocking connection of its own.
   const connection = new Redis(url, { maxRetriesPerRequest: null });
+  if (replicas.length > 0) waitForReplica(connection);
   return {
     async create(name, keptResults) {
       const retention = keptResults === undefined ? {} : { defaultJobOptions: { removeOnComplete: keptResults } };
@@ -94,7 +97,7 @@ interface Consumer {
 
 /** The parts of the libraries that are used here. They are not dependencies of Carillon, so their types are absent. */
 interface Libraries {
-  readonly Redis: new (url: string, options: object) => { quit(): Promise<unknown> };
+  readonly Redis: new (url: string, options: object) => RedisConnection;
   readonly Queue: new (
     name: string,
     options: object,
@@ -109,7 +112,7 @@ interface Libraries {
     name: string,
     work: (job: Job) => Promise<void>,
     options: object,
-  ) => { waitUntilReady(): Promise<unknown>; close(): Promise<void> };
+  ) => EventEmitter & { waitUntilReady(): Promise<unknown>; close(): Promise<void> };
   readonly PgBoss: new (
     options: object,
   ) => {

@@ -86,7 +86,7 @@ function sharesOf(
   side: (typeof CARILLON_SIDES)[number],
   failures: ReadonlyMap<SideKey, Figure>,
 ): Figure[] {
-  return (['bullmq', `baseline-${side}`, 'jetstream', 'pg-boss'] as const).flatMap((other) =>
+  return (['bullmq', 'bullmq-replicated', `baseline-${side}`, 'jetstream', 'pg-boss'] as const).flatMap((other) =>
     [...THROUGHPUT_ROWS, 'latency' as const].flatMap((row) => {
       const [ours, theirs] = [rowLabel(side, row), rowLabel(other, row)];
       if (failures.has(other) || !rounds.has(ours) || !rounds.has(theirs)) return [];
@@ -95,7 +95,7 @@ function sharesOf(
   );
 }
 
-function rowLabel(side: SideKey, row: Row): string {
+export function rowLabel(side: SideKey, row: Row): string {
   return `${SIDE_NAMES[side]}: ${ROWS[row]}`;
 }
 

@@ -7,7 +7,7 @@ import { isSelected, type SystemUnderTest } from '../harness.ts';
 import { carillon, startNode } from '../node.ts';
 import type { Scale } from '../scale.ts';
 import { installClients } from './clients.ts';
-import { startPostgres, startRedis } from './databases.ts';
+import { startPostgres, startRedis, startReplicatedRedis } from './databases.ts';
 import { findJetStream, startJetStream } from './jetstream.ts';
 import type { Endpoint } from './queue.ts';
 
@@ -15,6 +15,7 @@ import type { Endpoint } from './queue.ts';
 export const SIDE_NAMES = {
   'baseline-cluster': 'baseline, three servers',
   cluster: 'Carillon, three servers',
+  'bullmq-replicated': 'BullMQ, replicated Redis',
   bullmq: 'BullMQ',
   node: 'Carillon, one node',
   'baseline-node': 'baseline, one node',
@@ -55,6 +56,7 @@ type SideOrReason = Omit<Side, 'key' | 'name'> | string;
 
 async function find(benchmark: string, key: SideKey, scale: Scale): Promise<SideOrReason> {
   if (key === 'bullmq') return thirdPartySide(key, await findRedis(), startRedis, 'Redis');
+  if (key === 'bullmq-replicated') return thirdPartySide('bullmq', await findRedis(), startReplicatedRedis, 'Redis');
   if (key === 'pg-boss') return thirdPartySide(key, await findPostgres(), startPostgres, 'PostgreSQL');
   if (key === 'jetstream') {
     // Cron schedules need 2.14, and `sync_interval` needs 2.10.

@@ -8,6 +8,7 @@ export interface Comparison {
   readonly budgetMs: number;
   readonly elapsedMs: () => number;
   readonly isSimultaneous: (load: string) => boolean;
+  readonly isLateness: (load: string) => boolean;
   readonly measure: (load: string, build: keyof Round) => Promise<Cost>;
 }
 
@@ -23,7 +24,7 @@ const FIRST_PASS_SHARE = 2 / 3;
 export async function compare(comparison: Comparison): Promise<readonly LoadResult[]> {
   const results = comparison.loads.map((load): LoadResult => ({ load, passes: [] }));
   await addPass(comparison, results, FIRST_PASS_SHARE * comparison.budgetMs);
-  const suspects = results.filter(({ passes }) => regressions(passes).length > 0);
+  const suspects = results.filter(({ load, passes }) => regressions(passes, comparison.isLateness(load)).length > 0);
   await addPass(comparison, suspects, comparison.budgetMs);
   return results;
 }

@@ -3,12 +3,15 @@ import { pathToFileURL } from 'node:url';
 import type * as library from '../../src/client/connect.ts';
 import type { Baseline } from '../baseline.ts';
 import { type BenchJob, echoJob, noopJob, putJobs } from '../bench-jobs.ts';
+import { DueTooEarly } from '../due-time.ts';
 import { connectTo, type NodeProcess, pause, waitFor } from '../harness.ts';
 import { callJson, type HttpConnection } from '../http-client.ts';
 import { INDEXED_LIST, ZONE_VERSION_MS } from '../jobs/restart.ts';
+import { median } from '../median.ts';
 import { treeCpuMs } from '../processes.ts';
 import { type Payload, payloadOf } from '../queues/queue.ts';
 import { expectSuccess } from '../run-and-wait.ts';
+import { type Bursts, deleteJobs, measureBursts } from '../same-second.ts';
 import { dailyAt } from '../schedules/schedulers.ts';
 import { readTimes } from '../study/thread-time.ts';
 
@@ -26,8 +29,9 @@ export interface Load {
   readonly isSimultaneous?: true;
   /** Runs once, on the release. Every trial then starts from a copy of that node's data. */
   readonly fill?: (trial: Trial) => Promise<void>;
-  /** Returns the CPU time in ms. */
-  readonly run: (trial: Trial) => Promise<number>;
+  readonly isLateness?: true;
+  /** Returns the total CPU time or lateness in ms. For `slack`, see `repeatIfVoid`. */
+  readonly run: (trial: Trial, slack: number) => Promise<number>;
 }
 
 export const LOADS: Readonly<Record<string, Load>> = {
@@ -35,14 +39,13 @@ export const LOADS: Readonly<Record<string, Load>> = {
   save: { count: 3_000, unit: 'job', run: save },
   'job-burst': { count: 2_000, unit: 'job', flags: ['--slots', '10000'], run: jobBurst },
   'schedule-burst': { count: 4_000, unit: 'schedule', run: scheduleBurst },
+  'same-second': { count: 1, unit: 'burst', isLateness: true, run: sameSecond },
   'shell-run': { count: 600, unit: 'run', run: shellRuns },
   'queued-run': { count: 4_000, unit: 'run', run: queuedRuns },
   idle: { count: 10, unit: 'second', isSimultaneous: true, run: idle },
 };
 
-/** The machine stalled while a burst was being saved, so the trial is void. */
-export class DueTooEarly extends Error {}
-
+const SAME_SECOND: Bursts = { executor: 'http', jobs: 100, seconds: [0, 1, 2, 3, 4] };
 const CLIENTS = 32;
 const BURST_SLOTS = 256;
 const ITEMS_PER_CALL = 500;
@@ -101,6 +104,15 @@ function scheduleBurst(trial: Trial): Promise<number> {
     });
     return cpuMsOf(trial.node, () => until('all schedules have run', () => handled.size === trial.count));
   });
+}
+
+async function sameSecond({ node, count }: Trial, slack: number): Promise<number> {
+  let totalMs = 0;
+  for (let series = 0; series < count; series += 1) {
+    totalMs += median((await measureBursts(node, SAME_SECOND, slack)).map(({ last }) => last));
+    await deleteJobs(node, SAME_SECOND);
+  }
+  return totalMs;
 }
 
 async function shellRuns(trial: Trial): Promise<number> {

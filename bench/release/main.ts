@@ -7,19 +7,27 @@ import { exitWithUsageError, readArguments } from '../../test/helpers/arguments.
 import { LATEST_RELEASE, releasedBuild } from '../../test/helpers/released-build.ts';
 import { type Baseline, baselineIn } from '../baseline.ts';
 import { ChildGroup } from '../child-group.ts';
+import { repeatIfVoid } from '../due-time.ts';
 import { formatNumber, table } from '../markdown.ts';
 import { median } from '../median.ts';
 import { carillon, startNode } from '../node.ts';
 import { peakResidentBytes } from '../processes.ts';
 import { createProgress } from '../progress.ts';
 import { compare, type LoadResult } from './compare.ts';
-import { DueTooEarly, LOADS, type Load } from './loads.ts';
+import { LOADS, type Load } from './loads.ts';
 import { type Cost, RESOURCES, type Resource, type Round, ratios, regressions } from './verdict.ts';
 
 const USAGE = `npm run bench:release -- [--loads NAME,…] [--rounds N] [--scale N] [--minutes N] [--baseline COMMIT|DIR]; loads: ${Object.keys(LOADS).join(', ')}`;
-const TRIES_MAX = 3;
-const RESOURCE_NAMES: Readonly<Record<Resource, string>> = { cpuMs: 'CPU', megabytes: 'memory' };
-const HEAD = ['Load', 'CPU ms, release → current', 'Ratio (range)', 'Peak MB', 'Ratio (range)', 'Rounds', 'Verdict'];
+const RESOURCE_NAMES: Readonly<Record<Resource, string>> = { timeMs: 'time', megabytes: 'memory' };
+const HEAD = [
+  'Load',
+  'Time in ms, release → current',
+  'Ratio (range)',
+  'Peak MB',
+  'Ratio (range)',
+  'Rounds',
+  'Verdict',
+];
 
 const { values } = readArguments('bench:release', USAGE, {
   options: {
@@ -52,12 +60,17 @@ const results = await compare({
   budgetMs: 60_000 * minutes,
   elapsedMs: () => performance.now(),
   isSimultaneous: (load) => LOADS[load]?.isSimultaneous === true,
+  isLateness,
   measure,
 });
 await scratch.close();
 progress.done();
 console.log(table(HEAD, results.flatMap(rowsOf)).join('\n'));
-process.exit(results.some(({ passes }) => regressions(passes).length > 0) ? 1 : 0);
+process.exit(results.some(({ load, passes }) => regressions(passes, isLateness(load)).length > 0) ? 1 : 0);
+
+function isLateness(load: string): boolean {
+  return LOADS[load]?.isLateness === true;
+}
 
 async function prepare(load: string): Promise<void> {
   const { fill, count } = LOADS[load] as Load;
@@ -67,31 +80,31 @@ async function prepare(load: string): Promise<void> {
   await fill({ node, build: builds.release, count: scale * count }).finally(() => node.close());
 }
 
-async function measure(load: string, side: keyof Round): Promise<Cost> {
+function measure(load: string, side: keyof Round): Promise<Cost> {
   const { run, count, flags = [] } = LOADS[load] as Load;
   const [filled, directory] = [join(scratch.directory, load), join(scratch.directory, side)];
-  for (let tries = 1; ; tries += 1) {
+  return repeatIfVoid(async (slack) => {
     if (existsSync(filled)) await cp(filled, directory, { recursive: true });
     const node = await startNode({ program: builds[side].program, directory, args: flags });
     try {
-      const cpuMs = (await run({ node, build: builds[side], count: scale * count })) / (scale * count);
+      const timeMs = (await run({ node, build: builds[side], count: scale * count }, slack)) / (scale * count);
       const megabytes = peakResidentBytes(node.pid) / 1e6;
-      progress.step(`${load}, ${side}: ${formatNumber(cpuMs)} ms, ${formatNumber(megabytes)} MB`);
-      return { cpuMs, megabytes };
-    } catch (cause) {
-      if (!(cause instanceof DueTooEarly) || tries === TRIES_MAX) throw new Error(`${load}, ${side}`, { cause });
+      progress.step(`${load}, ${side}: ${formatNumber(timeMs)} ms, ${formatNumber(megabytes)} MB`);
+      return { timeMs, megabytes };
     } finally {
       await node.close();
       await rm(directory, { recursive: true, force: true, maxRetries: 5 });
     }
-  }
+  }).catch((cause: unknown) => {
+    throw new Error(`${load}, ${side}`, { cause });
+  });
 }
 
 function rowsOf({ load, passes }: LoadResult): string[][] {
-  const worse = regressions(passes).map((resource) => RESOURCE_NAMES[resource]);
+  const worse = regressions(passes, isLateness(load)).map((resource) => RESOURCE_NAMES[resource]);
   const verdict = worse.length === 0 ? 'passed' : `FAILED: ${worse.join(', ')}`;
   return passes.map((pass, at) => [
-    `${load}, per ${LOADS[load]?.unit}`,
+    `${load}, ${isLateness(load) ? 'lateness' : 'CPU'} per ${LOADS[load]?.unit}`,
     ...RESOURCES.flatMap((resource) => cellsOf(pass, resource)),
     String(pass.length),
     at === passes.length - 1 ? verdict : 'repeated',

@@ -1,5 +1,5 @@
 /** Keyed schedules in Carillon, BullMQ and JetStream, through their client libraries. */
-import { connect } from '../../src/client/connect.ts';
+import { importCarillon } from '../queues/open-client.ts';
 import { importLibraries } from '../queues/peers.ts';
 import { type Payload, payloadOf } from '../queues/queue.ts';
 
@@ -18,7 +18,8 @@ export interface Scheduler {
 const QUEUE = 'reports';
 const SLOTS = 256;
 
-export async function openCarillon(urls: readonly string[]): Promise<Scheduler> {
+export async function openCarillon(urls: readonly string[], library?: string): Promise<Scheduler> {
+  const { connect } = await importCarillon(library);
   const carillon = await connect(urls, { note: () => {} });
   const queue = await carillon.queue<Payload>(QUEUE);
   return {

@@ -1,11 +1,20 @@
 /** Measures one queue with a daily schedule per customer, a tenth of which fall due in the same second. */
-import type { Figure, Target } from '../figure.ts';
-import { type BenchContext, discard, pause, type SystemUnderTest, waitFor, watchCosts } from '../harness.ts';
+import { type Figure, type Target, target } from '../figure.ts';
+import {
+  type BenchContext,
+  discard,
+  isSelected,
+  pause,
+  type SystemUnderTest,
+  waitFor,
+  watchCosts,
+} from '../harness.ts';
 import { Latencies } from '../latencies.ts';
 import { anonymousBytes, residentBytes } from '../processes.ts';
 import { CRON_LATENESS, CRON_SETTINGS, startCronJob } from '../production/cron-job.ts';
 import { Servers } from '../production/servers.ts';
 import { findSides, SIDE_NAMES, type Side } from '../queues/sides.ts';
+import { dueAtOnce, dueShareLabel } from './due-at-once.ts';
 import {
   type CustomerSchedule,
   dailyAt,
@@ -38,6 +47,16 @@ const STORED = 'peak resident memory, schedules saved';
 const AFTER_BURST = 'peak resident memory, after the burst';
 const NOT_EXACTLY_ONCE = 'schedules that did not run exactly once';
 
+export const SCHEDULE_LOADS: readonly string[] = ['stored', 'due-at-once'];
+
+export const DUE_AT_ONCE_TARGET: Target = target(
+  'schedules',
+  dueShareLabel('jetstream'),
+  'sharePercent',
+  'at most',
+  400,
+);
+
 export const SCHEDULE_TARGETS: readonly Target[] = (
   [
     [STORED, 'megabytes', 400],
@@ -55,6 +74,14 @@ const OPENERS = { cluster: openCarillon, bullmq: openBullMq, jetstream: openJetS
 type Measurement = Omit<Figure, 'benchmark'>;
 
 export async function schedules(context: BenchContext): Promise<Figure[]> {
+  const { loads } = context.scale;
+  return [
+    ...(isSelected(loads, 'stored') ? await manyStored(context) : []),
+    ...(isSelected(loads, 'due-at-once') ? await dueAtOnce(context) : []),
+  ];
+}
+
+async function manyStored(context: BenchContext): Promise<Figure[]> {
   const { sides, missing } = await findSides('schedules', context.scale, ['cluster', 'bullmq', 'jetstream']);
   const figures = [...missing];
   for (const side of sides) {

@@ -50,7 +50,7 @@ median latency under overload.`,
     `## Method
 
 - All nodes and the load generator share one virtual machine (${listDistinct(results.map(({ machine }) => machine))}). Nothing was measured across a real network.
-- The machine was otherwise idle, except during the container tests. The nodes ran from a checkout; the throughput and latency figures have [their own method](README.md#figures).${singleRepetition}
+- The machine was otherwise idle, except during the container tests. The nodes ran from a checkout; the figures of the \`dkron\` benchmark have [their own setup](README.md#compared-with-dkron).${singleRepetition}
 - Dkron was built from its main branch at 3e5ce60, after 4.0.9.
 - [The full results](study/results/README.md) have every table, the Carillon commits and the commands to reproduce them.
   [The benchmark suite](README.md#figures) has the other comparisons.`,

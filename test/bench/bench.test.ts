@@ -1,5 +1,6 @@
 /** Smoke tests: each benchmark runs briefly on real nodes and must produce results, whatever their values. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
 import { agents } from '../../bench/agents/agents.ts';
 import { bulk } from '../../bench/bulk.ts';
@@ -7,10 +8,12 @@ import { burst } from '../../bench/burst.ts';
 import { startCluster } from '../../bench/cluster.ts';
 import type { ClusterConfig } from '../../bench/cluster-config.ts';
 import { cost } from '../../bench/cost.ts';
+import { findRedis } from '../../bench/debian-programs.ts';
+import { repeatIfVoid } from '../../bench/due-time.ts';
 import { checkTargets, type Figure, TARGETS } from '../../bench/figure.ts';
 import { file } from '../../bench/file.ts';
 import { formatSwitch, formatSwitchTargets } from '../../bench/format-switch/format-switch.ts';
-import { type BenchContext, type Benchmark, FULL_SCALE } from '../../bench/harness.ts';
+import { type BenchContext, type Benchmark, FULL_SCALE, waitFor } from '../../bench/harness.ts';
 import { herd } from '../../bench/herd.ts';
 import { idle } from '../../bench/idle.ts';
 import { jobs } from '../../bench/jobs/jobs.ts';
@@ -23,9 +26,15 @@ import { PRODUCTION_TARGETS, production } from '../../bench/production/productio
 import { SOAK_TARGETS, soak } from '../../bench/production/soak.ts';
 import { silentProgress } from '../../bench/progress.ts';
 import { put } from '../../bench/put.ts';
+import { installClients } from '../../bench/queues/clients.ts';
+import { REPLICAS, startReplicatedRedis } from '../../bench/queues/databases.ts';
+import { importLibraries, openBullMq } from '../../bench/queues/peers.ts';
+import { payloadOf } from '../../bench/queues/queue.ts';
 import { queues } from '../../bench/queues/queues.ts';
+import { waitForReplica } from '../../bench/queues/replica-wait.ts';
 import { makeReport, writeMarkdown } from '../../bench/report.ts';
 import { runAndWait } from '../../bench/run-and-wait.ts';
+import { deleteJobs, measureBursts } from '../../bench/same-second.ts';
 import { SCHEDULE_TARGETS, schedules } from '../../bench/schedules/schedules.ts';
 import { measureLoads } from '../../bench/study/stage-cells.ts';
 import { measureLoad } from '../../bench/study/workload-result.ts';
@@ -73,6 +82,7 @@ const SMALL_CONTEXT: BenchContext = {
     jobsAtOnce: 20,
     jobsPutSeconds: 15,
     searchedRuns: 300,
+    dueSchedules: 300,
     switchRuns: 300,
     switchServers: 1,
     idleSettleMs: 100,
@@ -139,6 +149,74 @@ test('the `queues` benchmark measures only the selected systems and workloads, a
       "Carillon, one node: steady state with retention: per second as a share of the baseline's",
     ],
   );
+});
+
+for (const executor of ['http', 'shell'] as const) {
+  test(`${executor} jobs that are due in the same second report their starts`, { timeout: 120_000 }, () =>
+    repeatIfVoid(async (slack) => {
+      const [node, bursts] = [await startNode(), { executor, jobs: 3, seconds: [0, 1] }];
+      try {
+        assert.equal((await measureBursts(node, bursts, slack)).length, 2);
+        await deleteJobs(node, bursts);
+        assert.deepEqual(await (await fetch(`${node.urls[0]}/v1/jobs`)).json(), []);
+      } finally {
+        await node.close();
+      }
+    }),
+  );
+}
+
+test('on the replicated Redis, BullMQ enqueues, takes and finishes a job only while a replica responds', {
+  timeout: 180_000,
+}, async (context) => {
+  await installClients();
+  const { Redis, Worker } = await importLibraries();
+  const redis = await startReplicatedRedis((await findRedis()) ?? assert.fail('requires Redis'));
+  const connect = () => new Redis(redis.urls[0] ?? '', { maxRetriesPerRequest: null });
+  const [observer, connection] = [connect(), connect()];
+  waitForReplica(connection);
+  const producer = await openBullMq({ kind: 'bullmq', urls: redis.urls });
+  let worker: InstanceType<typeof Worker> | undefined;
+  let finishJob = (): void => {};
+  context.after(async () => {
+    finishJob();
+    await worker?.close();
+    await Promise.all([producer.close(), observer.quit(), connection.quit()]);
+    await redis.close();
+  });
+  const queue = await producer.create('mail');
+  const isWaiting = async () => /flags=b .*cmd=wait /.test(String(await observer.call('CLIENT', 'LIST')));
+  const expectWait = async (what: string, act: () => Promise<unknown>): Promise<void> => {
+    for (const name of REPLICAS) redis.children.get(name).process.kill('SIGSTOP');
+    let isAcknowledged = false;
+    const acknowledged = act().then(() => {
+      isAcknowledged = true;
+    });
+    await waitFor(async () => isAcknowledged || (await isWaiting()), 30_000);
+    const isHeld = (await isWaiting()) && !isAcknowledged;
+    redis.children.get(REPLICAS[0]).process.kill('SIGCONT');
+    await acknowledged;
+    assert.ok(isHeld, what);
+  };
+
+  await expectWait('enqueue', () => queue.submit(payloadOf(0)));
+  const job = new Promise<void>((resolve) => {
+    finishJob = resolve;
+  });
+  await expectWait('take', () => {
+    worker = new Worker('mail', () => job, { connection, skipStalledCheck: true });
+    return once(worker, 'active');
+  });
+  await expectWait('finish', () => {
+    finishJob();
+    return once(worker ?? assert.fail(), 'completed');
+  });
+  await worker?.close();
+  await expectWait('bulk enqueue', () => queue.submitMany([payloadOf(1)], 'now'));
+
+  await observer.call('CONFIG', 'RESETSTAT');
+  await Promise.all(Array.from({ length: 32 }, (_none, number) => queue.submit(payloadOf(number))));
+  assert.match(String(await observer.call('INFO', 'commandstats')), /cmdstat_wait:calls=1,/, 'callers share a wait');
 });
 
 test('the report shows whether each target is met, and describes the machine', () => {

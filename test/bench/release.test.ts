@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { compare } from '../../bench/release/compare.ts';
 import { type Round, regressions } from '../../bench/release/verdict.ts';
 
-function round(cpuMs: number, megabytes = 200, releaseCpuMs = 100): Round {
-  return { current: { cpuMs, megabytes }, release: { cpuMs: releaseCpuMs, megabytes: 200 } };
+function round(timeMs: number, megabytes = 200, releaseMs = 100): Round {
+  return { current: { timeMs, megabytes }, release: { timeMs: releaseMs, megabytes: 200 } };
 }
 
 /** Each measurement takes 1 ms. Only the load `slow` has regressed. */
@@ -16,6 +16,7 @@ async function run(rounds: number, budgetMs: number) {
     budgetMs,
     elapsedMs: () => calls.length,
     isSimultaneous: () => false,
+    isLateness: () => false,
     async measure(load, build) {
       calls.push(`${load} ${build}`);
       return round(load === 'slow' ? 150 : 100)[build];
@@ -28,18 +29,23 @@ test('a resource has regressed if it is more than 10 % worse, and again on the r
   assert.deepEqual(regressions([[round(110, 220)]]), []);
   assert.deepEqual(regressions([[round(111)], [round(110)]]), []);
   assert.deepEqual(regressions([[round(111)], [round(100, 300)]]), []);
-  assert.deepEqual(regressions([[round(111)], [round(111)]]), ['cpuMs']);
+  assert.deepEqual(regressions([[round(111)], [round(111)]]), ['timeMs']);
   assert.deepEqual(regressions([[round(50, 221)], [round(50, 221)]]), ['megabytes']);
+});
+
+test('lateness may be up to 30 % worse, but the memory of its load may not', () => {
+  assert.deepEqual(regressions([[round(130, 221)]], true), ['megabytes']);
+  assert.deepEqual(regressions([[round(131)]], true), ['timeMs']);
 });
 
 test('the verdict uses the median of the ratios within rounds', () => {
   assert.deepEqual(regressions([[round(100), round(300), round(200, 200, 200)]]), []);
-  assert.deepEqual(regressions([[round(120), round(20), round(120)]]), ['cpuMs']);
+  assert.deepEqual(regressions([[round(120), round(20), round(120)]]), ['timeMs']);
 });
 
 test('a missing measurement does not pass', () => {
-  assert.deepEqual(regressions([[]]), ['cpuMs', 'megabytes']);
-  assert.deepEqual(regressions([[round(0, 200, 0)]]), ['cpuMs']);
+  assert.deepEqual(regressions([[]]), ['timeMs', 'megabytes']);
+  assert.deepEqual(regressions([[round(0, 200, 0)]]), ['timeMs']);
 });
 
 test('the builds take turns to go first, and only a worse load is repeated', async () => {
@@ -52,7 +58,7 @@ test('the builds take turns to go first, and only a worse load is repeated', asy
   assert.deepEqual(roundCounts, [[2], [2, 2]]);
   assert.deepEqual(
     results.map(({ passes }) => regressions(passes)),
-    [[], ['cpuMs']],
+    [[], ['timeMs']],
   );
 });
 

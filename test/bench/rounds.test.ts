@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Measures, Rounds } from '../../bench/rounds.ts';
+import type { Figure } from '../../bench/figure.ts';
+import { Rounds } from '../../bench/rounds.ts';
 
 test('the median of two rounds is their mean, not the better round', () => {
   const rounds = roundsOf({
@@ -26,6 +27,11 @@ test('rounds with the same throughput are ranked by CPU time', () => {
   assert.equal(roundsOf({ idle }).medians()[0]?.measures.nodeCpuUs, 40);
 });
 
+test('rounds without a throughput are ranked by lateness', () => {
+  const burst = [30, 90, 40].map((latenessMs) => ({ latenessMs }));
+  assert.deepEqual(roundsOf({ burst }).medians()[0]?.measures, { latenessMs: 40 });
+});
+
 test('over two benchmark rounds, the throughput ratio of two systems is the mean of the per-round ratios', () => {
   const rounds = roundsOf({
     own: [{ perSecond: 600 }, { perSecond: 100 }],
@@ -34,7 +40,7 @@ test('over two benchmark rounds, the throughput ratio of two systems is the mean
   assert.equal(rounds.share('share', 'own', 'other').measures.sharePercent, 400);
 });
 
-function roundsOf(measured: Readonly<Record<string, readonly Measures[]>>): Rounds {
+function roundsOf(measured: Readonly<Record<string, readonly Figure['measures'][]>>): Rounds {
   const rounds = new Rounds('benchmark');
   for (const [label, all] of Object.entries(measured)) for (const measures of all) rounds.add(label, measures);
   return rounds;

@@ -1,6 +1,5 @@
-/** `npm run bench:charts`: draws the charts of README.md from its tables, so that each figure is recorded once. */
-import { readFile, writeFile } from 'node:fs/promises';
-import { plot, type TopLevelSpec } from './study/plot.ts';
+/** Derives the charts of README.md from its tables, so that each figure is recorded once. */
+import type { TopLevelSpec } from '../study/plot.ts';
 
 /** An image, and the table that follows it. */
 const CHART = /^!\[(.+)\]\((charts\/[\w-]+\.svg)\)\n\n((?:\|.*\n)+)/gm;
@@ -12,9 +11,13 @@ interface Bar {
   readonly text: string;
 }
 
-const page = await readFile('bench/README.md', 'utf8');
-for (const [, title = '', file, table = ''] of page.matchAll(CHART))
-  await writeFile(`bench/${file}`, await plot(chartOf(title, barsOf(table))));
+export function chartsIn(page: string): { readonly title: string; readonly file: string; readonly bars: Bar[] }[] {
+  return [...page.matchAll(CHART)].map(([, title = '', file = '', table = '']) => ({
+    title,
+    file,
+    bars: barsOf(table),
+  }));
+}
 
 /** The cells of a row must have the same unit. */
 function barsOf(table: string): Bar[] {
@@ -25,7 +28,7 @@ function barsOf(table: string): Bar[] {
         const value = Number.parseFloat(text.replaceAll(',', ''));
         return { measurement, system: heading[index + 1] ?? '', value, text };
       })
-      .filter(({ system, text }) => system !== 'Ratio' && text !== ''),
+      .filter(({ system, value }) => system !== 'Ratio' && !Number.isNaN(value)),
   );
 }
 
@@ -37,7 +40,7 @@ function cellsOf(line: string): string[] {
     .map((cell) => cell.trim());
 }
 
-function chartOf(title: string, values: Bar[]): TopLevelSpec {
+export function chartOf(title: string, values: Bar[]): TopLevelSpec {
   const system = { field: 'system', type: 'nominal', sort: null, title: null } as const;
   const sort = [...new Set(values.map(({ measurement }) => measurement))];
   return {

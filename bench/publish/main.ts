@@ -1,0 +1,10 @@
+/** Part of `npm run bench:publish`: fills the pages from the stored results, and draws the charts from their tables. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { plot } from '../study/plot.ts';
+import { chartOf, chartsIn } from './charts.ts';
+import { fillPage, PAGES } from './pages.ts';
+import { readResults } from './results.ts';
+
+for (const path of PAGES) await writeFile(path, fillPage(await readFile(path, 'utf8'), readResults()));
+for (const { title, file, bars } of chartsIn(await readFile('bench/README.md', 'utf8')))
+  await writeFile(`bench/${file}`, await plot(chartOf(title, bars)));

@@ -1,0 +1,21 @@
+/** Fills the marked passages of the pages from the stored results. */
+import { PASSAGES } from './passages.ts';
+import { originOf, type Results } from './results.ts';
+
+export const PAGES: readonly string[] = ['README.md', 'bench/README.md'];
+
+const MARKED = /(<!-- generated: ([\w-]+) -->\s*).*?(\s*<!-- end -->)/gs;
+
+/** A passage stays as it is until all of its results exist. */
+export function fillPage(page: string, results: Results): string {
+  if (new Set(Object.values(results).map(originOf)).size > 1) {
+    const origins = Object.entries(results).map(([name, result]) => `${name}: ${originOf(result)}`);
+    throw new Error(`the results are not of one version and machine:\n${origins.join('\n')}`);
+  }
+  return page.replaceAll(MARKED, (unchanged, start: string, name: string, end: string) => {
+    const passage = PASSAGES[name];
+    if (passage === undefined) throw new Error(`unknown passage: ${name}`);
+    const inputs = passage.from.flatMap((result) => results[result] ?? []);
+    return inputs.length < passage.from.length ? unchanged : `${start}${passage.write(...inputs)}${end}`;
+  });
+}

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { chartsIn } from '../../bench/publish/charts.ts';
+import { fillPage, PAGES } from '../../bench/publish/pages.ts';
+import { PASSAGES } from '../../bench/publish/passages.ts';
+import { readResults } from '../../bench/publish/results.ts';
+import type { Section } from '../../bench/report.ts';
+import { Rounds } from '../../bench/rounds.ts';
+import { dueLabel } from '../../bench/schedules/due-at-once.ts';
+import { speed } from '../../bench/study/speed.ts';
+import { projectRoot } from '../helpers/project-root.ts';
+
+const read = (path: string): string => readFileSync(join(projectRoot(), path), 'utf8');
+const outdated = (path: string): string => `${path} is out of date: run npm run bench:publish`;
+const results = readResults();
+const dkron = results.dkron ?? assert.fail();
+
+test('the READMEs contain every generated passage, as the stored results give it', () => {
+  for (const name of Object.keys(PASSAGES))
+    assert.ok(
+      PAGES.some((path) => read(path).includes(`<!-- generated: ${name} -->`)),
+      name,
+    );
+  for (const path of PAGES) assert.equal(read(path), fillPage(read(path), results), outdated(path));
+});
+
+test("the report's headline quotes the stored results", async () => {
+  const { comparisons = [], overview = '' } = await speed.write(new Map());
+  const rows = comparisons.map(({ label, values }) => `| ${label} | ${values.Carillon} | ${values.Dkron} |`);
+  for (const text of [overview, ...rows]) assert.ok(read('bench/REPORT.md').includes(text), outdated('REPORT.md'));
+});
+
+test('each chart shows the figures of its table', () => {
+  const charts = chartsIn(read('bench/README.md'));
+  assert.ok(charts.length > 0);
+  for (const { file, bars } of charts)
+    for (const { text } of bars) assert.ok(read(`bench/${file}`).includes(`>${text}<`), outdated(file));
+});
+
+test('results of different versions or machines are not published together', () => {
+  for (const change of [{ carillon: '0.1.0' }, { cpu: 'another' }, { cores: 999 }]) {
+    const queues = { ...dkron, machine: { ...dkron.machine, ...change } };
+    assert.throws(() => fillPage('', { dkron, queues }), /not of one version and machine/);
+  }
+});
+
+test('a generated table has the medians, their ratio and the ratios within rounds, and omits what was not measured', () => {
+  const rounds = new Rounds('schedules');
+  for (const latenessMs of [900, 300, 400]) rounds.add(dueLabel('cluster', 'last'), { latenessMs });
+  for (const latenessMs of [100, 200, 50]) rounds.add(dueLabel('jetstream', 'last'), { latenessMs });
+  const sections = [{ ...(dkron.sections[0] as Section), figures: rounds.medians() }];
+  const schedules = { ...dkron, sections, scale: { ...dkron.scale, dueSchedules: 10 } };
+
+  const page = fillPage('<!-- generated: schedules -->\nold\n<!-- end -->', { schedules });
+
+  assert.deepEqual(page.split('\n').slice(-4), [
+    '| Measurement | Carillon | JetStream | Ratio |',
+    '| --- | --- | --- | --- |',
+    '| lateness of the last handler | 400 ms | 100 ms | 4.0 (1.50, 8.0, 9.0) |',
+    '<!-- end -->',
+  ]);
+});
