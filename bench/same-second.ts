@@ -29,8 +29,8 @@ export type Lateness = Readonly<Record<'first' | 'last', number>>;
 export class BurstFailure extends Error {}
 
 const CLIENTS = 16;
-const SAVE_MS = 500;
-const SAVE_MS_PER_JOB = 12;
+const SAVE_MS = 1_000;
+const SAVE_MS_PER_JOB = 5;
 const BURST_MS_MAX = 40_000;
 const POLL_MS = 250;
 /** After the last start, to catch repeated runs. */
