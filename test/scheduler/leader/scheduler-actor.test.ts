@@ -83,11 +83,7 @@ test('jobs that are due at the same time are batched into shared Raft commands',
   server.advance(10 * SECOND_MS, ['n1']);
 
   const sizes = server.commands('fire').map((command) => command.items.length);
-  assert.equal(
-    sizes.reduce((sum, size) => sum + size, 0),
-    1_200,
-  );
-  assert.ok(sizes.length <= 1 + 1_200 / COMMAND_ITEMS_MAX, `${sizes}`);
+  assert.deepEqual(sizes, [4, 16, 64, ...Array(5).fill(COMMAND_ITEMS_MAX), 116]);
 });
 
 test('multi-node jobs that are due together are batched up to the maximum number of target nodes per command', {
@@ -96,14 +92,14 @@ test('multi-node jobs that are due together are batched up to the maximum number
   const server = setup(200);
   const nodes = Array.from({ length: 20 }, (_, number) => `n${number + 1}`);
   for (const node of nodes.slice(1)) server.hello(node, { slots: 200 });
-  for (let number = 0; number <= (2 * COMMAND_TARGETS_MAX) / nodes.length; number += 1)
+  for (let number = 0; number <= 4 + 16 + COMMAND_TARGETS_MAX / nodes.length; number += 1)
     put(server, { name: `job-${number}`, schedule: '10 * * * * *', targets: 'all' });
 
   server.advance(10 * SECOND_MS, nodes);
 
   assert.deepEqual(
     server.commands('fire').map(({ items }) => items.flatMap(({ targets }) => targets).length),
-    [COMMAND_TARGETS_MAX, COMMAND_TARGETS_MAX, nodes.length],
+    [4 * nodes.length, 16 * nodes.length, COMMAND_TARGETS_MAX, nodes.length],
   );
 });
 
@@ -394,13 +390,10 @@ test('with thousands of nodes, a burst of due jobs is split across several comma
   server.advance(6 * SECOND_MS, ['n1']);
   for (let number = 0; number < 100; number += 1) put(server, { name: `job-${number}`, schedule: '30 * * * * *' });
 
-  server.advance(NOON_MS + 30 * SECOND_MS - server.machine.clock.now(), ['n1']);
+  server.advance(NOON_MS + 30 * SECOND_MS + 10 - server.machine.clock.now(), ['n1']);
 
   const fires = server.commands('fire').map(({ nowMs, items }) => [nowMs - NOON_MS, items.length]);
-  assert.deepEqual(
-    fires,
-    Array.from({ length: 5 }, () => [30 * SECOND_MS, 20]),
-  );
+  assert.deepEqual(fires, [[30 * SECOND_MS, 4], ...[16, 20, 20, 20, 20].map((jobs) => [30 * SECOND_MS + 10, jobs])]);
 });
 
 test('with `concurrency: forbid`, a run still pending at the next scheduled time does not keep that time from firing', () => {
