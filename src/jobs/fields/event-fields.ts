@@ -56,7 +56,7 @@ export const EVENT_FIELDS = {
     standard: '',
     standardText: 'none',
     meaning:
-      'a [JetStream stream](../nats-triggers.md#jetstream) whose messages start exactly one run each, including those already stored. `nats_subjects` then filters the stream, and `starts_at` skips older messages',
+      'a [JetStream stream](../nats-triggers.md#jetstream) whose messages start one run each, including those already stored. `nats_subjects` then filters the stream, and `starts_at` skips older messages',
     level: levelOf('nats-streams'),
   }),
   natsEncoding: field({
