@@ -80,6 +80,28 @@ test('a read waits until the server has a state, instead of returning nothing', 
   assert.equal((await backend.runs.ofJob('a', { end: null }))?.items.length, 1);
 });
 
+test('waiting for a run that this server has yet to apply continues once it has', async () => {
+  const steps: string[] = [];
+  const backend = backendWithRows(jobRows(1), STORED, {
+    newest() {
+      steps.push('apply');
+      return STORED;
+    },
+    askCalls() {
+      steps.push('wait');
+      return { type: 'over', finished: null, index: 7 };
+    },
+  });
+
+  await backend.runs.untilEnded('0-1-s0', 1_000);
+
+  assert.deepEqual(steps.splice(0), ['wait', 'apply', 'wait']);
+
+  await backend.runs.untilEnded('0-2-s0', 1_000);
+
+  assert.deepEqual(steps, ['wait'], 'its job is deleted');
+});
+
 test('a removed server serves no reads from its old state', async () => {
   const { call } = setup({ backend: backendWithRows(jobRows(1), STORED, { isMember: false }) });
 
@@ -380,6 +402,7 @@ function backendWithRows(
     appliedIndex = () => 7,
     clock = new SystemClock(),
     newest = () => stored,
+    askCalls = () => assert.fail('a read changes nothing'),
   }: {
     outputs?: ActorRef<OutputMessage, OutputReply> | null;
     reads?: string[];
@@ -389,6 +412,7 @@ function backendWithRows(
     clock?: SystemClock;
     /** The response to linearizable reads. */
     newest?: () => AskOutcome<StoredAnswer>;
+    askCalls?: () => CallsAnswer;
   } = {},
 ): ServerBackend {
   const storage = {
@@ -421,7 +445,7 @@ function backendWithRows(
   const calls: ActorRef<CallsMessage, CallsAnswer> = {
     address: 'test/calls',
     send: () => {},
-    ask: () => assert.fail('a read changes nothing'),
+    ask: (_message, _deadlineMs, done) => done({ type: 'answer', answer: askCalls() }),
   };
   const reader = new DiskReader(() => storage);
   const progress = { ...NO_PROGRESS, appliedIndex: 7, storedIndex: 7, commitIndex: 9 };

@@ -163,6 +163,26 @@ test('a single due job starts before the state is flushed', () => {
   assert.equal(server.storedIndex, server.machine.state.meta.appliedIndex);
 });
 
+test('under a steady stream of due jobs, the state is still flushed within two seconds', { slow: true }, () => {
+  const server = serverWithBurst(10_000, 250, { schedule: '* * * * * *', jitterMs: 900 });
+  server.advance(2 * SECOND_MS, ['n1']);
+  const { appliedIndex } = server.machine.state.meta;
+
+  server.advance(2 * SECOND_MS, ['n1']);
+
+  assert.ok(server.storedIndex >= appliedIndex);
+});
+
+test('a job with NATS subjects is flushed at once in a burst, so that servers subscribe', () => {
+  const server = serverWithBurst(100, 30);
+  advanceTo(server, DUE_MS + 10);
+
+  put(server, { name: 'mail', natsSubjects: ['mail'] });
+  server.advance(20);
+
+  assert.equal(server.storedIndex, server.machine.state.meta.appliedIndex);
+});
+
 test('routine results wait until the last fire of a burst is applied, but a failure does not', { slow: true }, () => {
   const server = serverInMidBurst();
 

@@ -38,6 +38,10 @@ interface RunSources {
 
 export function runReads(state: StoredState, { calls, schedules, clock, waiting, liveNodes }: RunSources) {
   const { reader, jobIndex, stored, ofJob } = state;
+  const awaitRun = async (run: string, waitMs: number): Promise<WaitAnswer | undefined> => {
+    const outcome = await askPromise(calls, { type: 'await-run', run, waitMs }, waitMs + LATE_MS);
+    return outcome.type === 'failed' ? undefined : (outcome.answer as WaitAnswer);
+  };
   return {
     async get(run: string): Promise<FoundRun | undefined> {
       const index = await stored();
@@ -55,10 +59,13 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
     },
     /** Waits for the run to finish, even if it is pruned at once. Undefined if it is unknown or the wait times out. */
     async untilEnded(run: string, waitMs: number): Promise<(FoundRun & { readonly job: JobView }) | undefined> {
-      const outcome = await askPromise(calls, { type: 'await-run', run, waitMs }, waitMs + LATE_MS);
-      if (outcome.type === 'failed') return undefined;
-      const { finished, index } = outcome.answer as WaitAnswer;
-      return finished?.job ? { ...finished, job: finished.job, index } : undefined;
+      let answer = await awaitRun(run, waitMs);
+      if (answer?.finished === null) {
+        // The run may be in an entry that this server has yet to apply. A deleted job's run would never end.
+        await stored();
+        if (reader.get(keys.job(parseRunId(run)?.uid ?? '')) !== undefined) answer = await awaitRun(run, waitMs);
+      }
+      return answer?.finished?.job ? { ...answer.finished, job: answer.finished.job, index: answer.index } : undefined;
     },
     ofJob: (job: string, wanted: RunsWanted) =>
       ofJob(job, async ({ uid }): Promise<Page<RunView>> => {

@@ -3,6 +3,7 @@
 import type { Reply } from '../../actors/actor.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { State } from '../state/core/state.ts';
+import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
 import type { JobRow, MetaRow } from '../state/model/rows.ts';
 import type { FormedCluster } from '../state/model/settings.ts';
 import { type Changes, unflushedChanges } from './changes.ts';
@@ -42,8 +43,8 @@ const BURST_FLUSH_MS = 3_000;
 /** A generous estimate of the time that due jobs take to start. */
 const START_MS = 20;
 const START_MS_PER_JOB = 5;
-/** How long repeated calls of `postpone` can delay one flush. */
-const POSTPONED_MS_MAX = 10_000;
+/** How long repeated calls of `postpone` can delay one flush. Entries that are not full may be a steady load. */
+const POSTPONED_MS_MAX = { full: 10_000, other: 1_500 } as const;
 /**
  * This many dirty rows are flushed immediately. Large batches cost hundreds of megabytes in LevelDB and the allocator,
  * and pay off only if many jobs are due together, so the number grows with the jobs.
@@ -123,7 +124,8 @@ export class Flusher {
     const nowMs = this.#options.clock.monotonic();
     this.#postponedSinceMs ??= nowMs;
     const untilMs = Math.max(nowMs + START_MS, this.#postponedUntilMs) + jobs * START_MS_PER_JOB;
-    this.#postponedUntilMs = Math.min(untilMs, nowMs + FLUSH_EVERY_MS, this.#postponedSinceMs + POSTPONED_MS_MAX);
+    const limitMs = this.#postponedSinceMs + POSTPONED_MS_MAX[jobs === COMMAND_ITEMS_MAX ? 'full' : 'other'];
+    this.#postponedUntilMs = Math.max(this.#postponedUntilMs, Math.min(untilMs, nowMs + FLUSH_EVERY_MS, limitMs));
   }
 
   /** Writes the applied changes now, or schedules that. */

@@ -226,12 +226,14 @@ class StateActor implements Actor<StateMessage, StoredAnswer> {
     this.#deferred.end();
     if (this.#isContinuing || this.#isStopping) return;
     const { state } = this.#options;
-    const { records, agents } = state.meta;
+    const { records, agents, subjectsIndex } = state.meta;
     const events = this.#applySlice();
     if (this.#isStopping) return;
     this.#readBehind();
     // Flush immediately, or a revoked token or agent would keep working until the next flush.
     if (state.meta.records !== records || state.meta.agents !== agents) this.#storing.hurry();
+    // Servers subscribe to a job's NATS subjects once it is stored.
+    if (state.meta.subjectsIndex !== subjectsIndex) this.#storing.hurry();
     if (this.#next < this.#queue.length) {
       // If the disk is behind, the end of the current flush resumes applying.
       if (!this.#storing.isBehind) this.#continue();
