@@ -35,7 +35,7 @@ export function referencePages(operations = API) {
   return {
     'README.md': page(
       'Reference',
-      'For guides, see the [README](../../README.md#documentation). These pages are also generated:',
+      'For guides, see the [manual](../README.md). These pages are also generated:',
       table(['Page', 'Contents'], INDEX),
       'These pages list rules, limits and exceptions by subject. They are not generated: edit them directly.',
       table(
@@ -212,7 +212,7 @@ ${meanings('Kind', Object.fromEntries(Object.entries(PROBLEM_KINDS).map(problemM
 - **Recovery** is sent once the problem has been gone for 30 seconds. Each time that it returns within a day, this time quadruples, up to an hour. A receiver that was unreachable until then gets only the recovery, which describes the problem.
 - **Limit.** At most 20 problems of one kind are reported at a time. Each counts until an hour after its recovery.
 - **A lost quorum** is sent by one surviving server, and retried every minute for a day; \`notification list\` does not show it. Each isolated server sends its own. If all servers are down, nothing is sent.
-- **While feature level 13 is held** or a backup is being restored, only a lost quorum is reported. The servers log a warning about the hold.`;
+- **While a backup is being restored**, only a lost quorum is reported.`;
 }
 
 const EVENT = `## The event

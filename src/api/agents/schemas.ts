@@ -48,7 +48,7 @@ export const AGENT_IDENTITY = object(
     joined_at: time('when it joined'),
     renewed_at: orNull(time('when its keys last changed; null if they never have')),
     max_offline: MAX_OFFLINE,
-    is_online: optional(bool('whether it has a session; absent on older servers')),
+    is_online: optional(bool('whether it has a session')),
     last_seen_at: optional(time('now if it is online, otherwise when its last session closed; absent if unknown')),
   },
   'AgentIdentity',

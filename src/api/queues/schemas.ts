@@ -28,9 +28,7 @@ const QUEUE_FIELDS = {
   executor: text('its executor'),
   ...COUNTS,
   demand: optional(
-    integer(
-      'for autoscalers: `waiting`, or 0 while the job is paused, disabled, in a blackout or quarantined; absent on older servers',
-    ),
+    integer('for autoscalers: `waiting`, or 0 while the job is paused, disabled, in a blackout or quarantined'),
   ),
   max_backlog: orNull(integer('the `max_backlog` of the job, if set')),
   waiting_since: orNull(time('when the oldest waiting run started waiting')),

@@ -33,7 +33,7 @@ export const ARRIVAL = object(
   'ParentRun',
 );
 
-const PHASE = optional(word(RUN_PHASES, 'what the run is doing, or its final state. Servers in data format 1 omit it'));
+const PHASE = optional(word(RUN_PHASES, 'what the run is doing, or its final state'));
 
 export const REPAIR = object(
   {

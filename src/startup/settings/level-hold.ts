@@ -20,7 +20,7 @@ export const LEVEL_HOLD = {
   allowed: `${HELD_LEVEL_MIN} to ${KNOWN_LEVEL}`,
   help: 'keep the cluster from rising above this feature level, so that an upgrade can be rolled back',
   meaning:
-    'keep the cluster from rising above this feature level, so that an upgrade can be [rolled back](../production.md#roll-back). Use the environment variable: versions before 0.13.0 reject the flag and the key',
+    'keep the cluster from rising above this feature level, so that an upgrade can be [rolled back](../production.md#roll-back). Use the environment variable',
   read: (text: string) => (text === '' ? null : integer(HELD_LEVEL_MIN, KNOWN_LEVEL)(text)),
   none: null,
 } as const satisfies SettingDefinition;
