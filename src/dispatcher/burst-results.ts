@@ -18,6 +18,9 @@ import { FINISHES_MAX } from '../scheduler/state/model/command.ts';
 import { add, type PendingFinishes } from './batches.ts';
 
 export interface BurstResultsOptions {
+  /** The leader's node id. */
+  readonly node: string;
+  readonly voters: () => readonly string[];
   readonly state: State;
   readonly clock: Clock;
   readonly leader: Leader;
@@ -54,7 +57,7 @@ export class BurstResults {
 
   take(node: string, reported: readonly Finish[]): void {
     const { state, leader, clock, finishes } = this.#options;
-    const burst = leader.cache.roster.node(node)?.isLive === true ? leader.burst : null;
+    const burst = this.#couldResend(node) ? leader.burst : null;
     const isGathering = this.#ended.has(node);
     for (const finish of reported) {
       const isHeld = burst !== null && !finishes.has(finish.execution) && isRoutine(state, finish);
@@ -99,6 +102,12 @@ export class BurstResults {
     const isDeferring = isWithin(this.#dueSinceMs, DEFER_MS_MAX);
     if (!isDeferring) finishes.drain(propose);
     if (isDeferring || finishes.held > 0) this.#recheckAfter(isDeferring ? RECHECK_MS : RECHECK_HELD_MS);
+  }
+
+  /** Whether the next leader would get the node's results if this one died. */
+  #couldResend(node: string): boolean {
+    const { leader, voters } = this.#options;
+    return leader.cache.roster.node(node)?.isLive === true && (node !== this.#options.node || voters().length === 1);
   }
 
   #releaseSlot(node: string, execution: string): void {

@@ -3,7 +3,7 @@ import { LeaderCache, type SweepResult } from '../../src/scheduler/leader/cache/
 import { statusRow } from '../../src/scheduler/state/core/apply-context.ts';
 import { test } from '../helpers/slow.ts';
 import { makeFinish, makeJob, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
-import { leadingServer, put, type Server } from '../scheduler/server.ts';
+import { leadingServer, put, Server } from '../scheduler/server.ts';
 
 /** Returns the run ID. */
 function startRun(server: Server, name: string): string {
@@ -138,14 +138,10 @@ test('routine results give the last runs of a burst a quarter of a second to sta
   assert.deepEqual(resultsPerEntry(server), [30]);
 });
 
-test('the jobs of a burst that find no slot become pending runs after half a second', () => {
+test('the jobs of a burst that find no slot become pending runs at once, so that a later pause keeps them', () => {
   const server = serverWithBurst(4, 30);
 
-  advanceTo(server, DUE_MS + 499);
-
-  assert.equal(server.machine.state.meta.waits, 0);
-
-  advanceTo(server, DUE_MS + 600);
+  advanceTo(server, DUE_MS + 10);
 
   assert.equal(server.machine.state.meta.waits, 26);
 });
@@ -311,6 +307,27 @@ test('the success of an ephemeral job does not wait, since it must prevent the n
   report(server, ordered(server).slice(0, 1));
 
   assert.deepEqual(resultsPerEntry(server), [1]);
+});
+
+test("the results of the leader's own node do not wait, because a failover would lose them", () => {
+  const voters = ['s1', 's2', 's3'];
+  const server = new Server({ voters });
+  server.lead();
+  server.advance(3 * SECOND_MS);
+  for (const node of voters) server.hello(node, { slots: node === 's1' ? 100 : 0 });
+  server.advance(SECOND_MS);
+  for (const node of voters) server.hello(node, { slots: node === 's1' ? 100 : 0 });
+  for (let number = 0; number < 30; number += 1) put(server, { name: `job-${number}`, schedule: '12 * * * * *' });
+  server.advance(DUE_MS + 10 - server.machine.clock.now(), voters);
+
+  server.from({
+    type: 'finish',
+    node: 's1',
+    boot: 1,
+    finishes: ordered(server).map((one) => makeFinish(one, 'succeeded')),
+  });
+
+  assert.deepEqual(resultsPerEntry(server), [30]);
 });
 
 test('the results of a stopping node do not wait for the last fire', { slow: true }, () => {

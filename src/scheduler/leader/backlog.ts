@@ -83,12 +83,6 @@ export class Backlog {
     return this.#admitted <= ADMITTED_MAX;
   }
 
-  /** For the start of a burst, most of whose jobs get a slot within one interval. */
-  pauseAdmission(nowMs: number): void {
-    this.#admitFromMs = nowMs + ADMIT_EVERY_MS;
-    this.#admitted = ADMITTED_MAX;
-  }
-
   /** When the next job may get a wait row; infinite if the backlog is empty. */
   get nextMs(): number {
     return this.size === 0 ? Number.POSITIVE_INFINITY : this.#admitFromMs;

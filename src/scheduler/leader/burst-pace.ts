@@ -36,16 +36,10 @@ export class BurstPace {
     return this.#headStartEnd?.nowMs ?? 0;
   }
 
-  /** Returns true if a burst starts with this pass. */
-  tryOpen(nowMs: number, monotonicMs: number): boolean {
+  /** Returns how many jobs the pass may plan. */
+  startPass(nowMs: number, monotonicMs: number): number {
     if (!this.#isFiring(monotonicMs)) this.#lastFired = null;
-    if (this.#passJobs !== null || !this.#cache.due.hasDue(nowMs, BURST_JOBS_MIN)) return false;
-    this.#passJobs = FIRST_PASS_JOBS;
-    return true;
-  }
-
-  /** Returns how many jobs a pass may plan now. */
-  passJobs(nowMs: number, monotonicMs: number): number {
+    if (this.#passJobs === null && this.#cache.due.hasDue(nowMs, BURST_JOBS_MIN)) this.#passJobs = FIRST_PASS_JOBS;
     const end = this.#headStartEnd;
     if (end !== null && nowMs < end.nowMs && monotonicMs < end.monotonicMs) return 0;
     this.#headStartEnd = null;

@@ -91,8 +91,7 @@ export class Firing {
   fire(nowMs: number, monotonicMs: number): readonly Fired[] {
     const { state, cache, quarantine } = this.#options;
     const { due, paused, roster } = cache;
-    if (this.#pace.tryOpen(nowMs, monotonicMs)) this.#backlog.pauseAdmission(nowMs);
-    let budget = Math.min(this.#pace.passJobs(nowMs, monotonicMs), roster.placementsPerTurn);
+    let budget = Math.min(this.#pace.startPass(nowMs, monotonicMs), roster.placementsPerTurn);
     if (budget === 0) return [];
     const commands = new Commands();
     const fire = (uid: string, mayBacklog: boolean) => {

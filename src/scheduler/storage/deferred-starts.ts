@@ -14,10 +14,13 @@ const FIRST_BYTES_MIN = 800;
 const DEFERRED_BYTES_MAX = 400 * 1024;
 /** Half the time after which a follower counts as lagging (`lag-watch.ts`). */
 const DEFER_MS_MAX = 1_500;
+/** A burst is over if it has added no entry for this long. */
+const QUIET_MS = 250;
 
 export class DeferredStarts {
   readonly #resumeAfter: (delayMs: number) => Timer;
   #timer: Timer | null = null;
+  #quietTimer: Timer | null = null;
   #bytes = 0;
   /** The index of the last deferred entry; 0 if there is none. */
   lastIndex = 0;
@@ -38,12 +41,16 @@ export class DeferredStarts {
       this.lastIndex = index;
     }
     this.#timer ??= this.#resumeAfter(DEFER_MS_MAX);
+    this.#quietTimer?.cancel();
+    this.#quietTimer = this.#resumeAfter(QUIET_MS);
     return true;
   }
 
   end(): void {
     this.#timer?.cancel();
+    this.#quietTimer?.cancel();
     this.#timer = null;
+    this.#quietTimer = null;
     this.#bytes = 0;
     this.lastIndex = 0;
   }

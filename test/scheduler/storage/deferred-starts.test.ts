@@ -41,7 +41,7 @@ const WAITS: Record<string, (follower: Server) => unknown> = {
 
 const ENDS: typeof WAITS = {
   ...WAITS,
-  'its time limit': (follower) => follower.advance(1),
+  'no more arrive': (follower) => follower.advance(1),
   'another kind of entry': (follower) => commit(follower, leader.proposed),
   'a local read': (follower) => follower.state.ask({ type: 'await-stored' }, 60_000, () => {}),
 };
@@ -50,7 +50,7 @@ for (const [cause, end] of Object.entries(ENDS))
   test(`a follower defers the entries of a burst until ${cause}`, () => {
     const follower = newFollower();
     commit(follower, burst);
-    follower.advance(1_499);
+    follower.advance(249);
     assert.equal(startedRuns(follower), 0);
 
     end(follower);
@@ -83,6 +83,19 @@ for (const type of ['await-stored', 'read-job'] as const)
 
     assert.equal(startedRuns(follower), 30);
   });
+
+test('a burst that continues is deferred for at most 1.5 s', () => {
+  const follower = newFollower();
+  for (let entry = 0; entry < 7; entry += 1) {
+    commit(follower, burst);
+    follower.advance(214);
+  }
+  assert.equal(startedRuns(follower), 0);
+
+  follower.advance(2);
+
+  assert.equal(startedRuns(follower), 30);
+});
 
 test('neither a single fire nor more than a new leader can apply quickly is deferred', () => {
   const fire = burst[0] as Extract<Command, { type: 'fire' }>;
