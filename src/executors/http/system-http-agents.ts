@@ -1,6 +1,8 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import type { Agent, ClientRequest } from 'node:http';
+import type { Agent, ClientRequest, ClientRequestArgs } from 'node:http';
+import type { AgentOptions } from 'node:https';
+import type { Socket } from 'node:net';
 import { resolve } from 'node:path';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { promisify } from 'node:util';
@@ -13,6 +15,9 @@ import { type Hop, isSafeMethod } from './http-redirect.ts';
 
 /** Per origin. Enough for a node's slots, so that each wave of a burst finds the connections of the last. */
 const IDLE_SOCKETS_MAX = 64;
+/** Idle sockets beyond this number close soon, because they could exhaust a small server's connections. */
+const LASTING_SOCKETS_MAX = 16;
+const SURPLUS_IDLE_MS = 100;
 /** Idle timeout, shorter than the time after which firewalls silently drop connections. */
 const IDLE_MS = 30_000;
 /** One agent per set of TLS options. An evicted agent finishes its requests, and its idle connections expire. */
@@ -45,8 +50,7 @@ export class HttpAgents {
   constructor({ userAgent = 'carillon', idleMs = IDLE_MS }: HttpAgentsOptions) {
     this.#userAgent = userAgent;
     this.#idleMs = idleMs;
-    // The agent's `timeout` closes only idle sockets; requests awaiting a response continue.
-    this.#plain = createPool('http:', { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: idleMs });
+    this.#plain = keepAlivePool('http:', { timeout: idleMs });
   }
 
   /**
@@ -85,6 +89,15 @@ export class HttpAgents {
   }
 }
 
+/** A timeout closes only idle sockets; requests awaiting a response continue. */
+function keepAlivePool(protocol: string, options: AgentOptions): Agent {
+  const pool = createPool(protocol, { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, ...options });
+  return pool.on('free', (_socket: Socket, origin: ClientRequestArgs) => {
+    // The oldest go first, because Node reuses the newest without checking that it is still open.
+    pool.freeSockets[pool.getName(origin)]?.at(-1 - LASTING_SOCKETS_MAX)?.setTimeout(SURPLUS_IDLE_MS);
+  });
+}
+
 /** The key changes whenever a file does, so that renewed certificates are picked up. */
 function tlsKey(tls: TlsOptions): string {
   const { rootsFile, certificateFile, keyFile } = tls;
@@ -114,7 +127,7 @@ function tlsAgent(tls: TlsOptions, idleMs: number, files: TlsFiles | undefined):
       ...(tls.keyFile === '' ? {} : { key: read(tls.keyFile) }),
     }),
   };
-  const pool = createPool('https:', { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_MAX, timeout: idleMs, ...trust });
+  const pool = keepAlivePool('https:', { timeout: idleMs, ...trust });
   return { pool, trust };
 }
 

@@ -322,15 +322,25 @@ test('the time limit closes a redirect whose body stalls, also after the attempt
   await closed;
 });
 
-test("a wave of 32 requests reuses the previous wave's connections", async () => {
-  const wave = () => Promise.all(Array.from({ length: 32 }, () => call('/')));
-  await wave();
-  await new Promise(setImmediate);
-  const connections = ports.size;
+test('after a wave of 32 requests, only 16 idle connections last', { timeout: 20_000 }, async (context) => {
+  const small = createServer({ keepAliveTimeout: 60_000 }, (_, response) => response.end());
+  await once(small.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => small.close().closeAllConnections());
+  let [opened, closed] = [0, 0];
+  const surplusClosed = new Promise<void>((resolve) =>
+    small.on('connection', (socket) => {
+      opened += 1;
+      socket.on('close', () => ++closed === 16 && resolve());
+    }),
+  );
+  const url = `http://127.0.0.1:${(small.address() as AddressInfo).port}`;
+  const wave = (length: number) => Promise.all(Array.from({ length }, () => call('', { url })));
 
-  await wave();
+  await wave(32);
+  await surplusClosed;
+  await wave(16);
 
-  assert.equal(ports.size, connections);
+  assert.deepEqual([opened, closed], [32, 16]);
 });
 
 test('the Retry-After and Carillon-Retry response headers control the retry', async () => {
