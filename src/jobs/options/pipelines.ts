@@ -8,7 +8,7 @@ import { findMaskedPipeFailure } from './shell-syntax.ts';
 const PIPE = /(?<![|>])\|(?!\|)/;
 const READERS = [
   /(?:head|read)\b/,
-  /[ef]?grep\b[^|;&\n]{0,200}?\s(?:-[a-zA-Z]{0,9}[qml]|--quiet|--silent|--max-count)/,
+  /z?[ef]?grep\b[^|;&\n]{0,200}?\s(?:-[a-zA-Z]{0,9}[qml]|--quiet|--silent|--max-count)/,
   /sed\b[^|\n]{0,200}?[^a-zA-Z]q\b/,
   /[gm]?awk\b[^|\n]{0,200}?\bexit\b/,
 ].map(({ source }) => source);
@@ -18,6 +18,13 @@ const EARLY_READER = new RegExp(
   `${PIPE.source}${BEFORE_PROGRAM.source}(?:${READERS.join('|')})|${ENDLESS_PRODUCER.source}${PIPE.source}`,
 );
 const IN_CONDITION = new RegExp(`(?:^|[\\s;&(])(?:if|elif|while|until|!) [^;\\n]{0,500}?${PIPE.source}`);
+/** `status | grep dead && restart` tests for a match. With `-v` or an output file, `grep` is a filter instead. */
+const TESTED_MATCH = new RegExp(
+  PIPE.source +
+    BEFORE_PROGRAM.source +
+    /z?[ef]?grep\b(?:(?! -[a-zA-Z]{0,9}v)[^|;&>\n]|&?> ?\/dev\/null|>&\d){0,200}/.source +
+    /(?:&&|\|\|(?! ?true\b)|[;\n].{0,200}\$\?)/.source,
+);
 /** In the rest of the line, or in the next one. */
 const TESTS_STATUS = /^.*(?:&&|\|\|)|^(?:.*\n)?.*\$\?/;
 const IN_NESTED_SHELL = new RegExp(`\\b(?:ba|da|z)?sh -[a-z]{0,9}c ['"][^'"]{0,500}?${PIPE.source}`);
@@ -28,6 +35,7 @@ const EXITS_ON_ERROR = /(?:\bset|^#!)[^;\n]{0,80}?\s(?:-[a-z]{0,9}e|errexit)/;
 export function suitsPipefail(command: string): boolean {
   const text = joinLines(command);
   if (!PIPE.test(text) || IN_CONDITION.test(text)) return false;
+  if (TESTED_MATCH.test(text.replace(/'[^'\n]*'|"[^"\n]*"/g, (quoted) => quoted.replace(/[|;&>]/g, '')))) return false;
   const mayStopEarly = EXITS_ON_ERROR.test(text) || DEFINES_FUNCTION.test(text);
   return !afterReaders(text).some((rest) => TESTS_STATUS.test(rest) || (mayStopEarly && hasNextCommand(rest)));
 }
