@@ -16,6 +16,7 @@ export function shellTraceForms(value: string): readonly Buffer[] {
     ...[ESCAPED_IN_C, ESCAPED_IN_UTF8].map((escaped) => value.replace(escaped, bashEscape)),
     bytesOf(value).replace(ESCAPED_IN_C, zshEscape),
     value.replace(ESCAPED_IN_UTF8, zshEscape),
+    ...splitForms(value),
     // As the pattern of `[[ … == "$value" ]]`: bash, zsh.
     value.replace(/./gsu, '\\$&'),
     value.replace(/^=|[\\<>(|)^#~[\]*?$ ]/g, '\\$&').replace(/[\t\n\r]/g, (sign) => `$'${bashEscape(sign)}'`),
@@ -26,6 +27,22 @@ export function shellTraceForms(value: string): readonly Buffer[] {
     bytesOf(value).replace(/[\x83-\xa2]/g, (byte) => `\x83${String.fromCharCode(byte.charCodeAt(0) ^ 0x20)}`),
   ];
   return [...[...new Set(texts)].map((text) => Buffer.from(text)), ...raw.map((text) => Buffer.from(text, 'latin1'))];
+}
+
+/** An unquoted `$value` is split into words, and each is quoted only if necessary. Zsh does not split. */
+function splitForms(value: string): readonly string[] {
+  const words = value.match(/[^ \t\n]+/g) ?? [];
+  if (words.length < 2) return [];
+  const inBash = (word: string, escaped: RegExp): string => {
+    if (/['"\\|&;()<>!{}*[?\]^$`]|^[#~]|[=:]~/.test(word)) return `'${word.replaceAll("'", "'\\''")}'`;
+    return word.search(escaped) < 0 ? word : `$'${word.replace(escaped, bashEscape)}'`;
+  };
+  const inBusyBox = (word: string): string => (/[^\w+,./:@-]/.test(word) ? `'${word.replace(/'+/g, `'"$&"'`)}'` : word);
+  return [
+    words,
+    words.map(inBusyBox),
+    ...[ESCAPED_IN_C, ESCAPED_IN_UTF8].map((escaped) => words.map((word) => inBash(word, escaped))),
+  ].map((quoted) => quoted.join(' '));
 }
 
 const ESCAPED_IN_C = /['\\]|[^ -~]/gu;

@@ -15,8 +15,10 @@ const SECRETS = [
   'Qö\x02\x07\b\v\f\r\x1b\x1cZ',
   'Qö\u0085\u2028\u200bZ',
   "Q\tit's\nöZ\n",
+  '{\n  "Qtype": "a b",\n  "key": "Qö=\\n Z"\n}',
+  "Qtwo  spaces a=b 5% ~x x~ #x x# it's Z!",
 ];
-const WORDS = 'true "$one" "--password=$one" "a b $one c" "é$one"; copy=$one';
+const WORDS = 'true "$one" "--password=$one" "a b $one c" "é$one"; copy=$one; true $one';
 const PATTERN = '[[ $one == "$one" ]]';
 
 for (const [shell, flags, commands] of [
