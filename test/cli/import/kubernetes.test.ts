@@ -203,3 +203,20 @@ test('a CronJob without a name is omitted', () => {
   for (const name of ['', null, undefined])
     assert.match(read(JSON.stringify(cronJob({ metadata: { name } }))).notes[0]?.text ?? '', /has no name$/);
 });
+
+test('octal file modes and flags such as `suspend: yes` mean what they do to kubectl', () => {
+  const [manifest] = readManifests(
+    '{ defaultMode: 0755, items: { mode: 0400 }, mode: 256, suspend: yes, readOnly: Off, optional: "no", value: yes }',
+    'x.yaml',
+  );
+
+  assert.deepEqual(manifest?.fields, {
+    defaultMode: 0o755,
+    items: { mode: 0o400 },
+    mode: 256,
+    suspend: true,
+    readOnly: false,
+    optional: 'no',
+    value: 'yes',
+  });
+});
