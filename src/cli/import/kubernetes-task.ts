@@ -1,6 +1,7 @@
 /** Converts the pod of a Kubernetes CronJob to a task: the executor and options that say what a job runs. */
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { formatSize } from '../../jobs/values/size.ts';
+import { VARIABLE_NAME } from '../../jobs/values/variables.ts';
 import { withoutEmpty } from './import.ts';
 import { type ResolvedContainer, resolveContainer } from './kubernetes-variables.ts';
 import { type Fields, fieldsIn, listIn, wordsIn } from './manifests.ts';
@@ -72,7 +73,7 @@ function shortForm(template: Fields): Fields | undefined {
     hasOnly(job, SHORT_JOB) &&
     hasOnly(pod, SHORT_POD) &&
     hasOnly(container, SHORT_CONTAINER) &&
-    variables.every(({ valueFrom }) => !valueFrom) &&
+    variables.every(({ name, valueFrom }) => !valueFrom && VARIABLE_NAME.test(String(name))) &&
     pullPolicy(container) === defaultPullPolicy(container) &&
     // `args` without `command` go to the image's entrypoint, which the short form cannot express.
     (args.length === 0 || command.length > 0) &&

@@ -220,3 +220,9 @@ test('octal file modes and flags such as `suspend: yes` mean what they do to kub
     value: 'yes',
   });
 });
+
+test('a variable name that only Kubernetes allows is kept in a manifest', () => {
+  const job = jobOf({ container: { env: [{ name: 'spring.profile', value: 'prod' }] } });
+
+  assert.match(JSON.stringify(job['executor_config']), /manifest.*spring\.profile/);
+});
