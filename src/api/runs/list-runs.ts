@@ -80,6 +80,8 @@ export async function listRuns(
   const uid = filter.job === null ? null : reader.get(keys.name(filter.job))?.uid;
   if (uid === undefined) return undefined;
   const items: ListedRun[] = [];
+  // The lists are not read atomically, so a run can move to a later one meanwhile.
+  const listed = new Set<string>();
   const isOfWantedJob = jobMatcher(reader, filter);
   const isStartedOnly = filter.node !== null || !lists.includes('pending');
   const active = new ActiveRuns(reader, { uid, isStartedOnly, key, isOfWantedJob });
@@ -94,7 +96,10 @@ export async function listRuns(
       if (isPassed !== true && isWanted(state, filter.states) && isOfWantedJob(place.run)) {
         const found = readListedRun(reader, place.run, filter.where);
         rows += found?.rows ?? 1;
-        if (found !== undefined && matches(found, filter)) items.push(await withNextTry(reader, found));
+        if (found !== undefined && matches(found, filter) && !listed.has(place.run)) {
+          listed.add(place.run);
+          items.push(await withNextTry(reader, found));
+        }
       }
       if (items.length === limit || rows >= ROWS_MAX) return { items, next: place, rows };
       if (rows - pausedAt < ROWS_PER_TURN) continue;

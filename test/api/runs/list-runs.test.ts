@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listNewestRuns, listRuns, type RunFilter, type RunsPage } from '../../../src/api/runs/list-runs.ts';
 import { readRunsQuery, writeRunCursor } from '../../../src/api/runs/read-handlers.ts';
+import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import { JobEntries } from '../../../src/api/state/job-entry.ts';
 import { executionIdOf } from '../../../src/jobs/ids.ts';
 import type { EnqueueOptions } from '../../../src/jobs/runs/enqueue-options.ts';
@@ -9,7 +10,7 @@ import { UTC } from '../../../src/jobs/schedule/time/zone.ts';
 import { Machine, NOON_MS, SECOND_MS } from '../../scheduler/machine.ts';
 import { jobView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
-import { diskOf } from '../machine-disk.ts';
+import { diskOf, storageOf } from '../machine-disk.ts';
 
 /** Runs `<job> <n>` finish one per second, alternately on n1 and n2; some fail. The last two stay active. */
 function setupRuns() {
@@ -313,4 +314,20 @@ test('waiting for a run returns its result even if the run is deleted on finishi
   const { status, json } = await call('GET', `/v1/runs/${id}?wait=20s`);
 
   assert.deepEqual([status, at(json, 'state'), at(json, 'executions.0.output')], [200, 'succeeded', 'hello\n']);
+});
+
+test('a run that finishes while a page is read is listed once', async () => {
+  const { machine, read } = setupRuns();
+  const id = machine.openRuns(machine.uid('a') as string)[0]?.id as string;
+  let storage = storageOf(machine);
+  machine.finish(executionIdOf(id, 0, 1), 'succeeded');
+  const flush = (): boolean => {
+    storage = storageOf(machine);
+    return true;
+  };
+
+  const page = await listRuns(new DiskReader(() => storage), { ...read({ job: 'a' }), where: flush });
+
+  assert.equal(page?.items.filter(({ run }) => run.id === id).length, 1);
+  assert.equal(page?.items.length, 5);
 });
