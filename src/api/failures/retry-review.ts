@@ -97,8 +97,9 @@ export class RetryReview {
   /** For a step that the retry of its workflow run resets. `isSubmitted`: it starts like a manual run. */
   addStep(row: JobRow, { state, run: id }: StepRow, isSubmitted: boolean): void {
     if (state === 'partially-failed') this.#warn('partial', row);
-    if (!isSubmitted || this.options.isAsScheduled) return;
     const run = id === undefined ? undefined : findRun(this.#reader, id);
+    if (run?.isDiscarded) this.#warn('discarded', row);
+    if (!isSubmitted || this.options.isAsScheduled) return;
     this.#noteTiming(row, retryTiming(this.#reader, row, run, this.#nowMs));
   }
 

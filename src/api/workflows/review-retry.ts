@@ -6,6 +6,7 @@ import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { WorkflowRetry } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow } from '../../scheduler/state/model/workflow-views.ts';
 import {
+  isUndone,
   type RetryPlan,
   rootAmong,
   selectedBy,
@@ -40,7 +41,8 @@ export function reviewRetry(
   // Other steps follow their jobs' concurrency, and so does the root in a bulk retry.
   const root = request.queuesSteps ? undefined : rootAmong(workflow, steps);
   for (const step of request.isAlone ? steps.filter(isSelected) : steps) {
-    const row = step === root || step.state === 'partially-failed' ? reader.get(keys.job(step.uid)) : undefined;
+    const isReviewed = step === root || step.state === 'partially-failed' || (step.run !== undefined && isUndone(step));
+    const row = isReviewed ? reader.get(keys.job(step.uid)) : undefined;
     if (row !== undefined && fits?.(row.job) !== false) review.addStep(row, step, step === root);
   }
   return { steps: steps.length, repeats, spared };

@@ -20,6 +20,10 @@ const SURPRISES = {
     'the retry of a partially failed run of # also runs on the nodes that succeeded',
     'to avoid that, use run retry --phase failed,missed, and job run --node for each failed node',
   ],
+  discarded: [
+    'a discarded failure of # is retried with its workflow run',
+    'to continue without a step, use workflow mark before the retry',
+  ],
   repeated: [
     'a backfill has already taken over a scheduled time of #, so its work runs twice',
     'until the cluster reaches feature level 14, retry only the runs of --phase owed',

@@ -246,3 +246,17 @@ for (const isFailing of [false, true])
     const kind = at(await ok('GET', '/v1/attention?job=a&consistent=true'), 'items.0.kind');
     assert.equal(kind, isFailing ? 'failed-workflow' : undefined);
   });
+
+test('a workflow retry warns of a discarded step, unless the step is marked', SLOW, async () => {
+  const { fire, post, runsOf } = await setup({ b: { after: 'a' }, c: { after: 'a' } });
+  const id = await fire(['b', 'c']);
+  await post('runs/discard?job=b&phase=owed');
+
+  assert.match(warningOf(await post(`${BULK}&preview=true`)), /discarded failure of b .*workflow mark/);
+
+  await post(`workflows/${id}/mark?step=b&as=skipped`);
+  await post('runs/discard?job=c&phase=owed');
+
+  assert.match(warningOf(await post(BULK)), /discarded failure of c /);
+  assert.deepEqual(runsOf('b', 'c'), [1, 2]);
+});
