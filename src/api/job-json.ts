@@ -1,7 +1,7 @@
 /** Serialises jobs for clients: Dkron's fields, with Go's zero values, plus Carillon's own. */
 
 import { formatCaller } from '../jobs/caller.ts';
-import { hasPipefailOff } from '../jobs/defaults.ts';
+import { hasPipefailOff, LATEST_DEFAULTS } from '../jobs/defaults.ts';
 import type { Field } from '../jobs/fields/field.ts';
 import { fullJob } from '../jobs/job.ts';
 import { FIRST_RELEASE_FIELDS, fieldsUpTo, JOB_FIELDS } from '../jobs/job-fields.ts';
@@ -131,6 +131,15 @@ export function writeJobWithSchedules(view: JobView, nowMs: number): JobJson {
   if (view.queueSchedules === undefined) return writeJob(view, nowMs);
   const { count, nextMs } = view.queueSchedules;
   return { ...writeJob(view, nowMs), queue_schedules: { count, next: writeInstantOrNull(nextMs) } };
+}
+
+/** Saving a job with this warning selects the defaults. Exported files contain the text, so it must not change. */
+export const DEFAULTS_MARKER = 'this job has the 2027 defaults; upgrade the CLI to change them';
+
+/** For a CLI that refuses the field `defaults`. It sends `warnings` back, so that a copy keeps the defaults too. */
+export function writeJobWithMarker(view: JobView, nowMs: number): JobJson {
+  const { defaults, ...known } = writeJob(view, nowMs);
+  return defaults === LATEST_DEFAULTS ? { ...known, warnings: [DEFAULTS_MARKER] } : known;
 }
 
 export function writeAcknowledgement({ sinceMs, untilMs, isMaintenance, by }: Acknowledgement): JobJson {

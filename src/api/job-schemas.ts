@@ -71,17 +71,16 @@ const OWN_FIELDS = {
   ),
   by: optional(text('who last changed the job, if known')),
   taken: optional(as(TAKEN, 'who has acknowledged the failure and is working on it, if anyone')),
-  quarantine: optional(as(QUARANTINE, 'present while the job is quarantined after an internal error')),
+  quarantine: optional(as(QUARANTINE, 'present while quarantined after an internal error')),
   webhook: optional(text('the path of its webhook on any server')),
+  warnings: optional(listOf(text(), 'warnings about the job')),
   cancelled_runs: optional(
     as(
       object({ waiting: integer(), delayed: integer(), retrying: integer() }),
-      'only in the response to a deletion: the runs that were cancelled with the job, if any',
+      'only after a deletion: the runs cancelled with it, if any',
     ),
   ),
-  deleted_failures: optional(
-    integer('only in the response to a deletion: the kept failures that were deleted with the job, if any'),
-  ),
+  deleted_failures: optional(integer('only after a deletion: the kept failures deleted with it, if any')),
   queue_schedules: optional(
     as(
       object({ count: integer(), next: orNull(time('when the earliest is due')) }),

@@ -213,6 +213,8 @@ export interface ApiRequest {
    * heuristically: over HTTP it sends Node's default headers, and over NATS its reads carry a request ID.
    */
   readonly isCommandLine?: boolean;
+  /** The caller is a later CLI, up to 0.13.0, which refuses the job field `defaults`. Detected only over HTTP. */
+  readonly refusesDefaults?: boolean;
   /** Resolves when the connection closes or the response has been sent. Only for a worker's poll over HTTP. */
   readonly closed?: Promise<void>;
   /** The largest response that the transport can carry. Only for a worker's poll over NATS. */

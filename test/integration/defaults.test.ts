@@ -55,6 +55,22 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
   after(() => Promise.all([cluster.close(), site.close(), mail.close()]));
 
   const save = (job: object) => call(node, 'POST', '/jobs', job);
+
+  test('the CLI of 0.13.0 receives no defaults field, and its edits and copies keep the defaults', async () => {
+    await save({ name: 'old-cli', ...MANUAL, command: 'true' });
+    const headers = { 'User-Agent': 'carillon' };
+    const read = async (path: string) => JSON.parse((await node.call('GET', path, { headers })).text);
+
+    const job = await read('/v1/jobs/old-cli?consistent=true');
+    const listed: object[] = await read('/v1/jobs');
+
+    assert.ok([job, ...listed].every((shown) => !('defaults' in shown)));
+    assert.equal((await save({ ...job, retries: 1 })).defaults, 2027);
+    assert.equal((await save({ ...job, name: 'old-cli-copy' })).defaults, 2027);
+    assert.equal(JSON.parse((await cli(node, 'job', 'get', 'old-cli', '--json')).out).defaults, 2027);
+    for (const name of ['old-cli', 'old-cli-copy']) await call(node, 'DELETE', `/jobs/${name}`);
+  });
+
   const savers: Record<string, (jobs: readonly Record<string, unknown>[]) => Promise<unknown>> = {
     http: (jobs) => Promise.all(jobs.map(save)),
     async file(jobs) {

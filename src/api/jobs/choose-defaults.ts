@@ -5,6 +5,7 @@ import { LATEST_DEFAULTS, leftoverWarnings, RELEASED_DEFAULTS, resolveDefaults }
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
 import type { DesiredJob } from '../../scheduler/state/model/intent.ts';
 import { hasDefaultTargets } from '../../scheduler/state/model/settings.ts';
+import { DEFAULTS_MARKER } from '../job-json.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import { notStoredWarning } from './dropped-fields.ts';
 import { writeDocument } from './job-diff.ts';
@@ -26,13 +27,14 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
   const lookup = lookups.get(request) ?? context.backend.jobs.lookup();
   lookups.set(request, lookup);
   const { job: stored, cluster, mayBeStale } = await lookup(name);
-  const assumed = mayBeStale && (fields['defaults'] ?? null) === null ? { assumesDefaults: true as const } : {};
+  const own = ownDefaults(fields);
+  const assumed = mayBeStale && own === null ? { assumesDefaults: true as const } : {};
   // A request can arrive while the cluster is being formed from this server's settings.
   const { settings, featureLevel } = cluster ?? {
     settings: context.firstSettings,
     featureLevel: levelOf('job-defaults'),
   };
-  const defaults = fields['defaults'] ?? stored?.defaults ?? (isExported(fields) ? null : settings.defaults);
+  const defaults = own ?? stored?.defaults ?? (isExported(fields) ? null : settings.defaults);
   if (Number(defaults) !== LATEST_DEFAULTS) return { document: given, warnings: [], ...assumed };
 
   const isSupported = featureLevel >= levelOf('job-defaults');
@@ -49,6 +51,10 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
     ...unset.map((what) => `cannot set the default "${what}"`),
   ];
   return { document: { ...document, defaults: RELEASED_DEFAULTS }, warnings: [warnings.join('; ')] };
+}
+
+function ownDefaults({ defaults, warnings }: JsonMap): Json {
+  return defaults ?? (Array.isArray(warnings) && warnings.includes(DEFAULTS_MARKER) ? LATEST_DEFAULTS : null);
 }
 
 /** Whether the document is a whole response of Carillon or Dkron. These omit `defaults` if the job has the released ones. */

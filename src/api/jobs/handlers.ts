@@ -17,6 +17,7 @@ import {
   jobResponse,
   writeBriefJob,
   writeJob,
+  writeJobWithMarker,
   writeJobWithSchedules,
   writePause,
   zoneWarning,
@@ -266,6 +267,7 @@ function rejectMisplacedUntil({ query, body }: Pick<ApiRequest, 'query' | 'body'
 
 function writerFor(request: ApiRequest): typeof writeJob {
   if (readFields(OPERATIONS.get.query, request.query).queue_schedules === 'true') return writeJobWithSchedules;
+  if (request.refusesDefaults === true) return writeJobWithMarker;
   return request.isCommandLine === true ? writeBriefJob : writeJob;
 }
 

@@ -184,6 +184,7 @@ export function readHttpRequest(operation: Pick<Operation, 'name' | 'isOpen'>, r
     traceparent: headers['traceparent']?.toString(),
     tracestate: headers['tracestate']?.toString(),
     isCommandLine: isEarlierCommandLine(headers),
+    refusesDefaults: headers['user-agent'] === 'carillon',
     ...(operation.isOpen === true ? { hook: readHookHeaders(headers) } : {}),
   };
 }

@@ -96,8 +96,8 @@ const NAMES: OptionNames = {
     'if the servers have --join and no --api-token-file: export CARILLON_TOKEN=$(carillon cluster token KEY_FILE)',
 };
 
-/** Servers omit fields with default values for clients without a user agent, as older CLI versions expect. */
-const USER_AGENT = 'carillon';
+/** Servers omit some job fields for older CLI versions, which send `carillon` or no user agent. */
+const USER_AGENT = 'carillon-cli';
 
 /** Connects and runs an action, whose result is the exit code. Errors are printed and exit with status 125. */
 export async function withSession(flags: ClientFlags, action: (session: Session) => Promise<number>): Promise<void> {
