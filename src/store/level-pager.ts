@@ -59,7 +59,13 @@ export class Pager {
       entries.push(...chunk.filter(([key]) => key >= from && key < to));
       for (const [, value] of chunk) bytes += value.length;
       const last = chunk.at(-1)?.[0];
-      if (last === undefined || (reverse ? last < from : last >= to)) break;
+      if (last === undefined) break;
+      if (reverse ? last < from : last >= to) {
+        // An iterator skips unreadable blocks, and reports them only when it reaches the end of the database.
+        cursor.iterator.seek(reverse ? '\0' : '\uffff');
+        await cursor.iterator.nextv(1);
+        break;
+      }
       if (!reverse && isFull()) cursor.from = `${last}\0`;
     }
     return entries;
