@@ -4,6 +4,7 @@ import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { openLevelStorage } from '../../src/store/level-storage.ts';
+import { breakBlocks } from '../helpers/break-blocks.ts';
 import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { scanRows, write } from '../suites/storage-calls.ts';
 
@@ -82,6 +83,28 @@ test('a backup from a data directory omits a damaged job, and needs a stopped se
   const { code, error } = await node.cli('restore', file, '--jobs-only');
   const names = (await node.call('GET', '/v1/jobs')).items.map((job) => job['name']);
   assert.deepEqual([code, names], [0, ['good']], error);
+  await node.stop();
+});
+
+test('a backup from a data directory saves the jobs around an unreadable block, and warns', async () => {
+  const damaged = await restartedAfter(async (node) => {
+    for (const name of ['a', 'b', 'c', 'd', 'e']) {
+      // Each job fills a block.
+      const command = `echo ${name === 'c' ? WORD : ''} ${name.repeat(5_000)}`;
+      await node.call('POST', '/v1/jobs', { body: { name, command, schedule: '@manually' } });
+    }
+  });
+  await damaged.stop();
+  await breakBlocks(join(damaged.directory, 'state'), WORD);
+  const file = join(await temporaryDirectory(), 'backup');
+
+  const saved = await damaged.cli('backup', file, '--jobs-only', '--data-dir', damaged.directory);
+
+  assert.match(saved.error, /part of the state is unreadable/);
+  const node = await startDevNode();
+  const { code, error } = await node.cli('restore', file, '--jobs-only');
+  const names = (await node.call('GET', '/v1/jobs')).items.map((job) => job['name']);
+  assert.deepEqual([code, names], [0, ['a', 'b', 'd', 'e']], error);
   await node.stop();
 });
 

@@ -1,10 +1,11 @@
 /** Reads a jobs-only backup from a stopped server's data directory: the last resort if its state is too damaged to start. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { callbackify, promisify } from 'node:util';
 import type { BackupItem } from '../../../backup/backup-format.ts';
 import { backupName } from '../../../backup/backup-store.ts';
 import { packBackup, stateItems } from '../../../backup/state-items.ts';
-import { CodedError } from '../../../base/errors.ts';
+import { CodedError, messageOf } from '../../../base/errors.ts';
 import { SystemClock } from '../../../base/system-clock.ts';
 import type { ClientFile } from '../../../client/client.ts';
 import { readIdentity } from '../../../cluster/identity.ts';
@@ -15,7 +16,8 @@ import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { verifiedMeta, verifiedRow } from '../../../scheduler/storage/row-checksum.ts';
 import { readStateNames } from '../../../scheduler/storage/state-names.ts';
 import { noteBadBlocks } from '../../../scheduler/storage/verify.ts';
-import type { Row, StorageSnapshot } from '../../../store/storage.ts';
+import { isCorruptionError } from '../../../store/open-error.ts';
+import type { Row, ScanRange, StorageSnapshot } from '../../../store/storage.ts';
 import { openSystemDisk } from '../../../store/system-disk.ts';
 
 type Warn = (text: string) => void;
@@ -33,7 +35,7 @@ export async function directoryBackup(directory: string, version: string, warn: 
     const clock = new SystemClock();
     const items = stateItems({
       ...{ isJobsOnly: true, hasOutputs: false, uuid: identity.clusterUuid ?? '', version, clock },
-      takeSnapshot: (starts) => blankingDamage(storage.snapshot(starts)),
+      takeSnapshot: (starts) => blankingDamage(storage.snapshot(starts), warn),
       readOutput: async () => undefined,
     });
     async function* bytes(): AsyncGenerator<Uint8Array> {
@@ -57,16 +59,29 @@ function noStateError(directory: string): CodedError {
 }
 
 /** Keeps the keys of damaged rows, because a short page would end the scan. */
-function blankingDamage(snapshot: StorageSnapshot): StorageSnapshot {
-  return {
-    scan: (range, done) =>
-      snapshot.scan(range, (error, stored) => {
-        const rows = stored.map((row) => ({ key: row.key, value: intactValue(row) }));
-        const lacksMeta = rows.some(({ key, value }) => key === keys.meta && value === DAMAGED);
-        done(lacksMeta ? new CodedError('invalid', "the state's metadata is damaged") : error, rows);
-      }),
-    close: () => snapshot.close(),
+function blankingDamage(snapshot: StorageSnapshot, warn: Warn): StorageSnapshot {
+  const scan = promisify(snapshot.scan);
+  let hasWarned = false;
+  const skipUnreadable = (error: unknown): readonly Row[] => {
+    if (!isCorruptionError(error)) throw error;
+    if (!hasWarned) warn(`part of the state is unreadable, and any jobs in it were omitted: ${messageOf(error)}`);
+    hasWarned = true;
+    return [];
   };
+  const read = async ({ from, to, limit }: ScanRange): Promise<readonly Row[]> => {
+    const rows: Row[] = [];
+    // Row by row, because an unreadable block fails the last page of a range, with all its intact rows.
+    for (let next = from; rows.length < limit; ) {
+      const [row] = await scan({ from: next, to, limit: 1 }).catch(skipUnreadable);
+      if (row === undefined) break;
+      rows.push({ key: row.key, value: intactValue(row) });
+      next = `${row.key}\0`;
+    }
+    if ((from === keys.meta || from === HASH_KEY) && (rows[0]?.value ?? DAMAGED) === DAMAGED)
+      throw new CodedError('invalid', "the state's metadata is damaged");
+    return rows;
+  };
+  return { scan: callbackify(read), close: () => snapshot.close() };
 }
 
 function intactValue({ key, value }: Row): Uint8Array {
