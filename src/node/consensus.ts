@@ -348,9 +348,13 @@ function checkDataLoss(logStore: LogStore, state: SnapshotMeta, node: string, lo
   const found = woundText ?? stateText;
   const newest = configurations.at(-1)?.configuration;
   if (found !== null && newest !== undefined && votesAlone(newest, node)) {
+    const recovery =
+      stateText === null && state.index > 0
+        ? 'to continue from its state, copy the data directory and run carillon cluster recover --data-dir DIRECTORY. If that fails, '
+        : '';
     throw new CodedError(
       'directory-unusable',
-      `${found}. This server is the only voter, so no other has the lost data: ${RESTORE_REMEDY}`,
+      `${found}. This server is the only voter, so no other has the lost data: ${recovery}${RESTORE_REMEDY}`,
     );
   }
   if (woundText !== null)

@@ -110,13 +110,32 @@ test('a directory with an unreadable log is rejected as unusable, with or withou
   assertRefused(
     withBallot,
     DIRECTORY_UNUSABLE,
-    /only voter, so no other has the lost data: move the data directory aside.*carillon restore/,
+    /only voter, so no other has the lost data: .*move the data directory aside.*carillon restore/,
   );
   assertRefused(
     withoutBallot,
     DIRECTORY_UNUSABLE,
     /the ballot file cannot be read.* this server must not vote: replace it/,
   );
+});
+
+test('a single server with an unreadable log is told to recover, which keeps its delayed runs', async () => {
+  const first = await startDevNode();
+  const { directory } = first;
+  await first.call('PUT', '/v1/queues/mail', { body: {} });
+  await first.call('POST', '/v1/jobs/mail/run', { body: { delay: '30d' } });
+  await first.stop();
+  const journal = join(directory, 'log.journal');
+  await corrupt((await readdir(journal)).map((name) => join(journal, name)));
+
+  assertRefused(await dev('--data-dir', directory), DIRECTORY_UNUSABLE, /run carillon cluster recover --data-dir/);
+  const { code, error } = await carillon(['cluster', 'recover', '--data-dir', directory]);
+
+  assert.equal(code, 0, error);
+  const node = await startDevNode({ directory });
+  const { body } = await node.call('GET', '/v1/runs?job=mail&phase=delayed');
+  assert.equal((body['items'] as unknown[]).length, 1);
+  await node.stop();
 });
 
 test('corruption in an obsolete part of the log is logged once, with its location', async () => {
