@@ -8,6 +8,8 @@ import type { Zones } from '../jobs/schedule/time/zone.ts';
 import { FalseFuture } from '../scheduler/rewind/false-future.ts';
 import { rewindState } from '../scheduler/rewind/rewind-state.ts';
 import type { State } from '../scheduler/state/core/state.ts';
+import { DAMAGED_PARTS } from '../store/damage.ts';
+import { readDamage, writeDamage } from '../store/damage-records.ts';
 import type { Disk } from '../store/disk.ts';
 import { setAside } from '../store/expendable-store.ts';
 import { corruptionError, isCorruptionError } from '../store/open-error.ts';
@@ -28,6 +30,10 @@ export async function resetClock(disk: Disk, state: State, zones: Zones, nowMs: 
   } catch (error) {
     if (!isCorruptionError(error)) throw error;
     await setAside(disk, { part: 'output', cause: messageOf(error), foundMs: nowMs, isHealed: false }, log);
+  }
+  for (const part of DAMAGED_PARTS) {
+    const record = await readDamage(disk, part);
+    if (record !== null && record.foundMs > nowMs) await writeDamage(disk, { ...record, foundMs: nowMs }, log);
   }
   await rewindState(state, zones, nowMs);
 }

@@ -8,7 +8,7 @@ import { putOutput } from '../../src/executors/results/output-store.ts';
 import { openZones } from '../../src/jobs/schedule/time/system-zones.ts';
 import { resetClock } from '../../src/node/reset-clock.ts';
 import { State } from '../../src/scheduler/state/core/state.ts';
-import { readDamage } from '../../src/store/damage-records.ts';
+import { readDamage, writeDamage } from '../../src/store/damage-records.ts';
 import { openSystemDisk } from '../../src/store/system-disk.ts';
 import { write } from '../suites/storage-calls.ts';
 
@@ -32,3 +32,17 @@ for (const kind of ['MANIFEST', '.ldb'])
     assert.ok((await readdir(directory)).includes('output.damaged'));
     assert.equal((await readDamage(disk, 'output'))?.isHealed, true);
   });
+
+test('a clock reset moves back the time of damage that was found in the false future', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'carillon-reset-'));
+  const disk = await openSystemDisk(directory);
+  t.after(() => disk.close().then(() => rm(directory, { recursive: true })));
+  await writeDamage(disk, { part: 'node', cause: 'torn', foundMs: 1_500, isHealed: true }, silentLog);
+  await writeDamage(disk, { part: 'log', cause: 'torn', foundMs: 500, isHealed: true }, silentLog);
+  const state = new State(await disk.openStorage('state'));
+  state.setMeta('loggedMs', 2_000);
+
+  await resetClock(disk, state, openZones(), 1_000, silentLog);
+
+  assert.deepEqual([(await readDamage(disk, 'node'))?.foundMs, (await readDamage(disk, 'log'))?.foundMs], [1_000, 500]);
+});
