@@ -44,6 +44,10 @@ export async function restoreSchedules(
       const row = decodeRow<ScheduleRow>(Buffer.from(value));
       if (hasPassed(row)) {
         past += 1;
+        if (row.nextMs !== null)
+          session.warn(
+            `queue ${queue.job.name}: schedule ${JSON.stringify(row.key)} (${row.timing.schedule}) had not run at the time of the backup: enqueue its run unless it has run since`,
+          );
         continue;
       }
       if (current?.queue !== queue) {

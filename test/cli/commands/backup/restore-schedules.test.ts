@@ -53,5 +53,9 @@ test('a restore reports invalid schedules and past @at times, and saves the rest
 
   await assert.rejects(restoring, /1 queue schedule could not be restored/);
   assert.deepEqual(saved, ['a', 'future']);
-  assert.deepEqual(warnings, ['queue report: bad payload', 'omitted 2 @at schedules whose time has passed']);
+  assert.deepEqual(warnings, [
+    'queue report: schedule "passed-since" (@at 2021-01-01T00:00:00Z) had not run at the time of the backup: enqueue its run unless it has run since',
+    'queue report: bad payload',
+    'omitted 2 @at schedules whose time has passed',
+  ]);
 });
