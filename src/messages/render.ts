@@ -38,8 +38,8 @@ const TITLES: Readonly<Record<Happening, (name: string) => string>> = {
   summary: (name) => `${name}, summary`,
 };
 
-/** Event types for which the notification suggests a manual run. */
-const SUGGESTS_MANUAL_RUN: ReadonlySet<Happening> = new Set(['failed', 'missed']);
+/** Event types for which the notification suggests a retry or a manual run. */
+const SUGGESTS_REPAIR: ReadonlySet<Happening> = new Set(['failed', 'missed']);
 
 export interface RenderContext extends Sender {
   readonly cluster: string;
@@ -53,6 +53,9 @@ export function renderNotification(message: JobNotification, sender: RenderConte
   const title = `${TITLES[endOf === undefined ? happening : 'succeeded'](name)}${reason === '' ? '' : `: ${reason}`}`;
   const timeOf = timeFormatter(job.zone, sender.zones);
   const ranMs = runDurationMs(run);
+  const needsRepair = SUGGESTS_REPAIR.has(happening) && message.approvalIn === undefined;
+  // A manual run would lack the run's payload, inputs and logical time, and leave its failure open.
+  const [repair, command] = run === null ? ['Run now', `job run ${name}`] : ['Retry', `run retry ${run.id}`];
   const facts = Object.entries({
     Job: job.displayName === '' ? '' : oneLine(job.displayName),
     Cluster: oneLine(sender.cluster),
@@ -62,15 +65,12 @@ export function renderNotification(message: JobNotification, sender: RenderConte
     Attempts: run !== null && run.attempts > 1 ? String(run.attempts) : '',
     Node: nodesOf(run),
     Failures: message.failures > 1 ? `${message.failures} in a row` : '',
-    'Last success': SUGGESTS_MANUAL_RUN.has(happening) ? lastSuccess(message, timeOf) : '',
+    'Last success': SUGGESTS_REPAIR.has(happening) ? lastSuccess(message, timeOf) : '',
     Next: timeOf(job.nextMs),
     Owner: oneLine(job.owner),
     Note: message.mayBeRepeated ? DUPLICATE_NOTE : '',
     'Workflow run': message.approvalIn === undefined ? '' : `${sender.publicUrl}/ui/workflows/${message.approvalIn}`,
-    'Run now':
-      SUGGESTS_MANUAL_RUN.has(happening) && message.approvalIn === undefined
-        ? `carillon job run ${name} --url ${sender.publicUrl}`
-        : '',
+    [repair]: needsRepair ? `carillon ${command} --url ${sender.publicUrl}` : '',
   }).filter(([, value]) => value !== '');
   const output = lastLines(run?.output ?? '', OUTPUT_LINES);
   const variables = variablesOf(
@@ -233,7 +233,7 @@ export function renderNotice(
     ...NO_RUN,
   };
   const rendered = renderNotification(message, sender);
-  const link = happening === TEST_EVENT ? {} : { Link: sender.publicUrl };
+  const link = job === null ? { Link: sender.publicUrl } : {};
   return { ...rendered, title, variables: { ...rendered.variables, ...link, Title: title, Happening: happening } };
 }
 

@@ -54,7 +54,7 @@ test('the owner of a failed job gets an email, sent with TLS and authentication'
       'Last success:  2026-12-22 03:00:10 Europe/Berlin',
       'Next:          2026-12-25 03:00:00 Europe/Berlin',
       'Owner:         Ann',
-      'Run now:       carillon job run backup --url https://jobs.example.org',
+      'Retry:         carillon run retry r1 --url https://jobs.example.org',
       '',
       'https://jobs.example.org/ui/jobs/backup/runs/r1',
       '',
