@@ -35,7 +35,7 @@ export function referencePages(operations = API) {
   return {
     'README.md': page(
       'Reference',
-      'For guides, see the [README](../../README.md#documentation). These pages are also generated:',
+      'For guides, see the [manual](../README.md). These pages are also generated:',
       table(['Page', 'Contents'], INDEX),
       'These pages list rules, limits and exceptions by subject. They are not generated: edit them directly.',
       table(
