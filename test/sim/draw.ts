@@ -61,5 +61,7 @@ export const STREAMS = {
   surviveRestarts: 100,
   queues: 101,
   workflows: 102,
+  jobBurstPlan: 103,
+  jobBursts: 104,
   levelHolds: 112,
 } as const;

@@ -2,12 +2,13 @@
 import type { Random } from '../../src/base/random.ts';
 import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { between, chance, pick, STREAMS, streamFor } from './draw.ts';
-import { type Plan, QUIET, SLOWEST_MESSAGE_MS, SLOWEST_WRITE_MS } from './plan.ts';
+import { NO_JOB_BURSTS, type Plan, QUIET, SLOWEST_MESSAGE_MS, SLOWEST_WRITE_MS } from './plan.ts';
 import { FLEET_MAX, VOTERS_MAX } from './runtime/members.ts';
 
 export function drawPlan(seed: number): Plan {
   const random = streamFor(seed, STREAMS.plan);
   const hasMembershipChanges = chance(random, 0.4);
+  const fields = drawFields(streamFor(seed, STREAMS.fields));
   return {
     ...drawMembers(random, hasMembershipChanges),
     ...drawNetwork(random),
@@ -25,7 +26,8 @@ export function drawPlan(seed: number): Plan {
     ...drawFinalScenarios(streamFor(seed, STREAMS.finalScenarios)),
     rowMs: drawRowMs(streamFor(seed, STREAMS.costs)),
     ...drawWorkers(streamFor(seed, STREAMS.workers)),
-    ...drawFields(streamFor(seed, STREAMS.fields)),
+    ...fields,
+    ...drawJobBursts(streamFor(seed, STREAMS.jobBurstPlan), fields.hasAllFields),
     hasOldZones: chance(streamFor(seed, STREAMS.zones), 0.3),
     ...drawCopies(streamFor(seed, STREAMS.staleCopies), hasMembershipChanges),
     membershipEveryMs: hasMembershipChanges ? between(random, 300, 10_000) : 0,
@@ -246,6 +248,20 @@ function drawFields(
     eventEveryMs,
     hasQueueScenario: chance(random, 0.35),
     hasWorkflowScenario: chance(random, 0.35),
+  };
+}
+
+/** Seeds with all fields have no bursts, because they must keep catching the bugs of `bugs/field-bugs.ts`. */
+function drawJobBursts(random: Random, hasAllFields: boolean): Part<keyof typeof NO_JOB_BURSTS> & Partial<Plan> {
+  if (hasAllFields || chance(random, 0.5)) return NO_JOB_BURSTS;
+  return {
+    burstJobs: Math.floor(between(random, 22, 31)),
+    burstFaultShare: between(random, 0.4, 1),
+    slotFactor: pick(random, [1, 8]),
+    // A follower defers nothing while a client waits on it.
+    operateEveryMs: between(random, 2_000, 8_000),
+    readEveryMs: between(random, 1_000, 8_000),
+    burstEveryMs: 0,
   };
 }
 

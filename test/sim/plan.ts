@@ -125,6 +125,12 @@ export interface Plan {
   /** A burst of requests to one server within a second. */
   readonly burstEveryMs: number;
   readonly burstMax: number;
+  /** The number of jobs that are due in the same instant, every few seconds. */
+  readonly burstJobs: number;
+  /** The probability that the leader fails while a follower defers the entries of these jobs. */
+  readonly burstFaultShare: number;
+  /** Multiplies each node's slots, so that a burst can start at once. */
+  readonly slotFactor: number;
   /** Jobs also get the fields of `job-field-draws.ts`. */
   readonly hasAllFields: boolean;
   /** Webhook calls and NATS messages. */
@@ -181,6 +187,8 @@ export interface Plan {
 export const SLOWEST_WRITE_MS = 1_000;
 /** The maximum delay of a slow frame. */
 export const SLOWEST_MESSAGE_MS = 5_000;
+
+export const NO_JOB_BURSTS = { burstJobs: 0, burstFaultShare: 0, slotFactor: 1 } as const;
 
 /** A plan without faults. */
 export const QUIET: Plan = {
@@ -251,6 +259,7 @@ export const QUIET: Plan = {
   operateEveryMs: 1_000,
   burstEveryMs: 0,
   burstMax: 0,
+  ...NO_JOB_BURSTS,
   hasAllFields: false,
   eventEveryMs: 0,
   transferEveryMs: 0,
@@ -322,10 +331,18 @@ export function withoutFaults(plan: Plan): Plan {
 }
 
 /**
- * Disables events and the draws of `job-field-draws.ts`, so that seeds chosen before those existed keep their traces.
+ * Disables events, bursts of due jobs and the draws of `job-field-draws.ts`, so that seeds chosen before those existed
+ * keep their traces.
  */
 export function withBasicJobs(plan: Plan): Plan {
-  return { ...plan, hasAllFields: false, eventEveryMs: 0, hasQueueScenario: false, hasWorkflowScenario: false };
+  return {
+    ...plan,
+    ...NO_JOB_BURSTS,
+    hasAllFields: false,
+    eventEveryMs: 0,
+    hasQueueScenario: false,
+    hasWorkflowScenario: false,
+  };
 }
 
 /** The settings that differ from `QUIET`, for the first line of a trace. */

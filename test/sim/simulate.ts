@@ -8,6 +8,7 @@ import { Membership, type MembershipCounts } from './faults/membership.ts';
 import { Operator, type OperatorCounts } from './faults/operator.ts';
 import { type Plan, withBasicJobs, withoutFaults } from './plan.ts';
 import { drawPlan } from './plan-draws.ts';
+import type { BurstCounts } from './runtime/burst-paths.ts';
 import { untilLeader } from './runtime/quiet-world.ts';
 import { World } from './runtime/world.ts';
 import { testEmptyServers } from './scenarios/empty-servers.ts';
@@ -15,6 +16,7 @@ import { testQuorumLoss } from './scenarios/quorum-loss.ts';
 import { recover } from './scenarios/recovery.ts';
 import { testRestore } from './scenarios/restore.ts';
 import { EventSenders } from './workload/event-senders.ts';
+import { JobBursts } from './workload/job-bursts.ts';
 import { type ReadCounts, Reads } from './workload/reads.ts';
 import { Registers } from './workload/registers.ts';
 import { WorkerSupervisor } from './workload/worker-supervisor.ts';
@@ -51,14 +53,15 @@ export interface SimulationReport {
   readonly membership: MembershipCounts;
   readonly reads: ReadCounts;
   readonly workflows: WorkflowCounts;
+  readonly bursts: BurstCounts;
   readonly digest: string;
   readonly failure: { readonly message: string; readonly lastLines: string } | null;
 }
 
 export const EVENTS_DEFAULT = 20_000;
 /**
- * The queue scenario and the workflow scenario each shorten the fault phase by this fraction, so that seeds take about
- * the same time with or without them.
+ * The queue scenario, the workflow scenario and bursts of due jobs each shorten the fault phase by this fraction, so
+ * that seeds take about the same time with or without them.
  */
 const SCENARIO_EVENT_FRACTION = 0.25;
 /** The probability of each disaster recovery scenario. They are slow, and vary little between seeds. */
@@ -84,6 +87,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   const reads = new Reads(world);
   const registers = new Registers(world);
   const senders = new EventSenders(world);
+  const bursts = new JobBursts(world, workload, faults);
   const participants = [
     workload,
     faults,
@@ -94,14 +98,15 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     registers,
     new WorkerSupervisor(world),
     senders,
+    bursts,
   ];
   let failure: SimulationReport['failure'] = null;
   try {
     for (const node of world.nodes) node.start();
     if (plan.isSettled) await waitUntilReady(world);
     for (const participant of participants) participant.start();
-    const faultEvents =
-      events * (1 - SCENARIO_EVENT_FRACTION * (Number(plan.hasQueueScenario) + Number(plan.hasWorkflowScenario)));
+    const extras = [plan.hasQueueScenario, plan.hasWorkflowScenario, plan.burstJobs > 0].filter(Boolean).length;
+    const faultEvents = events * (1 - SCENARIO_EVENT_FRACTION * extras);
     await (virtualMs === undefined ? world.run(() => world.events >= faultEvents) : world.runFor(virtualMs));
     for (const participant of participants) participant.isStopped = true;
     fleet.end();
@@ -126,6 +131,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     membership: membership.counts,
     reads: reads.counts,
     workflows: world.invariants.workflows.counts,
+    bursts: bursts.counts,
     digest: world.trace.digest(),
     failure,
   };

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { addCounts, NO_WORKFLOW_COUNTS } from './checks/workflow-records.ts';
 import { type ReplayOptions, replayCommand } from './replay.ts';
+import { BURST_PATHS, type BurstCounts } from './runtime/burst-paths.ts';
 import type { SimulationReport } from './simulate.ts';
 
 export class Tally {
@@ -13,6 +14,7 @@ export class Tally {
   #events = 0;
   readonly #sums = { hints: 0, lostHints: 0, wrongHints: 0, transfers: 0, transferred: 0, stops: 0, drained: 0 };
   readonly #workflows = { ...NO_WORKFLOW_COUNTS };
+  readonly #bursts: BurstCounts = {};
 
   constructor(seeds: number, options: ReplayOptions) {
     this.#seeds = seeds;
@@ -32,6 +34,7 @@ export class Tally {
     sums.stops += operator.stops;
     sums.drained += operator.drained;
     addCounts(this.#workflows, report.workflows);
+    for (const path of BURST_PATHS) this.#bursts[path] = (this.#bursts[path] ?? 0) + (report.bursts[path] ?? 0);
     if (report.failure !== null) this.#printFailure(report.seed, report.failure);
     this.#printProgress(report);
   }
@@ -53,6 +56,7 @@ export class Tally {
         .map(([name, count]) => `${count} ${name}`)
         .join(', '),
     );
+    console.log(`bursts: ${BURST_PATHS.map((path) => `${this.#bursts[path] ?? 0} ${path}`).join(', ')}`);
   }
 
   #printFailure(seed: number, { message, lastLines }: NonNullable<SimulationReport['failure']>): void {

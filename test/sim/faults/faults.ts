@@ -55,6 +55,14 @@ export class Faults extends Participant {
     this.repeat(plan.jumpEveryMs, () => this.#jumpClock());
   }
 
+  /** Crashes or partitions the leader now. */
+  failLeader(): void {
+    const { leader } = this.world;
+    if (this.isStopped || leader === undefined) return;
+    if (chance(this.random, 0.5)) this.#crashNode(leader);
+    else this.#isolateLeader(leader);
+  }
+
   #later(delayMsMax: number, run: () => void): void {
     this.world.clock.after(this.random() * delayMsMax, () => {
       if (!this.isStopped) run();

@@ -49,7 +49,7 @@ export function configOf({ name, isServer, tags, slots }: Member, plan: Plan, cl
     cluster: 'sim',
     isServer,
     tags,
-    slots: Math.min(slots, plan.slotsMax),
+    slots: Math.min(slots, plan.slotsMax) * plan.slotFactor,
     formation: { clusterUuid, voters: SERVERS.slice(0, plan.voters).map(({ id }) => id) },
     minFreeBytes: MIN_FREE_BYTES,
     version: '0.0.0',
