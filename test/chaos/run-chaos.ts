@@ -32,7 +32,7 @@ import { ManualRuns } from './workload/manual-runs.ts';
 import { RepairLoad } from './workload/mixed-repairs.ts';
 import { QueueSchedules } from './workload/queue-schedules.ts';
 import { CLIENTS, RegisterLoad } from './workload/register-load.ts';
-import { MANUAL_JOB, Schedules } from './workload/schedules.ts';
+import { countBursts, MANUAL_JOB, Schedules } from './workload/schedules.ts';
 import { createTeam, createWorld } from './workload/set-up.ts';
 import { TeamLoad } from './workload/team-load.ts';
 
@@ -180,10 +180,12 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       manualRuns,
       schedules,
       disturbances: disturbances.records,
+      wasClockAhead: plan.some(({ kind }) => kind === 'clock-ahead'),
       operations,
       log,
     });
     disturbances.stop();
+    coverage.add('checked', 'bursts', countBursts(await schedules.starts()));
     violations.push(...results.violations.map((text) => `cluster: ${text}`));
     const queueHistories = await queueSchedules.histories(faultsEndMs);
     findings.push(...queueHistories.flatMap(checkQueueSchedule));

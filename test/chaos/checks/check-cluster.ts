@@ -14,8 +14,8 @@ import type { NodeProcess } from '../cluster/node-process.ts';
 import { STALL_MS_MAX, until } from '../cluster/wait.ts';
 import type { ManualRuns } from '../workload/manual-runs.ts';
 import type { RegisterLoad } from '../workload/register-load.ts';
-import { MANUAL_JOB, type ScheduledJob, type Schedules, type Start } from '../workload/schedules.ts';
-import { checkFires, checkStarts, isOnTime } from './check-fires.ts';
+import { BURST_JOBS, MANUAL_JOB, type ScheduledJob, type Schedules, type Start } from '../workload/schedules.ts';
+import { checkEarlyStarts, checkFires, checkStarts, isOnTime } from './check-fires.ts';
 import { countUndisturbed, type Disturbance, type ScheduleHistory } from './check-misses.ts';
 import { mustBeLinearizable } from './guarantees.ts';
 
@@ -34,6 +34,7 @@ export interface CheckOptions {
   readonly manualRuns: ManualRuns;
   readonly schedules: Schedules;
   readonly disturbances: readonly Disturbance[];
+  readonly wasClockAhead: boolean;
   readonly operations: () => readonly Operation[];
   readonly log: (description: string) => void;
 }
@@ -82,7 +83,7 @@ export async function checkCluster(options: CheckOptions): Promise<CheckResults>
   let states: Record<string, number> = {};
   await runCheck('counting scheduled times, starts and runs', async () => {
     starts = await schedules.starts();
-    violations.push(...checkStarts(starts));
+    violations.push(...checkStarts(starts), ...checkEarlyStarts(starts, options.wasClockAhead));
     for (const job of schedules.jobs) {
       const fires = await readFires(server, job.name);
       for (const { outcome, reason, count = 1 } of fires) {
@@ -108,7 +109,9 @@ function checkOperations(operations: readonly Operation[], violations: string[])
 
 async function haveFiredOnTime(sinceMs: number, server: NodeProcess, schedules: Schedules): Promise<boolean> {
   for (const job of schedules.jobs) {
-    if (!isOnTime(job, await readFires(server, job.name), sinceMs, Date.now())) return false;
+    // The latest burst suffices, which saves waiting for the next one.
+    const fromMs = BURST_JOBS.includes(job.name) ? sinceMs - job.everyMs : sinceMs;
+    if (!isOnTime(job, await readFires(server, job.name), fromMs, Date.now())) return false;
   }
   return true;
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Fire } from '../../helpers/fires.ts';
 import type { Start } from '../workload/schedules.ts';
-import { checkFires, checkStarts, isOnTime } from './check-fires.ts';
+import { checkEarlyStarts, checkFires, checkStarts, isOnTime } from './check-fires.ts';
 
 const JOB = { name: 'ticker', everyMs: 2_000, firstMs: 10_000 };
 
@@ -16,7 +16,7 @@ function missed(firstMs: number, count: number): Fire {
 }
 
 function start(atMs: number, execution = `r${atMs}-0-1`): Start {
-  return { job: JOB.name, execution, fence: 1, scheduledAtMs: atMs };
+  return { job: JOB.name, execution, fence: 1, scheduledAtMs: atMs, startedAtMs: atMs };
 }
 
 test('the schedule history checker accepts a gapless history in which every start is recorded', () => {
@@ -71,6 +71,15 @@ for (const [name, expected, fires, starts] of INVALID_HISTORIES) {
 test('an execution that started twice is detected', () => {
   assert.deepEqual(checkStarts([start(10_000), start(12_000)]), []);
   assert.deepEqual(checkStarts([start(10_000), start(10_000)]), ['execution r10000-0-1 was started twice']);
+});
+
+test('an early start is detected, unless a tolerated clock skew explains it', () => {
+  const isEarly = (scheduledAtMs: number, wasClockAhead: boolean): boolean =>
+    checkEarlyStarts([{ ...start(10_000), scheduledAtMs }], wasClockAhead).length > 0;
+
+  assert.deepEqual([isEarly(10_999, false), isEarly(11_000, false)], [false, true]);
+  assert.deepEqual([isEarly(20_000, true), isEarly(21_000, true)], [false, true]);
+  assert.equal(isEarly(Number.NaN, false), false, 'a manual run');
 });
 
 test('a job is on time only if it ran after the faults, and lags by at most three seconds', () => {

@@ -63,6 +63,17 @@ export function checkStarts(starts: readonly Start[]): readonly string[] {
   return violations;
 }
 
+/** The cluster follows a leader's clock that is ahead by up to this much. */
+const TOLERATED_SKEW_MS = 10_000;
+
+/** No run starts before the second of its scheduled time. */
+export function checkEarlyStarts(starts: readonly Start[], wasClockAhead: boolean): readonly string[] {
+  const toleranceMs = wasClockAhead ? TOLERATED_SKEW_MS : 0;
+  return starts
+    .filter(({ scheduledAtMs, startedAtMs }) => scheduledAtMs - startedAtMs >= 1_000 + toleranceMs)
+    .map(({ execution, scheduledAtMs }) => `execution ${execution} was started before ${iso(scheduledAtMs)}`);
+}
+
 const OUTCOMES = new Set(['ran', 'skipped', 'missed']);
 
 function iso(ms: number): string {

@@ -18,6 +18,7 @@ import { Api } from './api.ts';
 import { jobsOf, readFinalState, runRemainingWork } from './drain.ts';
 import { QUEUES, WORKER_JOBS } from './jobs.ts';
 import { generalReads, jobReads, readAll } from './reads.ts';
+import { BURST_JOBS } from './schedules.ts';
 import { sourceOf, unaccountedMessages } from './streams.ts';
 import { publish, replay } from './submit.ts';
 import type { Team, World } from './team.ts';
@@ -39,7 +40,9 @@ const RESTORE_WITHIN_MS = 15 * 60_000;
 export async function takeIdleBackup(world: World): Promise<Backup> {
   const { admin, coverage } = world;
   const jobs = await admin.read<{ name: string }[]>('/v1/jobs');
-  const reads = await Promise.all(jobs.map(({ name }) => jobReads(admin, name)));
+  // The jobs of the burst are alike, so only the first is read in detail.
+  const distinct = jobs.filter(({ name }) => !BURST_JOBS.slice(1).includes(name));
+  const reads = await Promise.all(distinct.map(({ name }) => jobReads(admin, name)));
   // Only the run list exceeds one page, so it alone is also read with a job filter.
   const own = reads.flat().filter(({ operation, path }) => operation === 'run-find' || !path.includes('&job='));
   // `stats` counts back from today, which may end before the restore.

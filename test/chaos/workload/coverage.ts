@@ -69,7 +69,7 @@ const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readon
   backup: { checked: ['restores', 'restored-items'], aimed: ['stall-restore'] },
   restore: { checked: ['restored-responses'], reads: READ_OPERATIONS.map(([name]) => name) },
   resumes: { checked: ['resumptions'] },
-  cluster: { checked: ['faults'], registers: ['acknowledged', 'reads'], fires: ['ran'] },
+  cluster: { checked: ['faults', 'bursts'], registers: ['acknowledged', 'reads'], fires: ['ran'] },
 };
 
 export class Coverage {

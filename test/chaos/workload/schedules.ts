@@ -20,6 +20,8 @@ export interface Start {
   readonly fence: number;
   /** NaN for a manual run. */
   readonly scheduledAtMs: number;
+  /** By the agent's clock, which no fault changes. Rounded down to a second. */
+  readonly startedAtMs: number;
 }
 
 export const MANUAL_JOB = 'by-hand';
@@ -29,6 +31,17 @@ const EVERY_TWO_SECONDS = [1, 2, 3].map((number) => ({
   schedule: '@every 2s',
   everyMs: 2_000,
 }));
+/** The fewest jobs that the leader treats as a burst. */
+export const BURST_JOBS: readonly string[] = Array.from({ length: 20 }, (_, number) => `burst-${number}`);
+const BURST = BURST_JOBS.map((name) => ({ name, schedule: '*/10 * * * * *', everyMs: 10_000 }));
+
+/** Counts the scheduled times at which every job of the burst started. */
+export function countBursts(starts: readonly Start[]): number {
+  const counts = new Map<number, number>();
+  for (const { job, scheduledAtMs } of starts)
+    if (BURST_JOBS.includes(job)) counts.set(scheduledAtMs, (counts.get(scheduledAtMs) ?? 0) + 1);
+  return [...counts.values()].filter((count) => count === BURST_JOBS.length).length;
+}
 
 export class Schedules {
   readonly #file: string;
@@ -47,7 +60,7 @@ export class Schedules {
   async put(): Promise<void> {
     await appendFile(this.#file, '');
     const jobs: ScheduledJob[] = [];
-    for (const { name, schedule, everyMs } of [EVERY_SECOND, ...EVERY_TWO_SECONDS]) {
+    for (const { name, schedule, everyMs } of [EVERY_SECOND, ...EVERY_TWO_SECONDS, ...BURST]) {
       const reply = await this.#requestWithRetry('POST', '/v1/jobs', this.#body(name, schedule));
       const { next } = reply.json as { readonly next: string };
       jobs.push({ name, everyMs, firstMs: Date.parse(next) });
@@ -75,14 +88,20 @@ export class Schedules {
       .split('\n')
       .filter((line) => line !== '')
       .map((line) => {
-        const [job = '', execution = '', fence = '', scheduledAt = ''] = line.split(' ');
-        return { job, execution, fence: Number(fence), scheduledAtMs: Date.parse(scheduledAt) };
+        const [job = '', execution = '', fence = '', second = '', scheduledAt = ''] = line.split(' ');
+        return {
+          job,
+          execution,
+          fence: Number(fence),
+          scheduledAtMs: Date.parse(scheduledAt),
+          startedAtMs: 1_000 * Number(second),
+        };
       });
   }
 
   #body(name: string, schedule: string): unknown {
     // One write of a short line to a file opened for appending is not torn.
-    const line = '"$CARILLON_JOB $CARILLON_EXECUTION $CARILLON_FENCE $CARILLON_SCHEDULED_AT"';
+    const line = '"$CARILLON_JOB $CARILLON_EXECUTION $CARILLON_FENCE $(date +%s) $CARILLON_SCHEDULED_AT"';
     const command = `echo ${line} >> '${this.#file}'`;
     return { name, schedule, command, tags: { my_role: 'web:1' }, keep_runs: 100_000 };
   }
