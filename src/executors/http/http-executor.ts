@@ -1,7 +1,9 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { viaProxyText } from '../../base/net/system-outbound-request.ts';
 import { KEEP_ALIVE_PROBE_MS } from '../../base/net/system-outgoing.ts';
+import { SystemClock } from '../../base/system-clock.ts';
 import { Mask } from '../../base/text/mask.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
 import { type HttpOptions, readHttpOptions } from '../../jobs/options/http-options.ts';
@@ -29,8 +31,10 @@ export class HttpExecutor implements Executor {
   readonly #running = new Map<string, Exchange>();
   readonly #readers = new TailReaders((execution) => this.#running.get(execution)?.tail);
   readonly #agents: HttpAgents;
+  readonly #clock: Clock;
 
-  constructor(options: HttpAgentsOptions = {}) {
+  constructor(options: HttpAgentsOptions = {}, clock: Clock = new SystemClock({ unref: true })) {
+    this.#clock = clock;
     this.#agents = new HttpAgents(options);
   }
 
@@ -44,7 +48,7 @@ export class HttpExecutor implements Executor {
     const exchange = new Exchange(
       { ...read.options, headers: withOutgoingTrace(read.options.headers, outgoingTrace(task)) },
       this.#agents,
-      { outputBytesMax: task.outputBytesMax, mask: new Mask(task.masked ?? []) },
+      { outputBytesMax: task.outputBytesMax, mask: new Mask(task.masked ?? []), clock: this.#clock },
       (ending) => {
         this.#running.delete(task.execution);
         ended(ending);
@@ -75,7 +79,7 @@ class Exchange {
   readonly #mask: Mask;
   readonly #ended: (ending: Ending) => void;
   /** Shared by all requests, because the timeout applies to the whole attempt. */
-  readonly #deadline: NodeJS.Timeout;
+  readonly #deadline: Timer;
   /** The deadline also ends requests that outlast the attempt, such as a redirect whose body stalls. */
   readonly #unclosed = new Set<ClientRequest>();
   readonly #bodyStart = new BodyStart(BODY_START_BYTES);
@@ -92,7 +96,7 @@ class Exchange {
   constructor(
     options: HttpOptions,
     agents: HttpAgents,
-    { outputBytesMax, mask }: { readonly outputBytesMax: number; readonly mask: Mask },
+    { outputBytesMax, mask, clock }: { readonly outputBytesMax: number; readonly mask: Mask; readonly clock: Clock },
     ended: (ending: Ending) => void,
   ) {
     this.#options = options;
@@ -100,10 +104,10 @@ class Exchange {
     this.#mask = mask;
     this.tail = new Tail(outputBytesMax, mask);
     this.#ended = ended;
-    this.#deadline = setTimeout(() => {
+    this.#deadline = clock.after(options.timeoutMs, () => {
       this.#isTimedOut = true;
       for (const request of this.#unclosed) request.destroy();
-    }, options.timeoutMs).unref();
+    });
     this.#hop = options;
     this.#send(options);
   }
@@ -160,7 +164,7 @@ class Exchange {
   }
 
   #releaseDeadline(): void {
-    if (this.#isOver && this.#unclosed.size === 0) clearTimeout(this.#deadline);
+    if (this.#isOver && this.#unclosed.size === 0) this.#deadline.cancel();
   }
 
   #onResponse(request: ClientRequest, response: IncomingMessage): void {

@@ -7,6 +7,7 @@ import test, { after, before } from 'node:test';
 import type { Ending } from '../../../src/executors/executor.ts';
 import { HttpExecutor } from '../../../src/executors/http/http-executor.ts';
 import type { Json } from '../../../src/jobs/job.ts';
+import { VirtualClock } from '../../base/virtual-clock.ts';
 import { run, taskOf, textOf } from '../running.ts';
 
 const http = new HttpExecutor();
@@ -310,13 +311,13 @@ test('the time limit closes a redirect whose body stalls, also after the attempt
   const closed = once(stalling, 'connection').then(([socket]) =>
     once(socket, 'close', { signal: AbortSignal.timeout(10_000) }),
   );
-  context.mock.timers.enable({ apis: ['setTimeout'] });
+  const clock = new VirtualClock();
+  const http = new HttpExecutor({}, clock);
+  context.after(() => http.close());
+  const url = `http://127.0.0.1:${(stalling.address() as AddressInfo).port}`;
 
-  const { outcome } = await call('', {
-    url: `http://127.0.0.1:${(stalling.address() as AddressInfo).port}`,
-    timeout: '60',
-  });
-  context.mock.timers.tick(60_000);
+  const { outcome } = await run(http, taskOf({ method: 'GET', url, timeout: '60' }, { executor: 'http' }));
+  clock.advance(60_000);
 
   assert.equal(outcome, 'succeeded');
   await closed;
