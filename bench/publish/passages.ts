@@ -69,7 +69,7 @@ function dkronSection(lateness: Result, manual: Result): string {
     ]);
   return [
     `**Scheduled runs:** how late jobs start that are [due in the same second](METHODS.md#the-same-second-load), on a new cluster.\n${sourceOf(lateness)}`,
-    '![Lateness of scheduled jobs, and idle cost](charts/lateness.svg)',
+    '![Lateness of scheduled jobs](charts/lateness.svg)',
     compare(lateness, [
       ...Object.values(LATENESS).map((label) => row(label, label, 'latenessMs')),
       row('CPU time per idle second', IDLE, 'nodeCpuUs'),
