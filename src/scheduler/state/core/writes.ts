@@ -26,7 +26,7 @@ interface CommandRules<Write> {
   readonly jobUid: (command: Write, state: State) => string | undefined;
   /** The name of the job whose quarantine refuses it before its handler runs. */
   readonly quarantineGuard: (command: Write) => string | undefined;
-  /** Where and as what it is recorded, if `audit-records.ts` finds a change. */
+  /** The audit list and operation name, used if `audit-records.ts` finds a change. */
   readonly audit: (command: Write) => readonly [list: 'run' | 'change', operation: string];
 }
 
