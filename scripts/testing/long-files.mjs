@@ -77,7 +77,7 @@ export const LONG = {
   ],
   damage: ['integration/seeded-damage'],
   page: ['page/'],
-  clients: ['clients/installation', 'clients/outbox', 'clients/typescript-package'],
+  clients: ['clients/installation', 'clients/outbox'],
   apps: ['apps/'],
   proxies: ['proxies/'],
   brokers: ['brokers/'],

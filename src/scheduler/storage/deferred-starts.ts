@@ -56,6 +56,6 @@ export class DeferredStarts {
   }
 }
 
-function startsWith(data: Uint8Array, prefix: Buffer): boolean {
-  return prefix.equals(data.subarray(0, prefix.length));
+function startsWith(data: Uint8Array, prefix: Uint8Array): boolean {
+  return Buffer.compare(prefix, data.subarray(0, prefix.length)) === 0;
 }

@@ -328,7 +328,7 @@ export function encodeCommand(command: Command): Uint8Array {
 }
 
 /** How a command starts if `type` is its first field. For hints, which must not cost a decoding. */
-export function commandPrefix(type: Command['type']): Buffer {
+export function commandPrefix(type: Command['type']): Uint8Array {
   return Buffer.from(`[${COMMAND_VERSION},{"type":"${type}"`);
 }
 
