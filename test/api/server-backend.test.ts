@@ -102,6 +102,14 @@ test('waiting for a run that this server has yet to apply continues once it has'
   assert.deepEqual(steps, ['wait'], 'its job is deleted');
 });
 
+test('waiting for a malformed run ID gives 404', async () => {
+  const backend = backendWithRows(jobRows(1), STORED, { askCalls: () => ({ type: 'over', finished: null, index: 7 }) });
+
+  const { status } = await setup({ backend }).call('GET', '/v1/runs/nonsense?wait=5s');
+
+  assert.equal(status, 404);
+});
+
 test('a removed server serves no reads from its old state', async () => {
   const { call } = setup({ backend: backendWithRows(jobRows(1), STORED, { isMember: false }) });
 

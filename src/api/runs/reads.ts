@@ -59,11 +59,13 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
     },
     /** Waits for the run to finish, even if it is pruned at once. Undefined if it is unknown or the wait times out. */
     async untilEnded(run: string, waitMs: number): Promise<(FoundRun & { readonly job: JobView }) | undefined> {
+      const uid = parseRunId(run)?.uid;
+      if (uid === undefined) return undefined;
       let answer = await awaitRun(run, waitMs);
       if (answer?.finished === null) {
         // The run may be in an entry that this server has yet to apply. A deleted job's run would never end.
         await stored();
-        if (reader.get(keys.job(parseRunId(run)?.uid ?? '')) !== undefined) answer = await awaitRun(run, waitMs);
+        if (reader.get(keys.job(uid)) !== undefined) answer = await awaitRun(run, waitMs);
       }
       return answer?.finished?.job ? { ...answer.finished, job: answer.finished.job, index: answer.index } : undefined;
     },
