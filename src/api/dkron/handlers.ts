@@ -9,6 +9,7 @@ import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { choice, count, time } from '../../jobs/values/field-types.ts';
 import type { ImportedResults } from '../../scheduler/state/model/intent.ts';
 import { isPlainJob, writeJob } from '../job-json.ts';
+import { ownDefaults } from '../jobs/choose-defaults.ts';
 import { isDroppedFieldWarning } from '../jobs/dropped-fields.ts';
 import { putList } from '../jobs/put-list.ts';
 import { unknownFieldWarnings, withFieldNames } from '../jobs/unknown-fields.ts';
@@ -48,7 +49,9 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
     for (let start = 0; start < jobs.length; start += IMPORT_BATCH_SIZE) {
       const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
       const body = Buffer.from(
-        JSON.stringify(some.map(({ document }) => ({ defaults: RELEASED_DEFAULTS, ...document }))),
+        JSON.stringify(
+          some.map(({ document }) => ({ defaults: ownDefaults(document) ?? RELEASED_DEFAULTS, ...document })),
+        ),
       );
       const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });
       const outcomes = list.body as readonly {

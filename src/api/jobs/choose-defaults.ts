@@ -53,7 +53,7 @@ export async function withJobDefaults(context: ApiContext, request: ApiRequest, 
   return { document: { ...document, defaults: RELEASED_DEFAULTS }, warnings: [warnings.join('; ')] };
 }
 
-function ownDefaults({ defaults, warnings }: JsonMap): Json {
+export function ownDefaults({ defaults, warnings }: JsonMap): Json {
   return defaults ?? (Array.isArray(warnings) && warnings.includes(DEFAULTS_MARKER) ? LATEST_DEFAULTS : null);
 }
 

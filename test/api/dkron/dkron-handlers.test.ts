@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { fileInForm } from '../../../src/api/dkron/handlers.ts';
+import { DEFAULTS_MARKER } from '../../../src/api/job-json.ts';
+import { test } from '../../helpers/slow.ts';
 import { jobView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
+import { workflowFixture } from '../workflow-fixture.ts';
 
 function withJob() {
   const fixture = setup();
@@ -51,6 +53,15 @@ test('a Dkron restore saves the jobs in the file, parents first, and then import
       },
     ]);
   }
+});
+
+test('a Dkron restore keeps the defaults of jobs that the CLI of 0.13.0 exported', { slow: true }, async () => {
+  const { call } = await workflowFixture({ marked: {}, plain: { defaults: 2027 } });
+
+  await call('POST', '/v1/restore', [job('marked', { warnings: [DEFAULTS_MARKER] }), job('plain')]);
+
+  assert.equal(at((await call('GET', '/v1/jobs/marked')).json, 'defaults'), 2027);
+  assert.equal(at((await call('GET', '/v1/jobs/plain')).json, 'defaults'), undefined);
 });
 
 test('restoring from a file that contains no jobs reports what is wrong with the file', async () => {
