@@ -16,7 +16,7 @@ import { RefusalError, unknownJob } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, withWarnings } from '../request.ts';
 import { payloadText, type RequestFields, readRequestedOverrides } from '../runs/overrides.ts';
 import { bodySource, prepareRun } from '../runs/prepare-run.ts';
-import { repeatWarnings } from '../runs/repair-warnings.ts';
+import { repeatWarnings, stillOwedWarnings } from '../runs/repair-warnings.ts';
 import { storePayload } from '../runs/store-payload.ts';
 import { unknownRun } from '../runs/unknown-run.ts';
 import { expectResult, requestIdOf, submit } from '../submit.ts';
@@ -50,7 +50,8 @@ export async function retryRun(context: ApiContext, request: ApiRequest): Promis
     headers: {},
     body: { of: id, job: name, id: outcome.run, repeated: outcome.isRepeated },
   };
-  return withWarnings(response, [...repeatWarnings(`run ${id}`, outcome.repeats), ...review.warnings]);
+  const owed = outcome.isRepeated ? stillOwedWarnings(run?.repair) : [];
+  return withWarnings(response, [...repeatWarnings(`run ${id}`, outcome.repeats), ...owed, ...review.warnings]);
 }
 
 /** Rejects what would be ignored, which would spend the run's one retry on its old payload. */

@@ -15,6 +15,12 @@ export function repeatWarnings(subject: string, work: Work | undefined): readonl
   return [`${subject} is already superseded by ${work.run}, and runs again`];
 }
 
+/** For a retry that starts nothing, because each run is retried only once. */
+export function stillOwedWarnings(work: Work | undefined): readonly string[] {
+  if (work?.state !== 'owed' || work.run === undefined) return [];
+  return [`no run was started, and the earlier retry did not succeed; to try again: carillon run retry ${work.run}`];
+}
+
 export function skipWarnings(count: number, noun = 'run'): readonly string[] {
   return count === 0 ? [] : [`skipped ${pluralize(count, noun)} that another repair has taken over`];
 }

@@ -72,3 +72,21 @@ test('a repeated request succeeds after retention has removed the retry of its f
   );
   assert.deepEqual([status, at(json, 'repeated'), at(json, 'run.state')], [200, true, 'succeeded']);
 });
+
+test('a second retry by ID points to the open failure if the first retry has failed', async () => {
+  const { post, get, settle, cluster } = await setup();
+  const failed = at((await post('/v1/jobs/mail/run?wait=false', { payload: 7 })).json, 'run.id');
+  await settle();
+  const retry = async (id: unknown) => {
+    const { json, headers } = await post(`/v1/runs/${id}/retry`);
+    await settle();
+    return { id: at(json, 'id'), warning: headers['carillon-warning'] };
+  };
+  const first = await retry(failed);
+  cluster.fateOf = () => ({ runMs: 0, outcome: 'succeeded', outputBytes: 0 });
+
+  assert.match(String((await retry(failed)).warning), new RegExp(`carillon run retry ${first.id}$`));
+  await retry(first.id);
+  assert.equal(await get(`/v1/runs/${failed}`, 'repair.state'), 'done');
+  assert.deepEqual([first.warning, (await retry(failed)).warning], [undefined, undefined]);
+});
