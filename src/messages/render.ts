@@ -38,7 +38,7 @@ const TITLES: Readonly<Record<Happening, (name: string) => string>> = {
   summary: (name) => `${name}, summary`,
 };
 
-/** Event types for which the notification suggests a retry or a manual run. */
+/** Event types for which the notification suggests a command. */
 const SUGGESTS_REPAIR: ReadonlySet<Happening> = new Set(['failed', 'missed']);
 
 export interface RenderContext extends Sender {
@@ -54,8 +54,9 @@ export function renderNotification(message: JobNotification, sender: RenderConte
   const timeOf = timeFormatter(job.zone, sender.zones);
   const ranMs = runDurationMs(run);
   const needsRepair = SUGGESTS_REPAIR.has(happening) && message.approvalIn === undefined;
-  // A manual run would lack the run's payload, inputs and logical time, and leave its failure open.
-  const [repair, command] = run === null ? ['Run now', `job run ${name}`] : ['Retry', `run retry ${run.id}`];
+  // A manual run would lack the run's payload, inputs and logical time, and leave the failure or miss open.
+  const [repair, command] =
+    run === null ? ['Missed times', `job missed ${name} --since 7d`] : ['Retry', `run retry ${run.id}`];
   const facts = Object.entries({
     Job: job.displayName === '' ? '' : oneLine(job.displayName),
     Cluster: oneLine(sender.cluster),

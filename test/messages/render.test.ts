@@ -7,7 +7,7 @@ import { sampleNotification } from './sample-notification.ts';
 
 const CONTEXT: RenderContext = { cluster: 'main', nodeName: 's1', publicUrl: 'https://s1', zones: createIntlZones() };
 
-test('a notification suggests retrying its run, and a manual run only if there was no run', () => {
+test('a notification suggests retrying its run, or listing the missed times if there was no run', () => {
   const commands = (change: Partial<JobNotification>): string[] =>
     renderNotification(sampleNotification(change), CONTEXT)
       .facts.map(([, value]) => value)
@@ -15,7 +15,9 @@ test('a notification suggests retrying its run, and a manual run only if there w
 
   assert.deepEqual(commands({ happening: 'failed' }), ['carillon run retry r1 --url https://s1']);
   assert.deepEqual(commands({ happening: 'missed' }), ['carillon run retry r1 --url https://s1']);
-  assert.deepEqual(commands({ happening: 'missed', run: null }), ['carillon job run backup --url https://s1']);
+  assert.deepEqual(commands({ happening: 'missed', run: null }), [
+    'carillon job missed backup --since 7d --url https://s1',
+  ]);
   assert.deepEqual(commands({ happening: 'recovered' }), []);
 });
 
