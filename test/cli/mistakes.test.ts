@@ -148,6 +148,8 @@ for (const [what, args, input, expected] of [
   ['the nonexistent command job kill', ['job', 'kill', 'a'], '', /'job kill': carillon job stop NAME/],
   ['edit without its group', ['edit', 'a'], '', /carillon job update NAME/],
   ['enqueue without its group', ['enqueue', 'a'], '', /carillon queue enqueue NAME/],
+  ['retry without its group', ['retry', 'a'], '', /carillon run retry ID/],
+  ['the nonexistent command alert', ['alert', 'add'], '', /carillon notification add NAME/],
   ['cancel without its group', ['cancel', 'a'], '', /carillon run cancel ID/],
   ['pausing a label without a value', ['job', 'pause', '--label', 'team'], '', /--label team: write name=value/],
   ['resuming a label without a value', ['job', 'resume', '--label', 'team'], '', /--label team: write name=value/],

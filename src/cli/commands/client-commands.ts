@@ -73,6 +73,8 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   edit: 'carillon job update NAME changes a job',
   enqueue: 'carillon queue enqueue NAME adds a run to a queue',
   cancel: 'carillon run cancel ID cancels a run',
+  retry: 'carillon run retry ID retries a run, and carillon workflow retry ID a workflow run',
+  alert: 'carillon notification add NAME sets up notifications',
   export: 'carillon job export prints jobs as YAML',
   put: 'carillon job put creates or replaces a job',
   get: 'carillon job get NAME shows a job',
