@@ -40,6 +40,7 @@ import { keys } from '../scheduler/state/model/row-keys.ts';
 import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
 import { markFormat, repairPointer } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
+import { watchLog } from '../store/system-log-watch.ts';
 import { clusterSettingWarnings, firstSettings, hasLiteralPayloads } from './cluster-settings.ts';
 import type { ConfigReloader } from './config-reload.ts';
 import type { Predecessor } from './frozen-node.ts';
@@ -252,6 +253,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       const attention = new AttentionWatch({ ...context, backend, reader: rows.reader });
       attention.start();
       const endOutlook = outlook.watch();
+      const endLogWatch = watchLog(directory, node.system.clock, (error) => onStopProcess(error, 'disk'));
       const endFacts = keepFactsFresh(backend, onStopProcess);
       const endPushing = mainMetrics.push(settings, () => backend.metrics(), nodeLog);
       const endTracing = config.isTraced
@@ -282,7 +284,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
         problems.stop();
         endOutlook();
         endBackups();
-        await Promise.all([endPushing(), endTracing?.()]);
+        await Promise.all([endLogWatch(), endPushing(), endTracing?.()]);
         await endFacts();
       };
     },

@@ -3,7 +3,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 
 const FUNCTIONS = fileURLToPath(new URL('../executors/fixtures', import.meta.url));
 const SHELL = { name: 'shell', schedule: '@manually', command: 'pwd' };
@@ -36,4 +36,13 @@ test("jobs keep running after the node's working directory is deleted, and use i
 
   assert.deepEqual(outputsAfterDeletion, [`${tmpDir}\n`, `${tmpDir}\n`]);
   assert.deepEqual(outputsAfterRecreation[0], `${workingDirectory}\n`);
+});
+
+test('a server exits with code 6 if its data directory is deleted', async () => {
+  const node = await startDevNode();
+
+  await rm(node.directory, { recursive: true, maxRetries: 5 });
+
+  await until('the loss is logged', async () => /was deleted or moved/.test(node.log()) || undefined);
+  assert.equal((await node.ended).code, 6);
 });
