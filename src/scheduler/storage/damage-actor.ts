@@ -61,6 +61,8 @@ const POLL_MS = 1_000;
 const TRANSFER_MS = 2_000;
 /** A disk that damages every new state must not keep its server restarting. */
 const REBUILD_PAUSE_MS = 3_600_000;
+/** Most rebuilds have their snapshot by then, and log no warning. */
+const SNAPSHOT_WAIT_MS = 30_000;
 const LINES_PER_MINUTE = 1;
 
 export function createDamageActor(
@@ -74,6 +76,7 @@ class DamageActor implements Actor<DamageMessage> {
   readonly #context: ActorContext<DamageMessage>;
   readonly #waitingLog: Pick<Log, 'warn'>;
   readonly #unhealed: Map<DamagedPart, DamageRecord>;
+  readonly #startedMs: number;
   /** Only answers to the same request count together, since each may be outdated by the next. */
   #round: { readonly id: number; readonly answers: Map<string, TurnAnswer> } | null = null;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
@@ -82,6 +85,7 @@ class DamageActor implements Actor<DamageMessage> {
   constructor(options: DamageOptions, context: ActorContext<DamageMessage>) {
     this.#options = options;
     this.#context = context;
+    this.#startedMs = context.clock.monotonic();
     this.#waitingLog = rateLimited(context.log, context.clock, LINES_PER_MINUTE);
     this.#unhealed = new Map(options.records.map((record) => [record.part, record]));
     if (this.#unhealed.size > 0) context.after(0, { type: 'poll' });
@@ -130,10 +134,14 @@ class DamageActor implements Actor<DamageMessage> {
   }
 
   #poll(): void {
-    const { isCaughtUp, isLogWounded } = this.#options.condition();
+    const { isCaughtUp, isLogWounded, needsSnapshot } = this.#options.condition();
     if (!isLogWounded) this.#heal('log');
     if (this.#damage !== undefined) this.#requestTurn(this.#damage);
     else if (isCaughtUp) this.#heal('state');
+    else if (needsSnapshot && this.#context.clock.monotonic() - this.#startedMs >= SNAPSHOT_WAIT_MS)
+      this.#waitingLog.warn(
+        `the state's rebuild is waiting for a snapshot. If all servers report this, none has an intact copy: ${RESTORE_REMEDY}`,
+      );
     if (this.#unhealed.size > 0) this.#context.after(POLL_MS, { type: 'poll' });
   }
 

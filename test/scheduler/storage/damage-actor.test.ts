@@ -160,3 +160,13 @@ test('a damaged server waits for one that needs a snapshot only if a third can s
   assert.equal(outcomeOf(['a', 'b'], true), 'rebuilds');
   assert.match(outcomeOf(['a', 'b', 'c'], true), /waits for a /);
 });
+
+test('servers that all found damage at startup log the remedy when no snapshot arrives', () => {
+  const { run, start, log } = setupServers(['a', 'b', 'c']);
+
+  for (const name of ['a', 'b', 'c']) start(name, { isCaughtUp: false, needsSnapshot: true }, [REBUILDING]);
+
+  assert.deepEqual([run(10), log.lines.length], [[], 0]);
+  assert.deepEqual(run(30), []);
+  assert.match(log.lines.at(-1)?.message ?? '', /none has an intact copy: .*carillon restore/);
+});
