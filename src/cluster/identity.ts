@@ -224,6 +224,7 @@ function rejectForeign(found: Identity, wanted: IdentityOptions, label: string):
 function unusable(what: string, remedy: string): CodedError {
   return new CodedError(
     'directory-unusable',
-    `${what}. ${remedy}, or start with an empty directory as a new node; for one of several servers, then run carillon cluster replace`,
+    `${what}. ${remedy}, or start with an empty directory as a new node; for one of several servers, then run carillon cluster replace. ` +
+      'For a single server, then restore a backup, or the jobs saved by carillon backup FILE --jobs-only --data-dir OLD_DIRECTORY',
   );
 }

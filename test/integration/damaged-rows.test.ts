@@ -1,9 +1,11 @@
 /** A bit flips in a table file of a real server. */
 import assert from 'node:assert/strict';
-import { open, readdir, readFile, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { readStateNames, replaceWithEmptyState } from '../../src/scheduler/storage/state-names.ts';
 import { openLevelStorage } from '../../src/store/level-storage.ts';
+import { openSystemDisk } from '../../src/store/system-disk.ts';
 import { breakBlocks } from '../helpers/break-blocks.ts';
 import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { scanRows, write } from '../suites/storage-calls.ts';
@@ -106,6 +108,52 @@ test('a backup from a data directory saves the jobs around an unreadable block, 
   const names = (await node.call('GET', '/v1/jobs')).items.map((job) => job['name']);
   assert.deepEqual([code, names], [0, ['a', 'b', 'd', 'e']], error);
   await node.stop();
+});
+
+async function stoppedWithJob(): Promise<DevNode> {
+  const node = await startDevNode();
+  await node.call('POST', '/v1/jobs', { body: { name: 'pay', command: 'true', schedule: '@manually' } });
+  await node.stop();
+  return node;
+}
+
+/** Saves the only job of a stopped server, and returns the backup's path. */
+async function saveJob(node: DevNode): Promise<string> {
+  const folder = await temporaryDirectory();
+  const { out, error } = await node.cli('backup', folder, '--jobs-only', '--data-dir', node.directory);
+  assert.match(out + error, /1 job; jobs only/);
+  return join(folder, ...(await readdir(folder)));
+}
+
+test('a backup from a data directory needs no intact node.json', async () => {
+  const damaged = await stoppedWithJob();
+  const { directory } = damaged;
+
+  await writeFile(join(directory, 'node.json'), '{"format":');
+  await saveJob(damaged);
+  await assert.rejects(startDevNode({ directory }), /with 6.*carillon backup FILE --jobs-only --data-dir/s);
+  await rm(join(directory, 'node.json'));
+  const file = await saveJob(damaged);
+
+  const node = await startDevNode();
+  const { code, error } = await node.cli('restore', file, '--jobs-only');
+  assert.deepEqual([code, (await node.call('GET', '/v1/jobs/pay')).status], [0, 200], error);
+  await node.stop();
+});
+
+test('a backup from a data directory finds the state despite a damaged pointer file or an unfinished rebuild', async () => {
+  const damaged = await stoppedWithJob();
+  const pointer = join(damaged.directory, 'state-name');
+  const disk = await openSystemDisk(damaged.directory);
+  const { name } = await replaceWithEmptyState(disk, await readStateNames(disk));
+  await disk.close();
+
+  await saveJob(damaged);
+
+  await rm(join(damaged.directory, name), { recursive: true });
+  await writeFile(pointer, 'stXte');
+
+  await saveJob(damaged);
 });
 
 test('a damaged token grants no access', async () => {

@@ -40,6 +40,15 @@ async function stateStorages(disk: Disk): Promise<readonly string[]> {
   return (await disk.storageNames()).filter((name) => name === FIRST_NAME || name.startsWith(`${FIRST_NAME}-`));
 }
 
+/** The storage from which to save a stopped server's jobs. During a rebuild, only the old state has all of them. */
+export async function findStateToSave(disk: Disk): Promise<string | undefined> {
+  const { name, kept } = await readStateNames(disk);
+  const storages = await stateStorages(disk);
+  if (kept !== null && storages.includes(kept)) return kept;
+  // The pointer file may be damaged.
+  return storages.length === 1 ? storages[0] : storages.find((storage) => storage === name);
+}
+
 /** Rewrites a pointer file that refers to no storage. The state would otherwise be removed as a leftover. */
 export async function repairPointer(disk: Disk, log: Log): Promise<void> {
   const { name, kept } = await readStateNames(disk);

@@ -14,7 +14,7 @@ import { HASH_KEY } from '../../../scheduler/state/core/overlay.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { verifiedMeta, verifiedRow } from '../../../scheduler/storage/row-checksum.ts';
-import { readStateNames } from '../../../scheduler/storage/state-names.ts';
+import { findStateToSave, POINTER_FILE } from '../../../scheduler/storage/state-names.ts';
 import { noteBadBlocks } from '../../../scheduler/storage/verify.ts';
 import { isCorruptionError } from '../../../store/open-error.ts';
 import type { Row, ScanRange, StorageSnapshot } from '../../../store/storage.ts';
@@ -25,16 +25,17 @@ type Warn = (text: string) => void;
 const DAMAGED: Uint8Array = new Uint8Array(0);
 
 export async function directoryBackup(directory: string, version: string, warn: Warn): Promise<ClientFile> {
-  if (!existsSync(join(directory, 'node.json')) || needsFrozenServer(directory)) throw noStateError(directory);
+  const isDataDirectory = ['node.json', POINTER_FILE].some((file) => existsSync(join(directory, file)));
+  if (!isDataDirectory || needsFrozenServer(directory)) throw noStateError(directory);
   const disk = await openSystemDisk(directory);
   try {
-    const [identity, { name }] = [await readIdentity(disk), await readStateNames(disk)];
-    if (identity === undefined || !(await disk.storageNames()).includes(name)) throw noStateError(directory);
+    const [identity, name] = [await readIdentity(disk).catch(ignoreDamage), await findStateToSave(disk)];
+    if (name === undefined) throw noStateError(directory);
     await noteBadBlocks(disk, name);
     const storage = await disk.openStorage(name);
     const clock = new SystemClock();
     const items = stateItems({
-      ...{ isJobsOnly: true, hasOutputs: false, uuid: identity.clusterUuid ?? '', version, clock },
+      ...{ isJobsOnly: true, hasOutputs: false, uuid: identity?.clusterUuid ?? '', version, clock },
       takeSnapshot: (starts) => blankingDamage(storage.snapshot(starts), warn),
       readOutput: async () => undefined,
     });
@@ -46,12 +47,18 @@ export async function directoryBackup(directory: string, version: string, warn: 
       }
     }
     warn('check the jobs before you restore them: a damaged state can have altered, outdated or missing ones');
-    const disposition = `filename="${backupName(identity.clusterName, clock.now())}"`;
+    const disposition = `filename="${backupName(identity?.clusterName ?? 'unknown', clock.now())}"`;
     return { bytes: bytes(), header: (header) => (header === 'Content-Disposition' ? disposition : undefined) };
   } catch (error) {
     await disk.close();
     throw error;
   }
+}
+
+/** The identity only labels the backup. A newer version's directory is still refused. */
+function ignoreDamage(error: unknown): undefined {
+  if (error instanceof CodedError && error.code === 'directory-unusable') return undefined;
+  throw error;
 }
 
 function noStateError(directory: string): CodedError {
