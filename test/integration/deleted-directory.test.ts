@@ -43,6 +43,7 @@ test('a server exits with code 6 if its data directory is deleted', async () => 
 
   await rm(node.directory, { recursive: true, maxRetries: 5 });
 
-  await until('the loss is logged', async () => /was deleted or moved/.test(node.log()) || undefined);
-  assert.equal((await node.ended).code, 6);
+  const { code } = await until('the server exits', () => Promise.race([node.ended, undefined]));
+  assert.equal(code, 6);
+  assert.match(node.log(), /was deleted or moved/);
 });
