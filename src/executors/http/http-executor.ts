@@ -23,6 +23,8 @@ import { retryOfResponse } from './system-retry-headers.ts';
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 /** A redirect body up to this size is drained so that its connection can be reused. */
 const REDIRECT_BYTES_MAX = 2 * 1024;
+/** A stale connection fails within a round trip. After this time, the server has probably worked on the request. */
+const STALE_MS_MAX = 5_000;
 /** Shared, because every request closes, and capturing a stack is slow. */
 const CLOSED = new Error('the connection was closed');
 
@@ -77,6 +79,7 @@ class Exchange {
   readonly #agents: HttpAgents;
   readonly tail: Tail;
   readonly #mask: Mask;
+  readonly #clock: Clock;
   readonly #ended: (ending: Ending) => void;
   /** Shared by all requests, because the timeout applies to the whole attempt. */
   readonly #deadline: Timer;
@@ -86,6 +89,7 @@ class Exchange {
   #bodyBytes = 0;
   #hop: Hop;
   #hops = 0;
+  #sentAtMs = 0;
   /** The current request. Events from earlier ones are ignored. */
   #request: ClientRequest | null = null;
   #response: IncomingMessage | null = null;
@@ -102,6 +106,7 @@ class Exchange {
     this.#options = options;
     this.#agents = agents;
     this.#mask = mask;
+    this.#clock = clock;
     this.tail = new Tail(outputBytesMax, mask);
     this.#ended = ended;
     this.#deadline = clock.after(options.timeoutMs, () => {
@@ -149,6 +154,7 @@ class Exchange {
       return this.#refuse(error);
     }
     this.#request = request;
+    this.#sentAtMs = this.#clock.monotonic();
     this.#unclosed.add(request);
     this.#response = null;
     request.setSocketKeepAlive(true, KEEP_ALIVE_PROBE_MS);
@@ -174,6 +180,11 @@ class Exchange {
     if (this.#options.isDebug) {
       const rows = Object.entries(headers).map(([name, value]) => `< ${name}: ${String(value)}\n`);
       this.#write(`< ${status} ${statusMessage}\n${rows.join('')}`);
+    }
+    // Some servers announce with a 408 that they are closing an idle connection.
+    if (status === 408 && headers.connection?.toLowerCase() === 'close' && this.#mayBeStale(request)) {
+      response.destroy();
+      return this.#resend();
     }
     const next = nextHop(this.#hop, this.#options.url, this.#hops, status, headers.location);
     if (next.type === 'answer') return this.#read(response, status);
@@ -260,12 +271,18 @@ class Exchange {
     }
     // The response is complete; the error concerns only the connection or trailing bytes.
     if (this.#response?.complete) return;
-    // The server closed an idle keep-alive connection, so retry on a new one.
-    if (request.reusedSocket && this.#response === null && isSafeMethod(this.#hop)) {
-      this.#hops -= 1;
-      return this.#send(this.#hop, true);
-    }
+    if (this.#response === null && this.#mayBeStale(request)) return this.#resend();
     this.#onUnreadable(error);
+  }
+
+  /** Whether the server may have closed an idle keep-alive connection before it read the request. */
+  #mayBeStale({ reusedSocket }: ClientRequest): boolean {
+    return reusedSocket && isSafeMethod(this.#hop) && this.#clock.monotonic() - this.#sentAtMs <= STALE_MS_MAX;
+  }
+
+  #resend(): void {
+    this.#hops -= 1;
+    this.#send(this.#hop, true);
   }
 
   /** The response cannot be decompressed. The request did complete, so its status decides the outcome. */

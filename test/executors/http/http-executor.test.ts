@@ -244,6 +244,35 @@ test('a request does not fail or get processed twice if its keep-alive connectio
   assert.deepEqual(answered, methods);
 });
 
+const TIMED_OUT = 'HTTP/1.1 408 Request Timeout\r\ncontent-length: 0\r\n';
+for (const [event, afterMs, lastBytes, isResent] of [
+  ['closes after the server has worked on it', 20_000, '', false],
+  ['is closed at once with a 408', 0, `${TIMED_OUT}connection: close\r\n\r\n`, true],
+  ['is closed later with a 408', 20_000, `${TIMED_OUT}connection: close\r\n\r\n`, false],
+  ["delivers the application's own 408", 0, `${TIMED_OUT}\r\n`, false],
+] as const) {
+  test(`a GET is ${isResent ? 'resent' : 'not resent'} if its reused connection ${event}`, async (context) => {
+    const clock = new VirtualClock();
+    const http = new HttpExecutor({}, clock);
+    let requests = 0;
+    const closing = createServer(({ socket }, response) => {
+      if (++requests !== 2) return void response.end();
+      clock.advance(afterMs);
+      socket.end(lastBytes);
+    });
+    await once(closing.listen(0, '127.0.0.1'), 'listening');
+    context.after(() => closing.close().closeAllConnections());
+    context.after(() => http.close());
+    const url = `http://127.0.0.1:${(closing.address() as AddressInfo).port}`;
+    const get = () => run(http, taskOf({ method: 'GET', url, expectCode: '200' }, { executor: 'http' }));
+    await get();
+
+    const { outcome } = await get();
+
+    assert.deepEqual([outcome, requests], isResent ? ['succeeded', 3] : ['failed', 2]);
+  });
+}
+
 test('a long response is truncated to its tail, and its full size is reported', async () => {
   const result = await call('/big/1000000');
 
