@@ -17,7 +17,9 @@ export const HOPS_MAX = 10;
 export function nextHop(hop: Hop, first: URL, hops: number, status: number, location: string | undefined): Next {
   if (!REDIRECTS.has(status) || location === undefined || location === '') return { type: 'answer' };
   if (hops >= HOPS_MAX) return { type: 'fault', text: `stopped after ${HOPS_MAX} requests: too many redirects` };
-  const url = URL.canParse(location, hop.url.href) ? new URL(location, hop.url) : undefined;
+  // Node decodes headers as Latin-1, but servers send unescaped UTF-8.
+  const target = location.replace(/[\xc2-\xf4][\x80-\xbf]+/g, (bytes) => Buffer.from(bytes, 'latin1').toString());
+  const url = URL.canParse(target, hop.url.href) ? new URL(target, hop.url) : undefined;
   if (url === undefined || (url.protocol !== 'http:' && url.protocol !== 'https:')) {
     return {
       type: 'fault',

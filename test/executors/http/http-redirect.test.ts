@@ -104,3 +104,11 @@ test('redirects stop at the hop limit', () => {
   assert.equal(next(requestOf(), 302, '/x', HOPS_MAX).type, 'fault');
   assert.equal(next(requestOf(), 200, undefined, HOPS_MAX).type, 'answer');
 });
+
+test('a Location with unescaped UTF-8 is encoded once', () => {
+  const received = Buffer.from('/größe/東京?q=à%20b').toString('latin1');
+
+  const { url } = followRedirect(requestOf(), 307, received);
+
+  assert.equal(url.href, 'http://one.test/gr%C3%B6%C3%9Fe/%E6%9D%B1%E4%BA%AC?q=%C3%A0%20b');
+});
