@@ -1,6 +1,7 @@
 /** Parses Kubernetes resources from YAML or JSON, including multi-document files and `kubectl get -o yaml` lists. */
-import { isMap, isNode, isScalar, isSeq, LineCounter, type Node, type Pair, parseAllDocuments, visit } from 'yaml';
+import { isMap, isNode, isScalar, isSeq, LineCounter, type Node, parseAllDocuments } from 'yaml';
 import { CodedError } from '../../base/errors.ts';
+import { withKubectlValues } from '../../base/text/kubernetes-yaml.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
 
 export interface Manifest {
@@ -14,7 +15,8 @@ export function readManifests(text: string, source: string): readonly Manifest[]
   if (/^\s*(?:- )?(?:[\w.-]+:\s+)?\{\{/m.test(text))
     throw new CodedError('invalid', `${source} is a Helm template: render it first with helm template`);
   const lineCounter = new LineCounter();
-  const documents = parseAllDocuments(text.replace(/\r\n?/g, '\n'), { lineCounter, merge: true, logLevel: 'error' });
+  const respelled = withKubectlValues(text.replace(/\r\n?/g, '\n'));
+  const documents = parseAllDocuments(respelled, { lineCounter, merge: true, logLevel: 'error' });
   if ('empty' in documents) return [];
   return documents.flatMap((document): readonly Manifest[] => {
     const [fault] = document.errors;
@@ -27,22 +29,12 @@ export function readManifests(text: string, source: string): readonly Manifest[]
         'invalid',
         `${source} holds no manifest, but plain text: kubectl get cronjobs -o yaml writes manifests`,
       );
-    visit(document, { Pair: (_place, pair) => readAsKubectl(pair) });
     return resourcesIn(document.contents, document.commentBefore).map(({ node, comment }) => ({
       line: lineCounter.linePos(node.range?.[0] ?? 0).line,
       comment: (comment ?? '').replace(/^ /gm, '').trim(),
       fields: node.toJS(document) as Fields,
     }));
   });
-}
-
-/** kubectl reads YAML 1.1, in which `0755` is octal and `yes` is true. Text fields keep such values as they are. */
-function readAsKubectl({ key, value }: Pair): void {
-  if (!isScalar(key) || !isScalar(value) || value.type !== 'PLAIN') return;
-  const [name, source] = [String(key.value), value.source ?? ''];
-  if (/^(?:defaultMode|mode)$/.test(name) && /^0[0-7]+$/.test(source)) value.value = Number.parseInt(source, 8);
-  if (/^(?:suspend|readOnly|optional)$/.test(name) && /^(?:y|yes|on|n|no|off)$/i.test(source))
-    value.value = /^(?:y|on)/i.test(source);
 }
 
 interface Resource {

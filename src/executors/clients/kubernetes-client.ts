@@ -9,6 +9,7 @@
  * separate call (`REMOVAL`) deletes the Job once the node has stored its outcome.
  */
 import { loadYaml } from '@kubernetes/client-node';
+import { withKubectlValues } from '../../base/text/kubernetes-yaml.ts';
 import { taskEnvironment } from '../hosts/system-environment.ts';
 import type { ClientContext } from './common/client-context.ts';
 import { REMOVAL, REMOVE_MS } from './common/remote-work-executor.ts';
@@ -23,7 +24,7 @@ export async function run(options: KubernetesOptions, given: ClientContext): Pro
   const { signal, task, execution } = context;
   const api = new KubernetesApi(options);
   const { CARILLON_NODE_PID: _pid, ...variables } = taskEnvironment({ ...task, execution });
-  const manifest = jobManifest(options, context, variables, loadYaml);
+  const manifest = jobManifest(options, context, variables, (text) => loadYaml(withKubectlValues(text)));
   const namespace = options.namespace || manifest.metadata.namespace || api.namespace;
   const jobs = new AttemptJobs(api, namespace, context);
   if (execution.endsWith(REMOVAL)) return jobs.removeAll(AbortSignal.timeout(REMOVE_MS));

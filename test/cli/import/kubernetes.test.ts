@@ -226,3 +226,9 @@ test('a variable name that only Kubernetes allows is kept in a manifest', () => 
 
   assert.match(JSON.stringify(job['executor_config']), /manifest.*spring\.profile/);
 });
+
+test('a label that has the name of a flag stays text', () => {
+  const [manifest] = readManifests('{ hostNetwork: yes, labels: { optional: yes } }', 'x.yaml');
+
+  assert.deepEqual(manifest?.fields, { hostNetwork: true, labels: { optional: 'yes' } });
+});

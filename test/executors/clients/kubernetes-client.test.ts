@@ -83,6 +83,37 @@ test('a Job or CronJob manifest keeps its labels and settings', async () => {
   }
 });
 
+test("a manifest's octal modes, flags and dates mean what they do to kubectl", async () => {
+  const manifest = `apiVersion: batch/v1
+kind: Job
+spec:
+  template:
+    metadata: { labels: { optional: yes, mode: "0644" } }
+    spec:
+      enableServiceLinks: no
+      containers: [{ name: a, image: busybox, command: [echo, 2026-01-31, yes] }]
+      volumes:
+        - name: keys
+          secret:
+            defaultMode: 0400 # read-only
+            items: [{ key: a, path: a, mode: "0755" }, { key: b, path: b, mode: 420 }]
+`;
+  const task = taskOf({ kubeconfig, manifest }, { executor: 'kubernetes' });
+
+  const attemptResult = await run(world.node, task);
+
+  const sent = JSON.stringify(world.find('jobs', task)).match(/"(?:\w*mode|optional|enableServiceLinks)":[^,}]+/gi);
+  assert.deepEqual(sent?.sort(), [
+    '"defaultMode":256',
+    '"enableServiceLinks":false',
+    '"mode":"0644"',
+    '"mode":420',
+    '"mode":493',
+    '"optional":"yes"',
+  ]);
+  assert.equal(textOf(attemptResult), '2026-01-31 yes\n');
+});
+
 test('a Job is deleted only after the node has stored its result', async () => {
   const node = world.node;
   const task = world.inShell('echo done');
