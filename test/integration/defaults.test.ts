@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
 import { connect } from 'nats';
+import { carillon } from '../cli/cli.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
+import { releasedMain } from '../helpers/released-build.ts';
 import { startWebReceiver, type WebReceiver } from '../helpers/web-receiver.ts';
 
 const ONCE = { missing: 'next', repeated: 'once' };
@@ -69,6 +73,19 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
     assert.equal((await save({ ...job, name: 'old-cli-copy' })).defaults, 2027);
     assert.equal(JSON.parse((await cli(node, 'job', 'get', 'old-cli', '--json')).out).defaults, 2027);
     for (const name of ['old-cli', 'old-cli-copy']) await call(node, 'DELETE', `/jobs/${name}`);
+  });
+
+  test('over NATS, the CLI of 0.13.0 can save a job that it has read, and the current one sees the defaults', async () => {
+    await save({ name: 'old-nats', ...MANUAL, command: 'true' });
+    const target = ['--url', cluster.nats.url, '--cluster', cluster.name, '--json'];
+    const main = await releasedMain('887c6b13');
+    const oldCli = (...args: string[]) => promisify(execFile)(process.execPath, [main, ...args, ...target]);
+
+    const job = JSON.parse((await oldCli('job', 'get', 'old-nats')).stdout);
+    await oldCli('job', 'put', await fileWith({ ...job, name: 'old-nats-copy' }));
+
+    assert.equal(JSON.parse((await carillon(['job', 'get', 'old-nats-copy', ...target])).out).defaults, 2027);
+    for (const name of ['old-nats', 'old-nats-copy']) await call(node, 'DELETE', `/jobs/${name}`);
   });
 
   const savers: Record<string, (jobs: readonly Record<string, unknown>[]) => Promise<unknown>> = {
