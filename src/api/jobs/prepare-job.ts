@@ -33,7 +33,7 @@ import { droppedFieldWarnings, gatedFieldWarnings } from './dropped-fields.ts';
 import { type DocumentContext, readJobDocument } from './job-document.ts';
 import { JoinChecker } from './join-warnings.ts';
 import { anchorOfNext, anchorWarnings } from './keep-next.ts';
-import { unknownFields, withFieldNames } from './unknown-fields.ts';
+import { hasForeignDefaults, unknownFields, unknownFieldWarnings, withFieldNames } from './unknown-fields.ts';
 
 export interface PreparedJob extends DesiredJob {
   readonly full: Job;
@@ -64,7 +64,9 @@ export async function prepareJob(
   const known = programs === undefined ? {} : { programs };
   const stored = hasLocalTimes(document) ? await storedTimes(context, request, document) : {};
   const checking = { ...known, ...stored, zones, executors, defaultZone, defaultTargets, nodes, nowMs: clock.now() };
-  const resolved = await withJobDefaults(context, request, document);
+  const fields = isJsonMap(document) ? withFieldNames(document) : {};
+  const understood = hasForeignDefaults(fields) ? { ...fields, defaults: null } : document;
+  const resolved = await withJobDefaults(context, request, understood);
   const { job, warnings } = readJobDocument(
     resolved.document,
     checking,
@@ -97,9 +99,10 @@ export async function prepareJob(
     full: job,
     unsetDefaults: resolved.warnings,
     ...(resolved.assumesDefaults && { assumesDefaults: true }),
-    unknownFieldCount: isJsonMap(document) ? unknownFields(withFieldNames(document)).length : 0,
+    unknownFieldCount: unknownFields(fields).length,
     runOnCreate: isRunAsked && whyNot === undefined,
     warnings: [
+      ...unknownFieldWarnings({ defaults: fields['defaults'] }),
       ...(warnings.length === 0 ? [] : await withoutInherited(context, job, warnings)),
       ...(job.limits === null ? [] : limitWarnings(assumed?.limits ?? backend.cluster.storedLimits(), job.limits)),
       ...(assumed ?? backend).schedules.calendarWarnings(job, checking.nowMs),

@@ -70,7 +70,12 @@ export function unknownFieldsError(document: Document, subject: string): CodedEr
 }
 
 export function unknownFields(document: Document): string[] {
-  return Object.keys(document).filter((key) => !KNOWN.has(key));
+  return Object.keys(document).filter((key) => !KNOWN.has(key) || (key === 'defaults' && hasForeignDefaults(document)));
+}
+
+/** Up to 0.13.0, clients could send a `defaults` field of their own. A number or string may be a mistyped year. */
+export function hasForeignDefaults({ defaults }: Document): boolean {
+  return typeof defaults === 'boolean' || (typeof defaults === 'object' && defaults !== null);
 }
 
 function shownNames(names: readonly string[], document: Document): string {
