@@ -29,6 +29,7 @@ import type { State } from '../scheduler/state/core/state.ts';
 import { recordsActivity } from '../scheduler/state/model/activity-rows.ts';
 import type { StateEvent } from '../scheduler/state/model/event.ts';
 import { hasFeature } from '../scheduler/state/model/feature-level.ts';
+import type { WriteCall } from '../scheduler/state/model/intent.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
 import { runLacking } from '../scheduler/state/runs/stored-results.ts';
 import { READ_INDEX_MS } from '../scheduler/storage/state-actor.ts';
@@ -138,6 +139,13 @@ export class Dispatcher implements Dispatching<FromNode> {
 
   get isLeftToNext(): boolean {
     return this.#sessions.isStopping && this.#leader.cache.roster.hasNoLiveNode;
+  }
+
+  /** A cancellation must not overtake results that have arrived, or it would report finished runs as cancelled. */
+  beforeWrite({ intent }: WriteCall): void {
+    if (intent.type !== 'stop-run' && !(intent.type === 'act-on-runs' && intent.action === 'cancel')) return;
+    this.#finishes.releaseHeld();
+    this.#finishes.drain((finishes) => this.#proposeFinishes(finishes));
   }
 
   unlogged(): Readonly<Record<string, number>> | undefined {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { LeaderCache, type SweepResult } from '../../src/scheduler/leader/cache/leader-cache.ts';
-import { statusRow } from '../../src/scheduler/state/core/apply-context.ts';
+import { runRow, statusRow } from '../../src/scheduler/state/core/apply-context.ts';
 import { test } from '../helpers/slow.ts';
 import { makeFinish, makeJob, NOON_MS, SECOND_MS } from '../scheduler/machine.ts';
 import { leadingServer, put, Server } from '../scheduler/server.ts';
@@ -137,6 +137,26 @@ test('routine results give the last runs of a burst a quarter of a second to sta
 
   assert.deepEqual(resultsPerEntry(server), [30]);
 });
+
+for (const type of ['stop-run', 'act-on-runs'] as const)
+  test(`${type} does not cancel a run whose success the leader holds`, () => {
+    const server = serverWithBurst(100, 30);
+    advanceTo(server, DUE_MS + 10);
+    report(server, ordered(server));
+    const { id, job } = server.machine.run(ordered(server)[0]?.replace(/-0-1$/, '') ?? '') ?? assert.fail();
+
+    const [response] = server.submit(
+      type === 'stop-run' ? { type, run: id } : { type, name: job, action: 'cancel', runs: [id], selector: '' },
+    );
+
+    assert.equal(response?.type, 'done');
+    assert.deepEqual(
+      server.proposed.slice(-2).map((command) => command.type),
+      ['finish', type],
+    );
+    assert.equal(server.machine.run(id)?.state, 'succeeded');
+    assert.notEqual(runRow(server.machine.state, id).isStopped, true);
+  });
 
 test('the jobs of a burst that find no slot become pending runs at once, so that a later pause keeps them', () => {
   const server = serverWithBurst(4, 30);

@@ -59,6 +59,8 @@ export interface Dispatching<NodeMessage> {
   /** Called after the leader's cache has been updated with the event. */
   onEvent(event: StateEvent): void;
   take(nodeMessage: NodeMessage): void;
+  /** Called before a client's write is proposed. */
+  beforeWrite(call: WriteCall): void;
   /** Called after each periodic scan of the state. `isFirst`: the leader's cache has just been loaded. */
   review(isFirst: boolean): void;
   /** True if this server is stopping and no node takes work, so due jobs are left to the next leader. */
