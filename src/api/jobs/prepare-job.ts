@@ -8,7 +8,7 @@ import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import { type Job, type Json, shortJob } from '../../jobs/job.ts';
-import { releasesHeldRuns } from '../../jobs/pause.ts';
+import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
@@ -41,6 +41,8 @@ export interface PreparedJob extends DesiredJob {
   /** The warnings about defaults that the cluster cannot provide. */
   readonly unsetDefaults: readonly string[];
   readonly unknownFieldCount: number;
+  /** The document has an explicit `on_pause: run`. */
+  readonly runsWhilePaused: boolean;
 }
 
 export function desiredJob({ job, runOnCreate, expectedIndex, assumesDefaults, anchorMs }: PreparedJob): DesiredJob {
@@ -100,6 +102,7 @@ export async function prepareJob(
     unsetDefaults: resolved.warnings,
     ...(resolved.assumesDefaults && { assumesDefaults: true }),
     unknownFieldCount: unknownFields(fields).length,
+    runsWhilePaused: fields['on_pause'] === 'run',
     runOnCreate: isRunAsked && whyNot === undefined,
     warnings: [
       ...unknownFieldWarnings({ defaults: fields['defaults'] }),
@@ -182,22 +185,34 @@ async function storedTimes(
 
 export function warningsOf(
   context: ApiContext,
-  { full, warnings }: PreparedJob,
-  { job, hasReleasedRuns }: JobView,
+  { full, warnings, runsWhilePaused }: PreparedJob,
+  { job, hasReleasedRuns, hold }: JobView,
 ): readonly string[] {
-  return [...warnings, ...droppedFieldWarnings(context, full, job), ...(hasReleasedRuns ? [RELEASES_HELD_RUNS] : [])];
+  return [
+    ...warnings,
+    ...droppedFieldWarnings(context, full, job),
+    ...(hasReleasedRuns ? [RELEASES_HELD_RUNS] : []),
+    ...(runsWhilePaused && isHoldingAt(hold, context.clock.now()) ? [STILL_HELD] : []),
+  ];
 }
 
 /** Like `warningsOf`, for a dry run. */
 export async function plannedWarnings(
   context: ApiContext,
-  { job, full, warnings }: PreparedJob,
+  { job, full, warnings, runsWhilePaused }: PreparedJob,
   stored: JobView | undefined,
 ): Promise<readonly string[]> {
   const releasesRuns = stored !== undefined && releasesHeldRuns(stored.job, full, stored, context.clock.now());
-  return [...warnings, ...(await gatedFieldWarnings(context, job)), ...(releasesRuns ? [RELEASES_HELD_RUNS] : [])];
+  return [
+    ...warnings,
+    ...(await gatedFieldWarnings(context, job)),
+    ...(releasesRuns ? [RELEASES_HELD_RUNS] : []),
+    ...(runsWhilePaused && isHoldingAt(stored?.hold, context.clock.now()) ? [STILL_HELD] : []),
+  ];
 }
 
+const STILL_HELD =
+  'the pause still holds new runs, despite on_pause: run; to start them, resume the job, or pause it with hold=false in the API';
 const RELEASES_HELD_RUNS =
   'the job is paused, but without on_pause: hold its held runs start if they were enqueued during the pause: keep that field until the pause ends';
 

@@ -46,6 +46,20 @@ test('a hold applies under a longer shared pause, until `hold=false` lifts it', 
   assert.equal(await successes(), 1);
 });
 
+test('setting `on_pause: run` during a hold warns, until the hold is lifted', async () => {
+  const { ok, put, enqueue, successes } = await setup();
+  const edit = { sync: { on_pause: 'run' } };
+  await ok('POST', '/v1/jobs/sync/pause?hold=true');
+  await enqueue();
+
+  for (const route of ['POST /v1/plan', 'PUT /v1/jobs'])
+    assert.match((await put(edit, route))['sync'] ?? '', /still holds .* hold=false/, route);
+  assert.equal(await successes(), 0);
+  await ok('POST', '/v1/jobs/sync/pause?hold=false');
+
+  assert.deepEqual([await put(edit), await successes()], [{}, 1]);
+});
+
 test('queue schedules enqueue their runs during a hold', async () => {
   const { ok, put, successes } = await setup();
   await ok('POST', '/v1/jobs/sync/pause?hold=true');
