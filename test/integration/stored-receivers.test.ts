@@ -142,6 +142,22 @@ test('undelivered notifications need attention until they are dismissed, and aga
   await node.stop();
 });
 
+test('deleting a receiver warns of the jobs that refer to it', async (t) => {
+  const node = await startDevNode();
+  t.after(() => node.stop());
+  const receiver = { type: 'webhook', url: `${hook.url}/referred`, on: 'none' };
+  for (const name of ['used', 'unused']) await put(node, name, receiver);
+  const job = { schedule: '@manually', command: 'exit 3', notify: { to: ['used'] } };
+  await node.call('PUT', '/v1/jobs', { body: [...'abcdef'].map((name) => ({ name, ...job })) });
+
+  assert.equal((await node.cli('notification', 'delete', 'unused')).error, '');
+  assert.match((await node.cli('notification', 'delete', 'used')).error, /used .* 6 jobs \(a, b, c, d, e, and more\)/);
+
+  await put(node, 'used', receiver);
+  await node.call('POST', '/v1/jobs/a/run');
+  await received('/referred', /failed/);
+});
+
 test('a receiver in the rules file takes precedence, and invalid or excess receivers are refused', async () => {
   const rules = join(directory, 'rules');
   const [file, valid] = [

@@ -23,6 +23,7 @@ export interface JobFilter extends JobScope, Order<keyof typeof SORT_KEYS> {
   /** Lowercase search words; see `hasWords`. */
   readonly words?: readonly string[];
   readonly calendar?: string;
+  readonly receiver?: string;
   readonly isRoot?: boolean;
 }
 
@@ -61,6 +62,7 @@ function isPlain(filter: JobFilter): boolean {
     filter.paused === undefined &&
     filter.words === undefined &&
     filter.calendar === undefined &&
+    filter.receiver === undefined &&
     filter.isRoot === undefined &&
     filter.fits === undefined &&
     Object.keys(filter.metadata).length === 0
@@ -123,7 +125,7 @@ async function listByName(
 }
 
 function jobPredicate(
-  { status, disabled, paused, text, words = [], calendar, isRoot, metadata, fits }: JobFilter,
+  { status, disabled, paused, text, words = [], calendar, receiver, isRoot, metadata, fits }: JobFilter,
   pauses: readonly SharedPause[],
 ): (job: JobEntry) => boolean {
   const statuses = status?.split(',') ?? null;
@@ -142,6 +144,7 @@ function jobPredicate(
     (isRoot === undefined || isRoot === (job.workflowRuns !== undefined)) &&
     hasMetadata(job, metadata) &&
     (calendar === undefined || job.timing.exceptions?.calendars?.[calendar] !== undefined) &&
+    (receiver === undefined || job.receivers?.includes(receiver) === true) &&
     fits?.(job) !== false;
 }
 

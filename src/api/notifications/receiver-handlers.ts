@@ -17,6 +17,7 @@ import { COUNTED_MAX, undismissed } from './undelivered.ts';
 
 export const RECEIVER_HANDLERS = { 'receiver-set': setReceiver, 'receiver-delete': deleteReceiver };
 
+const SHOWN_JOBS_MAX = 5;
 const NAME_CLASH = "this server's notification settings have a receiver of that name, which takes precedence";
 
 async function setReceiver(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -47,12 +48,24 @@ async function deleteReceiver(context: ApiContext, request: ApiRequest): Promise
     throw new CodedError('conflict', `receiver '${name}' is in the servers' notification settings: remove it there`);
   expectResult(result, 'record');
   await readAfterWrite(context.messages.load());
-  return { status: 200, headers: warningHeader(await readAfterWrite(pendingWarnings(context, name))), body: { name } };
+  const warnings = context.messages.isInSettings(name)
+    ? []
+    : await readAfterWrite(Promise.all([referenceWarnings(context, name), pendingWarnings(context, name)]));
+  return { status: 200, headers: warningHeader(warnings.flat()), body: { name } };
+}
+
+async function referenceWarnings({ backend }: ApiContext, receiver: string): Promise<readonly string[]> {
+  const all = { metadata: {}, text: '', status: null, disabled: null, sort: 'name', isDescending: false } as const;
+  const { items, total } = await backend.jobs.list({ ...all, receiver, start: 0, end: SHOWN_JOBS_MAX });
+  if (total === 0) return [];
+  const names = `${items.map(({ job }) => job.name).join(', ')}${total > items.length ? ', and more' : ''}`;
+  return [
+    `${receiver} is still in notify.to of ${pluralize(total, 'job')} (${names}): change that field, or add the receiver again`,
+  ];
 }
 
 /** The notifications stay queued, since the receiver may be added again. */
-async function pendingWarnings({ backend, messages }: ApiContext, name: string): Promise<readonly string[]> {
-  if (messages.isInSettings(name)) return [];
+async function pendingWarnings({ backend }: ApiContext, name: string): Promise<readonly string[]> {
   const { length } = await undismissed(backend, { isGivenUp: false, limit: COUNTED_MAX }, name);
   if (length === 0) return [];
   const pending = `${length === COUNTED_MAX ? 'at least ' : ''}${pluralize(length, 'pending notification')}`;

@@ -44,6 +44,8 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
   readonly isWatched: boolean;
   /** Its own `notify` field selects the event type `attention`. */
   readonly wantsAttention?: true;
+  /** Its `notify.to`. */
+  readonly receivers?: readonly string[];
   /** The problems that its subscribers know of. */
   readonly notified?: readonly AttentionKind[];
   readonly acknowledged?: readonly AttentionKind[];
@@ -157,6 +159,7 @@ export class JobEntries {
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
       ...queueOf(job, status),
       ...(job.notify?.on?.includes('attention') && { wantsAttention: true }),
+      ...(job.notify?.to && { receivers: job.notify.to }),
       ...(isRoot && { workflowRuns: lists?.totals ?? {} }),
       ...(acknowledged.length > 0 && { acknowledged, isWatched: true }),
       ...(status.told?.attention?.length ? { notified: status.told.attention } : {}),
