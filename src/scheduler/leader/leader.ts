@@ -60,7 +60,7 @@ export interface Dispatching<NodeMessage> {
   onEvent(event: StateEvent): void;
   take(nodeMessage: NodeMessage): void;
   /** Called before a client's write is proposed. */
-  beforeWrite(call: WriteCall): void;
+  beforeWrite?(call: WriteCall): void;
   /** Called after each periodic scan of the state. `isFirst`: the leader's cache has just been loaded. */
   review(isFirst: boolean): void;
   /** True if this server is stopping and no node takes work, so due jobs are left to the next leader. */

@@ -202,7 +202,7 @@ class SchedulerActor<NodeMessage> implements Actor<SchedulerMessage<NodeMessage>
         return;
       case 'complete':
         if (!this.#isLeading) return reply({ type: 'refused', code: 'not-leader' });
-        this.#dispatcher.beforeWrite(message.call);
+        this.#dispatcher.beforeWrite?.(message.call);
         return this.#calls.take(message.call, reply);
       case 'from-node':
         if (this.#isLeading) this.#dispatcher.take(message.message);
