@@ -43,6 +43,7 @@ export const FEATURES = {
   'payload-lanes': [13, 'A run whose stored payload no agent can receive does not hold up other runs'],
   'pending-jumps': [14, 'A delay, backoff or `key_for` is not shortened by an earlier clock jump'],
   'problem-acknowledgements': [13, 'An acknowledgement covers particular problems of a job'],
+  'quarantined-backfills': [14, 'A quarantined job refuses backfills of its queue schedules'],
   'queue-history': [12, 'The history of queue activity'],
   'queue-schedules': [12, 'Queue schedules'],
   'retention-gaps': [14, 'Deletion by age waits for an hour after downtime or a clock jump'],

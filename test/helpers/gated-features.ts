@@ -94,6 +94,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'packed-runs',
   'payload-lanes',
   'pending-jumps',
+  'quarantined-backfills',
   'retention-gaps',
   'row-checksums',
   'running-peaks',

@@ -155,7 +155,7 @@ const STALE: Result = { type: 'refused', code: 'conflict', message: 'the job cha
 
 function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
   if (isRestoring(applying.state) && command.type !== 'restore') return refused('conflict', RESTORING_MESSAGE);
-  const guarded = commandRules(command).quarantineGuard(command);
+  const guarded = commandRules(command).quarantineGuard(command, applying.state);
   const refusal = guarded === undefined ? undefined : refusedByQuarantine(applying.state, guarded);
   if (refusal !== undefined) return { result: refusal, answer: refusal };
   switch (command.type) {
