@@ -21,6 +21,7 @@ const COMMANDS = readPage('commands.md');
 const OPERATIONS = readPage('operations.md');
 const RESPONSES = readPage('answers.md');
 const JOB_FIELDS = tableOf(section(readPage('job-fields.md'), 'Job fields'));
+const JOB_TYPES = tableOf(section(readPage('job-fields.md'), 'Job fields'), 'Type');
 const DOCUMENT = openApiDocument(API, COMMON_QUERY, '') as { readonly components: { readonly schemas: Schemas } };
 
 test("each command's section leads to exactly its flags", () => {
@@ -77,6 +78,7 @@ test('the reference lists exactly the operations that are not available over bot
 
 /** Follows the links to shared tables. The section's own rows take precedence. */
 function reachable(page: Page, text: string): Meanings {
+  if (text.startsWith('Job options\n')) return jobOptions(text);
   const own = tableOf(text);
   if (/^\[Job fields\]\(job-fields\.md\)/m.test(text)) {
     return Object.fromEntries(Object.keys(own).map((name) => [name, JOB_FIELDS[name]]));
@@ -94,13 +96,27 @@ function reachable(page: Page, text: string): Meanings {
   return { ...linked, ...own };
 }
 
-function tableOf(text: string): Meanings {
+/** Rebuilds each option's help from its job field and the rules above the table. */
+function jobOptions(text: string): Meanings {
+  const rows = [...text.matchAll(/^\| `(--[\w-]+) ?(.*)` \| `(\w+)` \|$/gm)];
+  return Object.fromEntries(
+    rows.map(([, flag = '', value, field = '']) => {
+      const help = `${value === '<word>' ? `${JOB_TYPES[field]}: ` : ''}${JOB_FIELDS[field]}`
+        .replace(/`|\[(.+?)\]\(.+?\)/g, '$1')
+        .replace(/\{"(.+)": (.+)\}/, '$1=$2');
+      if (value === '') return [flag, `${help} (--no-${flag.slice(2)} turns it off)`];
+      return [flag, value === '<name=value>' ? `${help} (repeatable; <name>- removes an entry)` : help];
+    }),
+  );
+}
+
+function tableOf(text: string, column = 'Meaning'): Meanings {
   const table = /^\| (?:Field|Option) \|.*(?:\n\|.*)+/m.exec(text)?.[0] ?? '';
   const [head = [], , ...rows] = table
     .split('\n')
     .map((line) => line.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('\\|', '|')));
   return Object.fromEntries(
-    rows.map((cells) => [/^`(?:-\w, )?([^ `[]+)/.exec(cells[1] ?? '')?.[1], cells[head.indexOf('Meaning')]]),
+    rows.map((cells) => [/^`(?:-\w, )?([^ `[]+)/.exec(cells[1] ?? '')?.[1], cells[head.indexOf(column)]]),
   );
 }
 

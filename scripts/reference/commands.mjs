@@ -6,6 +6,7 @@ import { linkedRows, sharedTables, sharedTableTexts } from './shared-tables.mjs'
 
 const { registerClientCommands } = await load('cli/commands/client-commands');
 const { agentCommand, devCommand, serverCommand } = await load('startup/node-commands');
+const { DOCUMENT_FIELDS } = await load('jobs/job-fields');
 const program = new Command('carillon');
 await registerClientCommands(program);
 
@@ -62,8 +63,24 @@ export function commandsPage() {
       ...linkedRows({ name, rows: sections.get(name), tables, head: HEAD, lead: 'Takes the' }),
     ]),
     '## Shared options',
-    ...sharedTableTexts(tables, HEAD),
+    ...tables.flatMap((shared) =>
+      shared.title === 'Job options' ? jobOptions(shared) : sharedTableTexts([shared], HEAD),
+    ),
   );
+}
+
+/** The help of these options is the text of job-fields.md, so the table gives only their fields. */
+function jobOptions({ title, rows }) {
+  const fields = new Map(DOCUMENT_FIELDS.map(({ json, option = json.replaceAll('_', '-') }) => [option, json]));
+  return [
+    `### ${title}`,
+    'Each option sets one field of the job. [Job fields](job-fields.md) gives its meaning, allowed values and default.',
+    'An option that takes `<name=value>` is repeatable, as in `--limit db-prod=1 --limit api=2`, and `<name>-` removes an entry. To turn off an option without a value, add `no-`, as in `--no-disabled`.',
+    table(
+      ['Option', 'Job field'],
+      rows.map(([flags]) => [flags, code(fields.get(/--([\w-]+)/.exec(flags)[1]))]),
+    ),
+  ];
 }
 
 /** The commands that get a section. A group gets one only to show its alias. */
