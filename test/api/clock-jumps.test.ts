@@ -164,6 +164,27 @@ test('a reset ends the attempts that were running, and moves the output of an ea
   await world.verify();
 });
 
+test('waiting instead of a reset repeats no early run, and the schedule continues afterwards', {
+  slow: true,
+}, async () => {
+  const { cluster, started, put } = await setup();
+  const world = worldOf(cluster);
+  await put('daily', '@daily');
+  await world.reboot(DAY_MS);
+  await cluster.runFor(10_000);
+  const totals = [started.length];
+
+  await world.setClocks(0);
+  for (const hours of [0, 13, 12, 12]) {
+    cluster.jump(hours * HOUR_MS);
+    await cluster.runFor(10_000);
+    totals.push(started.length);
+  }
+
+  assert.deepEqual(totals, [1, 1, 1, 1, 2]);
+  assert.notEqual(started[1], started[0]);
+});
+
 test('a retry whose start time has passed finds its run before any entry has recorded the jump', {
   slow: true,
 }, async () => {

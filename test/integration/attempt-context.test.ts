@@ -2,15 +2,17 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect as connectNats, headers as natsHeaders } from 'nats';
 import type { Span } from '../../src/api/telemetry/run-spans.ts';
 import { createClient } from '../../src/client/connect.ts';
 import { traceIdOf, traceparentOf } from '../../src/jobs/ids.ts';
 import { writeSequencedKey } from '../../src/jobs/runs/sequenced-key.ts';
-import { startDevNode, until } from '../helpers/dev-node.ts';
+import { startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 
 const spans: Span[] = [];
@@ -144,6 +146,30 @@ test('child runs and batch result listings distinguish an omitted result from a 
     [undefined, true, true, true],
   );
   assert.deepEqual(listed, [undefined, true, undefined, true]);
+});
+
+test('a child gets data that is too large for a result if its parent returns a reference', async () => {
+  const carillon = openClient();
+  const [file, data] = [join(await temporaryDirectory(), 'export'), 'x'.repeat(2 ** 21)];
+  const parent = await carillon.queue('export');
+  parent.work(() => writeFile(file, data).then(() => file));
+  const child = await carillon.queue('import', { after: ['export'] });
+  const received = new Promise((resolve) => child.work((_payload, { parents }) => resolve(parents[0]?.result)));
+
+  await parent.enqueue(1);
+
+  assert.equal((await readFile(String(await received))).length, data.length);
+});
+
+test('a job that deduplicates on CARILLON_RUN takes effect once per run, although it is retried', async () => {
+  const file = join(await temporaryDirectory(), 'effects');
+  const command = `grep -qsx "$CARILLON_RUN" ${file} || echo "$CARILLON_RUN" >>${file}; test $CARILLON_ATTEMPT = 2`;
+  const queue = await openClient().queue('charge', { command, retry: { delay: 1 } });
+
+  const ids = [await queue.enqueue(1), await queue.enqueue(2)];
+  for (const id of ids) await queue.result(id);
+
+  assert.deepEqual((await readFile(file, 'utf8')).trim().split('\n').sort(), ids.sort());
 });
 
 test('a request that is retried from another span returns the same run', async () => {

@@ -98,6 +98,73 @@ describe('stream ranges', { concurrency: true }, () => {
     assert.ok(requests.getReceived() > 0);
   });
 
+  test('a trial restore without slots or the production NATS runs nothing, and takes no message', async (t) => {
+    const [job, file] = [await setUp('production'), join(directory, 'trial.gz')];
+    const tick = streamJob('tick', manager, node, directory);
+    await job.put();
+    await job.isPulling();
+    // Only the trial enables it, so any output is the trial's.
+    await tick.put({ nats_stream: '', schedule: '@every 1s', disabled: true });
+    assert.equal((await node.cli('backup', file)).code, 0);
+    const trial = await startDevNode({ args: ['--slots', '0'] });
+    t.after(() => trial.stop());
+    tick.server = trial;
+
+    assert.equal((await trial.cli('restore', file)).code, 0);
+    await tick.post('enable');
+    await eventually(/no-target|"ran"/, () => tick.get('/v1/jobs/tick/fires'));
+    await job.publish('eu', ...numbers(1, 10));
+    await job.acknowledged(10);
+
+    assert.deepEqual(await tick.lines(), []);
+    assert.deepEqual((await trial.call('GET', '/v1/runs?job=production&consistent=true')).body['items'], []);
+    await job.ran(...numbers(1, 10));
+  });
+
+  test('a job on the origin records a loss that a job on a copy cannot see', async () => {
+    const origin = await setUp('origin');
+    await manager.streams.add({ name: 'copy', subjects: ['copy.>'] });
+    const copy = streamJob('copy', manager, node, directory);
+    for (const job of [origin, copy]) {
+      await job.put();
+      await job.isPulling();
+    }
+    await origin.post('disable');
+    await eventually(0, async () => (await origin.consumer())?.num_waiting);
+    await origin.publish('eu', '1', 'lost', '3');
+    await manager.streams.deleteMessage('origin', 2);
+
+    await manager.streams.update('copy', { sources: [{ name: 'origin' }] });
+    await origin.post('enable');
+
+    for (const job of [origin, copy]) await job.ran('1', '3');
+    await origin.hasRanges('2-2 discarded gone');
+    assert.deepEqual(await copy.ranges(), []);
+  });
+
+  test('a job that moves from a mirror to its origin runs the stored messages again, unless it sets `starts_at`', async () => {
+    const upstream = await setUp('upstream');
+    await upstream.publish('eu', 'old');
+    const startMs = Math.ceil((Date.now() + 1) / 1_000) * 1_000;
+    const move = async (name: string, fields: object): Promise<StreamJob> => {
+      await manager.streams.add({ name, mirror: { name: 'upstream' } });
+      const job = streamJob(name, manager, node, directory);
+      await job.put();
+      await job.ran('old');
+      await job.put({ nats_stream: 'upstream', ...fields });
+      await eventually(undefined, job.consumer);
+      return job;
+    };
+
+    const plain = await move('mirror-plain', {});
+    const dated = await move('mirror-dated', { starts_at: new Date(startMs).toISOString() });
+    await eventually(true, async () => Date.now() > startMs);
+    await upstream.publish('eu', 'new');
+
+    await plain.ran('old', 'old', 'new');
+    await dated.ran('old', 'new');
+  });
+
   test("widening a work queue's filter replays nothing, and deleting the consumer then runs the older messages", async () => {
     const job = await setUp('widen', { retention: 'workqueue' });
     await job.publish('us', '1', '2', '3');

@@ -199,6 +199,27 @@ test('a delivery is rejected if a query parameter is not a valid value for its j
   assert.equal((await hook.deliver('{}', githubHeaders('push', '{}'), 'deploy?env=prod')).status, 202);
 });
 
+for (const [cause, fields, status] of [
+  ['a wrong secret', { webhookSecret: 'another-long-text' }, 404],
+  ['a disabled job', { disabled: true }, 404],
+  ['an overlap', { concurrency: 'forbid' }, 409],
+  ['a full backlog', { maxBacklog: 1 }, 429],
+] as const)
+  test(`a delivery that was refused for ${cause} runs once when it is delivered again with its ID`, async () => {
+    const hook = webhookFixture();
+    const send = () => hook.deliver('order', { ...githubHeaders('push', 'order'), 'x-github-delivery': 'd7' });
+    await hook.deliver('earlier');
+    hook.put(fields);
+    assert.equal((await send()).status, status);
+    assert.equal((await hook.why()).refused_deliveries?.length, 1);
+
+    hook.put({});
+    const [second, third] = [await send(), await send()];
+
+    assert.deepEqual([second.status, second.repeated, third.run], [202, undefined, second.run]);
+    assert.equal(hook.stdin(second.run), 'order');
+  });
+
 test('deliveries with different inputs are neither deduplicated nor combined into one run', async () => {
   const hook = webhookFixture({ inputs: INPUTS, gatherMs: 30_000 });
   const send = async (id: string, query: string) =>

@@ -86,6 +86,22 @@ test("a first attempt fails for good if the stream discards its message as anoth
   assert.match(textOf(second), /discarded the message as a duplicate of message \d+: a run of another cluster/);
 });
 
+test('runs of two clusters with the same ID are both stored if each cluster has its own stream', async () => {
+  for (const name of ['p0', 'p1'])
+    await listener.request(`$JS.API.STREAM.CREATE.${name}`, JSON.stringify({ name, subjects: [`${name}.*`] }));
+
+  for (const attempt of [1, 2]) {
+    const task = natsTask({ mode: 'jetstream' });
+    const execution = task.execution.replace(/1$/, `${attempt}`);
+    for (const name of ['p0', 'p1']) {
+      const config = { ...task.config, subject: `${name}.close` };
+      const result = await run(executor, { ...task, attempt, execution, config });
+
+      assert.equal(textOf(result), `stored in stream ${name} as message ${attempt}\n`);
+    }
+  }
+});
+
 test("a retry does not store its message twice, even after the stream's duplicate window", async () => {
   // The default duplicate window is two minutes: https://docs.nats.io/nats-concepts/jetstream/streams
   const stream = {
