@@ -1,8 +1,10 @@
 /** `npm run study`: runs the missing measurements, and writes `bench/REPORT.md` and `bench/study/results/README.md`. */
 import { readArguments } from '../../test/helpers/arguments.ts';
+import { projectRoot } from '../../test/helpers/project-root.ts';
 import { startCluster } from '../cluster.ts';
 import { findDkron, startDkron } from '../dkron/dkron-cluster.ts';
 import { whyLimitsUnavailable } from '../limits.ts';
+import { versionOf } from '../machine.ts';
 import { createProgress } from '../progress.ts';
 import { containers } from './containers.ts';
 import { costs } from './costs.ts';
@@ -46,6 +48,7 @@ const repetitionsMax = Number(values.repetitions ?? Number.POSITIVE_INFINITY);
 if (values.repetitions !== undefined && !/^[1-9][0-9]*$/.test(values.repetitions))
   fail(`--repetitions ${values.repetitions}: expected a positive integer`, 2);
 
+const version = versionOf(projectRoot());
 const commit = sourceCommit();
 if (values.report !== true) await measureMissing();
 await writeReport(PARTS);
@@ -85,7 +88,7 @@ async function measureMissing(): Promise<void> {
     const left = `${index + 1} of ${missing.length}, ${Math.ceil(secondsLeft / 60)} min left`;
     progress.step(`${left}: ${part.name} ${cell.key}`);
     secondsLeft -= cell.seconds;
-    const metadata = { key: cell.key, commit, date: new Date().toISOString(), machine: MACHINE };
+    const metadata = { key: cell.key, version, commit, date: new Date().toISOString(), machine: MACHINE };
     try {
       await saveResult(part.name, { ...metadata, result: await measureWithin(cell, study) });
     } catch (reason) {

@@ -42,14 +42,17 @@ function reportOf(chapters: readonly Chapter[], results: readonly StoredResult[]
     `# What availability costs: Carillon and Dkron side by side
 
 Carillon and Dkron are both distributed job schedulers: servers agree through Raft on what is due, and agents run the jobs.
-This report compares them under the same workloads, each with three servers and two agents on one two-core machine. Carillon
+This report compares them under the same workloads, each with three servers and two agents on a two-core machine. Carillon
 has higher throughput and fails over faster. Dkron needs less memory in normal operation, is cheaper when idle, and has the better
-median latency under overload.`,
+median latency under overload.
+
+The rows above failover quote [the current benchmarks](#throughput-and-latency). **All other figures are from a separate study of
+Carillon ${listDistinct(results.map(({ version }) => version))}**, with [its own setup](#method).`,
     table(['', ...SIDES], rows).join('\n'),
     ...chapters.map(({ overview = '' }) => overview),
     `## Method
 
-- All nodes and the load generator share one virtual machine (${listDistinct(results.map(({ machine }) => machine))}). Nothing was measured across a real network.
+- In the study, all nodes and the load generator share one virtual machine (${listDistinct(results.map(({ machine }) => machine))}). Nothing was measured across a real network.
 - The machine was otherwise idle, except during the container tests. The nodes ran from a checkout; the figures of the \`dkron\` benchmark have [their own setup](README.md#compared-with-dkron).${singleRepetition}
 - Dkron was built from its main branch at 3e5ce60, after 4.0.9.
 - [The full results](study/results/README.md) have every table, the Carillon commits and the commands to reproduce them.
@@ -66,7 +69,7 @@ availability. This page answers the same questions for Carillon, and compares Dk
 a summary, see [the report](../../REPORT.md).`,
     `## Method
 
-- **Source:** Carillon at ${listDistinct(results.map(({ commit }) => commit))}; Dkron's main branch at 3e5ce60, after 4.0.9.
+- **Source:** Carillon ${listDistinct(results.map(({ version }) => version))} at ${listDistinct(results.map(({ commit }) => commit))}; Dkron's main branch at 3e5ce60, after 4.0.9.
 - **Machine:** ${listDistinct(results.map(({ machine }) => machine))}.
 - All nodes, nats-server and the load generator share this machine, so adding a node adds work but no CPU. It was otherwise
   idle, except during the container tests.${singleRepetition}

@@ -7,6 +7,7 @@ import { projectRoot } from '../../test/helpers/project-root.ts';
 
 export interface StoredResult {
   readonly key: string;
+  readonly version: string;
   /** The last commit that changed `src`. */
   readonly commit: string;
   readonly date: string;
