@@ -27,7 +27,7 @@ export interface Scale {
   readonly jobCounts: readonly number[];
   /** Additional jobs that are saved together and fall due together. */
   readonly jobsAtOnce: number;
-  /** The time allowed for saving those jobs. */
+  /** The time allowed for saving those jobs, unless `--seconds` is given. */
   readonly jobsPutSeconds: number;
   /** Waiting runs of one job. `backlog` compares each size with no backlog. */
   readonly backlogs: readonly number[];

@@ -11,17 +11,17 @@ import { celeryEnvironment } from './environment.ts';
 const CONCURRENCY = 8;
 const CELERY_OPTIONS = `--concurrency ${CONCURRENCY} --without-gossip --without-mingle --without-heartbeat`;
 /** The arguments of `python`, by label. */
-const CELERY_WORKERS = Object.fromEntries(
+export const CELERY_WORKERS = Object.fromEntries(
   ['prefork', 'threads', 'gevent'].map((pool) => [
     `Celery, ${pool}`,
     `-m celery --app with_celery worker --pool ${pool} ${CELERY_OPTIONS}`,
   ]),
 );
-const CARILLON_WORKERS = {
+export const CARILLON_WORKERS = {
   'Carillon, processes': `-m carillon worker with_carillon:handlers --processes ${CONCURRENCY}`,
   'Carillon, threads': `with_carillon.py threads ${CONCURRENCY}`,
 };
-const BEST_POOL = "Celery's best pool";
+export const BEST_POOL = "Celery's best pool";
 
 export const CELERY_TARGETS: readonly Target[] = Object.keys(CARILLON_WORKERS).map((label) =>
   target('celery', shareLabel(label), 'sharePercent', 'at least', 200),

@@ -69,7 +69,7 @@ async function measure(context: BenchContext, count: number): Promise<Figure[]> 
       report(`resident, ${name}`, { megabytes: (processTree(pid)[0]?.residentBytes ?? 0) / 1e6 });
     report('leader, per idle second', await measureIdleLeader(system, statsDirectory));
 
-    const dueMs = 1_000 * Math.ceil(Date.now() / 1_000 + scale.jobsPutSeconds);
+    const dueMs = 1_000 * Math.ceil(Date.now() / 1_000 + (scale.loadSeconds ?? scale.jobsPutSeconds));
     const burstJobs = jobsAt('together', new Array<number>(scale.jobsAtOnce).fill(dueMs));
     report(`${burstSize} more by job put FILE`, await putFile(system, burstJobs));
     if (Date.now() > dueMs) throw new Error('the jobs fell due before all were saved');

@@ -4,7 +4,8 @@ import { originOf, type Results } from './results.ts';
 
 export const PAGES: readonly string[] = ['README.md', 'bench/README.md'];
 
-const MARKED = /(<!-- generated: ([\w-]+) -->\s*).*?(\s*<!-- end -->)/gs;
+/** The white space after the first marker is repeated before the second. */
+const MARKED = /(<!-- generated: ([\w-]+) -->(\s*)).*?<!-- end -->/gs;
 
 /** A passage stays as it is until all of its results exist. */
 export function fillPage(page: string, results: Results): string {
@@ -12,10 +13,10 @@ export function fillPage(page: string, results: Results): string {
     const origins = Object.entries(results).map(([name, result]) => `${name}: ${originOf(result)}`);
     throw new Error(`the results are not of one version and machine:\n${origins.join('\n')}`);
   }
-  return page.replaceAll(MARKED, (unchanged, start: string, name: string, end: string) => {
+  return page.replaceAll(MARKED, (unchanged, start: string, name: string, space: string) => {
     const passage = PASSAGES[name];
     if (passage === undefined) throw new Error(`unknown passage: ${name}`);
     const inputs = passage.from.flatMap((result) => results[result] ?? []);
-    return inputs.length < passage.from.length ? unchanged : `${start}${passage.write(...inputs)}${end}`;
+    return inputs.length < passage.from.length ? unchanged : `${start}${passage.write(...inputs)}${space}<!-- end -->`;
   });
 }

@@ -1,12 +1,19 @@
 /** The generated passages. They state figures without judging them, so that they stay true for any result. */
+import { BEST_POOL, CARILLON_WORKERS, CELERY_WORKERS } from '../celery/celery.ts';
 import { BASELINE, FETCH, IDLE, LATENESS } from '../dkron/labels.ts';
 import { DKRON_MEMORY, type Measure } from '../figure.ts';
-import { formatNumber, table } from '../markdown.ts';
-import { rowLabel } from '../queues/queues.ts';
+import { formatNumber } from '../markdown.ts';
+import { CRON_LATENESS } from '../production/cron-job.ts';
+import { DELAYED } from '../queues/delayed.ts';
+import { MEMORY, rowLabel } from '../queues/queues.ts';
 import { ROWS, type Row } from '../queues/round.ts';
 import { SIDE_NAMES, type SideKey } from '../queues/sides.ts';
+import { etcdLabel, hostsLabel, IN_FLIGHT, putLabel } from '../raft/etcd.ts';
+import { failoverLabel } from '../raft/failover.ts';
 import { dueLabel } from '../schedules/due-at-once.ts';
-import { figureOf, measured, originOf, type Result, type ResultName } from './results.ts';
+import { AFTER_BURST, BURST, NOT_EXACTLY_ONCE, SAVE, STORED } from '../schedules/schedules.ts';
+import { figureOf, figuresOf, measured, originOf, type Result, type ResultName } from './results.ts';
+import { formatRatio, listOf, type Measurement, type Shown, tableOf } from './tables.ts';
 
 interface Passage {
   readonly from: readonly ResultName[];
@@ -14,24 +21,41 @@ interface Passage {
 }
 
 export const PASSAGES: Readonly<Record<string, Passage>> = {
+  'failover-headline': { from: ['failover'], write: failoverHeadline },
   'jobs-headline': { from: ['lateness', 'dkron'], write: jobsHeadline },
   'queue-headline': { from: ['queues'], write: queueHeadline },
   dkron: { from: ['lateness', 'dkron'], write: dkronSection },
   queues: { from: ['queues'], write: queueSection },
   schedules: { from: ['schedules'], write: scheduleSection },
+  celery: section('celery', celeryTables),
+  delayed: section('delayed', delayedTables),
+  'stored-schedules': section('stored-schedules', storedScheduleTables),
+  etcd: section('etcd', etcdTables),
+  failover: section('failover', (result) => [
+    listOf(result, [
+      ['Median', 'p50Ms'],
+      ['Longest', 'maxMs'],
+      ['Failovers', 'count'],
+    ]),
+  ]),
+  jobs: section('jobs', (result) => [
+    listOf(result, [
+      ['Time', 'maxMs'],
+      ['Memory', 'megabytes'],
+      ['Rows read', 'rowsRead'],
+    ]),
+  ]),
 };
 
-/** A table row: one measurement of several sides. */
-interface Measurement<Side> {
-  readonly title: string;
-  readonly measure: keyof typeof UNITS;
-  readonly label: (side: Side) => string;
+function section(name: ResultName, tables: (result: Result) => string[]): Passage {
+  return { from: [name], write: (result) => [sourceOf(result), ...tables(result)].join('\n\n') };
 }
 
-/** A table column: a side's value, or its ratio to another side's. */
-type Column<Side> = readonly [heading: string, side: Side, relativeTo?: Side];
-
-const UNITS = { perSecond: '/s', latenessMs: ' ms', p50Ms: ' ms', nodeCpuUs: ' ms', megabytes: ' MB' } as const;
+function failoverHeadline(result: Result): string {
+  const median = (fault: string): string => formatNumber(measured(result, failoverLabel(fault), 'p50Ms'));
+  return `With three servers on one machine, the median failover takes ${median('kill -9')} ms after a crash,
+  and ${median('SIGSTOP')} ms if the leader freezes.`;
+}
 
 function jobsHeadline(lateness: Result, manual: Result): string {
   const late = (side: string, label: string): string =>
@@ -47,15 +71,19 @@ function jobsHeadline(lateness: Result, manual: Result): string {
 }
 
 function queueHeadline(result: Result): string {
-  const rate = (side: SideKey): number => measured(result, rowLabel(side, 'steady'), 'perSecond');
-  const times = (side: SideKey, other: SideKey): string => formatRatio(rate(side) / rate(other));
+  const rate = (side: SideKey, row: Row = 'steady'): number => measured(result, rowLabel(side, row), 'perSecond');
+  const times = (side: SideKey, other: SideKey, row?: Row): string => formatRatio(rate(side, row) / rate(other, row));
+  const otherLoad = (row: Row, condition: string): string =>
+    figureOf(result, rowLabel('node', row)) === undefined
+      ? ''
+      : `\n  ${condition}, one node reaches ${times('node', 'bullmq', row)} times BullMQ's rate.`;
   return `On ${result.machine.cores} cores, one node processes ${formatNumber(rate('node'))} queued runs a second in steady state,
   each synced to disk. That is ${times('node', 'bullmq')} times BullMQ's rate, with both keeping ${formatNumber(result.scale.keptResults)} results. Three servers reach
-  ${times('cluster', 'bullmq')} times BullMQ's rate on a single Redis, and ${times('cluster', 'bullmq-replicated')} times its rate on a Redis that also waits for a second synced copy.`;
+  ${times('cluster', 'bullmq')} times BullMQ's rate on a single Redis, and ${times('cluster', 'bullmq-replicated')} times its rate on a Redis that also waits for a second synced copy.${otherLoad('separate', 'When producers cannot combine calls')}${otherLoad('drain', 'When draining a backlog')}`;
 }
 
 function dkronSection(lateness: Result, manual: Result): string {
-  const row = (title: string, label: string, measure: keyof typeof UNITS): Measurement<string> => ({
+  const row = (title: string, label: string, measure: Shown): Measurement<string> => ({
     title,
     measure,
     label: (side) => `${side}, ${label}`,
@@ -94,19 +122,15 @@ function queueSection(result: Result): string {
       label: (side) => rowLabel(side, row),
     }),
   );
-  const sides = ['node', 'cluster', 'bullmq', 'bullmq-replicated', 'jetstream', 'pg-boss'] as const;
   return [
     `The steady state keeps ${formatNumber(result.scale.keptResults)} results. On the [replicated Redis](METHODS.md#the-replicated-redis), each write waits for a second synced copy,\nas on three servers. ${sourceOf(result)}`,
     '![Queued runs](charts/queued-runs.svg)',
-    tableOf(
-      result,
-      rows,
-      sides.map((side) => [SIDE_NAMES[side], side]),
-    ),
+    sideTable(result, [...rows, sideRow(MEMORY, 'megabytes', 'peak memory of a server, without a backlog')]),
     tableOf(result, rows, [
       ['One node ÷ BullMQ', 'node', 'bullmq'],
       ['Three servers ÷ BullMQ', 'cluster', 'bullmq'],
       ['Three servers ÷ replicated BullMQ', 'cluster', 'bullmq-replicated'],
+      ['Three servers ÷ JetStream', 'cluster', 'jetstream'],
       [`One node ÷ ${result.baselineVersion}`, 'node', 'baseline-node'],
       [`Three servers ÷ ${result.baselineVersion}`, 'cluster', 'baseline-cluster'],
     ]),
@@ -132,43 +156,90 @@ function scheduleSection(result: Result): string {
   ].join('\n\n');
 }
 
+function celeryTables(result: Result): string[] {
+  const rate: Measurement<string> = { title: 'throughput', measure: 'perSecond', label: (worker) => worker };
+  const ours = Object.keys(CARILLON_WORKERS);
+  return [
+    '![One Python worker](charts/celery.svg)',
+    tableOf(
+      result,
+      [rate, { ...rate, title: 'CPU time per task', measure: 'nodeCpuUs' }],
+      [...ours, ...Object.keys(CELERY_WORKERS)].map((worker) => [worker, worker]),
+    ),
+    tableOf(
+      result,
+      [rate],
+      ours.map((worker) => [`${worker} ÷ ${BEST_POOL}`, worker, BEST_POOL]),
+    ),
+  ];
+}
+
+function delayedTables(result: Result): string[] {
+  return [
+    '![Delayed runs](charts/delayed.svg)',
+    sideTable(result, [
+      sideRow(DELAYED.enqueue, 'count', 'runs stored'),
+      sideRow(DELAYED.enqueue, 'perSecond'),
+      sideRow(DELAYED.restart, 'maxMs'),
+      sideRow(DELAYED.memory, 'megabytes'),
+    ]),
+  ];
+}
+
+function storedScheduleTables(result: Result): string[] {
+  return [
+    sideTable(result, [
+      sideRow(SAVE, 'count', 'schedules saved'),
+      sideRow(SAVE, 'perSecond', 'rate of saving'),
+      sideRow(STORED, 'megabytes'),
+      sideRow(AFTER_BURST, 'megabytes'),
+      sideRow(BURST, 'count', 'runs in the burst'),
+      sideRow(BURST, 'maxMs', 'lateness of the last run'),
+      sideRow(NOT_EXACTLY_ONCE, 'count'),
+      sideRow(CRON_LATENESS, 'count', 'another job, due every second: missed or skipped times'),
+      sideRow(CRON_LATENESS, 'maxMs', 'its greatest lateness'),
+    ]),
+  ];
+}
+
+function etcdTables(result: Result): string[] {
+  const rows = (operation: string, ours: (inFlight: number) => string): Measurement<string>[] =>
+    IN_FLIGHT.filter((inFlight) => figureOf(result, ours(inFlight))).map((inFlight) => ({
+      title: `${operation}, ${inFlight} in flight`,
+      measure: 'perSecond',
+      label: (side) => (side === 'etcd' ? etcdLabel : ours)(inFlight),
+    }));
+  return [
+    tableOf(
+      result,
+      [...rows('Raft alone', hostsLabel), ...rows('saving a job', putLabel)],
+      [
+        ['Carillon', 'Carillon'],
+        ['etcd', 'etcd'],
+        ['Ratio', 'Carillon', 'etcd'],
+      ],
+    ),
+  ];
+}
+
+function sideRow(label: string, measure: Shown, title: string = label): Measurement<SideKey> {
+  return { title, measure, label: (side) => `${SIDE_NAMES[side]}: ${label}` };
+}
+
+function sideTable(result: Result, rows: readonly Measurement<SideKey>[]): string {
+  const sides = ['node', 'cluster', 'bullmq', 'bullmq-replicated', 'jetstream', 'pg-boss'] as const;
+  return tableOf(
+    result,
+    rows,
+    sides.map((side) => [SIDE_NAMES[side], side]),
+  );
+}
+
+/** Also lists failed and unavailable sides, which a table would omit. */
 function sourceOf(result: Result): string {
   const { isPackage, machine, command } = result;
-  return `The figures are from ${originOf(result)},\nrun from ${isPackage ? 'the package' : 'a checkout'} at ${machine.commit}:\n\`${command}\`.`;
-}
-
-/** Omits the rows and columns that were not measured. */
-function tableOf<Side>(result: Result, rows: readonly Measurement<Side>[], columns: readonly Column<Side>[]): string {
-  const shown = columns.filter((column) => rows.some((row) => cellOf(result, row, column) !== ''));
-  const lines = rows.map((row) => [row.title, ...shown.map((column) => cellOf(result, row, column))]);
-  const filled = lines.filter(([, ...cells]) => cells.some((cell) => cell !== ''));
-  if (filled.length === 0) throw new Error(`the result of "${result.command}" lacks "${rows[0]?.title}"`);
-  return table(['Measurement', ...shown.map(([heading]) => heading)], filled).join('\n');
-}
-
-function cellOf<Side>(
-  result: Result,
-  { label, measure }: Measurement<Side>,
-  [, side, relativeTo]: Column<Side>,
-): string {
-  const figure = figureOf(result, label(side));
-  if (figure?.isFailure) return 'failed';
-  const value = figure?.measures[measure];
-  if (value === undefined) return '';
-  if (relativeTo === undefined)
-    return `${formatNumber(measure === 'nodeCpuUs' ? value / 1_000 : value)}${UNITS[measure]}`;
-  const other = figureOf(result, label(relativeTo));
-  if (other?.measures[measure] === undefined) return '';
-  const ratio = formatRatio(value / other.measures[measure]);
-  const each = figure?.rounds?.map((round, at) => Number(round[measure]) / Number(other.rounds?.[at]?.[measure]));
-  return each === undefined
-    ? ratio
-    : `${ratio} (${each
-        .sort((left, right) => left - right)
-        .map(formatRatio)
-        .join(', ')})`;
-}
-
-function formatRatio(ratio: number): string {
-  return ratio.toFixed(ratio < 2 ? 2 : 1);
+  const gaps = figuresOf(result).filter(({ isFailure, measures }) => isFailure || Object.keys(measures).length === 0);
+  const warning =
+    gaps.length === 0 ? '' : `\n**Failed or not measured:** ${gaps.map(({ label }) => label).join('; ')}.`;
+  return `The figures are from ${originOf(result)},\nrun from ${isPackage ? 'the package' : 'a checkout'} at ${machine.commit}:\n\`${command}\`.${warning}`;
 }

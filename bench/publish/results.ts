@@ -7,7 +7,18 @@ import { versionOf } from '../machine.ts';
 import type { Report } from '../report.ts';
 
 /** The values of `--save`. */
-export const RESULT_NAMES = ['lateness', 'dkron', 'queues', 'schedules'] as const;
+export const RESULT_NAMES = [
+  'lateness',
+  'dkron',
+  'queues',
+  'schedules',
+  'stored-schedules',
+  'celery',
+  'delayed',
+  'etcd',
+  'failover',
+  'jobs',
+] as const;
 export type ResultName = (typeof RESULT_NAMES)[number];
 
 export interface Result extends Report {
@@ -38,8 +49,12 @@ export function readResults(): Results {
   return Object.fromEntries(stored.map((name) => [name, JSON.parse(readFileSync(fileOf(name), 'utf8'))]));
 }
 
-export function figureOf({ sections }: Result, label: string): Figure | undefined {
-  return sections.flatMap(({ figures }) => figures).find((figure) => figure.label === label);
+export function figuresOf({ sections }: Result): Figure[] {
+  return sections.flatMap(({ figures }) => figures);
+}
+
+export function figureOf(result: Result, label: string): Figure | undefined {
+  return figuresOf(result).find((figure) => figure.label === label);
 }
 
 export function measured(result: Result, label: string, measure: Measure): number {

@@ -15,6 +15,12 @@ const RUNS_PER_CALL = 5_000;
 const CALLERS = 4;
 const SUBMIT_MS_MAX = 120_000;
 
+export const DELAYED = {
+  enqueue: 'bulk enqueue of delayed runs',
+  restart: 'restart time',
+  memory: 'memory after the restart',
+} as const;
+
 export interface DelayedSide {
   readonly name: string;
   readonly kind: Kind;
@@ -38,21 +44,20 @@ export async function measureDelayed({ scale, progress }: BenchContext, { name, 
   try {
     progress.step(`delayed: ${runs} delayed runs, ${name}`);
     const { count, ...costs } = await submitDelayed(kind, system, runs);
-    const countText = count.toLocaleString('en');
     const hitTimeLimit = count < runs;
-    add('bulk enqueue of delayed runs', { count, ...costs }, hitTimeLimit ? 'stopped at the time limit' : undefined);
+    add(DELAYED.enqueue, { count, ...costs }, hitTimeLimit ? 'stopped at the time limit' : undefined);
     const startedAtMs = nowMs();
     if (database === null) {
       await system.close();
       const node = await startNode({ directory });
       system = node;
-      add(`restart with ${countText} delayed runs`, { maxMs: node.firstResponseMs });
-    } else add(`restart with ${countText} delayed runs`, { maxMs: await restart(database) });
+      add(DELAYED.restart, { maxMs: node.firstResponseMs });
+    } else add(DELAYED.restart, { maxMs: await restart(database) });
     progress.step(`delayed: ${name} restarted in ${Math.round(nowMs() - startedAtMs)} ms`);
     await pause(scale.idleSettleMs);
     const parts = system.processes.flatMap((process) => Object.values(memoryOf(process, [])));
     const bytes = parts.reduce((sum, part) => sum + part, 0);
-    add(`memory with ${countText} delayed runs`, { megabytes: bytes / 1e6 });
+    add(DELAYED.memory, { megabytes: bytes / 1e6 });
     return figures;
   } finally {
     await system.close();

@@ -16,7 +16,7 @@ const PERCENT_OF_BULLMQ = {
   node: { steady: 130, shared: 150, separate: 110, drain: 130 },
   cluster: { steady: 60, shared: 80, separate: 45, drain: 70 },
 } as const;
-const MEMORY = 'peak resident memory under load';
+export const MEMORY = 'peak resident memory under load';
 
 export const QUEUE_LOADS: readonly string[] = Object.keys(ROWS);
 

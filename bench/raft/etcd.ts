@@ -17,7 +17,7 @@ import { newPuts, PUTS_IN_FLIGHT, startServers, warmUpPuts } from './job-put.ts'
 import { connectClient, natsLoop } from './nats-load.ts';
 import { commitLabel, commitLoop, inFlightText, VALUE_BYTES, warmUpCommits } from './raft.ts';
 
-const IN_FLIGHT = [1, 64, 256] as const;
+export const IN_FLIGHT = [1, 64, 256] as const;
 const WARM_UP_IN_FLIGHT = 256;
 const WARM_UP_SECONDS_MAX = 5;
 
@@ -68,7 +68,7 @@ async function putRound(rounds: Rounds, scale: Scale): Promise<void> {
     const puts = newPuts();
     await warmUpPuts(connection, puts, scale);
     const load = { ...puts, inFlight: PUTS_IN_FLIGHT, seconds: scale.seconds };
-    rounds.add(PUT_LABEL, await natsLoop(connection, servers, load));
+    rounds.add(putLabel(PUTS_IN_FLIGHT), await natsLoop(connection, servers, load));
   } finally {
     await connection.close();
     await servers.close();
@@ -104,18 +104,20 @@ function comparisons(rounds: Rounds): Figure[] {
     ),
     rounds.share(
       `job.put, ${inFlightText(PUTS_IN_FLIGHT)}, as a share of etcd's rate`,
-      PUT_LABEL,
+      putLabel(PUTS_IN_FLIGHT),
       etcdLabel(PUTS_IN_FLIGHT),
     ),
   ];
 }
 
-const PUT_LABEL = `job.put over NATS, ${inFlightText(PUTS_IN_FLIGHT)}`;
+export function putLabel(inFlight: number): string {
+  return `job.put over NATS, ${inFlightText(inFlight)}`;
+}
 
-function hostsLabel(inFlight: number): string {
+export function hostsLabel(inFlight: number): string {
   return `Raft hosts over NATS, ${commitLabel(inFlight)}`;
 }
 
-function etcdLabel(inFlight: number): string {
+export function etcdLabel(inFlight: number): string {
   return `etcd, HTTP JSON, ${inFlightText(inFlight)}`;
 }

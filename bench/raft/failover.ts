@@ -35,7 +35,7 @@ export async function failover({ scale, progress }: BenchContext): Promise<Figur
       }
       figures.push({
         benchmark: 'failover',
-        label: `${fault} of the leader to the first acknowledged write`,
+        label: failoverLabel(fault),
         measures: { ...latencies.measures(), count: latencies.count },
         note: `in order, ms: ${samplesMs.join(' ')}`,
       });
@@ -45,6 +45,10 @@ export async function failover({ scale, progress }: BenchContext): Promise<Figur
     await connection.close();
     await servers.close();
   }
+}
+
+export function failoverLabel(fault: string): string {
+  return `${fault} of the leader to the first acknowledged write`;
 }
 
 async function measureFailover(

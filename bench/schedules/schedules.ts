@@ -43,9 +43,11 @@ const BURST_MS_MAX = 180_000;
 const MARGIN_MS = 3_000;
 const HALF_DAY_MS = 43_200_000;
 
-const STORED = 'peak resident memory, schedules saved';
-const AFTER_BURST = 'peak resident memory, after the burst';
-const NOT_EXACTLY_ONCE = 'schedules that did not run exactly once';
+export const SAVE = 'save schedules';
+export const BURST = 'burst, scheduled time to start';
+export const STORED = 'peak resident memory, schedules saved';
+export const AFTER_BURST = 'peak resident memory, after the burst';
+export const NOT_EXACTLY_ONCE = 'schedules that did not run exactly once';
 
 export const SCHEDULE_LOADS: readonly string[] = ['stored', 'due-at-once'];
 
@@ -129,7 +131,7 @@ async function measure(
   progress.step(`schedules: ${side.name} runs ${due.length}`);
   return [
     {
-      label: 'save schedules',
+      label: SAVE,
       measures: { count, ...saveMeasures },
       ...(hitTimeLimit && { note: 'stopped at the time limit', isFailure: isCarillon }),
     },
@@ -190,7 +192,7 @@ async function burst(
   const violations = pendingCustomers.size + unexpectedRuns;
   return [
     {
-      label: 'burst, scheduled time to start',
+      label: BURST,
       measures: { count, perSecond: (1_000 * count) / maxMs, ...lateness.measures() },
       note,
     },

@@ -50,7 +50,7 @@ const BENCHMARKS: readonly (readonly [string, Benchmark])[] = [
   ['file', file],
   ['list', list],
   ['page', page],
-  ['jobs', jobs],
+  ['jobs', (context) => jobs({ ...context, scale: { ...context.scale, loadSeconds: null } })],
   ['format-switch', formatSwitch],
   ['schedules', schedules],
   ['burst', (context) => burst({ ...context, scale: { ...context.scale, loads: ['16-slots'], loadSeconds: null } })],

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { type Figure, failureFigure } from '../../bench/figure.ts';
 import { chartsIn } from '../../bench/publish/charts.ts';
 import { fillPage, PAGES } from '../../bench/publish/pages.ts';
 import { PASSAGES } from '../../bench/publish/passages.ts';
-import { readResults } from '../../bench/publish/results.ts';
+import { RESULT_NAMES, type Result, readResults } from '../../bench/publish/results.ts';
 import type { Section } from '../../bench/report.ts';
 import { Rounds } from '../../bench/rounds.ts';
 import { dueLabel } from '../../bench/schedules/due-at-once.ts';
@@ -16,6 +17,14 @@ const read = (path: string): string => readFileSync(join(projectRoot(), path), '
 const outdated = (path: string): string => `${path} is out of date: run npm run bench:publish`;
 const results = readResults();
 const dkron = results.dkron ?? assert.fail();
+
+function resultWith(figures: readonly Figure[]): Result {
+  return { ...dkron, sections: [{ ...(dkron.sections[0] as Section), figures }] };
+}
+
+test('every published benchmark has a stored result', () => {
+  assert.deepEqual(Object.keys(results), RESULT_NAMES);
+});
 
 test('the READMEs contain every generated passage, as the stored results give it', () => {
   for (const name of Object.keys(PASSAGES))
@@ -50,8 +59,7 @@ test('a generated table has the medians, their ratio and the ratios within round
   const rounds = new Rounds('schedules');
   for (const latenessMs of [900, 300, 400]) rounds.add(dueLabel('cluster', 'last'), { latenessMs });
   for (const latenessMs of [100, 200, 50]) rounds.add(dueLabel('jetstream', 'last'), { latenessMs });
-  const sections = [{ ...(dkron.sections[0] as Section), figures: rounds.medians() }];
-  const schedules = { ...dkron, sections, scale: { ...dkron.scale, dueSchedules: 10 } };
+  const schedules = resultWith(rounds.medians());
 
   const page = fillPage('<!-- generated: schedules -->\nold\n<!-- end -->', { schedules });
 
@@ -61,4 +69,32 @@ test('a generated table has the medians, their ratio and the ratios within round
     '| lateness of the last handler | 400 ms | 100 ms | 4.0 (1.50, 8.0, 9.0) |',
     '<!-- end -->',
   ]);
+});
+
+test('a result without sides fills an empty passage with a row for each figure', () => {
+  const jobs = resultWith([
+    { benchmark: 'jobs', label: 'restart', measures: { maxMs: 1_500 } },
+    { benchmark: 'jobs', label: 'idle', measures: { megabytes: 200, rowsRead: 0 } },
+  ]);
+
+  const page = fillPage('<!-- generated: jobs -->\n\n<!-- end -->', { jobs });
+
+  assert.deepEqual(page.split('\n').slice(-4), [
+    '| restart | 1,500 ms |  |  |',
+    '| idle |  | 200 MB | 0 |',
+    '',
+    '<!-- end -->',
+  ]);
+});
+
+test('a failed or unavailable side is not omitted in silence', () => {
+  const delayed = resultWith([
+    { benchmark: 'delayed', label: 'Carillon, one node: restart time', measures: { maxMs: 1 } },
+    { benchmark: 'delayed', label: 'pg-boss: not compared', measures: {} },
+    failureFigure('delayed', 'BullMQ', 'exited'),
+  ]);
+
+  const page = fillPage('<!-- generated: delayed --><!-- end -->', { delayed });
+
+  assert.match(page, /Failed or not measured:\*\* pg-boss: not compared; BullMQ\./);
 });
