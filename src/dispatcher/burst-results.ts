@@ -10,6 +10,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Finish } from '../jobs/execution.ts';
 import { causeOfRun, parseExecutionId, partsOfRun } from '../jobs/ids.ts';
 import { CAUSE } from '../jobs/run.ts';
+import { isRetriedWhenLost } from '../jobs/runs/retry.ts';
 import type { Leader } from '../scheduler/leader/leader.ts';
 import { jobRow, statusRow } from '../scheduler/state/core/apply-context.ts';
 import type { State } from '../scheduler/state/core/state.ts';
@@ -130,7 +131,10 @@ export class BurstResults {
   }
 }
 
-/** Whether this is the success of a scheduled run on which no other run, deadline or job notification depends. */
+/**
+ * Whether this is the success of a scheduled run on which no other run, deadline or job notification depends, and which
+ * would not run again if its result were lost.
+ */
 function isRoutine(state: State, { execution, outcome }: Finish): boolean {
   const run = outcome === 'succeeded' ? parseExecutionId(execution)?.run : undefined;
   const row = run !== undefined && causeOfRun(run) === CAUSE.schedule ? jobRow(state, partsOfRun(run)[0]) : undefined;
@@ -139,6 +143,7 @@ function isRoutine(state: State, { execution, outcome }: Finish): boolean {
   return (
     (concurrency === 'allow' || concurrency === '') &&
     !ephemeral &&
+    !isRetriedWhenLost(row.job, 1) &&
     !recordsActivity(row.job) &&
     (limits ?? notify ?? mustStartWithinMs ?? mustSucceedBy) === null &&
     statusRow(state, row.uid).children.length === 0

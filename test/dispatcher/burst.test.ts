@@ -221,6 +221,14 @@ test('the result of a job that forbids overlap does not wait for the last fire',
   assert.deepEqual(resultsPerEntry(server), [1]);
 });
 
+test('a result does not wait if its loss would repeat the run', { slow: true }, () => {
+  const server = serverInMidBurst({ onLost: 'retry', retries: 1 });
+
+  report(server, ordered(server).slice(0, 1));
+
+  assert.deepEqual(resultsPerEntry(server), [1]);
+});
+
 test('routine results wait for at most five seconds, and their orders are not repeated', { slow: true }, () => {
   const server = serverInMidBurst();
 
