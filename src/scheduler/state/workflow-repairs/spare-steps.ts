@@ -50,9 +50,9 @@ export function spareSteps(
 ): RetryPlan {
   const undone = reset.steps.filter(isUndone);
   const successor = successorOfWorkflow(source, workflow.id, workflow.job, fire);
-  const claims = claimsAmong(source, workflow, successor ? [] : undone);
   const root = rootAmong(workflow, undone);
-  const whole = successor ?? (root && claims.get(root));
+  const whole = successor ?? (root && claimsAmong(source, workflow, [root]).get(root));
+  const claims = claimsAmong(source, workflow, whole ? [] : undone);
   const repeats = whole ?? [...claims.values()][0];
   if (!queuesSteps || repeats === undefined) return { ...reset, repeats };
   const needed = neededAmong(whole ? [] : undone, claims);

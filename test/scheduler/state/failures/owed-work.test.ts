@@ -362,3 +362,20 @@ test('a failed step is still owed after a backfill of its root has failed withou
   end('b');
   assert.deepEqual([work(failed), kept('b')], ['done', 0]);
 });
+
+test('a bulk retry that finds the root done searches for no repairs of the other steps', (t) => {
+  const children = Array.from({ length: 20 }, (_, index) => [`child-${index}`, 'a']);
+  const { machine, start, submit, active, end } = graph({ a: '', ...Object.fromEntries(children) });
+  const workflow = start('a');
+  const items = [{ run: active('a')[0]?.id as string, ordinal: null, targets: [machine.node('n2')] }];
+  machine.apply({ type: 'assign', nowMs: machine.nowMs, items });
+  submit({ type: 'cancel-workflow', workflow });
+  end('a');
+  const get = t.mock.method(machine.state, 'get');
+
+  const result = machine.submit({ type: 'retry-workflow', workflow, queuesSteps: true });
+
+  assert.equal(result.type === 'workflow' && result.repeats?.state, 'done');
+  const reads = get.mock.calls.filter(({ arguments: [key] }) => key === keys.workflow(workflow)).length;
+  assert.ok(reads < children.length, `${reads} reads`);
+});
