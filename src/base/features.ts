@@ -46,6 +46,7 @@ export const FEATURES = {
   'quarantined-backfills': [14, 'A quarantined job refuses backfills of its queue schedules'],
   'queue-history': [12, 'The history of queue activity'],
   'queue-schedules': [12, 'Queue schedules'],
+  'reserved-siblings': [14, 'A join takes no substitute for an unfinished parent with a common ancestor'],
   'retention-gaps': [14, 'Deletion by age waits for an hour after downtime or a clock jump'],
   'row-checksums': [14, 'Each server stores a checksum with each row, and verifies it on every read'],
   'row-parts': [13, 'A restore accepts a large row in parts'],

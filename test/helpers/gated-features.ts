@@ -95,6 +95,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'payload-lanes',
   'pending-jumps',
   'quarantined-backfills',
+  'reserved-siblings',
   'retention-gaps',
   'row-checksums',
   'running-peaks',

@@ -19,7 +19,7 @@ import {
   storeSlot,
   withParentRuns,
 } from '../workflows/matching.ts';
-import { sharedSlotOf } from '../workflows/shared-ancestor.ts';
+import { awaitsSibling, sharedSlotOf } from '../workflows/shared-ancestor.ts';
 import { putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
 import { claimTrigger, markRetried } from './record-repairs.ts';
 import { needsApproval, triggerChild } from './trigger-child.ts';
@@ -125,7 +125,9 @@ function fillSlot(
   // A job never runs in a workflow run with a substitute for a parent that has ended there.
   const isIntact = (other: string): boolean =>
     arrived.every((run) => run.workflow === other || !hasEndedHere(stepRow(state, other, run.job)));
-  const isFull = arrived.length === triggersOf(job).parents.length;
+  const isReserved = (run: ParentRunEnd): boolean =>
+    !waiting.some((other) => other === run.workflow) && awaitsSibling(applying, id, job, run);
+  const isFull = arrived.length === triggersOf(job).parents.length && !arrived.some(isReserved);
   const owner = !isFull ? undefined : isWaiting ? id : waiting.findLast((other) => isIn(other) && isIntact(other));
   storeSlot(applying, child, slot, owner === undefined ? arrived : []);
 

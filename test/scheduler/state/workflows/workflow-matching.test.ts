@@ -281,6 +281,21 @@ for (const [failing, other] of ['pq', 'qp'])
     assert.deepEqual(active('d').map(parentRuns), [[sibling.id, rerun.id].sort()]);
   });
 
+for (const [slow, other] of ['pq', 'qp'])
+  for (const outcome of ['succeeded', 'failed'] as const)
+    test(`a manual run of job ${slow} does not replace its unfinished run in a join, which runs once if that has ${outcome}`, () => {
+      const { runRoots, start, end, active } = sharedAncestorGraph();
+      const runByHand = () => end(slow as string, 'succeeded', start(slow as string));
+      runRoots();
+      const sibling = end(other as string);
+
+      runByHand();
+      const original = end(slow as string, outcome);
+      const used = outcome === 'succeeded' ? original : runByHand();
+
+      assert.deepEqual(active('d').map(parentRuns), [[sibling.id, used.id].sort()]);
+    });
+
 test("a job whose parent fails does not start with that parent's success from another workflow run", () => {
   const { start, end, active } = graph({ a: '', b: 'a', c: 'b', d: 'a, b, c' });
   const [fromRoot, fromMiddle] = [start('a'), start('b')];
