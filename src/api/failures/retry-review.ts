@@ -76,7 +76,7 @@ export class RetryReview {
       const isPartial = run.phase === 'partially-failed';
       const mayRepeat = !skipsRepaired && run.cause === CAUSE.schedule;
       const isExamined =
-        mode === 'preview' || isPartial || mayRepeat || (timing.atMs ?? timing.concurrencyKey) !== undefined;
+        mode !== 'write' || isPartial || mayRepeat || (timing.atMs ?? timing.concurrencyKey) !== undefined;
       if ((isExamined || run !== given) && ++reads % RUNS_PER_TURN === 0) await pause();
       if (!isExamined) continue;
       const isTaken = (skipsRepaired || mayRepeat) && (await this.#isSuperseded(row, run));
@@ -88,6 +88,7 @@ export class RetryReview {
         continue;
       }
       if (isPartial) this.#warn('partial', row);
+      if (mode === 'by-id' && this.#isMarkedParent(row, run)) this.#warn('marked', row);
       if (mayRepeat && isTaken) this.#warn('repeated', row);
       if (!this.options.isAsScheduled) this.#noteTiming(row, timing);
     }
@@ -112,6 +113,11 @@ export class RetryReview {
     const { atMs, concurrencyKey } = retryTiming(this.#reader, row, run, this.#nowMs);
     if (atMs === undefined && concurrencyKey === '' && this.#reader.get(keys.status(row.uid))?.openRuns)
       this.#warn('resubmitted', row);
+  }
+
+  #isMarkedParent({ uid }: JobRow, { job, workflow }: RunRow): boolean {
+    const as = workflow && this.#reader.get(keys.step(workflow.id, job, workflow.branch))?.mark?.as;
+    return (as === 'succeeded' || as === 'skipped') && (this.#reader.get(keys.status(uid))?.children?.length ?? 0) > 0;
   }
 
   async #isSuperseded({ uid }: JobRow, run: RunRow): Promise<boolean> {

@@ -24,6 +24,10 @@ const SURPRISES = {
     'a discarded failure of # is retried with its workflow run',
     'to continue without a step, use workflow mark before the retry',
   ],
+  marked: [
+    'the retry of a marked step of # also repeats its descendants',
+    'to retry only the step, use workflow retry ID --only JOB instead',
+  ],
   repeated: [
     'a backfill has already taken over a scheduled time of #, so its work runs twice',
     'until the cluster reaches feature level 14, retry only the runs of --phase owed',

@@ -260,3 +260,25 @@ test('a workflow retry warns of a discarded step, unless the step is marked', SL
   assert.match(warningOf(await post(BULK)), /discarded failure of c /);
   assert.deepEqual(runsOf('b', 'c'), [1, 2]);
 });
+
+for (const [as, level] of [
+  ['succeeded', undefined],
+  ['skipped', 13],
+] as const)
+  test(`the retry of a step marked as ${as} warns that it repeats descendants, which --only spares`, SLOW, async () => {
+    const steps = { b: { after: 'a' }, only: { after: 'a' }, leaf: { after: 'a' }, plain: { after: 'a' } };
+    const children = { c: { after: 'b' }, d: { after: 'only' }, e: { after: 'plain' } };
+    const { fire, get, post, runsOf } = await setup({ ...steps, ...children }, level);
+    const failed = await get(String(await fire(Object.keys(steps))));
+    const retry = async (name: string): Promise<string> =>
+      warningOf(await post(`runs/${failed.steps.find(({ job }) => job === name)?.run}/retry`));
+    for (const step of ['b', 'only', 'leaf']) await post(`workflows/${failed.id}/mark?step=${step}&as=${as}`);
+
+    await post('runs/retry?job=b&phase=failed');
+    await post(`workflows/${failed.id}/retry?only=only`);
+    assert.deepEqual(runsOf('b', 'c', 'only', 'd'), [1, 1, 2, 1]);
+
+    assert.match(await retry('b'), /marked step of b also repeats its descendants.*--only/);
+    assert.deepEqual([await retry('b'), await retry('leaf'), await retry('plain')], ['', '', '']);
+    assert.deepEqual(runsOf('b', 'c', 'leaf', 'e'), [2, 2, 2, 1]);
+  });
