@@ -71,11 +71,13 @@ async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: B
   const counts = { jobs: 0, runs: 0, open: 0 };
   let reportedMs = startedMs;
   let hasAgents = false;
+  let unsent = 0;
   async function* countedRows(): AsyncGenerator<readonly BackupRow[]> {
     for await (const batch of rows()) {
       for (const { key, value } of batch) {
         if (kindOfKey(key) === 'job') counts.jobs += 1;
         else if (kindOfKey(key) === 'run') counts.runs += 1;
+        else if (kindOfKey(key) === 'message') unsent += 1;
         hasAgents ||= kindOfKey(key) === 'agent';
         if (isOpenAttempt(head, { key, value })) counts.open += 1;
       }
@@ -91,6 +93,8 @@ async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: B
   for (progress = await send({ step: 'end' }); !progress.done; progress = await send({ step: 'end' }))
     await new Promise((resolve) => setTimeout(resolve, ENDING_POLL_MS));
   if (hasAgents) session.warn(AGENTS_RETURN);
+  if (unsent > 0)
+    session.warn(`dropped ${pluralize(unsent, 'notification')} that had not been delivered at the time of the backup`);
   if (isJson) return print(`${JSON.stringify({ rows: end.rows, ...counts })}\n`);
   const from = `cluster ${head.cluster} as of ${formatTime(head.loggedMs)}`;
   print(`restored ${pluralize(counts.jobs, 'job')} and ${pluralize(counts.runs, 'run')} of ${from}\n`);

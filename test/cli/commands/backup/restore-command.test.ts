@@ -10,6 +10,7 @@ import { packBackup } from '../../../../src/backup/state-items.ts';
 import { SecretBox } from '../../../../src/cluster/secret-box.ts';
 import { KNOWN_LEVEL } from '../../../../src/scheduler/state/model/feature-level.ts';
 import type { RecordRow } from '../../../../src/scheduler/state/model/record-rows.ts';
+import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { NOW_MS } from '../../../api/views.ts';
 import { statusOf } from '../../../calls/membership-status.ts';
 import { test } from '../../../helpers/slow.ts';
@@ -62,6 +63,20 @@ test('a restore lists only the secrets that are encrypted with another cluster k
   assert.equal(code, 0, error);
   assert.match(out, /^restored 0 jobs and 0 runs of cluster lost as of /);
   assert.match(error, /jobs cannot read them: database\. Start the nodes with that key/);
+});
+
+test('a restore counts the notifications that it drops, except those already abandoned', async () => {
+  const { backend, cli } = await serve();
+  backend.answer = { type: 'restore', progress: { after: '', rows: 0, isDone: true } };
+  Object.assign(backend.secrets, { list: async () => [] });
+  const rows = [keys.message(NOW_MS, 1), keys.message(NOW_MS, 2), keys.undelivered(0)].map((key) => ({
+    key,
+    value: '[2,{"type":"message"}]',
+  }));
+
+  for (const flags of [[], ['--json']])
+    assert.match((await cli(['restore', await backupFile(rows), ...flags])).error, /dropped 2 notifications /);
+  assert.equal((await cli(['restore', await backupFile(rows.slice(2))])).error, '');
 });
 
 /** Restores into a cluster that rejects `refusals` requests, because its feature level is not yet known. */
