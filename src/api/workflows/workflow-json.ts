@@ -3,6 +3,7 @@
 import { formatCaller } from '../../jobs/caller.ts';
 import type { RunState } from '../../jobs/run.ts';
 import { describeReason } from '../../jobs/runs/describe-outcome.ts';
+import { describeMiss } from '../../jobs/runs/describe-wait.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { logicalDateOf, STEP_REASON_DESCRIPTIONS } from '../../jobs/workflows/workflow.ts';
 import type { StepMark } from '../../scheduler/state/model/workflow-rows.ts';
@@ -76,8 +77,10 @@ function writeMark({ as, by, reason, atMs }: StepMark): NonNullable<WorkflowStep
 }
 
 /** Says why a step failed or has no run, or returns null. */
-function describeStep({ state, reason = '', blockers, continuedIn, failedAttempt }: ExplainedStep): string | null {
+function describeStep(step: ExplainedStep): string | null {
+  const { state, reason = '', blockers, continuedIn, failedAttempt, lacking } = step;
   if (failedAttempt !== undefined) return shorten(endingOf(failedAttempt), WHY_LENGTH_MAX);
+  if (lacking !== undefined && reason === 'no-target') return describeMiss(reason, lacking);
   if (state === 'continued') return `it joined workflow run ${continuedIn}`;
   if (state === 'upstream-failed')
     return blockers.length === 0 ? describeReason(state) : `${blockers.join(' and ')} did not succeed`;

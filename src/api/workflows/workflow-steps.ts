@@ -1,12 +1,13 @@
 /** Reads the steps of a workflow run, with what each is waiting for or why it could not run. */
 
 import { partsOfRun } from '../../jobs/ids.ts';
+import type { WaitContext } from '../../jobs/runs/describe-wait.ts';
 import type { Work } from '../../jobs/runs/work-state.ts';
 import { logicalDayOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { workOfStep } from '../../scheduler/state/model/owed-work.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
-import { stateOfRun } from '../../scheduler/state/model/run-lookup.ts';
+import { findRun, stateOfRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { ParentRunEnd } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView } from '../../scheduler/state/model/views.ts';
 import type { StepRow, StepRun, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
@@ -21,6 +22,8 @@ export interface ExplainedStep extends StepView {
   readonly blockers: readonly string[];
   /** The attempt that made its run fail, while the run is retained. */
   readonly failedAttempt?: ExecutionView | undefined;
+  /** What its missed run lacked, while the run is retained. */
+  readonly lacking?: WaitContext | undefined;
   readonly repair?: Work;
   readonly supersededBy?: string | undefined;
 }
@@ -56,6 +59,16 @@ export function explainStep(reader: DiskReader, workflow: WorkflowRow, merged: M
     return { ...step, state, blockers: [], failedAttempt: readListedRun(reader, run)?.item.telling };
   if (state === 'missed' && step.triggeredMs !== undefined)
     return { ...step, state, blockers: [], repair: workOfStep(reader, workflow, merged) };
+  if (state === 'missed' && run !== undefined) {
+    const [job, row] = [reader.get(keys.job(step.uid))?.job, findRun(reader, run)];
+    const lacking = job && {
+      lack: row?.lack,
+      tags: row?.change?.tags ?? job.tags,
+      executor: job.executor,
+      nodes: null,
+    };
+    return { ...step, state, blockers: [], lacking };
+  }
   const hasFailed = (parent: string): boolean => {
     const own = reader.get(keys.step(workflow.id, parent, step.branch));
     return own !== undefined && ['failed', 'cancelled'].includes(stepKindOf(own));

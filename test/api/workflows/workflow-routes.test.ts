@@ -314,3 +314,20 @@ test('a job that ran several times in a workflow run is one step, and `workflow 
   };
   assert.doesNotMatch(workflowText(fromOlderServer, 0), /OTHER RUN/);
 });
+
+test('a missed step says which worker or tag it lacked', { slow: true }, async () => {
+  const step = { after: 'a', start_within: '5s' };
+  const { cluster, start, get } = await workflowFixture({
+    a: {},
+    b: { ...step, command: undefined, executor: 'worker' },
+    c: { ...step, tags: { gpu: 'yes' } },
+  });
+  const id = await start('a');
+
+  await cluster.runFor(90_000);
+
+  assert.deepEqual(
+    (await get(id)).steps.map(({ why }) => why),
+    [null, 'no worker program was connected for the job', 'no node matched the tag gpu=yes'],
+  );
+});
