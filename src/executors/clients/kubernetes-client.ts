@@ -19,12 +19,17 @@ import { KubernetesApi, retryWhileUnavailable } from './kubernetes/system-kubern
 import { follow } from './kubernetes/system-kubernetes-follow.ts';
 import { AttemptJobs } from './kubernetes/system-kubernetes-jobs.ts';
 
+/** The `---` of a document with only comments, if anything. kubectl skips such documents, but `loadYaml` refuses them. */
+const EMPTY_DOCUMENT = /^---(?=(?:\s|#.*$)*(?:^---|(?![\s\S])))/gm;
+
 export async function run(options: KubernetesOptions, given: ClientContext): Promise<unknown> {
   const context = { ...given, cluster: clusterOf(process.env) };
   const { signal, task, execution } = context;
   const api = new KubernetesApi(options);
   const { CARILLON_NODE_PID: _pid, ...variables } = taskEnvironment({ ...task, execution });
-  const manifest = jobManifest(options, context, variables, (text) => loadYaml(withKubectlValues(text)));
+  const manifest = jobManifest(options, context, variables, (text) =>
+    loadYaml(withKubectlValues(text.replace(EMPTY_DOCUMENT, '#'))),
+  );
   const namespace = options.namespace || manifest.metadata.namespace || api.namespace;
   const jobs = new AttemptJobs(api, namespace, context);
   if (execution.endsWith(REMOVAL)) return jobs.removeAll(AbortSignal.timeout(REMOVE_MS));

@@ -83,6 +83,28 @@ test('a Job or CronJob manifest keeps its labels and settings', async () => {
   }
 });
 
+test('a manifest may have empty documents, but no second resource', async () => {
+  const job = `apiVersion: batch/v1
+kind: Job
+spec:
+  template:
+    spec:
+      containers:
+        - name: a
+          image: busybox
+          command:
+            - echo
+            - |-
+              ---
+`;
+  const outputOf = async (manifest: string): Promise<string> =>
+    textOf(await run(world.node, taskOf({ kubeconfig, manifest }, { executor: 'kubernetes' })));
+
+  assert.equal(await outputOf(`${job}---`), '---\n');
+  assert.equal(await outputOf(`---\n# Source: empty.yaml\n---\n${job}--- # end\r\n\r\n---\n`), '---\n');
+  assert.match(await outputOf(`${job}---\n---\n# next\n${job}`), /expected a single document/);
+});
+
 test("a manifest's octal modes, flags and dates mean what they do to kubectl", async () => {
   const manifest = `apiVersion: batch/v1
 kind: Job
