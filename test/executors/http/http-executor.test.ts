@@ -273,6 +273,25 @@ for (const [event, afterMs, lastBytes, isResent] of [
   });
 }
 
+test('a server that breaks the connection after its work gets a GET twice, but a POST once', async (context) => {
+  const http = new HttpExecutor({}, new VirtualClock());
+  const worked: unknown[] = [];
+  const breaking = createServer(({ socket, method, url }, response) => {
+    if (url !== '/work') return void response.end();
+    worked.push(method);
+    socket.destroy();
+  });
+  await once(breaking.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => breaking.close().closeAllConnections());
+  context.after(() => http.close());
+  const origin = `http://127.0.0.1:${(breaking.address() as AddressInfo).port}`;
+
+  for (const method of ['GET', 'POST'])
+    for (const path of ['/', '/work']) await run(http, taskOf({ method, url: origin + path }, { executor: 'http' }));
+
+  assert.deepEqual(worked, ['GET', 'GET', 'POST']);
+});
+
 test('a long response is truncated to its tail, and its full size is reported', async () => {
   const result = await call('/big/1000000');
 
