@@ -12,3 +12,14 @@ Object.assign(SystemClock.prototype, {
   },
   skippedMs: (): number => skippedMs,
 });
+
+const HOUR_MS = 3_600_000;
+/** Less than a day of the stepped clock. */
+const SHORT_HOUR_MS = 500;
+const { setInterval } = globalThis;
+
+// Old output files are deleted hourly, and the whole year takes less than a real hour.
+Object.assign(globalThis, {
+  setInterval: (callback: () => void, ms: number, ...rest: []) =>
+    setInterval(callback, ms === HOUR_MS ? SHORT_HOUR_MS : ms, ...rest),
+});
