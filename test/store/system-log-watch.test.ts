@@ -15,12 +15,14 @@ async function isLostAfter(change: (log: string) => Promise<void>): Promise<bool
   await writeFile(segmentPath(log, 1), '');
   const errors: Error[] = [];
   await new Promise<() => Promise<void>>((resolve, reject) => {
-    let changing: Promise<void> | undefined;
+    let polls = 0;
     const after: Clock['after'] = (_delayMs, poll) => {
-      changing ??= change(log).then(() => {
-        poll();
-        resolve(stop);
-      }, reject);
+      polls += 1;
+      if (polls === 1)
+        change(log).then(() => {
+          poll();
+          resolve(stop);
+        }, reject);
       return { cancel() {} };
     };
     const stop = watchLog(directory, { now: () => 0, monotonic: () => 0, after }, (error) => errors.push(error));
