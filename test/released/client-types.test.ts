@@ -47,6 +47,7 @@ function handle(to: string | null, context: WorkContext): string {
 }`;
 
 const release = await releasedBuild(process.env['CARILLON_UPGRADE_FROM']);
+const latest = await releasedBuild();
 const read = (path: string): string => readFileSync(join(release, path), 'utf8');
 
 test("the released client's examples and types compile against the current package", async () => {
@@ -87,21 +88,24 @@ function typeChecks(): string {
   const each = (names: string, check: (name: string) => string): readonly string[] => names.split(' ').map(check);
   return [
     "import type * as Current from 'carillon';",
+    "import type * as Latest from 'latest';",
     "import type * as Released from 'released';",
     'declare function assignable<From extends To, To>(): void;',
     ...each(INPUTS, (name) => `assignable<Released.${name}, Current.${name}>();`),
     ...each(OUTPUTS, (name) => `assignable<Current.${name}, Released.${name}>();`),
     // The compiler lists the operations whose response no longer fits, for example because an enum has grown.
     'type Misfits = { [N in Released.CallName]: Current.AnswerOf<N> extends Released.AnswerOf<N> ? never : N };',
+    // Values that a later release has added cannot be withdrawn. The run against the latest release checks those operations.
+    'type Grown = { [N in Released.CallName]: Latest.AnswerOf<N> extends Released.AnswerOf<N> ? never : N };',
     // Releases add checks to `doctor`.
-    "assignable<Misfits[Released.CallName], 'doctor'>();",
+    "assignable<Misfits[Released.CallName], Grown[Released.CallName] | 'doctor'>();",
     // Assignability alone misses a removed optional field.
     ...each(
       `${INPUTS} ${OUTPUTS} ${CLASSES}`,
       (name) => `assignable<keyof Released.${name}, keyof Current.${name}>();`,
     ),
     // Fails if either import has silently become `any`.
-    ...each('Released Current', (side) => `// @ts-expect-error\nassignable<${side}.Run['id'], number>();`),
+    ...each('Released Latest Current', (side) => `// @ts-expect-error\nassignable<${side}.Run['id'], number>();`),
   ].join('\n');
 }
 
@@ -120,7 +124,10 @@ async function compile(files: Readonly<Record<string, string>>): Promise<{ statu
     module: 'nodenext',
     types: ['node'],
     // Not a package, because the compiler treats two packages with the same name and version as one.
-    paths: { released: [join(release, 'dist/src/client/connect.d.ts')] },
+    paths: {
+      released: [join(release, 'dist/src/client/connect.d.ts')],
+      latest: [join(latest, 'dist/src/client/connect.d.ts')],
+    },
   };
   await writeFile(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: Object.keys(files) }));
   for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
