@@ -78,9 +78,9 @@ function writeMark({ as, by, reason, atMs }: StepMark): NonNullable<WorkflowStep
 
 /** Says why a step failed or has no run, or returns null. */
 function describeStep(step: ExplainedStep): string | null {
-  const { state, reason = '', blockers, continuedIn, failedAttempt, lacking } = step;
+  const { state, reason = '', blockers, continuedIn, failedAttempt, waitContext } = step;
   if (failedAttempt !== undefined) return shorten(endingOf(failedAttempt), WHY_LENGTH_MAX);
-  if (lacking !== undefined && reason === 'no-target') return describeMiss(reason, lacking);
+  if (waitContext !== undefined && reason === 'no-target') return describeMiss(reason, waitContext);
   if (state === 'continued') return `it joined workflow run ${continuedIn}`;
   if (state === 'upstream-failed')
     return blockers.length === 0 ? describeReason(state) : `${blockers.join(' and ')} did not succeed`;

@@ -22,8 +22,8 @@ export interface ExplainedStep extends StepView {
   readonly blockers: readonly string[];
   /** The attempt that made its run fail, while the run is retained. */
   readonly failedAttempt?: ExecutionView | undefined;
-  /** What its missed run lacked, while the run is retained. */
-  readonly lacking?: WaitContext | undefined;
+  /** Why its missed run could not start, while the run is retained. */
+  readonly waitContext?: WaitContext | undefined;
   readonly repair?: Work;
   readonly supersededBy?: string | undefined;
 }
@@ -61,13 +61,13 @@ export function explainStep(reader: DiskReader, workflow: WorkflowRow, merged: M
     return { ...step, state, blockers: [], repair: workOfStep(reader, workflow, merged) };
   if (state === 'missed' && run !== undefined) {
     const [job, row] = [reader.get(keys.job(step.uid))?.job, findRun(reader, run)];
-    const lacking = job && {
+    const waitContext = job && {
       lack: row?.lack,
       tags: row?.change?.tags ?? job.tags,
       executor: job.executor,
       nodes: null,
     };
-    return { ...step, state, blockers: [], lacking };
+    return { ...step, state, blockers: [], waitContext };
   }
   const hasFailed = (parent: string): boolean => {
     const own = reader.get(keys.step(workflow.id, parent, step.branch));
