@@ -3,6 +3,7 @@
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { recordTrigger } from '../history/fires.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { branchOf, isOutdated } from '../model/workflow-branches.ts';
@@ -56,10 +57,11 @@ export function joinParents(applying: ApplyContext, deciding: Deciding, join: De
   const workflow = workflowRow(state, id);
   const slot = slotOf(state, job, workflow);
   const before = runsInSlot(state, uid, slot);
+  const isRetry = (workflow.retries ?? 0) > 0;
   if (join.type === 'satisfied' && !join.needsOthers) {
     // A retry leaves the slot to newer workflow runs, except for its own parent runs.
     // A join that was half finished at the upgrade stays there too, since its other parents may still be running.
-    const isKept = (workflow.retries ?? 0) > 0 || before.some((run) => spansUpgrade(state, run));
+    const isKept = isRetry || before.some((run) => spansUpgrade(state, run));
     fillSlot(applying, deciding, slot, isKept ? before.filter((run) => run.workflow !== id) : [], false);
     return startStep(applying, deciding, join.parents);
   }
@@ -74,10 +76,15 @@ export function joinParents(applying: ApplyContext, deciding: Deciding, join: De
   const arrived = withParentRuns(job, others, join);
   const hasStarted = fillSlot(applying, deciding, match, arrived, isWaiting);
   if (shared !== undefined) {
+    // As within one workflow run, the start supersedes the runs that wait to substitute for a parent.
+    const supersedes = !isRetry && hasFeature(state, 'reserved-siblings');
+    const isSpent = (run: ParentRunEnd): boolean =>
+      arrived.some((used) => used.job === run.job && used.run === run.run) ||
+      (supersedes && run.workflow !== undefined && stepRow(state, run.workflow, job.name)?.match === slot);
     const left = hasStarted
-      ? before.filter((run) => !arrived.some((used) => used.job === run.job && used.run === run.run))
+      ? before.filter((run) => !isSpent(run))
       : withParentRuns(job, matchableRuns(state, id, before, join.parents), join);
-    fillSlot(applying, deciding, slot, left, false);
+    fillSlot(applying, isWaiting ? { ...deciding, step: { ...step, match } } : deciding, slot, left, false);
   }
   if (join.type === 'blocked') blockStep(applying, deciding, join.outcome);
   else if (!hasStarted)
@@ -126,7 +133,7 @@ function fillSlot(
   const isIntact = (other: string): boolean =>
     arrived.every((run) => run.workflow === other || !hasEndedHere(stepRow(state, other, run.job)));
   const isReserved = (run: ParentRunEnd): boolean =>
-    !waiting.some((other) => other === run.workflow) && awaitsSibling(applying, id, job, run);
+    !waiting.some((other) => other === run.workflow) && awaitsSibling(applying, deciding, job, run);
   const isFull = arrived.length === triggersOf(job).parents.length && !arrived.some(isReserved);
   const owner = !isFull ? undefined : isWaiting ? id : waiting.findLast((other) => isIn(other) && isIntact(other));
   storeSlot(applying, child, slot, owner === undefined ? arrived : []);

@@ -13,7 +13,7 @@ import { hasFeature } from '../model/feature-level.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import type { Slot } from '../model/workflow-rows.ts';
 import { hasEndedHere, mayReach, viaOf } from './join.ts';
-import { isUnfinished, stepRow } from './steps.ts';
+import { isUnfinished, type Step, stepRow } from './steps.ts';
 
 /** Returns the slot of a workflow run that reaches all the job's parents, if some have not ended in `id`. */
 export function sharedSlotOf(
@@ -44,10 +44,16 @@ export function sharedSlotOf(
  * Whether a parent run waits in its ancestor's slot for a sibling that has yet to end outside the workflow run `id`.
  * Until then, an unrelated run must not take the sibling's place, or the job would run for both.
  */
-export function awaitsSibling(applying: ApplyContext, id: string, job: Job, run: ParentRunEnd): boolean {
+export function awaitsSibling(
+  applying: ApplyContext,
+  { id, step: own }: { readonly id: string; readonly step: Step },
+  job: Job,
+  run: ParentRunEnd,
+): boolean {
   const { state } = applying;
   if (run.workflow === undefined || !hasFeature(state, 'reserved-siblings')) return false;
-  const slot = stepRow(state, run.workflow, job.name)?.match;
+  // The step that is being decided has not been stored yet.
+  const slot = (run.workflow === id ? own.match : undefined) ?? stepRow(state, run.workflow, job.name)?.match;
   const ancestor = [run.workflow, ...(run.via ?? [])].find((other) => partsOfRun(other)[1] === slot);
   if (ancestor === undefined) return false;
   return triggersOf(job).parents.some((name) => {

@@ -296,6 +296,36 @@ for (const [slow, other] of ['pq', 'qp'])
       assert.deepEqual(active('d').map(parentRuns), [[sibling.id, used.id].sort()]);
     });
 
+for (const [slow, other] of ['pq', 'qp'])
+  test(`a manual run of job ${slow} completes a join once its unfinished run is cancelled`, () => {
+    const { runRoots, start, end, active } = sharedAncestorGraph();
+    runRoots();
+    const sibling = end(other as string);
+    const byHand = end(slow as string, 'succeeded', start(slow as string));
+    assert.deepEqual(active('d'), []);
+
+    end(slow as string, 'cancelled');
+
+    assert.deepEqual(active('d').map(parentRuns), [[sibling.id, byHand.id].sort()]);
+  });
+
+for (const order of ['pq', 'qp'])
+  for (const manual of order)
+    for (const position of [0, 1, 2, 3])
+      test(`a manual run of job ${manual} after ${position} steps adds no run to a join whose parents end in the order ${order}`, () => {
+        const { runRoots, start, end, active, steps } = sharedAncestorGraph();
+        const ended: string[] = [];
+        const cycle = [runRoots, ...[...order].map((name) => () => ended.push(end(name).id))];
+
+        for (const act of cycle.slice(0, position)) act();
+        const byHand = start(manual);
+        end(manual, 'succeeded', byHand);
+        for (const act of [...cycle.slice(position), ...cycle]) act();
+
+        assert.deepEqual(active('d').map(parentRuns), [ended.slice(0, 2).sort(), ended.slice(2).sort()]);
+        assert.equal(steps(byHand)['d'], 'skipped superseded');
+      });
+
 test("a job whose parent fails does not start with that parent's success from another workflow run", () => {
   const { start, end, active } = graph({ a: '', b: 'a', c: 'b', d: 'a, b, c' });
   const [fromRoot, fromMiddle] = [start('a'), start('b')];
