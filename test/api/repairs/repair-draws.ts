@@ -11,6 +11,8 @@ export interface Repair extends ApiRequest {
   readonly ifOwed?: readonly string[];
   /** The units that need not succeed once it is accepted. */
   readonly dismisses?: readonly string[];
+  /** The runs that it cancels, which may still fail first. */
+  readonly stops?: readonly string[];
 }
 
 export const ALL_MISSES = 'also=skipped,paused,restored';
@@ -38,8 +40,11 @@ export function drawRepair(incident: Incident, backfills: ReadonlyMap<string, Re
     post(`runs/retry?job=${job}&phase=failed,missed,cancelled`),
     post(`runs/again?job=${job}`),
     post(`queues/${job}/failures/retry?all=true`),
-    post(`runs/cancel?job=${job}`, cancels(UNITS)),
-    ...active.map((run) => post(`runs/${run.id}/stop?wait=false`, cancels([run.unit]))),
+    post(`runs/cancel?job=${job}`, {
+      ...cancels(UNITS),
+      stops: runs.filter((run) => run.job === job && run.end === undefined).map(({ id }) => id),
+    }),
+    ...active.map((run) => post(`runs/${run.id}/stop?wait=false`, { ...cancels([run.unit]), stops: [run.id] })),
     ...failed.flatMap((run) => [
       post(`runs/${run.id}/retry`, { mayRepeat: [run.unit] }),
       post(`queues/${run.job}/failures/retry?run=${run.id}`, { mayRepeat: [run.unit] }),

@@ -34,6 +34,7 @@ class RepairSequence {
   /** A unit occurs once for each warning. */
   readonly #warned: string[] = [];
   readonly #dismissed = new Set<string>();
+  readonly #stopped = new Set<string>();
   readonly #backfills = new Map<string, Repair>();
 
   constructor(incident: Incident) {
@@ -70,7 +71,9 @@ class RepairSequence {
     await this.#finishWorkflow();
     await this.#check();
     const forgotten = UNITS.filter((unit) => this.#isForgotten(unit));
-    for (const unit of UNITS.filter((one) => !this.#dismissed.has(one) && !forgotten.includes(one)))
+    for (const unit of UNITS.filter(
+      (one) => !this.#dismissed.has(one) && !forgotten.includes(one) && !this.#hasExpiredCancellation(one),
+    ))
       for (const job of incident.jobs)
         assert.ok(this.#successes(job, unit) > 0, `${job} ${unit} is owed, but no list shows it`);
     const problems = await incident.items<{ job: string; kind: string }>('/v1/attention?limit=10');
@@ -109,13 +112,14 @@ class RepairSequence {
 
   #record(repair: Repair, { status, headers, json }: Reply): void {
     if (status >= 300) return;
-    const { url, mayRepeat = [], ifOwed = [], dismisses = [] } = repair;
+    const { url, mayRepeat = [], ifOwed = [], dismisses = [], stops = [] } = repair;
     const warning = String(headers['carillon-warning']);
     const dropped = this.#incident.runs().filter((run) => this.#incident.isDropped(run));
     if (REPEAT_WARNING.test(warning)) this.#warned.push(...mayRepeat);
     if (/no longer kept/.test(warning))
       this.#warned.push(...ifOwed.filter((unit) => dropped.some((run) => run.unit === unit)));
     for (const unit of dismisses) this.#dismissed.add(unit);
+    for (const id of stops) this.#stopped.add(id);
     if (url.endsWith('/backfills')) this.#backfills.set(String(at(json, 'id')), repair);
   }
 
@@ -138,6 +142,12 @@ class RepairSequence {
     const last = incident.runs().findLast((run) => run.job === 'bill' && run.unit === unit && run.end !== 'cancelled');
     const isScheduled = incident.subject === 'job' || incident.subject === 'workflow';
     return isScheduled && last !== undefined && last.end !== 'succeeded' && incident.isDropped(last);
+  }
+
+  /** A cancelled repair is no kept failure, so `keep_runs` applies to it too. */
+  #hasExpiredCancellation(unit: string): boolean {
+    const last = this.#incident.runs().findLast((run) => run.unit === unit);
+    return last !== undefined && this.#stopped.has(last.id) && this.#incident.isDropped(last);
   }
 
   #successes(job: string, unit: string): number {
