@@ -4,7 +4,7 @@ import { causeOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { stepKindOf } from '../../jobs/workflows/workflow.ts';
-import { workOfRun } from '../../scheduler/state/model/owed-work.ts';
+import { workOfRun, workOfStep } from '../../scheduler/state/model/owed-work.ts';
 import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
@@ -102,10 +102,9 @@ function isSettled(reader: DiskReader, row: WorkflowRow): boolean {
   const causes = failed.filter(({ state }) => state !== 'upstream-failed');
   let isRestDone: boolean | undefined;
   for (const step of causes) {
-    const run = step.run === undefined ? undefined : findRun(reader, step.run);
-    const work = run && workOfRun(reader, run);
-    if (work?.state === 'dismissed') continue;
-    if (work?.state !== 'done') return false;
+    const work = workOfStep(reader, row, step);
+    if (work.state === 'dismissed') continue;
+    if (work.state !== 'done') return false;
     isRestDone ??= areHeldBackDone(reader, row, failed);
     if (!isRestDone && !isInSuccessOf(reader, row.job, work.run)) return false;
   }

@@ -282,3 +282,44 @@ for (const [as, level] of [
     assert.deepEqual([await retry('b'), await retry('leaf'), await retry('plain')], ['', '', '']);
     assert.deepEqual(runsOf('b', 'c', 'leaf', 'e'), [2, 2, 2, 1]);
   });
+
+for (const outcome of ['succeeded', 'failed'] as const)
+  test(
+    `a missed workflow run is settled by a cancelled backfill only if all steps succeed: ${outcome}`,
+    SLOW,
+    async () => {
+      const { cluster, fire, missing, post, ok } = await setup({ b: { after: 'a' } });
+      await fire([], 600_000);
+      cluster.fateOf = ({ job }) => ({
+        outputBytes: 0,
+        ...(job === 'b' ? { runMs: 900, outcome } : { runMs: 0, outcome: 'succeeded' }),
+      });
+
+      await post(`workflows/${at((await missing('a')).json, 'run.workflow')}/cancel`);
+      await cluster.runFor(1_000);
+
+      const kind = at(await ok('GET', '/v1/attention?job=a&consistent=true'), 'items.0.kind');
+      assert.equal(kind, outcome === 'failed' ? 'failed-workflow' : undefined);
+    },
+  );
+
+test('a job can be backfilled after its ephemeral parent is gone', SLOW, async () => {
+  const { call, fire, missing, runsOf } = await setup({
+    a: { schedule: `@at ${TIME}`, ephemeral: true },
+    b: { after: 'a' },
+  });
+  await fire();
+  assert.equal((await call('GET', '/v1/jobs/a')).status, 404);
+
+  assert.equal((await missing('b', '2026-01-01T11:30:00Z')).status, 202);
+
+  assert.deepEqual(runsOf('b'), [2]);
+});
+
+test('a backfill for a time before 1970 runs once', SLOW, async () => {
+  const { missing, runsOf } = await setup({ b: { after: 'a' } });
+
+  for (const status of [202, 409]) assert.equal((await missing('a', '1969-12-31T23:59:59Z')).status, status);
+
+  assert.deepEqual(runsOf('a', 'b'), [1, 1]);
+});

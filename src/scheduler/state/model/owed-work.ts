@@ -126,7 +126,7 @@ function stepClaimOf(source: IndexSource, uid: string, unit: string): Work | und
 }
 
 /** A run that succeeds while it is being cancelled leaves its step unsuccessful. */
-function ownClaimOf(source: IndexSource, { state, run }: StepRow): Work | undefined {
+export function ownClaimOf(source: IndexSource, { state, run }: StepRow): Work | undefined {
   if (run === undefined) return undefined;
   if (state === 'active') return { state: 'in-progress', run };
   return state === 'succeeded' || findRun(source, run)?.phase === 'succeeded' ? { state: 'done', run } : undefined;

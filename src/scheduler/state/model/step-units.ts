@@ -31,7 +31,8 @@ export function* stepsOfUnit(source: IndexSource, uid: string, unit: string): It
   if (own === undefined || triggersOf(own).isScheduled) return;
   const names = new Set(triggersOf(own).parents.slice(0, ANCESTORS_MAX));
   for (const name of names) {
-    const ancestor = source.get(keys.job(source.get(keys.name(name))?.uid ?? ''));
+    const named = source.get(keys.name(name));
+    const ancestor = named && source.get(keys.job(named.uid));
     if (ancestor === undefined) continue;
     const { isScheduled, parents } = triggersOf(ancestor.job);
     if (!isScheduled) {

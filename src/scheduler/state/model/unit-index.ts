@@ -37,7 +37,7 @@ export function unitOfTime(source: IndexSource, uid: string, atMs: number, { cha
 }
 
 function onlyNodeOf(source: IndexSource, uid: string, atMs: number): string | undefined {
-  const run = findRun(source, runIdOf(uid, CAUSE.schedule, atMs));
+  const run = scheduledRunAt(source, uid, atMs);
   return run?.targets === 1 ? run.attempt?.nodeName : undefined;
 }
 
@@ -131,8 +131,13 @@ export function runOfUnit(
 
 /** A scheduled run needs no entry, because its time is its ID. */
 export function scheduledRunOf(source: IndexSource, uid: string, unit: string): RunRow | undefined {
-  const run = findRun(source, runIdOf(uid, CAUSE.schedule, timeOfUnit(unit)));
+  const run = scheduledRunAt(source, uid, timeOfUnit(unit));
   return run !== undefined && isPlainTime(source, uid, unit) ? run : undefined;
+}
+
+/** Only a backfill can have a time before 1970. */
+function scheduledRunAt(source: IndexSource, uid: string, atMs: number): RunRow | undefined {
+  return atMs < 0 ? undefined : findRun(source, runIdOf(uid, CAUSE.schedule, atMs));
 }
 
 /** Whether the unit is what the job's schedule would run today. */

@@ -1,7 +1,7 @@
 /** Decides what the retry of a workflow run skips or repeats of other repairs' work. Its preview asks here too. */
 
 import { isClaimed, type Work } from '../../../jobs/runs/work-state.ts';
-import { successorOfWorkflow, workOfStep } from '../model/owed-work.ts';
+import { ownClaimOf, successorOfWorkflow, workOfStep } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import type { FireRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
@@ -90,6 +90,7 @@ function workOfTwin(source: IndexSource, workflow: WorkflowRow, step: StepRow, b
   if (step.branch !== undefined || job === undefined || followsEachParent(job)) return undefined;
   const twin = backfill.workflow === undefined ? undefined : source.get(keys.step(backfill.workflow, step.job));
   if (twin?.state === 'succeeded' || twin?.state === 'active') return workOfStep(source, workflow, twin);
+  if (twin?.state === 'cancelled') return ownClaimOf(source, twin);
   const isComing = twin === undefined ? backfill.work.state === 'in-progress' : twin.state === 'waiting';
   return isComing && step.run === undefined ? { ...backfill.work, state: 'in-progress' } : undefined;
 }
