@@ -54,8 +54,9 @@ test('a rolling upgrade from a release keeps the API token, jobs, clients, waiti
     pathToFileURL(join(dirname(main), 'client', 'connect.js')).href
   );
   await cluster.untilAllServeNats();
-  const releasedWorkers = await releasedClient.connect(cluster.nats.url, { cluster: cluster.name });
-  await queuedRuns.start(releasedWorkers);
+  // Before 0.10.0 jobs have no `lease`, so the upgrade notes advise upgrading the workers' library first.
+  const library = /\b0\.\d\.\d/.test(await releasedCli('--version')) ? { connect } : releasedClient;
+  await queuedRuns.start(await library.connect(cluster.nats.url, { cluster: cluster.name }));
   await queuedRuns.enqueueRound();
   const joins = new HalfFinishedJoins(cluster);
   await joins.start();
