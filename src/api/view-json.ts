@@ -253,9 +253,9 @@ const ZERO_TIME = '0001-01-01T00:00:00Z';
 const LAST_MS = 253_402_300_799_999;
 
 export function writeInstantOrNull(instantMs: number | null): string | null {
-  return instantMs === null ? null : writeInstant(instantMs);
+  return instantMs === null || instantMs > LAST_MS ? null : writeInstant(instantMs);
 }
 
 export function writeInstantOrZero(instantMs: number | null): string {
-  return instantMs === null || instantMs > LAST_MS ? ZERO_TIME : writeInstant(instantMs);
+  return writeInstantOrNull(instantMs) ?? ZERO_TIME;
 }

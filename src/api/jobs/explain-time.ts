@@ -41,7 +41,7 @@ import {
 import { fetchLiveStatus } from '../runs/read-output.ts';
 import { RunExplainer } from '../runs/run-explainer.ts';
 import { inParentheses, stepsOf } from '../runs/run-steps.ts';
-import { isOpen } from '../view-json.ts';
+import { isOpen, writeInstantOrNull } from '../view-json.ts';
 import { describeDeliveries, writeDeliveries } from '../webhooks/describe-deliveries.ts';
 import type { RecentStep } from '../workflows/recent-steps.ts';
 import { upstreamFailureText, waitingStepsText } from './explain-steps.ts';
@@ -120,8 +120,8 @@ export async function writeWhy(
       ...(step.isWait ? { is_wait: true } : {}),
     })),
     run: run?.run.id ?? null,
-    previous: previousMs === null ? null : writeInstant(previousMs),
-    next: nextMs === null ? null : writeInstant(nextMs),
+    previous: writeInstantOrNull(previousMs),
+    next: writeInstantOrNull(nextMs),
   };
 }
 

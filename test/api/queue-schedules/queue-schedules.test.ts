@@ -305,3 +305,11 @@ test('scheduled times missed because the queue requires an input are listed as a
 
   assert.deepEqual([before, await problems()], Array(2).fill(['missed 2 scheduled times']));
 });
+
+test('a schedule has no next time after the year 9999', async () => {
+  const { put, get } = await setup();
+
+  await put([{ ...DAILY, starts_at: '9999-12-31T23:59:59Z' }]);
+
+  assert.deepEqual([await get('', 'items.0.next'), await get('/why?key=a', 'next')], [null, null]);
+});
