@@ -57,12 +57,11 @@ export function joinParents(applying: ApplyContext, deciding: Deciding, join: De
   const workflow = workflowRow(state, id);
   const slot = slotOf(state, job, workflow);
   const before = runsInSlot(state, uid, slot);
-  const isRetry = (workflow.retries ?? 0) > 0;
+  // A retry leaves the slot to newer workflow runs, except for its own parent runs.
+  // A join that was half finished at the upgrade stays there too, since its other parents may still be running.
+  const keepsSlot = (): boolean => (workflow.retries ?? 0) > 0 || before.some((run) => spansUpgrade(state, run));
   if (join.type === 'satisfied' && !join.needsOthers) {
-    // A retry leaves the slot to newer workflow runs, except for its own parent runs.
-    // A join that was half finished at the upgrade stays there too, since its other parents may still be running.
-    const isKept = isRetry || before.some((run) => spansUpgrade(state, run));
-    fillSlot(applying, deciding, slot, isKept ? before.filter((run) => run.workflow !== id) : [], false);
+    fillSlot(applying, deciding, slot, keepsSlot() ? before.filter((run) => run.workflow !== id) : [], false);
     return startStep(applying, deciding, join.parents);
   }
   const failed = join.type === 'blocked' ? join.failed : [];
@@ -76,11 +75,11 @@ export function joinParents(applying: ApplyContext, deciding: Deciding, join: De
   const arrived = withParentRuns(job, others, join);
   const hasStarted = fillSlot(applying, deciding, match, arrived, isWaiting);
   if (shared !== undefined) {
-    // As within one workflow run, the start supersedes the runs that wait to substitute for a parent.
-    const supersedes = !isRetry && hasFeature(state, 'reserved-siblings');
+    // As within one workflow run, the start empties the slot, except for the runs of overlapping workflow runs.
+    const supersedes = hasStarted && hasFeature(state, 'reserved-siblings') && !keepsSlot();
     const isSpent = (run: ParentRunEnd): boolean =>
       arrived.some((used) => used.job === run.job && used.run === run.run) ||
-      (supersedes && run.workflow !== undefined && stepRow(state, run.workflow, job.name)?.match === slot);
+      (supersedes && !awaitsSibling(applying, deciding, job, run));
     const left = hasStarted
       ? before.filter((run) => !isSpent(run))
       : withParentRuns(job, matchableRuns(state, id, before, join.parents), join);

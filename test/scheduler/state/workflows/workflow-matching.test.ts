@@ -326,6 +326,19 @@ for (const order of ['pq', 'qp'])
         assert.equal(steps(byHand)['d'], 'skipped superseded');
       });
 
+test('a manual run is not joined with a sibling from before the latest run of the join', () => {
+  const { runRoots, start, end, active } = sharedAncestorGraph();
+  runRoots();
+  end('q');
+  end('p', 'failed');
+  runRoots();
+  const latest = [end('p').id, end('q').id].sort();
+
+  end('p', 'succeeded', start('p'));
+
+  assert.deepEqual(active('d').map(parentRuns), [latest]);
+});
+
 test("a job whose parent fails does not start with that parent's success from another workflow run", () => {
   const { start, end, active } = graph({ a: '', b: 'a', c: 'b', d: 'a, b, c' });
   const [fromRoot, fromMiddle] = [start('a'), start('b')];
