@@ -108,8 +108,8 @@ export class MixedCluster {
   }
 
   async stop(name: string): Promise<void> {
-    const { code } = await this.#take(name).stop();
-    assert.equal(code, 0, `the exit code of ${name} after SIGTERM`);
+    const { code, signal } = await this.#take(name).stop();
+    assert.equal(code ?? signal, 0, `the exit code of ${name} after SIGTERM`);
   }
 
   async kill(name: string): Promise<void> {
