@@ -12,6 +12,7 @@ import { requestApproval } from '../workflows/approvals.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
 import { hasEndedHere, type Join, mayReach, NOT_NEEDED, type Outcome } from '../workflows/join.ts';
 import {
+  isReplacedBy,
   MATCH_TIMEOUT_MS,
   matchableRuns,
   runsInSlot,
@@ -77,9 +78,13 @@ export function joinParents(applying: ApplyContext, deciding: Deciding, join: De
   if (shared !== undefined) {
     // As within one workflow run, the start empties the slot, except for the runs of overlapping workflow runs.
     const supersedes = hasStarted && hasFeature(state, 'reserved-siblings') && !keepsSlot();
+    const isSubstitute = ({ workflow }: ParentRunEnd): boolean =>
+      workflow !== undefined && stepRow(state, workflow, job.name)?.match === slot;
+    const isStale = (run: ParentRunEnd): boolean =>
+      isReplacedBy(run, arrived) && !awaitsSibling(applying, deciding, job, run);
     const isSpent = (run: ParentRunEnd): boolean =>
       arrived.some((used) => used.job === run.job && used.run === run.run) ||
-      (supersedes && !awaitsSibling(applying, deciding, job, run));
+      (supersedes && (isSubstitute(run) || isStale(run)));
     const left = hasStarted
       ? before.filter((run) => !isSpent(run))
       : withParentRuns(job, matchableRuns(state, id, before, join.parents), join);

@@ -79,11 +79,13 @@ export function withParentRuns(
   { parents, failed = [] }: { readonly parents: readonly ParentRunEnd[]; readonly failed?: readonly ParentRunEnd[] },
 ): readonly ParentRunEnd[] {
   const ended = [...parents, ...failed];
-  const isReplaced = (run: ParentRunEnd) =>
-    ended.some((other) => other.job === run.job && timeOf(other) >= timeOf(run));
   // The job's parents or their required outcomes may have changed.
-  const kept = before.filter((run) => isNeeded(job, run) && !isReplaced(run));
+  const kept = before.filter((run) => isNeeded(job, run) && !isReplacedBy(run, ended));
   return [...kept, ...parents.filter((run) => !kept.some((other) => other.job === run.job))];
+}
+
+export function isReplacedBy(run: ParentRunEnd, others: readonly ParentRunEnd[]): boolean {
+  return others.some((other) => other.job === run.job && timeOf(other) >= timeOf(run));
 }
 
 function timeOf({ forMs, atMs }: ParentRunEnd): number {

@@ -339,6 +339,37 @@ test('a manual run is not joined with a sibling from before the latest run of th
   assert.deepEqual(active('d').map(parentRuns), [latest]);
 });
 
+for (const [failing, other] of [
+  ['p', 'q'],
+  ['q', 'p'],
+] as const) {
+  test(`a manual run of failed job ${failing} completes a join after an older workflow run has started the job`, () => {
+    const { runRoots, start, end, active } = sharedAncestorGraph();
+    runRoots();
+    runRoots();
+    const [older, newer] = [end(other), end(other)];
+    end(failing, 'failed', active(failing)[1]?.id);
+    const slow = end(failing);
+
+    const rerun = end(failing, 'succeeded', start(failing));
+
+    assert.deepEqual(active('d').map(parentRuns), [[older.id, slow.id].sort(), [newer.id, rerun.id].sort()]);
+  });
+
+  test(`a workflow retry joins failed job ${failing} with its sibling, which an overlapping workflow run has replaced`, () => {
+    const { runRoots, submit, end, active } = sharedAncestorGraph();
+    runRoots();
+    runRoots();
+    const [first, failed] = [end(failing), end(failing, 'failed')];
+    const [sibling, slow] = [end(other, 'succeeded', active(other)[1]?.id), end(other)];
+
+    submit({ type: 'retry-workflow', workflow: failed.workflow?.id as string });
+    const retried = end(failing);
+
+    assert.deepEqual(active('d').map(parentRuns), [[first.id, slow.id].sort(), [retried.id, sibling.id].sort()]);
+  });
+}
+
 test("a job whose parent fails does not start with that parent's success from another workflow run", () => {
   const { start, end, active } = graph({ a: '', b: 'a', c: 'b', d: 'a, b, c' });
   const [fromRoot, fromMiddle] = [start('a'), start('b')];
