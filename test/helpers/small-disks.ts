@@ -36,6 +36,12 @@ export class SmallDisks {
     );
   }
 
+  /** Lists the size of each folder and file at the top of the disks. */
+  async usageText(): Promise<string> {
+    const args = [this.#namespace, 'du', '-ah', '--max-depth=1', ...this.#directories];
+    return (await promisify(execFile)('nsenter', args)).stdout;
+  }
+
   async reserveMib(directory: string): Promise<number> {
     return ((await stat(this.pathOf(`${directory}/reserve`)).catch(() => null))?.size ?? 0) / 2 ** 20;
   }

@@ -42,7 +42,10 @@ async function setup(context: TestContext) {
       `at most ${mib} MiB are in use`,
       async () => Math.max(...(await disks.usedMib())) <= mib || undefined,
       RECOVERY_MS,
-    );
+    ).catch(async (error) => {
+      const logs = [...cluster.servers.values()].map((server) => server.log());
+      assert.fail([error.message, await disks.usageText().catch(String), ...logs].join('\n'));
+    });
   return {
     cluster,
     async fillDisks() {
