@@ -2,7 +2,7 @@
  * Returns the space of deleted rows to the file system. LevelDB compacts only as data arrives, and a deletion adds almost none.
  *
  * The first and last key of each table file are a sample of its rows: if they were deleted or overwritten, the file is
- * probably garbage. So writes need no bookkeeping, and a restart loses nothing. One step compacts the files that hold one
+ * probably garbage. So finding it needs no bookkeeping, even after a restart. One step compacts the files that hold one
  * such key, on LevelDB's own thread, and only if the disk has space for the result.
  */
 import { readdir } from 'node:fs/promises';
@@ -60,6 +60,10 @@ const RESERVED_BYTES = 4 * 2 ** 20;
 const BLOCKED_CHECKS = { first: 3, every: 360 } as const;
 /** After a scan has found too many live rows, the next one waits for this multiple of its duration. */
 const SCAN_PAUSE_FACTOR = 10;
+/** With less than `freeBytes` on the disk, level 0 is merged after every `writtenBytes`, if the result fits. */
+const EARLY_MERGE = { freeBytes: 2 ** 30, writtenBytes: 12 * 2 ** 20, concurrentBytes: 4 * 2 ** 20 } as const;
+/** About what a deletion takes in the write buffer. */
+const ROW_OVERHEAD_BYTES = 64;
 const UNCACHED = { fillCache: false } as const;
 
 export class Reclaimer {
@@ -76,6 +80,10 @@ export class Reclaimer {
   #writes = 0;
   #checks = 0;
   #isChecking = false;
+  #bytesSinceMerge = 0;
+  #isMerging = false;
+  #lastWork = Promise.resolve();
+  #merge: Promise<unknown> | undefined;
 
   constructor(store: ReclaimedStore, { freeBytes, onNoSpace, log, intervalMs = INTERVAL_MS }: ReclaimOptions) {
     this.#store = store;
@@ -90,10 +98,41 @@ export class Reclaimer {
     for (const write of writes) if (write.type === 'put') bytes += write.key.length + write.value.length;
     this.#writes += writes.length + bytes / BYTES_PER_WRITE;
     this.#liveBytesMax += bytes;
+    this.#bytesSinceMerge += bytes + writes.length * ROW_OVERHEAD_BYTES;
+    const isMergeDue = this.#bytesSinceMerge >= EARLY_MERGE.writtenBytes && !this.#isMerging;
+    if (isMergeDue && writes[0] !== undefined) void this.#mergeEarly(writes[0].key);
+  }
+
+  /** The merge that the next write must wait for, if any. It would otherwise grow by each buffer that fills meanwhile. */
+  get backpressure(): Promise<unknown> | undefined {
+    return this.#bytesSinceMerge >= EARLY_MERGE.concurrentBytes ? this.#merge : undefined;
   }
 
   stop(): void {
     clearInterval(this.#timer);
+  }
+
+  /**
+   * LevelDB merges four write buffers at once, whether or not the result fits. On a disk that has filled up meanwhile, the
+   * very writes that delete data would start that compaction and stop the node.
+   */
+  async #mergeEarly(writtenKey: string): Promise<void> {
+    this.#isMerging = true;
+    await this.#inTurn(async () => {
+      this.#bytesSinceMerge = 0;
+      const freeBytes = await this.#freeBytes();
+      if (freeBytes >= EARLY_MERGE.freeBytes) return;
+      const files = this.#files();
+      // Waiting for a snapshot would only postpone a larger compaction, so allow for the files that it keeps.
+      const neededBytes = (hasOpenSnapshots() ? 2 : 1) * stepBytes(files) + EARLY_MERGE.writtenBytes + RESERVED_BYTES;
+      if (freeBytes < neededBytes) return;
+      const key = files.find(isUnmerged)?.first ?? writtenKey;
+      await this.#rewrite(key);
+      this.#merge = Promise.allSettled([this.#compact(key, { blocksWrites: true })]);
+      await this.#merge;
+      this.#merge = undefined;
+    });
+    this.#isMerging = false;
   }
 
   async #check(): Promise<void> {
@@ -102,15 +141,20 @@ export class Reclaimer {
     if (this.#isChecking) return;
     this.#isChecking = true;
     const blockedChecks = this.#blockedChecks;
-    try {
+    await this.#inTurn(async () => {
       if (await this.#isDue(isBusy)) for (let round = 0; round < ROUNDS_MAX && (await this.#round()); ) round += 1;
       else if (!isBusy) await this.#removeObsoleteFiles();
-    } catch {
+    });
+    this.#isChecking = false;
+    if (this.#blockedChecks === blockedChecks) this.#blockedChecks = 0;
+  }
+
+  /** Concurrent steps would count on the same free space, and each would block a thread of the I/O pool. */
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    this.#lastWork = this.#lastWork.then(work).catch(() => {
       // The store is closing, or the disk is failing, which stops the node on its next write.
-    } finally {
-      this.#isChecking = false;
-      if (this.#blockedChecks === blockedChecks) this.#blockedChecks = 0;
-    }
+    });
+    return this.#lastWork;
   }
 
   async #isDue(isBusy: boolean): Promise<boolean> {
@@ -136,15 +180,23 @@ export class Reclaimer {
       const [key] = await this.#suspectKeys(file);
       if (key === undefined || !files.some(({ first, last }) => first === key || last === key)) continue;
       if (!(await this.#mayStep())) return false;
-      const startMs = performance.now();
-      // LevelDB rewrites a file of the last level only to merge a newer version of a key into it.
-      await this.#store.rewrite([key, ...splitKeys(this.#files())]);
-      await trackNativeWork(this.#store.level().compactRange(key, key));
-      // Leave half of the time to LevelDB's own compactions, which writes may wait for.
-      await pause(performance.now() - startMs, undefined, { ref: false });
+      await this.#rewrite(key);
+      await this.#compact(key);
       files = this.#files();
     }
     return bytesOf(before) - bytesOf(files) >= GARBAGE_BYTES_MIN;
+  }
+
+  /** LevelDB rewrites a file of the last level only to merge a newer version of a key into it. */
+  #rewrite(key: string): Promise<void> {
+    return this.#store.rewrite([key, ...splitKeys(this.#files())]);
+  }
+
+  async #compact(key: string, { blocksWrites = false } = {}): Promise<void> {
+    const startMs = performance.now();
+    await trackNativeWork(this.#store.level().compactRange(key, key));
+    // Leave half of the time to LevelDB's own compactions, which writes may wait for.
+    await pause(performance.now() - startMs, undefined, { ref: blocksWrites });
   }
 
   async #mayStep(): Promise<boolean> {

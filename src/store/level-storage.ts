@@ -116,6 +116,8 @@ class LevelStorage extends GroupCommit implements Storage {
   }
 
   async #commit(writes: readonly Write[]): Promise<void> {
+    const backpressure = this.#reclaimer?.backpressure;
+    if (backpressure !== undefined) await backpressure;
     // A chained batch calls the binding directly, and is several times cheaper than an array of operations.
     const chained = this.#level.batch();
     for (const key of this.#rewritten.splice(0)) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -86,6 +86,21 @@ test('rows deleted during a snapshot are freed after it has closed', { slow: tru
   snapshot.close();
 
   await untilFreed();
+});
+
+test('a busy store on a small disk keeps every compaction small', { slow: true }, async (context) => {
+  const path = await mkdtemp(join(tmpdir(), 'carillon-reclaim-'));
+  const storage = await openLevelStorage(path, 8 * MIB, { freeBytes: async () => 500 * MIB, intervalMs: 3_600_000 });
+  context.after(() => storage.close().then(() => rm(path, { recursive: true })));
+  const [keys, value] = [KEYS.slice(0, 150), randomBytes(MIB)];
+
+  for (const key of keys) await write(storage, put('a', key), { type: 'put', key, value }, put('z', key));
+
+  assert.equal(new TextDecoder().decode(storage.get('a')), keys.at(-1));
+  assert.deepEqual(await scanKeys(storage, ALL), ['a', ...keys, 'z']);
+  const log = await readFile(join(path, 'LOG'), 'utf8');
+  const sizesMib = [...log.matchAll(/Compacted .* => (\d+) bytes/g)].map(([, bytes]) => Number(bytes) / MIB);
+  assert.ok(sizesMib.length > 0 && Math.max(...sizesMib) < 36, `compactions wrote ${sizesMib.map(Math.round)} MiB`);
 });
 
 test('a busy store tolerates more garbage than an idle one, and both less on a full disk', () => {
