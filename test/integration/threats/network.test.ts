@@ -112,7 +112,11 @@ async function captureCluster(flags: string, connect: string) {
   const job = `--name words --schedule @manually --env PASSWORD=secret:db --command 'echo ${COMMAND} | tr a-z A-Z'`;
   const steps = [`printf %s ${SECRET} | carillon secret set db`, `carillon job put ${job}`, 'carillon job run words'];
   await untilPrints(machines, `${TOKEN}; ${connect}; ${steps.join(' && ')}`, new RegExp(COMMAND.toUpperCase()));
-  await untilPrints(machines, `${TOKEN}; ${connect}; carillon cluster status --json`, /"links":\{"status":"ok"/);
+  const status = `${TOKEN}; ${connect}; carillon cluster status --json`;
+  await untilPrints(machines, status, /"links":\{"status":"ok"/).catch(async (error) => {
+    const routes = await Promise.all(SERVERS.map((name) => machines.run(name, 'ss -tn sport 6280 or dport 6280')));
+    assert.fail([error.message, ...routes, ...[...nodes.values()].map((node) => node.text())].join('\n'));
+  });
   await Promise.all(captures.map((capture) => capture.kill()));
 
   for (const port of [4280, 6280, 8080])
