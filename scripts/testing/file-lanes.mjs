@@ -40,6 +40,7 @@ const COMPUTING = [
   'raft/',
   'jobs/',
   'linearizability/',
+  'incidents/',
   'api/backlog-reads',
   'api/jobs/field-sources',
   'api/webhooks/webhook-payloads',

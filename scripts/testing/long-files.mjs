@@ -76,6 +76,7 @@ export const LONG = {
     'integration/upgrade-to-encryption',
   ],
   damage: ['integration/seeded-damage'],
+  stoppages: ['integration/stopped-work'],
   page: ['page/'],
   clients: ['clients/installation', 'clients/outbox'],
   apps: ['apps/'],

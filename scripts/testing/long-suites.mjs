@@ -122,6 +122,10 @@ const EXTENDED = {
     debian: ['gcc', 'postgresql', 'python3-venv'],
     conda: { 'python3.14': 'python=3.14' },
   },
+  stoppages: {
+    about: 'notifications about stopped work, on the real clock',
+    items: testsOf('stoppages'),
+  },
   proxies: {
     about: 'workers and producers behind nginx, HAProxy and Caddy',
     items: testsOf('proxies'),

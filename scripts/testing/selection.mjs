@@ -39,6 +39,7 @@ const SYSTEM = [
   'executors/shell/shell-sh',
   'executors/shell/shell-spawn',
   // They simulate days, or process large inputs.
+  'incidents/',
   'api/backlog-reads',
   'api/jobs/field-sources',
   'api/webhooks/webhook-payloads',

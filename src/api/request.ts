@@ -158,7 +158,12 @@ export interface NotificationPort {
   readonly isInSettings: (name: string) => boolean;
   /** Channel names that `notify` accepts in addition to email addresses. */
   readonly receivers: () => readonly string[];
+  /** Whether email addresses can be notified, through `mail-host` or a stored receiver with `mail_owners`. */
   readonly hasMail: () => boolean;
+  /** Whether this server has a `mail-host`. */
+  readonly hasMailSettings: () => boolean;
+  /** The problems of the cluster, and of jobs with these labels, that no receiver gets. */
+  readonly unreported: (labels: Readonly<Record<string, string>>) => readonly string[];
 }
 
 export interface DoctorPort {

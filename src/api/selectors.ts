@@ -52,6 +52,7 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'backfill-check': ['to', 'missing'],
   'carillon job backfill': ['<name>', '--key', '--label', '--from', '--to'],
   'receiver-set': ['on', 'labels'],
+  'receiver-update': ['on', 'labels'],
   'carillon notification add': ['--on', '--label'],
   'message-test': ['job', 'receiver'],
   'carillon notification test': ['<receiver>', '--job'],

@@ -20,6 +20,7 @@ export const FEATURES = {
   'failure-trends': [12, 'Jobs record their latest failure and the trend of failures'],
   'freeing-space': [13, 'A purge can delete payloads, and on low disk space `keep_runs_for` needs no further run'],
   'full-disks': [14, 'Nodes that take no work because of a full disk are recorded'],
+  incidents: [15, '`problem` and `resolved` notifications, `mail_owners`, and further reasons to need attention'],
   'interrupted-runs': [13, "Runs that a restore ends are kept failures, whatever their job's limits"],
   'job-contents': [13, 'A deletion reports all runs and schedules that went with the job'],
   'job-defaults': [14, 'Jobs and clusters store their set of `defaults`, and `expectCode` accepts `2xx`'],

@@ -4,8 +4,10 @@ export const ATTENTION_KINDS = [
   'broken-source',
   'failing-attempts',
   'unattended-backlog',
+  'slow-run',
   'failed-workflow',
   'failed-run',
+  'missed-deadline',
   'missed',
   'missed-messages',
   'incomplete-backfill',
@@ -15,6 +17,23 @@ export const ATTENTION_KINDS = [
 ] as const;
 
 export type AttentionKind = (typeof ATTENTION_KINDS)[number];
+
+export const ATTENTION_TITLES: Readonly<Record<AttentionKind, string>> = {
+  quarantined: 'quarantines',
+  'broken-source': 'broken NATS sources',
+  'failing-attempts': 'failing attempts',
+  'unattended-backlog': 'runs without a worker or node',
+  'slow-run': 'hung or slow runs',
+  'failed-workflow': 'failed workflow runs',
+  'failed-run': 'failed runs',
+  'missed-deadline': 'missed deadlines',
+  missed: 'missed scheduled times',
+  'missed-messages': 'stream messages without a run',
+  'incomplete-backfill': 'skipped steps in backfills',
+  'growing-backlog': 'growing backlogs',
+  'unretried-failures': 'unretried failures',
+  'pending-approval': 'pending approvals',
+};
 
 interface Ranked {
   readonly kind: AttentionKind;

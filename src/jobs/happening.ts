@@ -13,6 +13,10 @@ export const HAPPENINGS = {
   'not-started': 'no run started by the `must_start_within` deadline',
   'not-succeeded': 'no run succeeded by the `must_succeed_by` deadline',
   attention: 'the job has begun to need attention, for the reason in `kind`. Sent only if `on` lists it',
+  problem:
+    'the job needs attention, for the reason in `kind`, and no other event has reported that incident. Subscribing to it includes `failed`, `missed`, `slow`, `not-started` and `not-succeeded`',
+  resolved:
+    'the problem in `kind` is over, and `recovered` has not reported that. Subscribing to it includes `recovered`',
   summary:
     'people get at most ten notifications an hour per job and event type, followed by a summary that counts the rest',
 } as const;

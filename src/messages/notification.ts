@@ -19,7 +19,9 @@ export interface JobNotification {
   readonly happening: Happening;
   /** Set on `recovered` after a slow run rather than a failure. Only subscribers to `slow` receive it. */
   readonly endOf?: 'slow';
-  /** Set on `attention`. */
+  /** Subscribers to this event type already know of the incident, or will learn of its end, so they are skipped. */
+  readonly impliedBy?: Happening;
+  /** Set on `attention`, `problem` and `resolved`. */
   readonly kind?: AttentionKind;
   /** Set if it concerns the cluster. Receivers treat each problem like a job that has `failed` or `recovered`. */
   readonly cluster?: ClusterNews;

@@ -35,6 +35,8 @@ const TITLES: Readonly<Record<Happening, (name: string) => string>> = {
   'not-started': (name) => `${name} has not started in time`,
   'not-succeeded': (name) => `${name} has not succeeded in time`,
   attention: (name) => `${name} needs attention`,
+  problem: (name) => `${name} needs attention`,
+  resolved: (name) => `Resolved for ${name}`,
   summary: (name) => `${name}, summary`,
 };
 
@@ -82,7 +84,7 @@ export function renderNotification(message: JobNotification, sender: RenderConte
       node: run?.node ?? '',
       startedMs: run?.startedMs ?? null,
       finishedMs: run?.finishedMs ?? null,
-      isSuccess: happening === 'succeeded' || happening === 'recovered',
+      isSuccess: happening === 'succeeded' || happening === 'recovered' || happening === 'resolved',
       happening,
       title,
       reason: message.reason,

@@ -11,11 +11,11 @@ import { nearestName } from '../base/text/nearest-name.ts';
 import { parseRecipients } from '../jobs/fields/notify.ts';
 import { validateSelector } from '../jobs/placement/placement.ts';
 import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/values/field-types.ts';
-import { isClusterEvent } from './cluster-events.ts';
+import { CLUSTER_EVENT_NAMES, isClusterEvent } from './cluster-events.ts';
 import { RECEIVERS } from './receivers/receivers.ts';
-import { RULE_EVENTS, type Rule, type RuleEvent } from './routing.ts';
+import { ALL_PROBLEMS, RULE_EVENTS, type Rule, type RuleEvent } from './routing.ts';
 import type { Receiver } from './sender.ts';
-import { OWNER } from './subscriptions.ts';
+import { INCIDENT_EVENTS, OWNER, withIncludedEvents } from './subscriptions.ts';
 
 export interface RulesDocument {
   readonly receivers: ReadonlyMap<string, Receiver>;
@@ -74,7 +74,7 @@ export function readRule(given: Json, known: readonly string[], path: string, er
     addError(errors, `${path}.to`, `${known.join(', ')}, or email addresses`, `names ${describeUnknown(name, known)}`);
   }
   if (receivers.length === 0) addError(errors, `${path}.to`, 'receivers', 'is missing: the rule notifies nobody');
-  const events = on === null ? null : readEventTypes(on, `${path}.on`, errors);
+  const events = on === null ? null : withIncludedEvents(readEventTypes(on, `${path}.on`, errors));
   if (events?.some(isClusterEvent) && receivers.join() === OWNER)
     addError(errors, `${path}.to`, 'receivers or email addresses', 'is only owner, but cluster problems have no owner');
   return {
@@ -85,11 +85,12 @@ export function readRule(given: Json, known: readonly string[], path: string, er
 }
 
 function readEventTypes(given: Json, path: string, errors: ValidationError[]): readonly RuleEvent[] {
-  const known = RULE_EVENTS;
+  const known = [...RULE_EVENTS, ALL_PROBLEMS];
   const words = splitKeywords(given);
   if (words.length === 0) addError(errors, path, known.join(', '), 'is empty');
   return words.flatMap((word) => {
-    const happening = known.find((name) => name === word);
+    if (word === ALL_PROBLEMS) return [...INCIDENT_EVENTS, ...CLUSTER_EVENT_NAMES];
+    const happening = RULE_EVENTS.find((name) => name === word);
     if (happening === undefined) addError(errors, path, known.join(', '), `names ${describeUnknown(word, known)}`);
     return happening ?? [];
   });

@@ -1,12 +1,14 @@
 /** Turns the receivers that are stored in the cluster into ordinary receivers and rules, like those of the rules file. */
+
 import type { ValidationError } from '../base/errors.ts';
 import { Mask } from '../base/text/mask.ts';
 import { parseHeaders } from '../jobs/options/http-options.ts';
-import { EMAIL } from './receivers/email.ts';
+import { EMAIL, mailServerOf } from './receivers/email.ts';
 import type { Opened, Send } from './receivers/receiver.ts';
 import { SLACK, WEBHOOK } from './receivers/receivers.ts';
 import type { Rule, RuleEvent } from './routing.ts';
 import type { NotificationConfig, Receiver } from './sender.ts';
+import { INCIDENT_EVENTS } from './subscriptions.ts';
 
 /** None of these types has an option that refers to a file, an environment variable or a program. */
 export const STORED_TYPES = { slack: SLACK, webhook: WEBHOOK, email: EMAIL } as const;
@@ -21,6 +23,8 @@ export interface ReceiverRoute {
   readonly target: string;
   readonly on: readonly RuleEvent[];
   readonly labels: Rule['labels'];
+  /** Its SMTP server replaces a missing `mail-host`, and sends job owners their problems. From feature level 15. */
+  readonly mailsOwners?: true;
 }
 
 export interface StoredReceiver extends ReceiverRoute {
@@ -39,8 +43,10 @@ export function sealedName(name: string): string {
 /** A receiver from the server's settings takes precedence over a stored one with the same name. */
 export function withStoredReceivers(config: NotificationConfig, all: readonly StoredReceiver[]): NotificationConfig {
   const stored = all.filter(({ name }) => !config.receivers.has(name));
+  const relay = config.mail === null ? stored.find(({ mailsOwners }) => mailsOwners) : undefined;
   return {
     ...config,
+    ...(relay && { mail: mailServerOf(relay.options ?? {}) ?? null, ownersOn: INCIDENT_EVENTS }),
     receivers: new Map([...config.receivers, ...stored.map((one) => [one.name, receiverOf(one)] as const)]),
     rules: [...config.rules, ...stored.map(({ name, on, labels }): Rule => ({ labels, on, to: [name] }))],
   };
@@ -58,8 +64,10 @@ export function openStored(type: StoredType, options: ReceiverOptions): Opened {
 }
 
 /** An unusable receiver keeps its rule, so that its notifications are retried and listed as undelivered. */
-function receiverOf({ type, options }: StoredReceiver): Receiver {
-  const { readers, happenings } = STORED_TYPES[type];
+function receiverOf({ type, on, options }: StoredReceiver): Receiver {
+  const { readers } = STORED_TYPES[type];
+  // These apply to the jobs that list it in `notify.to`.
+  const happenings = on.includes('problem') ? INCIDENT_EVENTS : STORED_TYPES[type].happenings;
   const opened = options && openStored(type, options);
   const why = opened === undefined ? UNKNOWN_KEY : 'this server does not accept its options: add it again';
   return { readers, happenings, send: typeof opened === 'function' ? opened : () => Promise.reject(new Error(why)) };

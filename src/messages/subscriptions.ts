@@ -38,6 +38,17 @@ export const PROBLEM_EVENTS: readonly Happening[] = [
   'not-succeeded',
 ];
 
+/** Every problem that the overview shows, and its end. */
+export const INCIDENT_EVENTS: readonly Happening[] = [...PROBLEM_EVENTS, 'problem', 'resolved'];
+
+/** `problem` and `resolved` omit what other events have reported, so a subscription to them includes those events. */
+export function withIncludedEvents<Event extends string>(
+  events: readonly (Event | Happening)[],
+): readonly (Event | Happening)[] {
+  const included = PROBLEM_EVENTS.filter((one) => events.includes(one === 'recovered' ? 'resolved' : 'problem'));
+  return included.length === 0 ? events : [...new Set([...included, ...events])];
+}
+
 /** The defaults for email addresses. */
 export const EMAIL_DEFAULTS = { readers: 'people', happenings: PROBLEM_EVENTS } as const;
 
@@ -53,6 +64,7 @@ export interface Subject {
   readonly happening: Happening;
   readonly summed?: Happening | undefined;
   readonly endOf?: Happening | undefined;
+  readonly impliedBy?: Happening | undefined;
 }
 
 type Match = Pick<NotificationSubscription, 'happenings' | 'readers' | 'to'>;
@@ -68,7 +80,7 @@ export function matchingSubscriptions(
   job: NotifiedJob,
 ): readonly Match[] {
   const { notify, labels } = job;
-  const { happening, summed = happening, endOf = summed } = subject;
+  const { happening, summed = happening, endOf = summed, impliedBy } = subject;
   const applicable = subscriptions.filter(
     (subscription) =>
       subscription.receiver === undefined &&
@@ -77,16 +89,22 @@ export function matchingSubscriptions(
   );
   const fromRules =
     job.defaults === LATEST_DEFAULTS
-      ? applicable.map((one) => (one.isDefault ? { ...one, ...EMAIL_DEFAULTS } : one))
+      ? applicable.map((one) =>
+          one.isDefault && !one.happenings.includes('problem') ? { ...one, ...EMAIL_DEFAULTS } : one,
+        )
       : applicable;
   const hasOwner = findEmailAddresses(job.ownerEmail).length > 0;
   return [...fromRules, ...jobSubscriptions(subscriptions, notify)].filter(
-    ({ to, happenings }) => wants(happenings, summed) && wants(happenings, endOf) && (to !== OWNER || hasOwner),
+    ({ to, happenings }) =>
+      wants(happenings, summed) &&
+      wants(happenings, endOf) &&
+      !(impliedBy && happenings.includes(impliedBy)) &&
+      (to !== OWNER || hasOwner),
   );
 }
 
 /** Subscribers to `missed` also get `waiting`, because older releases reported long-waiting runs as missed. */
-function wants(happenings: readonly Happening[], happening: Happening): boolean {
+export function wants(happenings: readonly Happening[], happening: Happening): boolean {
   return happenings.includes(happening) || (happening === 'waiting' && happenings.includes('missed'));
 }
 
@@ -94,7 +112,7 @@ function jobSubscriptions(subscriptions: readonly NotificationSubscription[], no
   if (notify === null) return [];
   return (notify.to ?? [OWNER]).map((to) => {
     const { readers, happenings } = subscriptions.find(({ receiver }) => receiver === to) ?? EMAIL_DEFAULTS;
-    return { to, readers, happenings: notify.on ?? happenings };
+    return { to, readers, happenings: notify.on ? withIncludedEvents(notify.on) : happenings };
   });
 }
 

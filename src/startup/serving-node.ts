@@ -30,6 +30,7 @@ import type { Log } from '../base/telemetry.ts';
 import type { NatsEndpoint, NatsSteering } from '../cluster/nats/nats-endpoint.ts';
 import { openZones } from '../jobs/schedule/time/system-zones.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
+import { unreportedProblems } from '../messages/coverage.ts';
 import { consensusThread } from '../node/consensus-thread.ts';
 import type { NatsAccess } from '../node/nats-connections.ts';
 import { type RunningNode, startNode } from '../node/node.ts';
@@ -200,6 +201,8 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       isInSettings: (name) => renewal.post.receivers.has(name),
       receivers: () => [...sender.post.receivers.keys()],
       hasMail: () => sender.post.mail !== null,
+      hasMailSettings: () => renewal.post.mail !== null,
+      unreported: (labels) => unreportedProblems(sender.post, labels),
     },
     doctor: openDoctorPort({
       settings,

@@ -480,6 +480,8 @@ export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> =
       load: async () => {},
       isInSettings: (name) => name === 'ops',
       hasMail: () => false,
+      hasMailSettings: () => false,
+      unreported: () => [],
     },
     access: { tokens: new TokenCache(backend), apiToken: null, natsRole: 'admin' },
     refused: () => {},

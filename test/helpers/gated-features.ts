@@ -9,6 +9,7 @@ export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
   ['anchored-intervals', { schedule: ANCHORED }],
   ['approvals', { schedule: '', parent_job: 'nightly', approve_within: '1h0m0s' }],
   ['attention-notifications', { notify: { on: ['attention'] } }],
+  ['incidents', { notify: { on: ['problem'] } }],
   ['job-defaults', { defaults: 2027, owner_email: 'ann@example.org' }],
   ['nats-streams', { nats_stream: 'ORDERS' }],
   ['overlapping-subjects', { nats_subjects: ['orders.*', 'orders.new'] }],
@@ -43,6 +44,7 @@ export const GATED_COMMANDS: readonly (readonly [Feature, line: string, output: 
   ['step-repairs', 'workflow mark 0-1-s1 nightly --reason done', /there is no run/],
   ['stored-receivers', 'notification add ops --webhook http://127.0.0.1/ --on none --no-test', /ops is saved/],
   ['stored-receivers', 'notification delete none', /there is no receiver/],
+  ['stored-receivers', 'notification update none --on failed', /there is no receiver/],
   ['stored-receivers', 'notification dismiss', /no longer need attention/],
   ['stream-ranges', 'job ranges mail --run all', /nothing was started/],
 ];

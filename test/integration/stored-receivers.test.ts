@@ -219,3 +219,52 @@ test('a receiver in the rules file takes precedence, and invalid or excess recei
   assert.equal((await node.call('POST', '/v1/messages/test')).items.length, 32);
   await node.stop();
 });
+
+test('the problems that reach nobody are named, and one command widens a receiver without its credentials', async () => {
+  const node = await startDevNode();
+  const doctor = async () => (await node.cli('doctor')).out.split('\n').filter((line) => / notifications /.test(line));
+  const added = await node.cli('notification', 'add', 'ops', '--slack', `${hook.url}/wide`, '--on', 'failed,started');
+  await node.call('PUT', '/v1/queues/mail', { body: { start_within: '1s' } });
+  const before = await doctor();
+
+  const typo = await node.cli('notification', 'update', 'ops', '--on', 'all-problem');
+  const moved = await node.call('PATCH', '/v1/receivers/ops', { body: { url: `${hook.url}/elsewhere` } });
+  const widened = await node.cli(...(/carillon (notification update .*)/.exec(added.error)?.[1] ?? '').split(' '));
+  await node.call('POST', '/v1/jobs/mail/runs', { body: { runs: [{ payload: 1 }] } });
+
+  assert.match(added.error, /no receiver gets these problems: .*runs without a worker or node, .*cluster problems/);
+  assert.match(
+    before.join('\n'),
+    /^ +WARNING .*for mail, nobody .* hung or slow runs.*\n +WARNING .*cluster problems$/,
+  );
+  assert.match(typo.error, /all-problems/);
+  assert.match(moved.text, /url.*cannot be updated/);
+  assert.match(widened.out, /problem, resolved, cluster-problem, cluster-recovered, started\n/);
+  assert.doesNotMatch(widened.error, /no receiver/);
+  assert.match((await doctor()).join('\n'), /^ +ok .*$/);
+  await received('/wide', /mail needs attention: 1 failed run/);
+  await node.stop();
+});
+
+test("an owner who cannot be emailed is pointed out, until a receiver's SMTP server sends owners their problems", async () => {
+  const node = await startDevNode();
+  const smtp = { type: 'email', to: 'ops@example.org', mail_host: '127.0.0.1', mail_port: mails.port, on: 'none' };
+  const save = (name: string) => node.cli('job', 'add', name, '--command', 'true', '--owner-email', 'bo@example.org');
+  const subjects = () =>
+    mails.mails.flatMap(({ text }) => (/^To: bo@/m.test(text) ? /^Subject: .*owned (.*)/m.exec(text)?.[1] : []));
+  await put(node, 'relay', smtp);
+  const warned = [await save('first'), await node.cli('notification', 'test', '--job', 'first')];
+
+  await node.cli('notification', 'update', 'relay', '--mail-owners');
+  for (const command of ['exit 3', 'true', 'true', 'exit 4'])
+    await runJob(node, 'owned', { command, owner_email: 'bo@example.org' });
+  await until('the last failure arrives', async () => subjects().find((subject) => subject?.endsWith('4')));
+
+  for (const { error } of warned) assert.match(error, /owner_email gets no emails: .*--mail-owners/);
+  assert.deepEqual(subjects(), ['failed: exit code 3', 'has recovered', 'failed: exit code 4']);
+  assert.doesNotMatch((await save('second')).error, /owner_email/);
+  const second = await node.call('PUT', '/v1/receivers/other', { body: { ...smtp, mail_owners: true } });
+  assert.match(second.text, /'relay' already emails job owners/);
+  assert.match((await node.cli('notification', 'delete', 'relay')).error, /job owners no longer get emails/);
+  await node.stop();
+});

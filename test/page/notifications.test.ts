@@ -67,3 +67,18 @@ test('one form adds and tests a receiver, and the overview shows its undelivered
   await click('Delete');
   await tab.getByText('No stored receivers yet.').waitFor();
 });
+
+test('the list of receivers shows the problems that reach nobody, and one click sends them too', async () => {
+  const [browser, node] = await Promise.all([startBrowser(), startDevNode()]);
+  after(() => Promise.all([browser.close(), node.stop()]));
+  await node.call('PUT', '/v1/receivers/ops', { body: { type: 'webhook', url: node.url } });
+  const tab = await (await browser.newContext({ viewport: { width: 1_280, height: 800 } })).newPage();
+  await tab.goto(`${node.url}/ui/admin/notifications`);
+  const warning = tab.getByText(/No receiver gets these problems: .*runs without a worker/);
+  await warning.waitFor();
+
+  await tab.getByRole('button', { name: 'Send all problems to ops' }).click();
+
+  await warning.waitFor({ state: 'detached' });
+  await tab.getByText('resolved', { exact: true }).waitFor();
+});

@@ -26,7 +26,7 @@ const OPTIONS: Readonly<Record<Type, readonly [Option, ...Option[]]>> = {
     ['mail_from', 'Sender', 'Empty: the address above.'],
   ],
 };
-const EVENTS: Option = ['on', 'Events', 'Such as failed, missed. Empty: job and cluster problems, and recoveries.'];
+const EVENTS: Option = ['on', 'Events', 'Such as failed, missed, or all-problems. Empty: problems and recoveries.'];
 const LABELS: Option = ['labels', 'Job labels', 'Such as env=prod. Empty: all jobs.'];
 
 interface ReceiverDialogProps {

@@ -1,4 +1,4 @@
-/** Lists, adds, tests and deletes stored receivers. No response contains a URL or password. */
+/** Lists, adds, widens, tests and deletes stored receivers. No response contains a URL or password. */
 import { type ReactNode, useState } from 'react';
 import type { ListedReceiver, Messages, Tested } from '../../src/api/notifications/schemas.ts';
 import { encodeSegment, query } from '../api/client.ts';
@@ -49,12 +49,16 @@ export function ReceiversSection(): ReactNode {
         keyOf={({ name }) => name}
         columns={[
           ['Name', (receiver) => <Name receiver={receiver} />],
-          ['Sends to', ({ type, target }) => `${TYPE_NAMES[type]}, ${target}`],
+          [
+            'Sends to',
+            ({ type, target, mail_owners: owners }) =>
+              `${TYPE_NAMES[type]}, ${target}${owners ? ' and job owners' : ''}`,
+          ],
           [
             'Jobs',
             ({ labels }) => <Pills texts={Object.entries(labels).map((one) => one.join('='))} otherwise="all" />,
           ],
-          ['Events', ({ on }) => <Pills texts={on} otherwise="none" />],
+          ['Events', (receiver) => <Events receiver={receiver} />],
           ['Updated', ({ modified_at: at, by }) => <When at={at} by={by} />],
         ]}
         actions={({ name }) => (
@@ -74,6 +78,28 @@ export function ReceiversSection(): ReactNode {
         >
           It gets no further notifications, also from jobs that refer to it. This cannot be undone.
         </RemoveDialog>
+      )}
+    </>
+  );
+}
+
+function Events({ receiver: { name, on, unreported } }: { readonly receiver: ListedReceiver }): ReactNode {
+  const update = useWrites();
+  const path = `/v1/receivers/${encodeSegment(name)}`;
+  return (
+    <>
+      <Pills texts={on} otherwise="none" />
+      {unreported !== undefined && (
+        <div className="unreported">
+          <small className="fault">
+            {update.error?.message ?? `No receiver gets these problems: ${unreported.problems.join(', ')}.`}
+          </small>
+          <RowButton
+            verb="Send all problems"
+            of={`to ${name}`}
+            onClick={() => update.mutate([{ method: 'PATCH', path, body: { on: unreported.on } }])}
+          />
+        </div>
       )}
     </>
   );

@@ -17,6 +17,8 @@ const APPEARANCES: Readonly<Record<AttentionKind, Appearance>> = {
   'broken-source': { status: 'bad', category: 'Blocked' },
   'failing-attempts': { status: 'bad', category: 'Retrying' },
   'unattended-backlog': { status: 'late', category: 'Backlog' },
+  'slow-run': { status: 'late', category: 'Late' },
+  'missed-deadline': { status: 'late', category: 'Late' },
   'failed-workflow': { status: 'bad', category: 'Workflows' },
   'failed-run': { status: 'bad', category: 'Failed' },
   missed: { status: 'missed', category: 'Missed' },
@@ -87,7 +89,7 @@ export function repairPath({
     case 'growing-backlog':
       return queuePath(job);
     default:
-      return kind === 'failed-run' && run !== null ? runPath(job, run) : jobPath(job);
+      return (kind === 'failed-run' || kind === 'slow-run') && run !== null ? runPath(job, run) : jobPath(job);
   }
 }
 

@@ -41,6 +41,8 @@ const PROBLEMS: Readonly<Record<AttentionKind, QueueState>> = {
   'broken-source': { kind: 'bad', text: 'not receiving' },
   'failing-attempts': { kind: 'bad', text: 'failing' },
   'unattended-backlog': { kind: 'bad', text: 'unattended' },
+  'slow-run': { kind: 'late', text: 'slow run' },
+  'missed-deadline': { kind: 'late', text: 'missed deadline' },
   'failed-workflow': { kind: 'bad', text: 'workflow failed' },
   'failed-run': { kind: 'bad', text: 'has failures' },
   missed: { kind: 'late', text: 'missed runs' },

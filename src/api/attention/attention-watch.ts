@@ -2,8 +2,10 @@
  * Applies the rule in the background: on every server for its health report, and on the leader for notifications
  * and acknowledgements.
  */
+
 import type { Timer } from '../../base/clock.ts';
 import { pause } from '../../base/system-clock.ts';
+import { ATTENTION_KINDS } from '../../jobs/attention.ts';
 import { jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { AttentionNote } from '../../scheduler/state/model/notification-rows.ts';
@@ -12,7 +14,9 @@ import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import { hasSubscribers } from '../../scheduler/state/notifications/subscribers.ts';
 import type { ApiContext } from '../request.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
+import type { JobEntry } from '../state/job-entry.ts';
 import type { AttentionReader, Survey } from './attention-reader.ts';
+import { coveredByStep, endOfIncident, holdKeyOf, holdMsOf, startsIncident } from './incident-notes.ts';
 import { foldSteps, type JobProblem } from './select.ts';
 
 interface WatchOptions extends Pick<ApiContext, 'clock' | 'makeRequestId'> {
@@ -24,14 +28,18 @@ interface WatchOptions extends Pick<ApiContext, 'clock' | 'makeRequestId'> {
 const INTERVAL_MS = { min: 5_000, perJob: 5, max: 60_000 };
 /** A problem that returns within this time continues its episode. A new leader starts the time again. */
 const QUIET_MS = 300_000;
-/** Further notes wait for the next round. */
+/** Per log entry. */
 export const NOTES_MAX = 100;
+/** Further notes wait for the next round. */
+const ROUND_NOTES_MAX = 1_000;
 const JOBS_PER_TURN = 200;
 
 export class AttentionWatch {
   readonly #options: WatchOptions;
   /** When each notified or acknowledged problem was first found to be gone. */
   #goneMs = new Map<string, number>();
+  /** When each problem without an incident was first found. */
+  #foundMs = new Map<string, number>();
   #intervalMs = INTERVAL_MS.min;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -61,48 +69,93 @@ export class AttentionWatch {
     const survey = await backend.attention.survey();
     this.#intervalMs = Math.min(INTERVAL_MS.max, Math.max(INTERVAL_MS.min, survey.jobCount * INTERVAL_MS.perJob));
     const meta = reader.get(keys.meta);
-    if (!backend.isLeading() || meta === undefined || !hasFeature({ meta }, 'attention-notifications'))
+    if (!backend.isLeading() || meta === undefined || !hasFeature({ meta }, 'attention-notifications')) {
+      this.#foundMs.clear();
       return this.#goneMs.clear();
-    const notes = [...(await this.#begun(survey, meta)), ...this.#ended(survey)].slice(0, NOTES_MAX);
-    if (notes.length > 0)
-      await backend.submit({ requestId: makeRequestId(), bodyHash: '', intent: { type: 'note-attention', notes } });
+    }
+    const all = [
+      ...(await this.#newAttention(survey, meta)),
+      ...(hasFeature({ meta }, 'incidents') ? await this.#newIncidents(survey, meta) : []),
+      ...this.#ended(survey, meta),
+    ];
+    for (let at = 0; at < Math.min(all.length, ROUND_NOTES_MAX); at += NOTES_MAX) {
+      const intent = { type: 'note-attention', notes: all.slice(at, at + NOTES_MAX) } as const;
+      await backend.submit({ requestId: makeRequestId(), bodyHash: '', intent });
+    }
   }
 
-  async #begun({ problems }: Survey, meta: MetaRow): Promise<readonly AttentionNote[]> {
-    const { backend, reader } = this.#options;
-    const hasRule = meta.wishes?.some(({ happenings }) => happenings.includes('attention')) === true;
+  async #newAttention({ problems }: Survey, meta: MetaRow): Promise<readonly AttentionNote[]> {
+    const wanted = foldSteps(await this.#subscribed(problems, meta, 'attention'));
+    const fresh = wanted.filter(({ job, kind, taken }) => taken === undefined && !job.notified?.includes(kind));
+    return this.#describe(fresh.slice(0, NOTES_MAX));
+  }
+
+  async #newIncidents({ problems }: Survey, meta: MetaRow): Promise<readonly AttentionNote[]> {
+    const { reader, clock } = this.#options;
+    const nowMs = clock.monotonic();
+    const unsent = problems.filter(
+      ({ job, kind, taken, isRateLimited }) => (job.incidents?.[kind] ?? taken) === undefined && !isRateLimited,
+    );
+    this.#foundMs = new Map(unsent.map(holdKeyOf).map((key) => [key, this.#foundMs.get(key) ?? nowMs]));
+    const lasting = unsent.filter((one) => nowMs - (this.#foundMs.get(holdKeyOf(one)) ?? nowMs) >= holdMsOf(one));
+    const silent = problems
+      .filter(({ job, kind }) => job.incidents?.[kind] === 'announced')
+      .map(({ job: { uid }, kind }): AttentionNote => ({ uid, kind, text: null, incident: 'confirmed' }));
+    const fresh: JobProblem[] = [];
+    for (const problem of await this.#subscribed(lasting, meta, 'problem', (one) => startsIncident(reader, one))) {
+      const covered = await coveredByStep(reader, meta, problem);
+      if (covered !== undefined) silent.push(covered);
+      else if (fresh.push(problem) === ROUND_NOTES_MAX) break;
+    }
+    const sent = (await this.#describe(fresh)).map((note): AttentionNote => ({ ...note, incident: 'open' }));
+    return [...sent, ...silent];
+  }
+
+  async #subscribed(
+    problems: readonly JobProblem[],
+    meta: MetaRow,
+    event: 'attention' | 'problem',
+    isWanted: (problem: JobProblem) => boolean = () => true,
+  ): Promise<readonly JobProblem[]> {
+    const hasRule = meta.wishes?.some(({ happenings }) => happenings.includes(event)) === true;
     const wanted: JobProblem[] = [];
     for (const [at, problem] of problems.filter(({ job }) => hasRule || job.wantsAttention).entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
-      const job = jobRow(reader, problem.job.uid)?.job;
-      if (job !== undefined && hasSubscribers({ meta }, job, 'attention')) wanted.push(problem);
+      const job = jobRow(this.#options.reader, problem.job.uid)?.job;
+      if (job !== undefined && hasSubscribers({ meta }, job, event) && isWanted(problem)) wanted.push(problem);
     }
-    const fresh = foldSteps(wanted).filter(
-      ({ job, kind, taken }) => taken === undefined && !job.notified?.includes(kind),
-    );
+    return wanted;
+  }
+
+  async #describe(problems: readonly JobProblem[]): Promise<readonly AttentionNote[]> {
     // A workflow's steps may belong to other teams than its subscribers, so none is named.
-    const described = await backend.attention.describe(fresh.slice(0, NOTES_MAX), { fits: () => false });
+    const described = await this.#options.backend.attention.describe(problems, { fits: () => false });
     return described.map(({ job: { uid }, kind, summary, cause, run, workflow }) => {
       const detail = kind === 'failed-workflow' ? `carillon workflow show ${workflow}` : cause;
       return { uid, kind, text: detail === '' ? summary : `${summary} (${detail})`, ...(run !== undefined && { run }) };
     });
   }
 
-  #ended({ problems, watched }: Survey): readonly AttentionNote[] {
-    const nowMs = this.#options.clock.monotonic();
-    const present = new Set(
-      problems.filter(({ job }) => job.notified ?? job.acknowledged).map(({ job, kind }) => `${job.uid} ${kind}`),
-    );
+  #ended({ problems, watched }: Survey, meta: MetaRow): readonly AttentionNote[] {
+    const { reader, clock } = this.#options;
+    const nowMs = clock.monotonic();
+    const isTracked = (job: JobEntry): boolean => (job.notified ?? job.acknowledged ?? job.incidents) !== undefined;
+    const present = new Set(problems.filter(({ job }) => isTracked(job)).map(({ job, kind }) => `${job.uid} ${kind}`));
     const goneMs = new Map<string, number>();
     const notes: AttentionNote[] = [];
-    for (const { uid, notified = [], acknowledged = [] } of watched)
-      for (const kind of new Set([...notified, ...acknowledged])) {
+    for (const job of watched.filter(isTracked)) {
+      const { uid, notified = [], acknowledged = [], incidents = {} } = job;
+      const noted = [...notified, ...acknowledged];
+      for (const kind of ATTENTION_KINDS.filter((one) => one in incidents || noted.includes(one))) {
         const key = `${uid} ${kind}`;
         if (present.has(key)) continue;
         const sinceMs = this.#goneMs.get(key) ?? nowMs;
         goneMs.set(key, sinceMs);
-        if (nowMs - sinceMs >= QUIET_MS) notes.push({ uid, kind, text: null });
+        if (nowMs - sinceMs < QUIET_MS) continue;
+        if (noted.includes(kind)) notes.push({ uid, kind, text: null });
+        if (kind in incidents) notes.push(endOfIncident(reader, meta, job, kind));
       }
+    }
     this.#goneMs = goneMs;
     return notes;
   }

@@ -6,11 +6,13 @@ import { CAUSE } from '../../jobs/run.ts';
 import { describeRanges, summarizeRanges } from '../../jobs/runs/describe-ranges.ts';
 import { describeMiss, describeWait } from '../../jobs/runs/describe-wait.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
+import { shortDuration } from '../../jobs/values/field-types.ts';
 import { logicalDateOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { findStatus, jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
 import { newestMiss, runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
@@ -23,6 +25,7 @@ import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope } from '../state/job-filters.ts';
 import { stepRows } from '../workflows/workflow-steps.ts';
 import { commonestFailure, commonestRetry } from './commonest-error.ts';
+import { hasOverlapSince } from './longest-run.ts';
 import type { Description } from './reads.ts';
 import type { JobProblem } from './select.ts';
 
@@ -54,6 +57,17 @@ export async function describeProblem(
       };
     case 'growing-backlog':
       return { summary: `behind, with ${pluralize(count, 'run')} waiting`, cause: await waitOf(explainer, run) };
+    case 'slow-run':
+      return { summary: 'a run is taking too long', cause: blockedWork(reader, status, problem) };
+    case 'missed-deadline': {
+      const { what, limitMs = 0 } = status.missedDeadline ?? {};
+      const [field, verb] =
+        what === 'not-started' ? ['must_start_within', 'started'] : ['must_succeed_by', 'succeeded'];
+      return {
+        summary: `missed its ${field} deadline`,
+        cause: `no run had ${verb} ${shortDuration(limitMs)} after its scheduled time`,
+      };
+    }
     case 'failed-workflow':
       return describeWorkflow(reader, problem.workflow ?? '', scope);
     case 'incomplete-backfill': {
@@ -93,6 +107,12 @@ export async function describeProblem(
       };
     }
   }
+}
+
+function blockedWork(reader: DiskReader, status: StatusRow, { job, run = '', sinceMs }: JobProblem): string {
+  if (hasOverlapSince(reader, job.uid, status, { run, sinceMs })) return 'later scheduled times are being skipped';
+  const { waiting } = runCounts(status);
+  return waiting === 0 ? '' : `${pluralize(waiting, 'run')} waiting`;
 }
 
 const RECENT_RUNS_MAX = 20;

@@ -6,6 +6,7 @@ import { type Blocker, isHeldBy } from '../../jobs/runs/blockers.ts';
 import { needsAttention, type StreamRange, sizeOf } from '../../jobs/runs/stream-ranges.ts';
 import { type IncompleteTimes, isRecent } from '../../scheduler/state/model/backfill-rows.ts';
 import { recentMisses } from '../../scheduler/state/model/schedule-misses.ts';
+import { SLOW_MS_MIN, type SlowLimits } from '../../scheduler/state/model/slow-limits.ts';
 import type { MissView } from '../../scheduler/state/model/views.ts';
 import { LONG_WAIT_MS } from '../../scheduler/state/notifications/sla-deadlines.ts';
 
@@ -17,6 +18,16 @@ export interface Symptom {
   readonly workflow?: string | undefined;
 }
 
+/** The job's run that has been running longest. The functions read rows, so call them only for an old run. */
+export interface LongestRun {
+  readonly run: string;
+  readonly sinceMs: number;
+  /** The job's `notify.slower_than`. */
+  readonly ownLimitMs: number | undefined;
+  readonly limits: () => SlowLimits;
+  readonly hasCausedSkips: () => boolean;
+}
+
 /** What a job's rows show, whether or not it is a problem yet. */
 export interface Symptoms {
   readonly quarantine?: Symptom | undefined;
@@ -25,6 +36,8 @@ export interface Symptoms {
   readonly attempts?: (Symptom & { readonly excess: number }) | undefined;
   readonly backlog?: (Symptom & { readonly run: string }) | undefined;
   readonly workflow?: Symptom | undefined;
+  readonly running?: LongestRun | undefined;
+  readonly deadline?: Symptom | undefined;
   readonly lastRun?: Symptom | undefined;
   readonly missed?: Symptom | undefined;
   readonly scheduleMisses?: readonly MissView[];
@@ -46,6 +59,8 @@ export interface Circumstances {
 
 export interface Problem extends Symptom {
   readonly kind: AttentionKind;
+  /** A backlog that does not grow, and waits only for its rate limit. It is shown, but is no incident. */
+  readonly isRateLimited?: boolean;
 }
 
 const EXCESS_FAILURES_MIN = 5;
@@ -54,6 +69,7 @@ const FAILING_MS = 10_000;
 /** Long enough to restart a worker, or to scale up from zero. */
 const UNATTENDED_MS = 60_000;
 const GROWING_MS = 120_000;
+const HELD_BY_RUNS: ReadonlySet<Blocker | null> = new Set(['overlap', 'concurrency_key', 'limit', 'slot']);
 
 /** Most urgent first. A pause explains a backlog, but not a failure: `pause_after` pauses a job because it fails. */
 export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): readonly Problem[] {
@@ -66,20 +82,33 @@ export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): re
     attempts !== undefined &&
     attempts.excess >= EXCESS_FAILURES_MIN &&
     nowMs - attempts.sinceMs >= FAILING_MS;
-  const backlogKind = backlog && kindOfBacklog(backlog, circumstances);
+  const behind = backlog && problemOfBacklog(backlog, circumstances);
   const found: Partial<Record<AttentionKind, Symptom | undefined>> = {
     'broken-source': source,
     'failing-attempts': isFailing ? attempts : undefined,
+    'slow-run': slowRun(symptoms, circumstances),
     'failed-workflow': workflow,
     'failed-run': lastRun,
+    'missed-deadline': symptoms.deadline,
     missed: missedTimes(symptoms, nowMs),
     'missed-messages': missedMessages(symptoms, nowMs),
     'incomplete-backfill': incompleteBackfill(symptoms, nowMs),
     'unretried-failures': kept,
     'pending-approval': symptoms.approvals,
-    ...(backlogKind && { [backlogKind]: backlog }),
+    ...(behind && { [behind.kind]: behind }),
   };
   return ATTENTION_KINDS.flatMap((kind) => (found[kind] === undefined ? [] : { ...found[kind], kind }));
+}
+
+function slowRun({ running, backlog }: Symptoms, { nowMs, isPaused, blocker }: Circumstances): Symptom | undefined {
+  if (running === undefined) return undefined;
+  const { run, sinceMs, ownLimitMs } = running;
+  const [symptom, ranMs] = [{ count: 1, sinceMs, run }, nowMs - sinceMs];
+  if (ranMs <= (ownLimitMs ?? SLOW_MS_MIN)) return undefined;
+  if (ownLimitMs !== undefined || ranMs > running.limits().usualMs) return symptom;
+  if (isPaused || ranMs <= running.limits().blockingMs) return undefined;
+  const isBlocking = running.hasCausedSkips() || (backlog !== undefined && HELD_BY_RUNS.has(blocker(backlog.run)));
+  return isBlocking ? symptom : undefined;
 }
 
 function missedTimes({ missed, scheduleMisses = [] }: Symptoms, nowMs: number): Symptom | undefined {
@@ -100,18 +129,20 @@ function incompleteBackfill({ backfill }: Symptoms, nowMs: number): Symptom | un
   return { count: backfill.hashes.length + backfill.omitted, sinceMs: backfill.sinceMs };
 }
 
-function kindOfBacklog(
-  { count, sinceMs, run }: NonNullable<Symptoms['backlog']>,
+function problemOfBacklog(
+  backlog: NonNullable<Symptoms['backlog']>,
   circumstances: Circumstances,
-): AttentionKind | undefined {
+): Problem | undefined {
+  const { count, sinceMs, run } = backlog;
   const waitedMs = circumstances.nowMs - sinceMs;
   if (waitedMs < UNATTENDED_MS || circumstances.isPaused) return undefined;
   const blocker = circumstances.blocker(run) ?? undefined;
   if (isHeldBy(blocker) || blocker === 'purged' || blocker === 'parents') return undefined;
-  if (blocker === 'node' || blocker === 'executor') return 'unattended-backlog';
+  if (blocker === 'node' || blocker === 'executor') return { ...backlog, kind: 'unattended-backlog' };
   // A rate limit releases runs in bursts, which the last minute may just miss. The longer span is slow to show a repair.
   const growth = Math.min(circumstances.growth(MINUTE_MS), circumstances.growth(waitedMs));
   const isGrowing = waitedMs >= GROWING_MS && growth > 0;
   const isBehind = waitedMs >= LONG_WAIT_MS && count + (growth * LONG_WAIT_MS) / MINUTE_MS >= 0;
-  return isGrowing || isBehind ? 'growing-backlog' : undefined;
+  if (!isGrowing && !isBehind) return undefined;
+  return { ...backlog, kind: 'growing-backlog', isRateLimited: blocker === 'rate' && !isGrowing };
 }

@@ -6,18 +6,25 @@ import {
   object,
   optional,
   orNull,
+  type Shape,
   text,
   time,
   type ValueOf,
   word,
 } from '../../base/json/shape.ts';
-import { ATTENTION_KINDS } from '../../jobs/attention.ts';
+import { ATTENTION_KINDS, type AttentionKind } from '../../jobs/attention.ts';
 import { TAKEN } from '../common-schemas.ts';
 import { UNDELIVERED_SUMMARY } from '../notifications/schemas.ts';
 
+/** The client's declarations keep the kinds of 0.14, since a program that covers them all would no longer compile. */
+type DeclaredKind = Exclude<AttentionKind, 'slow-run' | 'missed-deadline'>;
+
 export const ATTENTION_ITEM = object(
   {
-    kind: word(ATTENTION_KINDS, 'the kind of problem; a job has at most one item of each kind'),
+    kind: word(
+      ATTENTION_KINDS,
+      'the kind of problem; a job has at most one item of each kind. Later releases may add kinds',
+    ) as Shape<DeclaredKind>,
     job: text('the name of the job; for a workflow, of its root'),
     displayname: text('its display name'),
     zone: text('its time zone'),
@@ -38,7 +45,7 @@ export const ATTENTION_ITEM = object(
   },
   'AttentionItem',
 );
-export type AttentionItem = ValueOf<typeof ATTENTION_ITEM>;
+export type AttentionItem = Omit<ValueOf<typeof ATTENTION_ITEM>, 'kind'> & { readonly kind: AttentionKind };
 
 export const ATTENTION = object(
   {

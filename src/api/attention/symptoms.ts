@@ -4,6 +4,7 @@ import { causeOfRun } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { stepKindOf } from '../../jobs/workflows/workflow.ts';
+import { jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { workOfRun, workOfStep } from '../../scheduler/state/model/owed-work.ts';
 import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -16,10 +17,12 @@ import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/mode
 import type { MissView } from '../../scheduler/state/model/views.ts';
 import type { StepRow, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, ownStateOf, stepsOf } from '../../scheduler/state/model/workflow-views.ts';
+import { hasDeadline } from '../../scheduler/state/notifications/sla-deadlines.ts';
 import { claimsAmong } from '../../scheduler/state/workflow-repairs/spare-steps.ts';
 import { finishedRuns } from '../runs/job-runs.ts';
 import { oldestWaitingRun } from '../runs/waiting-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
+import { longestRun } from './longest-run.ts';
 import type { Symptoms } from './rule.ts';
 
 /** A larger workflow run needs attention until it is retried, or its failed steps are marked. */
@@ -39,6 +42,8 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
         : undefined,
     scheduleMisses: scheduleMisses(reader, uid),
     attempts: failedAttempts(reader, uid, status),
+    running: longestRun(reader, uid, status),
+    deadline: missedDeadline(reader, uid, status),
     kept: keptFailures(reader, uid, status),
     workflow: status.children.length === 0 ? undefined : failedWorkflow(reader, uid),
     backfill: status.children.length === 0 ? undefined : reader.get(keys.backfills(uid))?.incomplete,
@@ -76,6 +81,12 @@ function failedAttempts(reader: DiskReader, uid: string, { trend }: StatusRow): 
   // A run on several nodes stays in the phase `running` between attempts.
   const run = between?.run ?? (oldest !== undefined && oldest.attempts > 1 ? oldest.id : undefined);
   return run === undefined ? undefined : { count: trend.failed, sinceMs: trend.sinceMs, excess: trend.excess, run };
+}
+
+/** Removing the deadline from the job ends the problem. */
+function missedDeadline(reader: DiskReader, uid: string, { missedDeadline: miss }: StatusRow): Symptoms['deadline'] {
+  const job = miss && jobRow(reader, uid)?.job;
+  return job && hasDeadline(job, miss.what) ? { count: 1, sinceMs: miss.sinceMs } : undefined;
 }
 
 function keptFailures(reader: DiskReader, uid: string, status: StatusRow): Symptoms['kept'] {

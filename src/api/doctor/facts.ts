@@ -28,6 +28,7 @@ export interface Facts {
   /** Notifications that were abandoned in the last week, and not dismissed. */
   readonly undelivered: number;
   readonly receiverProblems: readonly { readonly name: string; readonly problem: string }[];
+  readonly hasUnreportedClusterProblems?: boolean;
   /** The number of valid tokens; null if the caller may not list them. */
   readonly tokens: number | null;
   /** People can sign in on the responding server, so they need no tokens. */
@@ -59,6 +60,8 @@ export interface JobFacts extends Pick<Job, 'name' | 'tags' | 'executor'> {
   readonly hasTimeLimit: boolean;
   /** Whether a failure causes a notification. `chosen`: the job's `notify` opts out. */
   readonly onFailure: 'notified' | 'chosen' | 'nobody' | 'unknown-channel';
+  /** The problems that would reach nobody. Empty if the job's `notify.on` selects its events. */
+  readonly unreported?: readonly string[];
 }
 
 /** Servers and agents. */

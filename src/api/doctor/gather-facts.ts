@@ -1,6 +1,8 @@
 /** Collects the facts for `carillon doctor` from this server's state, the leader, and a survey of all nodes. */
+
 import { isQueue, type Job } from '../../jobs/job.ts';
 import { isAtLeast } from '../../jobs/role.ts';
+import { CLUSTER_PROBLEMS, unreportedJobProblems } from '../../messages/coverage.ts';
 import { matchingSubscriptions, type NotificationSubscription } from '../../messages/subscriptions.ts';
 import { KNOWN_LEVEL } from '../../scheduler/state/model/feature-level.ts';
 import { hasExpired } from '../access/authenticate.ts';
@@ -35,6 +37,7 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
     hasSecrets: (await backend.secrets.list()).length > 0,
     undelivered: (await undismissed(backend, { isGivenUp: true, limit: PAGE })).length,
     receiverProblems: (await listReceivers(context)).flatMap(({ name, problem }) => (problem ? { name, problem } : [])),
+    hasUnreportedClusterProblems: context.messages.unreported({}).includes(CLUSTER_PROBLEMS),
     hasSso: context.access.sso !== undefined,
     tokens: tokens?.filter((token) => !hasExpired(token, clock.now())).length ?? null,
   };
@@ -90,6 +93,7 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
         isQueue: isQueue(job),
         hasTimeLimit: hasTimeLimit(job),
         onFailure,
+        unreported: onFailure === 'notified' ? unreportedFor(job, subscriptions) : [],
         defaultRisks: risks.get(name) ?? [],
         hasQueueSchedules: queueSchedules !== undefined,
       });
@@ -105,6 +109,12 @@ export function whoHears(
   const job = { labels: metadata ?? {}, ownerEmail, notify };
   if (matchingSubscriptions(subscriptions, { happening: 'failed' }, job).length > 0) return 'notified';
   return notify?.on?.includes('failed') === false ? 'chosen' : 'nobody';
+}
+
+function unreportedFor(job: Job, subscriptions: readonly NotificationSubscription[]): readonly string[] {
+  if (job.notify?.on !== undefined) return [];
+  const notified = { ...job, labels: job.metadata ?? {} };
+  return unreportedJobProblems((happening) => matchingSubscriptions(subscriptions, { happening }, notified).length > 0);
 }
 
 /** The executors that send one request, which has a time limit by default. */

@@ -189,10 +189,21 @@ function checkNotifications(facts: Facts): readonly Result[] {
           ),
         ]
       : []),
+    ...unreportedProblems(facts),
     ...silentServers(facts),
     ...unreadJobs(facts),
   ];
   return unlessAny(problems, 'all servers have the same channels, and every job has a recipient or its own notify');
+}
+
+function unreportedProblems(facts: Facts): readonly Result[] {
+  const jobs = facts.jobs.filter(({ unreported }) => unreported?.length);
+  const problems = [...new Set(jobs.flatMap(({ unreported = [] }) => unreported))].join(', ');
+  const advice = 'Run carillon notification update NAME --on all-problems, or add all-problems to the on of a rule.';
+  return [
+    ...about(jobs, (names) => warning(`for ${names}, nobody is notified of: ${problems}`, advice)),
+    ...(facts.hasUnreportedClusterProblems ? [warning('nobody is notified of cluster problems', advice)] : []),
+  ];
 }
 
 function checkVersions(facts: Facts): readonly Result[] {

@@ -20,7 +20,7 @@ import type { Schedules } from '../../scheduler/leader/planning/schedules.ts';
 import type { DesiredJob, Refusal } from '../../scheduler/state/model/intent.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { parseJson, shorten } from '../json.ts';
-import { channelWarnings } from '../notifications/handlers.ts';
+import { channelWarnings, ownerWarnings } from '../notifications/handlers.ts';
 import { invalid, RefusalError } from '../problem.ts';
 import { readFields } from '../query.ts';
 import { withRawOptions } from '../raw-options.ts';
@@ -84,10 +84,13 @@ export async function prepareJob(
     await requireFeatureLevel(context, "'always' in after", levelOf('always-steps'));
   if (job.notify?.on?.includes('attention'))
     await requireFeatureLevel(context, "'attention' in notify.on", levelOf('attention-notifications'));
+  if (job.notify?.on?.some((event) => event === 'problem' || event === 'resolved'))
+    await requireFeatureLevel(context, "'problem' or 'resolved' in notify.on", levelOf('incidents'));
   if (job.executor === 'http' && /\dxx/i.test(String(job.executorConfig?.['expectCode'])))
     await requireFeatureLevel(context, 'a status class in expectCode', levelOf('job-defaults'));
   // Another server may just have stored the receiver.
   if (channelWarnings(job, messages).length > 0) await messages.load().catch(() => {});
+  else if (job.ownerEmail !== '') await messages.load(backend.tokens.recordsIndex()).catch(() => {});
   const isRunAsked = isPresent(request.query, 'runoncreate');
   const whyNot = isRunAsked ? whyNotRun(job) : undefined;
   const notRun = whyNot === undefined ? [] : [`${whyNot}, so runoncreate does not run it`];
@@ -110,6 +113,7 @@ export async function prepareJob(
       ...(job.limits === null ? [] : limitWarnings(assumed?.limits ?? backend.cluster.storedLimits(), job.limits)),
       ...(assumed ?? backend).schedules.calendarWarnings(job, checking.nowMs),
       ...channelWarnings(job, messages),
+      ...ownerWarnings(job, messages),
       ...secretWarnings(context, job),
       ...(job.approveWithinMs === null ? [] : await newGateWarnings(context, job)),
       ...resolved.warnings,

@@ -4,6 +4,15 @@ import { type OperationDefinition, param } from '../operation-definition.ts';
 import { numberUpTo, oneOf, plain } from '../query-parsers.ts';
 import { DELETED_RECEIVER, DISMISSAL_TIME, MESSAGES, RECEIVER, RECEIVER_TYPES, TESTED } from './schemas.ts';
 
+const ROUTE_FIELDS = {
+  on: param(
+    plain,
+    'event types, comma-separated, `all-problems` or `none`. A new receiver gets `all-problems`, a webhook without `problem` and `resolved`',
+  ),
+  labels: { isMap: true, meaning: 'labels that a job must have' },
+  mail_owners: param(oneOf('true', 'false'), '`true`: its `mail_host` also sends job owners their problems'),
+} as const;
+
 export const MESSAGE_OPERATIONS = {
   'message-list': {
     does: 'lists undelivered notifications and stored receivers',
@@ -41,8 +50,7 @@ export const MESSAGE_OPERATIONS = {
     nats: 'receiver.set',
     fields: {
       type: param(oneOf(...RECEIVER_TYPES), '`slack`, `webhook` or `email`; required'),
-      on: param(plain, 'event types, comma-separated, or `none`; default: job and cluster problems, and recoveries'),
-      labels: { isMap: true, meaning: 'labels that a job must have' },
+      ...ROUTE_FIELDS,
       url: param(plain, '`slack` and `webhook`: the URL'),
       method: param(plain, '`webhook`: the method; default: `POST`'),
       headers: param(plain, '`webhook`: lines of `Name: value`'),
@@ -55,6 +63,16 @@ export const MESSAGE_OPERATIONS = {
       mail_username: param(plain, 'with `mail_host`: the user'),
       mail_password: param(plain, 'with `mail_host`: the password'),
     },
+    answer: RECEIVER,
+    changes: 'cluster',
+    level: levelOf('stored-receivers'),
+  },
+  'receiver-update': {
+    does: 'changes the given fields of a stored receiver, and keeps its credentials',
+    role: 'admin',
+    http: ['PATCH /v1/receivers/:receiver'],
+    nats: 'receiver.update',
+    fields: ROUTE_FIELDS,
     answer: RECEIVER,
     changes: 'cluster',
     level: levelOf('stored-receivers'),

@@ -1,5 +1,6 @@
 import { CodedError } from '../../base/errors.ts';
 import { withNearestName } from '../../base/text/nearest-name.ts';
+import { findEmailAddresses } from '../../jobs/fields/notify.ts';
 import type { Job } from '../../jobs/job.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { OWNER } from '../../messages/subscriptions.ts';
@@ -8,7 +9,7 @@ import { OPERATIONS } from '../operation-table.ts';
 import { readAfterWrite } from '../partial-write.ts';
 import { unknownJob } from '../problem.ts';
 import { readFields } from '../query.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { writeInstantOrNull } from '../view-json.ts';
 import type { NotificationView } from './list-notifications.ts';
@@ -58,7 +59,7 @@ async function sendTestNotification(context: ApiContext, request: ApiRequest): P
       'not-found',
       `${found === null ? 'there is' : 'the job has'} no receiver '${shorten(receiver, 80)}'`,
     );
-  return { status: 200, headers: {}, body };
+  return { status: 200, headers: warningHeader(found ? ownerWarnings(found.job.job, context.messages) : []), body };
 }
 
 async function dismissUndelivered(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -91,10 +92,21 @@ export function channelWarnings(
 
 const SHOWN_MAX = 10;
 
+/** With `notify`, the owner is either not a recipient, or covered by `channelWarnings`. */
+export function ownerWarnings(
+  { ownerEmail, notify }: Job,
+  { hasMail }: Pick<ApiContext['messages'], 'hasMail'>,
+): readonly string[] {
+  if (notify !== null || findEmailAddresses(ownerEmail).length === 0 || hasMail()) return [];
+  return [
+    'owner_email gets no emails: give the servers a --mail-host, or use that of an email receiver with carillon notification update NAME --mail-owners',
+  ];
+}
+
 function writeNotification(view: NotificationView): WaitingMessage {
   const { what, problem, job, run, sinceMs, triedMs, tries, nextMs, undelivered } = view;
   return {
-    what,
+    what: what === 'problem' ? 'attention' : what === 'resolved' ? 'recovered' : what,
     ...(problem !== undefined && { problem }),
     job,
     run,

@@ -1,8 +1,10 @@
 /** Validates the body of a request to store a receiver. Errors never include the options, which are credentials. */
+
 import type { ValidationError } from '../../base/errors.ts';
 import { secretNamesIn } from '../../jobs/secrets/references.ts';
 import { isJsonMap, type Json, splitKeywords } from '../../jobs/values/field-types.ts';
 import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
+import { ALL_PROBLEMS } from '../../messages/routing.ts';
 import { readRule, textOf } from '../../messages/rules-file.ts';
 import { openStored, type ReceiverOptions, type ReceiverRoute } from '../../messages/stored-receivers.ts';
 import { PROBLEM_EVENTS } from '../../messages/subscriptions.ts';
@@ -14,21 +16,27 @@ const BODY_BYTES_MAX = 16 * 1024;
 /** Labels are copied into the cluster's meta row, which must stay small. */
 const LABEL_BYTES_MAX = 256;
 const ERRORS_MAX = 10;
+const UPDATABLE = ['on', 'labels', 'mail_owners'];
 
-export function readReceiver(body: Uint8Array): { readonly route: ReceiverRoute; readonly options: ReceiverOptions } {
+export interface ReceiverDefinition {
+  readonly route: ReceiverRoute;
+  readonly options: ReceiverOptions;
+}
+
+/** For an update, `current` supplies the fields that the body omits. */
+export function readReceiver(body: Uint8Array, current?: ReceiverDefinition): ReceiverDefinition {
   if (body.byteLength > BODY_BYTES_MAX) fail([error('', 'is too large', `${BODY_BYTES_MAX} bytes`)]);
   const sent = body.byteLength === 0 ? {} : parseJson(body);
-  const given = Object.entries(isJsonMap(sent) ? sent : {}).filter(([, value]) => value !== null && value !== '');
+  const entries = Object.entries(isJsonMap(sent) ? sent : {}).filter(([, value]) => value !== null && value !== '');
   // Over NATS, the name and the query are in the body too.
+  const { name: _name, pretty: _pretty, consistent: _consistent, ...given } = Object.fromEntries(entries);
   const {
     type: written,
     on,
     labels = {},
-    name: _name,
-    pretty: _pretty,
-    consistent: _consistent,
+    mail_owners: owners = false,
     ...rest
-  } = Object.fromEntries(given);
+  } = current ? updated(current, given) : given;
   const type = RECEIVER_TYPES.find((known) => known === written);
   if (type === undefined)
     fail([error('type', written === undefined ? 'is missing' : 'is not known', RECEIVER_TYPES.join(', '))]);
@@ -38,18 +46,38 @@ export function readReceiver(body: Uint8Array): { readonly route: ReceiverRoute;
     .filter((name) => secretNamesIn(options[name] ?? '').length > 0)
     .map((name) => error(name, 'refers to a secret', 'the value itself, which is stored encrypted'));
   if (typeof opened !== 'function') errors.push(...opened);
-  const rule = readSelection(on, labels, errors);
+  // Programs were written for the event types that webhooks have always had.
+  const defaults = type === 'webhook' ? [...PROBLEM_EVENTS, ...CLUSTER_EVENT_NAMES] : ALL_PROBLEMS;
+  const rule = { ...readSelection(on ?? defaults, labels, errors), ...readMailOwners(owners, options, errors) };
   if (errors.length > 0) fail(errors);
   const { url = '', to = '' } = options;
   return { route: { type, target: URL.canParse(url) ? shorten(new URL(url).host, 260) : to, ...rule }, options };
 }
 
-function readSelection(
-  on: Json | undefined,
-  labels: Json,
+/** The target cannot change, or an admin could have the stored credentials sent to another host. */
+function updated({ route, options }: ReceiverDefinition, given: Record<string, Json>): Record<string, Json> {
+  const allowed = UPDATABLE.join(', ');
+  const others = Object.keys(given).filter((name) => !UPDATABLE.includes(name));
+  if (others.length > 0) fail(others.map((name) => error(shorten(name, 60), 'cannot be updated', allowed)));
+  if (Object.keys(given).length === 0) fail([error('', 'has nothing to update', allowed)]);
+  const { type, on, labels, mailsOwners = false } = route;
+  return { ...options, type, on: on.join() || 'none', labels, mail_owners: mailsOwners, ...given };
+}
+
+function readMailOwners(
+  given: Json,
+  options: ReceiverOptions,
   errors: ValidationError[],
-): Pick<ReceiverRoute, 'on' | 'labels'> {
-  const events = on ?? [...PROBLEM_EVENTS, ...CLUSTER_EVENT_NAMES];
+): Pick<ReceiverRoute, 'mailsOwners'> {
+  const text = textOf(given).toLowerCase();
+  if (text === 'false') return {};
+  if (text !== 'true') errors.push(error('mail_owners', 'is not valid', 'true, false'));
+  else if (options['mail_host'] === undefined)
+    errors.push(error('mail_owners', 'needs an SMTP server', 'an email receiver with its own mail_host'));
+  return { mailsOwners: true };
+}
+
+function readSelection(events: Json, labels: Json, errors: ValidationError[]): Pick<ReceiverRoute, 'on' | 'labels'> {
   const own: ValidationError[] = [];
   const rule = readRule(
     { on: splitKeywords(events).join() === 'none' ? null : events, labels, to: 'any@example.org' },

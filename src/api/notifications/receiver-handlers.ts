@@ -1,36 +1,76 @@
 /** Handlers for stored receivers. As with secrets, the receiving server encrypts the options, and no response has them. */
-import { CodedError } from '../../base/errors.ts';
+
+import { CodedError, noSuch } from '../../base/errors.ts';
+import { levelOf } from '../../base/features.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
-import { sealedName, UNKNOWN_KEY } from '../../messages/stored-receivers.ts';
+import { widened } from '../../messages/coverage.ts';
+import { type ReceiverOptions, type ReceiverRoute, sealedName, UNKNOWN_KEY } from '../../messages/stored-receivers.ts';
 import { OWNER } from '../../messages/subscriptions.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { readAfterWrite } from '../partial-write.ts';
 import { invalid } from '../problem.ts';
-import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
+import {
+  type ApiContext,
+  type ApiRequest,
+  type ApiResponse,
+  hasFeatureLevel,
+  requireFeatureLevel,
+  untilLevel,
+  warningHeader,
+} from '../request.ts';
 import { keyOf } from '../secrets/handlers.ts';
 import { expectResult, submit } from '../submit.ts';
-import { readReceiver } from './read-receiver.ts';
-import type { ListedReceiver } from './schemas.ts';
+import { type ReceiverDefinition, readReceiver } from './read-receiver.ts';
+import type { ListedReceiver, Receiver } from './schemas.ts';
 import { COUNTED_MAX, undismissed } from './undelivered.ts';
 
-export const RECEIVER_HANDLERS = { 'receiver-set': setReceiver, 'receiver-delete': deleteReceiver };
+export const RECEIVER_HANDLERS = {
+  'receiver-set': setReceiver,
+  'receiver-update': updateReceiver,
+  'receiver-delete': deleteReceiver,
+};
 
 const SHOWN_JOBS_MAX = 5;
 const NAME_CLASH = "this server's notification settings have a receiver of that name, which takes precedence";
 
 async function setReceiver(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  return storeReceiver(context, request, readReceiver(request.body));
+}
+
+async function updateReceiver(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name } = request;
+  if (context.messages.isInSettings(name))
+    throw new CodedError('conflict', `receiver '${name}' is in the servers' notification settings: change it there`);
+  await context.backend.catchUp();
+  const route = (await context.backend.notifications.receivers()).find((row) => row.name === name)?.value;
+  if (route === undefined) throw new CodedError('not-found', noSuch('receiver', name));
+  const text = context.secrets?.box.open(sealedName(name), route.sealed);
+  if (text === undefined) throw new CodedError('conflict', `receiver '${name}': ${UNKNOWN_KEY}`);
+  return storeReceiver(
+    context,
+    request,
+    readReceiver(request.body, { route, options: JSON.parse(text) as ReceiverOptions }),
+  );
+}
+
+async function storeReceiver(
+  context: ApiContext,
+  request: ApiRequest,
+  { route, options }: ReceiverDefinition,
+): Promise<ApiResponse> {
   const { name } = request;
   const { messages } = context;
-  const { route, options } = readReceiver(request.body);
   if (name === OWNER) throw new CodedError('invalid', `'${OWNER}' stands for a job's owner_email: choose another name`);
   if (messages.isInSettings(name)) throw new CodedError('conflict', `${NAME_CLASH}: choose another name`);
-  if (route.type === 'email' && options['mail_host'] === undefined && !messages.hasMail()) {
+  if (route.type === 'email' && options['mail_host'] === undefined && !messages.hasMailSettings()) {
     const message = 'is missing, and the servers have no default';
     throw invalid('the receiver', [{ field: 'mail_host', value: undefined, allowed: 'an SMTP server', message }]);
   }
-  const { box, warnings } = keyOf(context);
+  if (route.mailsOwners) await checkMailOwners(context, name);
+  const { box, warnings: keyWarnings } = keyOf(context);
+  const warnings = [...keyWarnings, ...(await levelWarnings(context, route))];
   const value = { ...route, sealed: box.seal(sealedName(name), JSON.stringify(options)) };
   const body = box.fingerprint(JSON.stringify([route, options]));
   expectResult(
@@ -38,11 +78,40 @@ async function setReceiver(context: ApiContext, request: ApiRequest): Promise<Ap
     'record',
   );
   await readAfterWrite(messages.load());
-  return { status: 200, headers: warningHeader(warnings), body: { name, ...route } };
+  return { status: 200, headers: warningHeader(warnings), body: writeReceiver(context, name, route) };
+}
+
+async function checkMailOwners(context: ApiContext, name: string): Promise<void> {
+  await requireFeatureLevel(context, 'mail_owners', levelOf('incidents'));
+  if (context.messages.hasMailSettings())
+    throw new CodedError('conflict', "the servers' mail-host already emails job owners: turn mail_owners off");
+  const other = (await context.backend.notifications.receivers()).find(
+    (row) => row.value.mailsOwners && row.name !== name,
+  );
+  if (other === undefined) return;
+  const remedy = `run carillon notification update ${other.name} --no-mail-owners first`;
+  throw new CodedError('conflict', `receiver '${other.name}' already emails job owners: ${remedy}`);
+}
+
+async function levelWarnings(context: ApiContext, { on }: ReceiverRoute): Promise<readonly string[]> {
+  const level = levelOf('incidents');
+  if (!on.includes('problem') || (await hasFeatureLevel(context, level))) return [];
+  return [`problem and resolved are not sent ${untilLevel(context, level)}`];
+}
+
+function writeReceiver({ messages }: ApiContext, name: string, route: ReceiverRoute): Receiver {
+  const { type, target, on, labels, mailsOwners } = route;
+  const problems = on.length === 0 ? [] : messages.unreported(labels);
+  return {
+    ...{ name, type, target, on, labels },
+    ...(mailsOwners && { mail_owners: true }),
+    ...(problems.length > 0 && { unreported: { problems, on: widened(on) } }),
+  };
 }
 
 async function deleteReceiver(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
+  const rows = await context.backend.notifications.receivers();
   const result = await submit(context, request, { type: 'set-record', kind: 'receiver', name, value: null });
   if (result.type === 'refused' && result.code === 'not-found' && context.messages.isInSettings(name))
     throw new CodedError('conflict', `receiver '${name}' is in the servers' notification settings: remove it there`);
@@ -51,7 +120,9 @@ async function deleteReceiver(context: ApiContext, request: ApiRequest): Promise
   const warnings = context.messages.isInSettings(name)
     ? []
     : await readAfterWrite(Promise.all([referenceWarnings(context, name), pendingWarnings(context, name)]));
-  return { status: 200, headers: warningHeader(warnings.flat()), body: { name } };
+  const wasRelay = rows.some((row) => row.name === name && row.value.mailsOwners) && !context.messages.hasMail();
+  const ofOwners = wasRelay ? ['job owners no longer get emails, which this receiver sent'] : [];
+  return { status: 200, headers: warningHeader([...warnings.flat(), ...ofOwners]), body: { name } };
 }
 
 async function referenceWarnings({ backend }: ApiContext, receiver: string): Promise<readonly string[]> {
@@ -74,12 +145,11 @@ async function pendingWarnings({ backend }: ApiContext, name: string): Promise<r
 
 export async function listReceivers(context: ApiContext): Promise<readonly ListedReceiver[]> {
   const rows = await context.backend.notifications.receivers();
+  if (rows.length > 0) await context.messages.load(context.backend.tokens.recordsIndex());
   return rows.map((row) => {
-    const { sealed: _sealed, ...route } = row.value;
     const problem = problemOf(context, row);
     return {
-      name: row.name,
-      ...route,
+      ...writeReceiver(context, row.name, row.value),
       modified_at: writeInstant(row.modifiedMs),
       ...(row.by !== undefined && { by: formatCaller(row.by) }),
       ...(problem !== undefined && { problem }),

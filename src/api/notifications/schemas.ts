@@ -1,5 +1,6 @@
 /** Response schemas of the notification operations. The web UI imports their types, so this file must not import Node code. */
 import {
+  bool,
   extend,
   integer,
   listOf,
@@ -14,13 +15,17 @@ import {
 } from '../../base/json/shape.ts';
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
 
-const WHAT = [...(Object.keys(HAPPENINGS) as Happening[]), 'output'] as const;
+const EVENTS = (Object.keys(HAPPENINGS) as Happening[]).filter((event) => event !== 'problem' && event !== 'resolved');
+const WHAT = [...EVENTS, 'output'] as const;
 
 const UNDELIVERED = object({ receiver: text('the channel name or email address'), error: text('why delivery failed') });
 
 export const WAITING_MESSAGE = object(
   {
-    what: word(WHAT, 'the event type; `output` is job output sent to the processors of the job'),
+    what: word(
+      WHAT,
+      'the event type, with `attention` for `problem` and `recovered` for `resolved`; `output` is job output sent to the processors of the job',
+    ),
     problem: optional(text('the kind of a cluster problem, whose `what` is `failed` or `recovered`')),
     job: text('the name of the job; empty for a cluster problem'),
     run: orNull(text('the run ID, or null')),
@@ -43,9 +48,18 @@ export const RECEIVER = object(
     target: text('the host of its URL, or its email address'),
     on: listOf(text(), 'the event types that it gets'),
     labels: mapOf(text(), 'the labels that a job must have'),
+    mail_owners: optional(bool('its SMTP server also sends job owners their problems')),
+    unreported: optional(
+      object({
+        problems: listOf(text(), 'the problems of its jobs and of the cluster that no receiver gets'),
+        on: text('the value of `on` with which it would get them too'),
+      }),
+    ),
   },
   'Receiver',
 );
+
+export type Receiver = ValueOf<typeof RECEIVER>;
 
 const LISTED_RECEIVER = extend(RECEIVER, {
   modified_at: time('last update time'),

@@ -10,6 +10,7 @@ import { type ScheduledJob, scheduleSettingsOf } from '../../jobs/schedule/sched
 import { consumedSubjects, triggersOf } from '../../jobs/triggers.ts';
 import { acknowledgedKinds } from '../../scheduler/state/core/acknowledgements.ts';
 import { runsLeft } from '../../scheduler/state/limits/max-runs.ts';
+import type { Incidents } from '../../scheduler/state/model/notification-rows.ts';
 import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../scheduler/state/model/rows.ts';
@@ -42,12 +43,13 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
   readonly queue?: QueueEntry;
   /** False if the job certainly needs no attention. */
   readonly isWatched: boolean;
-  /** Its own `notify` field selects the event type `attention`. */
+  /** Its own `notify` field selects the event type `attention` or `problem`. */
   readonly wantsAttention?: true;
   /** Its `notify.to`. */
   readonly receivers?: readonly string[];
   /** The problems that its subscribers know of. */
   readonly notified?: readonly AttentionKind[];
+  readonly incidents?: Incidents;
   readonly acknowledged?: readonly AttentionKind[];
   /** Ended workflow runs by state. Absent unless the job is the root of a workflow. */
   readonly workflowRuns?: WorkflowListsRow['totals'];
@@ -133,6 +135,7 @@ export class JobEntries {
     const hasMissedSchedule = mayHaveSchedules && scheduleMisses(this.#reader, uid).length > 0;
     const lists = status.children.length === 0 ? undefined : this.#reader.get(keys.workflows(uid));
     const isRoot = lists !== undefined || (status.children.length > 0 && triggersOf(job).parents.length === 0);
+    const incidents = status.told?.incidents ?? {};
     const acknowledged = acknowledgedKinds(status);
     this.#replace(uid, {
       uid,
@@ -158,10 +161,11 @@ export class JobEntries {
       ...(consumedSubjects(job).length === 0 ? {} : { nats: natsJobOf(row, status) }),
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
       ...queueOf(job, status),
-      ...(job.notify?.on?.includes('attention') && { wantsAttention: true }),
+      ...(job.notify?.on?.some((event) => event === 'attention' || event === 'problem') && { wantsAttention: true }),
       ...(job.notify?.to && { receivers: job.notify.to }),
       ...(isRoot && { workflowRuns: lists?.totals ?? {} }),
       ...(acknowledged.length > 0 && { acknowledged, isWatched: true }),
+      ...(Object.keys(incidents).length > 0 && { incidents, isWatched: true }),
       ...(status.told?.attention?.length ? { notified: status.told.attention } : {}),
     });
   }
@@ -191,10 +195,11 @@ export class JobEntries {
 }
 
 function mayNeedAttention(row: StatusRow): boolean {
-  const { quarantine, natsProblem, trend, failedRuns, told } = row;
-  if (hasUnresolvedFailure(row) || (quarantine ?? natsProblem ?? trend) !== null) return true;
+  const { quarantine, natsProblem, trend, missedDeadline, failedRuns, told } = row;
+  if (hasUnresolvedFailure(row) || (quarantine ?? natsProblem ?? trend ?? missedDeadline) !== null) return true;
   if (visibleRanges(row.streamLedger).length > 0) return true;
-  return failedRuns + runCounts(row).waiting + (told?.attention?.length ?? 0) > 0;
+  const { waiting, running } = runCounts(row);
+  return failedRuns + waiting + running + (told?.attention?.length ?? 0) > 0;
 }
 
 function backlogIn(fits: BacklogScope['fits'], entry: JobEntry | undefined): number {

@@ -48,9 +48,15 @@ export function notificationCommands(): Command {
 
 function receiversText({ receivers }: Messages): string {
   if (receivers === undefined) return '';
-  const rows = receivers.map(({ name, type, target, labels, on }) => {
+  const rows = receivers.map(({ name, type, target, labels, on, mail_owners: mailsOwners }) => {
     const jobs = Object.entries(labels).map((label) => label.join('='));
-    return [name, type, target, jobs.join(',') || 'all', on.join(',') || 'none'];
+    return [
+      name,
+      type,
+      mailsOwners ? `${target}, job owners` : target,
+      jobs.join(',') || 'all',
+      on.join(',') || 'none',
+    ];
   });
   const problems = receivers.flatMap(({ name, problem }) => (problem === undefined ? [] : `${name}: ${problem}\n`));
   return `${table(['RECEIVER', 'TYPE', 'TO', 'JOBS', 'EVENTS'], rows, '')}${problems.join('')}\n`;

@@ -1,6 +1,6 @@
-/** The `notification` commands that add and delete stored receivers. */
+/** The `notification` commands that add, update and delete stored receivers. */
 import type { Command } from 'commander';
-import { RECEIVER_TYPES } from '../../api/notifications/schemas.ts';
+import { RECEIVER_TYPES, type Receiver } from '../../api/notifications/schemas.ts';
 import { CodedError } from '../../base/errors.ts';
 import { pairs } from './common/name-values.ts';
 import {
@@ -10,17 +10,25 @@ import {
   itemsOf,
   readText,
   requestAction,
+  type Session,
   sessionAction,
 } from './common/session.ts';
 
-type TextFlag = 'on' | 'payload' | 'secretFile' | `mail${'Host' | 'Port' | 'From' | 'Username' | 'PasswordFile'}`;
+type TextFlag = 'payload' | 'secretFile' | `mail${'Host' | 'Port' | 'From' | 'Username' | 'PasswordFile'}`;
 
-interface AddFlags extends ClientFlags, Readonly<Partial<Record<TextFlag | (typeof RECEIVER_TYPES)[number], string>>> {
+interface UpdateFlags extends ClientFlags {
+  readonly on?: string;
   readonly label?: readonly string[];
+  readonly mailOwners?: boolean;
+}
+
+interface AddFlags extends UpdateFlags, Readonly<Partial<Record<TextFlag | (typeof RECEIVER_TYPES)[number], string>>> {
   readonly header?: readonly string[];
   readonly test: boolean;
 }
 
+const ON = 'event types, comma-separated, all-problems or none';
+const MAIL_OWNERS = "email: also use its SMTP server to send each job's owner_email the job's problems";
 const EXAMPLES = `
 Examples:
   carillon notification add ops --slack https://hooks.slack.com/services/T0/B0/KEY
@@ -36,7 +44,7 @@ export function addReceiverCommands(group: Command): void {
       .option('--slack <url>', "Slack's incoming webhook; - reads the URL from standard input")
       .option('--webhook <url>', 'post each event as JSON; - reads the URL from standard input')
       .option('--email <address>', 'send emails to this address')
-      .option('--on <events>', 'event types, comma-separated, or none; default: problems and recoveries')
+      .option('--on <events>', `${ON}; default: all-problems, for a webhook without problem and resolved`)
       .option('--label <name=value>', 'only jobs with this label (repeatable)', collect)
       .option('--header <header>', "webhook: a request header, as 'Name: value' (repeatable)", collect)
       .option('--payload <template>', 'webhook: the request body')
@@ -46,12 +54,13 @@ export function addReceiverCommands(group: Command): void {
       .option('--mail-from <address>', 'email: the sender; default: the recipient')
       .option('--mail-username <user>', 'email: the SMTP user')
       .option('--mail-password-file <file>', 'email: a local file with the SMTP password, or - for standard input')
+      .option('--mail-owners', MAIL_OWNERS)
       .option('--no-test', 'send no test notification')
       .addHelpText('after', EXAMPLES),
-    async ({ ask, isJson, print, warn }, flags, name = '') => {
+    async (session, flags, name = '') => {
+      const { ask, isJson, print, warn } = session;
       const saved = answerOf(await ask({ operation: 'receiver-set', name, body: JSON.stringify(bodyOf(flags)) }));
-      const events = saved.on.join(', ') || 'only what jobs send to it with notify';
-      print(isJson ? `${JSON.stringify(saved)}\n` : `${name} is saved, and gets: ${events}\n`);
+      printSaved(session, saved);
       if (!flags.test) return 0;
       const [tested] = itemsOf(await ask({ operation: 'message-test', query: { receiver: name } }));
       if (tested?.error !== null) {
@@ -59,6 +68,22 @@ export function addReceiverCommands(group: Command): void {
         return 1;
       }
       if (!isJson) print(`a test notification was delivered to ${saved.target}\n`);
+      return 0;
+    },
+  );
+  sessionAction<UpdateFlags>(
+    group
+      .command('update')
+      .description('change what a stored receiver gets, without entering its credentials again')
+      .argument('<name>', 'receiver name')
+      .option('--on <events>', ON)
+      .option('--label <name=value>', 'only jobs with this label; replaces its labels (repeatable)', collect)
+      .option('--mail-owners', MAIL_OWNERS)
+      .option('--no-mail-owners', 'email: stop emailing job owners')
+      .addHelpText('after', '\nExamples:\n  carillon notification update ops --on all-problems'),
+    async (session, flags, name = '') => {
+      const body = JSON.stringify(routeOf(flags));
+      printSaved(session, answerOf(await session.ask({ operation: 'receiver-update', name, body })));
       return 0;
     },
   );
@@ -73,6 +98,21 @@ export function addReceiverCommands(group: Command): void {
   );
 }
 
+function printSaved({ isJson, print, warn }: Session, saved: Receiver): void {
+  const events = saved.on.join(', ') || 'only what jobs send to it with notify';
+  const owners = saved.mail_owners ? 'its SMTP server also emails job owners\n' : '';
+  print(isJson ? `${JSON.stringify(saved)}\n` : `${saved.name} is saved, and gets: ${events}\n${owners}`);
+  if (saved.unreported === undefined) return;
+  const { problems, on } = saved.unreported;
+  warn(
+    `no receiver gets these problems: ${problems.join(', ')}. To send them here: carillon notification update ${saved.name} --on ${on}`,
+  );
+}
+
+function routeOf({ on, label, mailOwners }: UpdateFlags): object {
+  return { on, labels: label && pairs('--label', label), mail_owners: mailOwners };
+}
+
 function bodyOf(flags: AddFlags): object {
   const [type, ...others] = RECEIVER_TYPES.filter((one) => flags[one] !== undefined);
   if (type === undefined || others.length > 0)
@@ -80,8 +120,7 @@ function bodyOf(flags: AddFlags): object {
   return {
     type,
     [type === 'email' ? 'to' : 'url']: flags[type] === '-' ? lineIn('-') : flags[type],
-    on: flags.on,
-    labels: flags.label && pairs('--label', flags.label),
+    ...routeOf(flags),
     headers: flags.header?.join('\n'),
     payload: flags.payload,
     secret: lineIn(flags.secretFile),

@@ -6,12 +6,13 @@ import type { MailServer } from '../system-smtp.ts';
 import type { Opened } from './receiver.ts';
 
 const SERVER_OPTIONS = ['mail_host', 'mail_port', 'mail_from', 'mail_username', 'mail_password'];
+const DEFAULT_PORT = '587';
 const ADDRESS_CHARACTERS_MAX = 254;
 
 export const EMAIL = { ...EMAIL_DEFAULTS, open } as const;
 
 function open(options: Readonly<Record<string, string>>, path: string): Opened {
-  const { to = '', mail_host: host = '', mail_port: port = '587', mail_from: from = to } = options;
+  const { to = '', mail_host: host = '', mail_port: port = DEFAULT_PORT, mail_from: from = to } = options;
   const { mail_username: username = '', mail_password: password = '' } = options;
   const errors: ValidationError[] = [];
   const check = (isValid: boolean, name: string, allowed: string): void => {
@@ -36,14 +37,13 @@ function open(options: Readonly<Record<string, string>>, path: string): Opened {
     );
   }
   if (errors.length > 0) return errors;
-  const server: MailServer = {
-    host,
-    port: Number(port),
-    username,
-    password,
-    from,
-    subjectPrefix: '[Carillon] ',
-    payload: null,
-  };
-  return (_rendered, { mail }) => mail(to, host === '' ? undefined : server);
+  return (_rendered, { mail }) => mail(to, mailServerOf(options));
+}
+
+/** Undefined if the receiver uses the servers' mail settings. */
+export function mailServerOf(options: Readonly<Record<string, string>>): MailServer | undefined {
+  const { to = '', mail_host: host = '', mail_port: port = DEFAULT_PORT, mail_from: from = to } = options;
+  const { mail_username: username = '', mail_password: password = '' } = options;
+  if (host === '') return undefined;
+  return { host, port: Number(port), username, password, from, subjectPrefix: '[Carillon] ', payload: null };
 }

@@ -50,7 +50,9 @@ function escapeMarkup(text: string): string {
 const NATS_EVENT = receiverKind({
   does: 'publishes the event as JSON on `carillon.<cluster>.events.job.<happening>`',
   readers: 'programs',
-  happenings: (Object.keys(HAPPENINGS) as Happening[]).filter((happening) => happening !== 'attention'),
+  happenings: (Object.keys(HAPPENINGS) as Happening[]).filter(
+    (happening) => !['attention', 'problem', 'resolved'].includes(happening),
+  ),
   options: {},
   send: (_options, rendered, { publish, cluster }, signal) =>
     publish(

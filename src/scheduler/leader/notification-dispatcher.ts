@@ -250,11 +250,18 @@ function receiversVersion({ meta: { records } }: State): Pick<NotifierMessage, '
  */
 function compactSubscriptions(wishes: readonly NotificationSubscription[]): readonly NotificationSubscription[] {
   if (wishes.length <= SUBSCRIPTIONS_MAX) return wishes;
-  return AUDIENCES.map((readers) => {
+  return AUDIENCES.flatMap((readers) => {
     const joined = wishes
       .filter((subscription) => subscription.readers === readers)
       .flatMap(({ happenings }) => happenings);
-    return { happenings: [...new Set(joined)], labels: {}, readers };
+    const all = [...new Set(joined)];
+    // Subscribers to these two skip some events, which the others must still get.
+    const others = all.filter((event) => event !== 'problem' && event !== 'resolved');
+    return (others.length < all.length ? [all, others] : [all]).map((happenings) => ({
+      happenings,
+      labels: {},
+      readers,
+    }));
   });
 }
 

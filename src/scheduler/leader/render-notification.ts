@@ -61,6 +61,7 @@ export function notificationFromRow(
     ...(about.kind && { id: `${happening}-${about.kind}-${uid}-${atMs}`, kind: about.kind }),
     ...(about.isOutdated && { isOutdated: true }),
     ...(endOf === undefined ? {} : { endOf }),
+    ...(about.impliedBy && { impliedBy: about.impliedBy }),
     ...(approvalIn === undefined ? {} : { approvalIn }),
     ...(summed === undefined ? {} : { summed }),
     ...(isForPrograms === true ? { isForPrograms } : {}),
@@ -98,9 +99,11 @@ function reasonOf(state: State, event: NotifiedEvent, roster: Roster): string {
     case 'not-succeeded':
       return `no run had succeeded ${shortDuration(limitMs)} after its scheduled time${describeNodeShortage(recordedWaitContext(event, roster))}`;
     case 'attention':
+    case 'problem':
+    case 'resolved':
       return reason;
     case 'summary':
-      return `${summed === 'attention' ? 'needed attention' : summed.replace('-', ' ')} ${heldBack} more times in this hour`;
+      return `${summed === 'attention' || summed === 'problem' ? 'needed attention' : summed.replace('-', ' ')} ${heldBack} more times in this hour`;
     default:
       return '';
   }

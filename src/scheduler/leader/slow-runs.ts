@@ -1,32 +1,16 @@
-/**
- * Detects runs that exceed `notify.slower_than` or take much longer than usual. The usual limit is three times the
- * longest of the last ten successful runs, but at least ten minutes and half the job's timeout. It requires three
- * successful runs.
- */
+/** Finds the runs for which a `slow` notification is due: they exceed `notify.slower_than`, or take much longer than usual. */
 
-import { MINUTE_MS } from '../../base/time-units.ts';
-import { timeLimitMs } from '../../jobs/executor-kinds/job-limits.ts';
 import { parseExecutionId, partsOfRun } from '../../jobs/ids.ts';
-import type { Job } from '../../jobs/job.ts';
 import { jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import { keys } from '../state/model/row-keys.ts';
 import type { MetaRow } from '../state/model/rows.ts';
-import { retainedRuns } from '../state/model/run-history.ts';
-import { attemptOf } from '../state/model/run-lookup.ts';
-import type { RunRow } from '../state/model/run-row.ts';
-import type { StatusRow } from '../state/model/status-row.ts';
+import { defaultSlowLimits, firstAssignedMs, SLOW_MS_MIN } from '../state/model/slow-limits.ts';
 import { hasSubscribers } from '../state/notifications/subscribers.ts';
 import type { LeaderCache } from './cache/leader-cache.ts';
 
 /** Younger attempts are ignored; most end before this. */
 const MIN_AGE_MS = 4_000;
-const USUAL_MS_MIN = 10 * MINUTE_MS;
-const USUAL_FACTOR = 3;
-const RUNS_MAX = 10;
-const RUNS_MIN = 3;
-/** Maximum runs examined to find `RUNS_MAX` successful ones. */
-const EXAMINED_MAX = 30;
 /** Maximum runs read per call, since reading blocks the thread. Later calls handle the rest. */
 const READ_MAX = 50;
 
@@ -83,24 +67,5 @@ function limitOf(state: State, id: string, nowMs: number): Limit {
   if (beganMs === undefined || run?.isSlow === true) return NEVER;
   const ownMs = job.notify?.slowerThanMs;
   if (ownMs !== undefined) return { beganMs, limitMs: ownMs };
-  return { beganMs, limitMs: nowMs - beganMs > USUAL_MS_MIN ? usualMs(state, uid, job) : USUAL_MS_MIN };
-}
-
-function usualMs(state: State, uid: string, job: Job): number {
-  const times: number[] = [];
-  let examined = 0;
-  for (const { run } of retainedRuns(state, uid, state.get(keys.status(uid)) as StatusRow)) {
-    const beganMs = run?.phase === 'succeeded' ? firstAssignedMs(state, run) : undefined;
-    if (run !== undefined && beganMs !== undefined) times.push((run.finishedMs ?? beganMs) - beganMs);
-    examined += 1;
-    if (times.length === RUNS_MAX || examined === EXAMINED_MAX) break;
-  }
-  if (times.length < RUNS_MIN) return Number.POSITIVE_INFINITY;
-  const usual = Math.max(USUAL_MS_MIN, USUAL_FACTOR * Math.max(...times), (timeLimitMs(job) ?? 0) / 2);
-  return Math.ceil(usual / MINUTE_MS) * MINUTE_MS;
-}
-
-/** Returns the run's first assignment time, since start times are recorded only when an attempt finishes. */
-function firstAssignedMs(state: State, run: RunRow): number | undefined {
-  return attemptOf(state, run, 0, 1)?.assignedMs;
+  return { beganMs, limitMs: nowMs - beganMs > SLOW_MS_MIN ? defaultSlowLimits(state, uid, job).usualMs : SLOW_MS_MIN };
 }

@@ -41,7 +41,7 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     server-add server-promote server-replace server-remove transfer leave settings-set
     token-list token-create token-revoke session-revoke
     join-token-list join-token-create join-token-revoke node-identities node-revoke
-    secret-set secret-delete secret-rekey receiver-set receiver-delete
+    secret-set secret-delete secret-rekey receiver-set receiver-update receiver-delete
     backup restore restore-jobs note-results`),
 };
 /** These need no token. A webhook checks its own secret: see `test/integration/webhook.test.ts`. */

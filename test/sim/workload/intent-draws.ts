@@ -301,7 +301,10 @@ const INTENTS: IntentDraws = {
     draw: ({ random, state }) => {
       const uid = state && jobNamed(state, drawName(random))?.uid;
       const note = {
-        kind: pick(random, ['missed', 'failed-run'] as const),
+        kind: pick(random, ['missed', 'failed-run', 'slow-run'] as const),
+        ...(state &&
+          hasFeature(state, 'incidents') &&
+          chance(random, 0.6) && { incident: pick(random, ['confirmed', 'open', 'closed', 'ended'] as const) }),
         text: chance(random, 0.5) ? 'trouble' : null,
       };
       return uid === undefined ? undefined : { type: 'note-attention', notes: [{ uid, ...note }] };

@@ -40,7 +40,8 @@ export function attentionText(
   return `${rows.length === 0 ? '' : table(['NEEDS ATTENTION', 'PROBLEM', 'FOR', 'CAUSE', 'SEE'], rows, '')}${more}`;
 }
 
-function commandFor({ kind, job, workflow }: AttentionItem): string {
+function commandFor({ kind, job, run, workflow }: AttentionItem): string {
+  if (kind === 'slow-run') return `run show ${run}`;
   if (kind === 'failing-attempts' || kind === 'unretried-failures') return `queue failures ${job}`;
   if (kind === 'unattended-backlog' || kind === 'growing-backlog') return `queue show ${job}`;
   if (kind === 'missed-messages') return `job ranges ${job}`;

@@ -6,6 +6,7 @@ import type { Job } from '../../../jobs/job.ts';
 import { RECORD_NAME_PATTERN, RECORD_NAME_SYNTAX } from '../../../jobs/names.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
 import { isClusterEvent } from '../../../messages/cluster-events.ts';
+import { INCIDENT_EVENTS, OWNER } from '../../../messages/subscriptions.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { RowSource } from '../model/reader.ts';
@@ -73,16 +74,20 @@ const SUBSCRIPTIONS_MAX = 200;
 export function subscribe(
   applying: ApplyContext,
   name: string,
-  { type, on, labels }: Records['receiver'],
+  { type, on, labels, mailsOwners }: Records['receiver'],
   replaced?: Records['receiver'],
 ): void {
   const { state } = applying;
   if (on.includes('cluster-problem') && !replaced?.on.includes('cluster-problem')) queueOpenProblems(applying, name);
   const { wishes = [] } = state.meta;
   const happenings = on.flatMap((event) => (isClusterEvent(event) ? [] : [event]));
-  if (happenings.length === 0 || wishes.length >= SUBSCRIPTIONS_MAX) return;
   const readers = type === 'webhook' ? 'programs' : 'people';
-  state.meta = { ...state.meta, wishes: [...wishes, { labels, readers, happenings }] };
+  const added = [
+    ...(happenings.length === 0 ? [] : [{ labels, readers, happenings } as const]),
+    ...(mailsOwners ? [{ labels: {}, readers, happenings: INCIDENT_EVENTS, to: OWNER } as const] : []),
+  ];
+  if (added.length > 0 && wishes.length < SUBSCRIPTIONS_MAX)
+    state.meta = { ...state.meta, wishes: [...wishes, ...added] };
 }
 
 const DONE: Applied = { result: { type: 'record' }, answer: { type: 'record' } };

@@ -15,6 +15,7 @@ import { idsIn, SECTION } from '../model/run-index.ts';
 import { attemptOf, findRun } from '../model/run-lookup.ts';
 import type { RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
+import { reportAgain } from '../notifications/subscribers.ts';
 import { errorGroupOf, groupOfAttempt, groupsOf } from './error-groups.ts';
 
 /** After this time, a group is present only if a retrying run still has it. */
@@ -101,6 +102,8 @@ function reopen(state: State, uid: string, kind: AttentionKind): void {
 }
 
 function notifyAgain(state: State, uid: string, kind: AttentionKind): void {
+  // For the other kinds, `failed` reports the new error.
+  if (kind === 'failing-attempts') reportAgain(state, uid, kind, 'open');
   const { told } = statusRow(state, uid);
   if (told?.attention?.includes(kind))
     patchStatus(state, uid, { told: { ...told, attention: told.attention.filter((one) => one !== kind) } });

@@ -24,7 +24,9 @@ const JOB_STATUS: Readonly<Record<RunEnd, JobStatus | null>> = {
   cancelled: 'failed',
 };
 
-type StatusUpdate = Partial<Pick<StatusRow, 'status' | 'failures' | 'paused' | 'taken' | 'lastFailure'>>;
+type StatusUpdate = Partial<
+  Pick<StatusRow, 'status' | 'failures' | 'paused' | 'taken' | 'lastFailure' | 'missedDeadline'>
+>;
 
 export function statusAfterRun(
   applying: ApplyContext,
@@ -47,7 +49,8 @@ export function statusAfterRun(
     status.taken !== null && (isInMaintenance(status, loggedMs) || isOutdated(state, uid, status, run))
       ? status.taken
       : null;
-  return { status: next, lastFailure: null, taken, ...counted };
+  const missedDeadline = isBefore(state, run, status.missedDeadline?.logicalMs) ? status.missedDeadline : null;
+  return { status: next, lastFailure: null, missedDeadline, taken, ...counted };
 }
 
 /** Whether the run is for an earlier time than the job's latest missed time or workflow run. */

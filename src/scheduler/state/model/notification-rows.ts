@@ -24,6 +24,7 @@ export interface NotifiedEvent extends Pick<JobNotification, 'kind' | 'isOutdate
   readonly heldBack: number;
   readonly summed?: Happening;
   readonly isForPrograms?: true;
+  readonly impliedBy?: Happening;
   /** For a run that found no slot: the node shortage and the required tags. */
   readonly lack?: NodeShortage;
   readonly tags?: Tags | null;
@@ -91,6 +92,13 @@ export interface Check {
   readonly atMs: number;
 }
 
+/** The latest deadline that a job has missed since its last success. */
+export interface MissedDeadline extends Pick<Check, 'what' | 'logicalMs'> {
+  readonly limitMs: number;
+  /** When the first of the deadlines in a row passed. */
+  readonly sinceMs: number;
+}
+
 /** Notification state in the status row of a job with subscribers. */
 export interface NotificationState {
   /** End of the current throttling hour, in cluster time. */
@@ -103,7 +111,14 @@ export interface NotificationState {
   readonly isTroubled: boolean;
   /** The problems whose `attention` notification has been sent. From feature level 12. */
   readonly attention?: readonly AttentionKind[];
+  /** From feature level 15, as is the next field. */
+  readonly incidents?: Incidents;
+  /** `resolved` has reported the end that the next `recovered` would report. */
+  readonly isResolved?: boolean;
 }
+
+/** The problems that the subscribers of `problem` know of. `incidents.ts` explains the states. */
+export type Incidents = Readonly<Partial<Record<AttentionKind, 'announced' | 'open' | 'closed'>>>;
 
 /** The start or the end of one of a job's problems. */
 export interface AttentionNote {
@@ -112,6 +127,8 @@ export interface AttentionNote {
   /** Null if the problem is over. */
   readonly text: string | null;
   readonly run?: string;
+  /** Makes it a note about the problem's incident, and says what becomes of that. Without a text, it then sends nothing. */
+  readonly incident?: 'confirmed' | 'open' | 'closed' | 'ended';
 }
 
 /** `problems`: the latest episode of each of the cluster's own problems. From feature level 14. */

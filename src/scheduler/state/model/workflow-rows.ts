@@ -39,6 +39,8 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly marks?: number;
   /** It was retried together with others, so its runs take turns in jobs that forbid overlaps. From feature level 12. */
   readonly queuesSteps?: true;
+  /** Its root backfills a time of a queue schedule. Unlike `isBackfill`, this affects only `overlaps`. From feature level 15. */
+  readonly isScheduleBackfill?: true;
   /** In a backfill: how many steps an overlap has skipped, and their first jobs. From feature level 13. */
   readonly overlaps?: { readonly count: number; readonly jobs: readonly string[] };
   /** The total time between its ends and the retries that reopened it. */

@@ -1,11 +1,14 @@
 /** Records the problems that the leader has found, so that each is notified once, whichever leader reports it. */
 
+import type { Happening } from '../../../jobs/happening.ts';
 import { endAcknowledgement } from '../core/acknowledgements.ts';
 import { type Applied, type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { containUnlessSuspended } from '../core/quarantine.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { AttentionNote } from '../model/notification-rows.ts';
+import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
+import { endsIncident, isNewIncident, isOfRuns, withoutIncidents } from './incidents.ts';
 import { summarizeRun } from './run-summary.ts';
 import { notificationStateOf, notifySubscribers, patchNotificationState } from './subscribers.ts';
 
@@ -15,20 +18,50 @@ export function noteAttention(applying: ApplyContext, notes: readonly AttentionN
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
 }
 
-function applyNote(applying: ApplyContext, { uid, kind, text, run: id }: AttentionNote): void {
-  const { state } = applying;
-  const row = jobRow(state, uid);
+function applyNote(applying: ApplyContext, note: AttentionNote): void {
+  const row = jobRow(applying.state, note.uid);
   if (row === undefined) return;
+  if (note.incident === undefined) applyAttention(applying, row, note);
+  else if (hasFeature(applying.state, 'incidents')) applyIncident(applying, row, note);
+}
+
+function applyAttention(applying: ApplyContext, row: JobRow, note: AttentionNote): void {
+  const { state } = applying;
+  const { uid, kind, text } = note;
   if (text === null) endAcknowledgement(state, uid, kind);
   const { attention = [] } = notificationStateOf(state, uid);
   if (attention.includes(kind) === (text !== null)) return;
   if (text === null) return patchNotificationState(state, uid, { attention: attention.filter((one) => one !== kind) });
   patchNotificationState(state, uid, { attention: [...attention, kind] });
-  const run = id === undefined ? undefined : findRun(state, id);
-  notifySubscribers(applying, row, {
-    happening: 'attention',
-    kind,
-    reason: text,
-    run: run === undefined ? null : summarizeRun(state, run),
-  });
+  notify(applying, row, 'attention', note);
+}
+
+/** The job's runs may have changed the incident since the leader wrote the note. */
+function applyIncident(applying: ApplyContext, row: JobRow, note: AttentionNote): void {
+  const { state } = applying;
+  const { uid, kind, incident } = note;
+  const told = notificationStateOf(state, uid);
+  const patch = (change: Partial<typeof told>): void => patchNotificationState(state, uid, change);
+  if (incident === 'confirmed') {
+    if (told.incidents?.[kind] === 'announced') patch({ incidents: { ...told.incidents, [kind]: 'open' } });
+  } else if (incident === 'ended') {
+    const isSent = endsIncident(told, kind);
+    patch({ incidents: withoutIncidents(told, [kind]), ...(isSent && isOfRuns(kind) && { isResolved: true }) });
+    if (isSent) notify(applying, row, 'resolved', note);
+  } else if (isNewIncident(told, kind)) {
+    patch({ incidents: { ...told.incidents, [kind]: incident }, ...(isOfRuns(kind) && { isResolved: false }) });
+    notify(applying, row, 'problem', note);
+  }
+}
+
+function notify(
+  applying: ApplyContext,
+  row: JobRow,
+  happening: Happening,
+  { kind, text, run: id }: AttentionNote,
+): void {
+  if (text === null) return;
+  const run = id === undefined ? undefined : findRun(applying.state, id);
+  const summary = run === undefined ? null : summarizeRun(applying.state, run);
+  notifySubscribers(applying, row, { happening, kind, reason: text, run: summary });
 }

@@ -16,12 +16,14 @@ import type { EndedRun, RunRow } from '../model/run-row.ts';
 import { addCheck, takeChecks } from './checks.ts';
 import { queueNotification } from './notification-queue.ts';
 import { endOfRun, summarizeRun } from './run-summary.ts';
+import { isDeadlineWatched } from './sla-deadlines.ts';
 import {
   hasSubscribers,
   mayHaveSubscribers,
   notificationStateOf,
   notifySubscribers,
   patchNotificationState,
+  reportAgain,
   summarizeJob,
 } from './subscribers.ts';
 
@@ -61,6 +63,7 @@ export function notifyMiss(
 export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): void {
   const { state } = applying;
   const { uid, job } = row;
+  if (run.phase === 'missed') restoreStartDeadline(state, row, run);
   if (job.mustSucceedBy === null && !mayHaveSubscribers(state, job)) return;
   if (run.phase === 'succeeded' && affectsStatus(run))
     meetDeadlines(state, uid, 'not-succeeded', run, () => endOfRun(state, run));
@@ -71,11 +74,7 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): v
     reason: run.reason,
   };
   if (run.phase === 'missed') {
-    const nominalMs = run.schedule === undefined ? fireTimeOf(run) : run.scheduledAtMs;
-    if (nominalMs === null) return;
-    // Assignment cleared the start deadline, but the nodes refused the run, so restore the check.
-    if (run.attempts > 0 && job.mustStartWithinMs !== null && hasSubscribers(state, job, 'not-started'))
-      addCheck(state, uid, { what: 'not-started', nominalMs, atMs: nominalMs + job.mustStartWithinMs });
+    if (missedTimeOf(run) === null) return reportAgain(state, uid, 'unretried-failures', 'closed');
     patchNotificationState(state, uid, { isTroubled: true });
     return notifySubscribers(applying, row, { happening: 'missed', ...about, ...shortageFields(row, run) });
   }
@@ -95,6 +94,19 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): v
     notifySubscribers(applying, row, { happening: 'recovered', ...about, failures: before }, !isTroubled);
   else if (run.isSlow === true) notifySubscribers(applying, row, { happening: 'recovered', endOf: 'slow', ...about });
   notifySubscribers(applying, row, { happening: 'succeeded', ...about });
+}
+
+/** Assignment has cleared the start deadline of a run that the nodes then refused. */
+function restoreStartDeadline(state: State, { uid, job }: JobRow, run: EndedRun): void {
+  const nominalMs = missedTimeOf(run);
+  if (nominalMs === null || run.attempts === 0 || job.mustStartWithinMs === null) return;
+  if (isDeadlineWatched(state, job, 'not-started'))
+    addCheck(state, uid, { what: 'not-started', nominalMs, atMs: nominalMs + job.mustStartWithinMs });
+}
+
+/** Null for a manual or enqueued run, whose miss has no event of its own. */
+function missedTimeOf(run: EndedRun): number | null {
+  return run.schedule === undefined ? fireTimeOf(run) : run.scheduledAtMs;
 }
 
 /** Whether the run is for an earlier time than the job's failure, or than a missed time or deadline that was notified. */

@@ -1,9 +1,11 @@
 /**
  * SLA deadlines: after each scheduled time a run must start (`must_start_within`) and succeed (`must_succeed_by`) in
  * time. Each deadline is a check that a run removes by meeting it. If the leader reports it due first, a notification
- * is sent.
+ * is sent, and the job needs attention until its next success.
  */
-import type { ApplyContext } from '../core/apply-context.ts';
+import type { Job } from '../../../jobs/job.ts';
+import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
 import type { NewFire } from '../history/fires.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { Check } from '../model/notification-rows.ts';
@@ -25,12 +27,29 @@ export function addDeadlines(
   if (outcome === 'skipped' && reason !== 'overlap') return;
   const addDeadline = (what: Check['what'], atMs: number): void => {
     const logical = logicalMs !== undefined && hasFeature(state, 'logical-recovery') && { logicalMs };
-    if (hasSubscribers(state, job, what)) addCheck(state, uid, { what, nominalMs, atMs, ...logical });
+    if (isDeadlineWatched(state, job, what)) addCheck(state, uid, { what, nominalMs, atMs, ...logical });
   };
   const { mustStartWithinMs, mustSucceedBy } = job;
   if (mustStartWithinMs !== null) addDeadline('not-started', nominalMs + mustStartWithinMs);
   const byMs = typeof mustSucceedBy === 'number' ? nominalMs + mustSucceedBy : succeedByMs;
   if (mustSucceedBy !== null && byMs !== undefined) addDeadline('not-succeeded', byMs);
+}
+
+export function isDeadlineWatched(state: State, job: Job, what: Check['what']): boolean {
+  return hasFeature(state, 'incidents') || hasSubscribers(state, job, what);
+}
+
+export function hasDeadline({ mustStartWithinMs, mustSucceedBy }: Job, what: Check['what']): boolean {
+  return (what === 'not-started' ? mustStartWithinMs : mustSucceedBy) !== null;
+}
+
+export function recordMissedDeadline(state: State, uid: string, { nominalMs, atMs, ...check }: Check): void {
+  const { missedDeadline: earlier, lastSuccessMs } = statusRow(state, uid);
+  // The late run may have succeeded before the leader reported the deadline.
+  if (!hasFeature(state, 'incidents') || (lastSuccessMs ?? 0) > atMs) return;
+  patchStatus(state, uid, {
+    missedDeadline: { ...check, limitMs: atMs - nominalMs, sinceMs: earlier?.sinceMs ?? atMs },
+  });
 }
 
 /** After waiting this long for a slot, a run causes a notification. */

@@ -4,24 +4,25 @@
  */
 
 import { HOUR_MS } from '../../../base/time-units.ts';
+import type { AttentionKind } from '../../../jobs/attention.ts';
 import { LATEST_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import type { Happening } from '../../../jobs/happening.ts';
 import type { Job } from '../../../jobs/job.ts';
-import {
-  type Audience,
-  matchingSubscriptions,
-  type NotificationSubscription,
-  type Subject,
-} from '../../../messages/subscriptions.ts';
+import { matchingSubscriptions, type NotificationSubscription, type Subject } from '../../../messages/subscriptions.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { NotificationState, NotifiedEvent } from '../model/notification-rows.ts';
 import type { JobRow } from '../model/rows.ts';
+import { runCounts } from '../model/run-counts.ts';
 import { addCheck } from './checks.ts';
+import { effectOfEvent, withoutIncidents } from './incidents.ts';
 import { queueNotification } from './notification-queue.ts';
 
+type NewEvent = Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>;
+
 const PER_HOUR_MAX = 10;
-const INITIAL_STATE: NotificationState = { untilMs: 0, counts: {}, failures: 0, isTroubled: false };
+export const INITIAL_STATE: NotificationState = { untilMs: 0, counts: {}, failures: 0, isTroubled: false };
 
 /** Stores the subscriptions from the leader's notification rules. `wishes` is their stored name. */
 export function setSubscriptions(state: State, wishes: readonly NotificationSubscription[]): void {
@@ -35,21 +36,15 @@ export function mayHaveSubscribers({ meta }: Pick<State, 'meta'>, { notify }: Jo
 }
 
 export function hasSubscribers(state: Pick<State, 'meta'>, job: Job, happening: Happening): boolean {
-  return mayHaveSubscribers(state, job) && audiencesOf(state, job, { happening }).size > 0;
+  return mayHaveSubscribers(state, job) && subscriptionsOf(state, job, { happening }).length > 0;
 }
 
-function audiencesOf(
+export function subscriptionsOf(
   { meta }: Pick<State, 'meta'>,
   { notify, metadata, ownerEmail, defaults }: Job,
   subject: Subject,
-): ReadonlySet<Audience> {
-  const wishes = matchingSubscriptions(meta.wishes ?? [], subject, {
-    labels: metadata ?? {},
-    ownerEmail,
-    notify,
-    defaults,
-  });
-  return new Set(wishes.map(({ readers }) => readers));
+): ReturnType<typeof matchingSubscriptions> {
+  return matchingSubscriptions(meta.wishes ?? [], subject, { labels: metadata ?? {}, ownerEmail, notify, defaults });
 }
 
 export function notificationStateOf(state: State, uid: string): NotificationState {
@@ -61,24 +56,36 @@ export function patchNotificationState(state: State, uid: string, change: Partia
 }
 
 /** Queues a notification. With `isEarly` (too few failures in a row to alert people), only programs get it. */
-export function notifySubscribers(
-  applying: ApplyContext,
-  row: JobRow,
-  event: Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>,
-  isEarly = false,
-): void {
+export function notifySubscribers(applying: ApplyContext, row: JobRow, given: NewEvent, isEarly = false): void {
   const { state } = applying;
-  const readers = audiencesOf(state, row.job, event);
+  const event = isEarly ? given : trackIncident(state, row, given);
+  const readers = new Set(subscriptionsOf(state, row.job, event).map((one) => one.readers));
   const isForPeople = !isEarly && readers.has('people') && passesThrottle(applying, row, event.happening);
   if (isForPeople || readers.has('programs'))
     queueEvent(applying, row, isForPeople ? event : { ...event, isForPrograms: true });
 }
 
-function queueEvent(
-  applying: ApplyContext,
-  row: JobRow,
-  event: Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>,
-): void {
+/** Records what the subscribers of `problem` learn from the event, or marks it as known to them. */
+function trackIncident(state: State, { uid, job }: JobRow, event: NewEvent): NewEvent {
+  if (event.happening === 'succeeded' || !hasFeature(state, 'incidents') || !hasSubscribers(state, job, 'problem'))
+    return event;
+  const { impliedBy, ...change } = effectOfEvent(
+    notificationStateOf(state, uid),
+    event,
+    runCounts(statusRow(state, uid)),
+  );
+  if (change.incidents !== undefined) patchNotificationState(state, uid, change);
+  return impliedBy === undefined ? event : { ...event, impliedBy };
+}
+
+/** Lets a problem be sent as a new incident, if its current one is in this state. */
+export function reportAgain(state: State, uid: string, kind: AttentionKind, current: 'open' | 'closed'): void {
+  const told = notificationStateOf(state, uid);
+  if (told.incidents?.[kind] === current)
+    patchNotificationState(state, uid, { incidents: withoutIncidents(told, [kind]) });
+}
+
+function queueEvent(applying: ApplyContext, row: JobRow, event: NewEvent): void {
   queueNotification(applying, {
     type: 'news',
     uid: row.uid,

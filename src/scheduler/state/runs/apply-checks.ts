@@ -7,6 +7,7 @@ import { containUnlessSuspended } from '../core/quarantine.ts';
 import { patchRun } from '../core/run-store.ts';
 import { fireTimeOf } from '../history/fires.ts';
 import type { Command } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { Check } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -14,8 +15,13 @@ import { reasonOf, stateOf } from '../model/run-row.ts';
 import { takeChecks } from '../notifications/checks.ts';
 import { shortageFields } from '../notifications/run-notifications.ts';
 import { summarizeRun } from '../notifications/run-summary.ts';
-import { LONG_WAIT_MS } from '../notifications/sla-deadlines.ts';
-import { notifySubscribers, patchNotificationState, sendSummaries } from '../notifications/subscribers.ts';
+import { hasDeadline, LONG_WAIT_MS, recordMissedDeadline } from '../notifications/sla-deadlines.ts';
+import {
+  hasSubscribers,
+  notifySubscribers,
+  patchNotificationState,
+  sendSummaries,
+} from '../notifications/subscribers.ts';
 import { longWaitingRuns } from '../queue/long-waits.ts';
 import { activePauses } from '../queue/pauses.ts';
 
@@ -54,13 +60,16 @@ function notifySlow(applying: ApplyContext, id: string, limitMs: number): void {
 }
 
 /** Sends the notification for a due check. Of several due checks of one kind, the caller passes the last. */
-function notifyCheck(applying: ApplyContext, row: JobRow, { what, nominalMs, atMs }: Check): void {
-  const { mustStartWithinMs, mustSucceedBy } = row.job;
+function notifyCheck(applying: ApplyContext, row: JobRow, check: Check): void {
+  const { what, nominalMs, atMs } = check;
   if (what === 'summary') return sendSummaries(applying, row);
   if (what === 'waiting') return notifyWaiting(applying, row);
   // The job may have been changed since.
-  if ((what === 'not-started' ? mustStartWithinMs : mustSucceedBy) === null) return;
+  if (!hasDeadline(row.job, what)) return;
   const { state } = applying;
+  recordMissedDeadline(state, row.uid, check);
+  // Otherwise `recovered` would follow a problem that nobody was notified of.
+  if (hasFeature(state, 'incidents') && !hasSubscribers(state, row.job, what)) return;
   const run = state.get(keys.run(...partsOfRun(runIdOf(row.uid, CAUSE.schedule, nominalMs))));
   const lack = run !== undefined && stateOf(run) === 'pending' ? shortageFields(row, run) : {};
   patchNotificationState(state, row.uid, { isTroubled: true });

@@ -16,6 +16,7 @@ import type { BackfillSchedules, BackfillSlice } from '../model/schedule-misses.
 import type { ScheduleFire } from '../model/schedule-rows.ts';
 import { markRetried, markSettled } from '../runs/record-repairs.ts';
 import { scheduleRetention } from '../runs/retention.ts';
+import { noteScheduleBackfill } from '../stores/backfill-skips.ts';
 import { notePositions, replaceFire } from '../stores/schedule-history.ts';
 import { enqueueTime } from './fire-schedules.ts';
 
@@ -71,9 +72,12 @@ function backfillSlice(
       firstMs,
       ...(hasChildren && offsetMs !== 0 && { offsetMs }),
     });
-    if (outcome.type === 'run') runs.push(outcome.run.id);
-    else refusal = outcome;
-    if (refusal !== undefined) break;
+    if (outcome.type !== 'run') {
+      refusal = outcome;
+      break;
+    }
+    runs.push(outcome.run.id);
+    noteScheduleBackfill(state, outcome.run);
   }
   notePositions(state, queue.uid, key, fire, runs, slice);
   if (runs.length > 0) replaceFire(applying, queue.uid, key, split(fire, slice, runs));

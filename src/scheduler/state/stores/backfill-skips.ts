@@ -33,7 +33,7 @@ type Step = Omit<StepRow, 'type' | 'older'>;
 /** Call when a step changes. Returns the workflow run to store. */
 export function trackSkip(applying: ApplyContext, row: WorkflowRow, before: Step | undefined, step: Step): WorkflowRow {
   const { state } = applying;
-  if (row.isBackfill !== true || isSkipped(before) === isSkipped(step)) return row;
+  if (!tracksSkips(row) || isSkipped(before) === isSkipped(step)) return row;
   const { overlaps = { count: 0, jobs: [] }, ...rest } = row;
   const isNew = isSkipped(step);
   const count = overlaps.count + (isNew ? 1 : -1);
@@ -51,11 +51,21 @@ export function trackSkip(applying: ApplyContext, row: WorkflowRow, before: Step
 
 /** Call before `concurrency: replace` cancels a run. Its step keeps the reason when it ends, and is tracked then. */
 export function noteReplacement(state: State, run: RunRow): void {
-  if (run.workflow?.isBackfill !== true || run.isStopped || hasEnded(run) || !hasFeature(state, 'backfill-repairs'))
-    return;
+  if (run.workflow === undefined || run.isStopped || hasEnded(run) || !hasFeature(state, 'backfill-repairs')) return;
+  if (!tracksSkips(state.get(keys.workflow(run.workflow.id)) ?? run.workflow)) return;
   const key = keys.step(run.workflow.id, run.job, run.workflow.branch);
   const step = state.get(key);
   if (step?.run === run.id) state.put(key, { ...step, reason: 'overlap' });
+}
+
+/** Call with each run that the backfill of a queue schedule has enqueued. */
+export function noteScheduleBackfill(state: State, { workflow }: Pick<RunRow, 'workflow'>): void {
+  const row = workflow && hasFeature(state, 'incidents') && state.get(keys.workflow(workflow.id));
+  if (row) state.put(keys.workflow(row.id), { ...row, isScheduleBackfill: true });
+}
+
+function tracksSkips(row: Pick<WorkflowRow, 'isBackfill' | 'isScheduleBackfill'>): boolean {
+  return row.isBackfill ?? row.isScheduleBackfill ?? false;
 }
 
 function isSkipped(step: Step | undefined): boolean {
@@ -95,7 +105,9 @@ export function removeIncompleteTime(state: State, workflow: WorkflowRow): void 
   else state.delete(keys.backfills(uid));
 }
 
-function hashOf({ logicalMs, inputs = {} }: WorkflowRow): string {
+function hashOf({ id, isScheduleBackfill, logicalMs, inputs = {} }: WorkflowRow): string {
+  // Queue schedules can share a time, and each backfills it only once.
+  if (isScheduleBackfill) return sha256Hex(id).slice(0, HASH_LENGTH);
   // A sum does not depend on the order of the inputs.
   const sum = Object.entries(inputs).reduce(
     (total, input) => total + BigInt(`0x${sha256Hex(JSON.stringify(input))}`),

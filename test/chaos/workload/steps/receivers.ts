@@ -1,4 +1,4 @@
-/** An admin stores, tests and deletes a notification receiver, while other teams do the same and rotate keys. */
+/** An admin stores, widens, tests and deletes a notification receiver, while other teams do the same and rotate keys. */
 import { randomUUID } from 'node:crypto';
 import type { Messages, Tested } from '../../../../src/api/notifications/schemas.ts';
 import { levelOf } from '../../../../src/base/features.ts';
@@ -8,7 +8,7 @@ import type { Steps } from './step.ts';
 export const RECEIVER_STEPS: Steps = {
   receivers: {
     level: levelOf('stored-receivers'),
-    operations: ['receiver-set', 'receiver-delete', 'message-dismiss'],
+    operations: ['receiver-set', 'receiver-update', 'receiver-delete', 'message-dismiss'],
     checks: ['test-notifications'],
     async run(team) {
       const { admin, witness, coverage, level } = team.world;
@@ -37,6 +37,12 @@ export const RECEIVER_STEPS: Steps = {
       if (outcome === 'refused' || level < levelOf('stored-receivers')) return expectListed('refusal', false);
       if (outcome === 'accepted') {
         await expectListed('effect', true);
+        const widened = await team.send(admin, `PATCH ${path}`, [], { on: 'problem,resolved' });
+        if (widened.outcome === 'accepted') {
+          const { receivers = [] } = await admin.read<Messages>('/v1/messages');
+          const { on = [] } = receivers.find((one) => one.name === name) ?? {};
+          team.compare('effect', `whether receiver ${name} gets all job problems`, on.includes('problem'), true);
+        }
         const tested = await admin.send<readonly Tested[]>(`POST /v1/messages/test?receiver=${name}`);
         if (tested.outcome === 'accepted' && tested.body[0]?.error === null) {
           team.compare('effect', `whether the test of ${name} arrived`, witness.notified.has(key), true);

@@ -1,0 +1,185 @@
+/** Who gets `problem` and `resolved`, and what holds them back. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PROBLEM_EVENTS } from '../../src/messages/subscriptions.ts';
+import { FOREVER_MS, MINUTE_MS, Scene } from './scene.ts';
+
+const DAILY = { schedule: '30 0 12 * * *' };
+const UNATTENDED = 'problem unattended-backlog';
+
+async function withoutWorker(options?: Parameters<typeof Scene.start>[0], fields?: object) {
+  const scene = await Scene.start(options);
+  await scene.queue(fields);
+  await scene.enqueue(2);
+  return scene;
+}
+
+test('earlier receivers and new webhooks keep their events beside a receiver of all problems', async () => {
+  const receivers = { ops: {}, old: { on: [...PROBLEM_EVENTS, 'attention'] }, hook: { type: 'webhook' } };
+  const scene = await Scene.start({ receivers });
+  await scene.job({ ...DAILY, tags: { role: 'gone' }, notify: { to: ['ops'] } });
+
+  await scene.pass(13);
+  await scene.job(DAILY);
+  await scene.pass(6);
+
+  assert.deepEqual(scene.heard('ops'), [UNATTENDED, 'recovered']);
+  assert.deepEqual(scene.heard('old'), ['attention unattended-backlog', 'waiting', 'recovered']);
+  assert.deepEqual(scene.heard('hook'), ['waiting', 'recovered']);
+});
+
+test('slow runs and missed deadlines are listed without a subscriber, and cause no stray recovery', async () => {
+  const scene = await Scene.start({ receivers: { ops: { on: 'failed,recovered' } } });
+  scene.durations.set('work', 2 * MINUTE_MS);
+  await scene.job({ ...DAILY, must_succeed_by: '20s', notify: { slower_than: '20s' } });
+
+  await scene.pass(1.5);
+  const summaries = (await scene.problems()).map(({ summary }) => summary);
+  await scene.pass(1.5);
+
+  assert.deepEqual(summaries, ['a run is taking too long', 'missed its must_succeed_by deadline']);
+  assert.deepEqual([await scene.shown(), scene.heard()], [[], []]);
+});
+
+test('a missed deadline outlasts the backfill of an earlier day, but not its removal from the job', async () => {
+  const scene = await Scene.start({ receivers: {} });
+  scene.durations.set('work', FOREVER_MS);
+  await scene.job({ ...DAILY, must_succeed_by: '20s' });
+  await scene.pass(1.5);
+  await scene.unblock();
+
+  await scene.run('work', { scheduled_at: '2025-12-01T12:00:30Z' });
+  await scene.pass(0.3);
+  const afterBackfill = await scene.shown();
+  await scene.job(DAILY);
+
+  assert.deepEqual([afterBackfill, await scene.shown()], [['missed-deadline'], []]);
+});
+
+test('a failover repeats neither a problem nor its end', async () => {
+  const scene = await withoutWorker({ moreServers: 2 });
+  await scene.pass(2.5);
+
+  await scene.cluster.failOver();
+  await scene.pass(1.5);
+  await scene.queue({ command: 'true' });
+  await scene.pass(1);
+  await scene.cluster.failOver();
+  await scene.pass(5.5);
+
+  assert.deepEqual(scene.heard(), [UNATTENDED, 'resolved unattended-backlog']);
+});
+
+test('notify.after holds back every kind of failure, also that of a workflow run', async () => {
+  const scene = await Scene.start();
+  scene.failing.add('step');
+  await scene.job();
+  await scene.job({ after: 'work', notify: { after: 2 }, retries: 8, retry: { delay: '30s', factor: 1 } }, 'step');
+  const fail = () => scene.run().then(() => scene.pass(6));
+
+  await fail();
+  const afterOne = scene.heard();
+  await fail();
+
+  assert.deepEqual([afterOne, scene.heard()], [[], ['failed']]);
+});
+
+test('an acknowledged problem is sent only once its acknowledgement has expired', async () => {
+  const scene = await withoutWorker();
+  await scene.pass(1.2);
+
+  await scene.ok('POST /v1/jobs/work/take?kind=unattended-backlog&until=3m');
+  await scene.pass(2.8);
+  const during = scene.heard();
+  await scene.pass(1.5);
+
+  assert.deepEqual([during, scene.heard()], [[], [UNATTENDED]]);
+});
+
+test("the team of a workflow's root hears of a failed step that belongs to another team", async () => {
+  const scene = await Scene.start({ receivers: { a: { labels: { team: 'a' } }, b: { labels: { team: 'b' } } } });
+  scene.failing.add('step');
+  await scene.job({ metadata: { team: 'a' } });
+  await scene.job({ after: 'work', metadata: { team: 'b' } }, 'step');
+
+  await scene.run();
+  await scene.pass(1);
+
+  assert.deepEqual([scene.heard('a'), scene.heard('b')], [['problem failed-workflow'], ['failed']]);
+});
+
+test('a kept failure does not hide a later outage, or its end', async () => {
+  const scene = await Scene.start();
+  await scene.queue({ retries: 0 });
+  const worker = scene.worker();
+  for (const mode of ['throwing', 'working', 'dead'] as const) {
+    worker.mode = mode;
+    await scene.pass(1);
+    await scene.enqueue(1);
+    await scene.pass(2.5);
+  }
+
+  scene.worker();
+  await scene.pass(6);
+
+  assert.deepEqual(scene.heard(), ['failed', 'recovered', UNATTENDED, 'resolved unattended-backlog']);
+});
+
+test('failing attempts are not resolved by running out of retries', async () => {
+  const scene = await Scene.start();
+  scene.failing.add('work');
+  await scene.queue({ command: 'true', retries: 6 });
+
+  await scene.enqueue(1);
+  await scene.pass(14);
+
+  assert.deepEqual(scene.heard(), ['problem failing-attempts', 'failed']);
+});
+
+test('the end of a problem says so if a pause has only hidden it', async () => {
+  const scene = await withoutWorker();
+  await scene.pass(2.5);
+
+  await scene.ok('POST /v1/jobs/work/pause');
+  await scene.pass(5.5);
+
+  assert.equal(scene.sent.at(-1)?.message.reason, 'runs without a worker or node (the job is paused)');
+});
+
+test('the first receiver gets the open problems, even of 250 jobs', async () => {
+  const scene = await Scene.start({ receivers: {}, slots: 200 });
+  const names = Array.from({ length: 250 }, (_, at) => `job-${at}`);
+  for (const name of names) scene.failing.add(name);
+  await scene.ok(
+    'PUT /v1/jobs',
+    names.map((name) => ({ name, command: 'false', targets: 1, ...DAILY })),
+  );
+  await scene.pass(0.7);
+
+  scene.addReceiver('ops');
+  await scene.pass(0.4);
+
+  assert.deepEqual(scene.sent.map(({ message }) => message.job.name).sort(), names.sort());
+});
+
+test('a job that subscribes only to problem also gets its failures', async () => {
+  const scene = await withoutWorker(
+    { receivers: {} },
+    { retries: 0, notify: { on: ['problem'], to: ['ann@example.org'] } },
+  );
+  await scene.pass(2.5);
+
+  scene.worker('throwing');
+  await scene.pass(0.5);
+
+  assert.deepEqual(scene.heard('ann@example.org'), [UNATTENDED, 'failed', 'failed']);
+});
+
+test('below feature level 15, a receiver of all problems gets the earlier events', async () => {
+  const scene = await Scene.start({ level: 14 });
+  await scene.job({ ...DAILY, tags: { role: 'gone' } });
+
+  await scene.pass(12);
+
+  assert.deepEqual(scene.heard(), ['waiting']);
+});

@@ -1,0 +1,182 @@
+/** A virtual cluster with default settings, one newly stored Slack receiver, and polling workers. */
+import assert from 'node:assert/strict';
+import { AttentionWatch } from '../../src/api/attention/attention-watch.ts';
+import type { Attention } from '../../src/api/attention/schemas.ts';
+import { readReceiver } from '../../src/api/notifications/read-receiver.ts';
+import type { ServerBackend } from '../../src/api/server-backend.ts';
+import { DiskReader } from '../../src/api/state/disk-reader.ts';
+import type { JobNotification, Notifier } from '../../src/messages/notification.ts';
+import { NOOP_NOTIFIER } from '../../src/messages/notifier-actor.ts';
+import { recipientsOf } from '../../src/messages/routing.ts';
+import { withStoredReceivers } from '../../src/messages/stored-receivers.ts';
+import type { Intent } from '../../src/scheduler/state/model/intent.ts';
+import { at, type Reply } from '../api/http-transport.ts';
+import { type ClusterOptions, VirtualCluster } from '../api/virtual-cluster.ts';
+import { createSender } from '../messages/create-sender.ts';
+
+export const MINUTE_MS = 60_000;
+export const FOREVER_MS = 1_000 * MINUTE_MS;
+const STEP_MS = 5_000;
+
+interface Worker {
+  mode: 'working' | 'hanging' | 'throwing' | 'dead';
+}
+
+export class Scene {
+  readonly cluster: VirtualCluster;
+  /** How long the attempts of a job take. Default: 10 ms. */
+  readonly durations = new Map<string, number>();
+  readonly failing = new Set<string>();
+  /** Called every five seconds. */
+  readonly activities = new Set<() => Promise<unknown>>();
+  readonly sent: { readonly to: string; readonly message: JobNotification }[] = [];
+  readonly #sender = createSender({}).sender;
+  #watched: { readonly backend: ServerBackend; readonly watch: AttentionWatch } | undefined;
+  #headers: Record<string, string> = {};
+  #serial = 0;
+
+  /** `receivers` has the fields of each stored receiver, by name. */
+  static async start(options: ClusterOptions & { receivers?: Record<string, object>; level?: number } = {}) {
+    const scene = new Scene(options);
+    if (options.level !== undefined) {
+      scene.cluster.server.knownLevel = options.level;
+      scene.cluster.replica.startAtLevel(options.level);
+    }
+    for (const [name, fields] of Object.entries(options.receivers ?? { ops: {} })) scene.addReceiver(name, fields);
+    await scene.cluster.start();
+    await scene.pass(0.1);
+    return scene;
+  }
+
+  constructor(options: ClusterOptions) {
+    const notifier: Notifier = {
+      ...NOOP_NOTIFIER,
+      onSubscriptions: (listener) => this.#sender.onSubscriptions(listener),
+      send: async (message) => {
+        for (const to of recipientsOf(this.#sender.post, message)) this.sent.push({ to, message });
+        return [];
+      },
+    };
+    this.cluster = new VirtualCluster(1, { ...options, notifier });
+    this.cluster.fateOf = ({ job }) => ({
+      runMs: this.durations.get(job) ?? 10,
+      outcome: this.failing.has(job) ? 'failed' : 'succeeded',
+      outputBytes: 0,
+    });
+  }
+
+  addReceiver(name: string, fields: object = {}) {
+    const body = Buffer.from(JSON.stringify({ type: 'slack', url: 'http://127.0.0.1/', ...fields }));
+    const { route, options } = readReceiver(body);
+    this.#sender.renew(withStoredReceivers(this.#sender.post, [{ ...route, name, options }]));
+  }
+
+  /** The event types that a receiver has got, each with its kind of problem. */
+  heard(receiver = 'ops') {
+    return this.sent
+      .filter(({ to }) => to === receiver)
+      .map(({ message: { happening, kind } }) => (kind === undefined ? happening : `${happening} ${kind}`));
+  }
+
+  async problems() {
+    return ((await this.ok('GET /v1/attention')) as Attention).items;
+  }
+
+  async shown() {
+    return (await this.problems()).map(({ kind }) => kind);
+  }
+
+  async pass(minutes: number) {
+    const untilMs = this.cluster.nowMs + minutes * MINUTE_MS;
+    while (this.cluster.nowMs < untilMs) {
+      for (const activity of this.activities) await activity();
+      await this.cluster.runFor(STEP_MS);
+      const { backend, watch } = this.#leader();
+      await this.cluster.settled(backend.refreshFacts().then(() => watch.round()));
+    }
+  }
+
+  async call(route: string, body?: unknown, headers = this.#headers) {
+    const [method = '', url = ''] = route.split(' ');
+    return (await this.cluster.send([{ method, url, body, headers }]))[0] as Reply;
+  }
+
+  async ok(route: string, body?: unknown) {
+    const { status, text, json } = await this.call(route, body);
+    assert.ok(status < 300, `${route}: ${text}`);
+    return json;
+  }
+
+  submit(intent: Intent) {
+    const { backend, makeRequestId } = this.cluster.context;
+    return this.cluster.settled(backend.submit({ requestId: makeRequestId(), bodyHash: '', intent }));
+  }
+
+  job(fields: object = {}, name = 'work') {
+    const schedule = 'after' in fields ? {} : { schedule: '@manually' };
+    return this.ok('POST /v1/jobs', { name, command: 'true', defaults: 2027, ...schedule, ...fields });
+  }
+
+  run(name = 'work', body?: object) {
+    return this.ok(`POST /v1/jobs/${name}/run?wait=false`, body);
+  }
+
+  queue(fields: object = {}) {
+    return this.ok('PUT /v1/queues/work', fields);
+  }
+
+  enqueue(length: number, options: object = {}) {
+    return this.ok('POST /v1/jobs/work/runs', {
+      runs: Array.from({ length }, (_, payload) => ({ payload, ...options })),
+    });
+  }
+
+  /** Ends a hang: cancels the job's running runs, and lets later ones finish. */
+  async unblock(name = 'work') {
+    this.durations.delete(name);
+    await this.ok(`POST /v1/runs/cancel?job=${name}&phase=running`);
+  }
+
+  /** Returns the header for a new worker token. */
+  async token(fields: object = {}) {
+    const create = async (name: string, body: object) => ({
+      authorization: `Bearer ${at(await this.ok(`POST /v1/tokens/${name}`, body), 'token')}`,
+    });
+    this.#headers = await create('admin', { role: 'admin' });
+    return create('worker', { role: 'runner', ...fields });
+  }
+
+  /** Starts a worker for the queue. It finishes each attempt at its next poll. */
+  worker(mode: Worker['mode'] = 'working', fields: object = {}, headers = this.#headers): Worker {
+    const worker = { mode };
+    const identity = { worker: String(++this.#serial).padStart(32, 'a'), jobs: ['work'], slots: 2, wait: '0s' };
+    const attempts = new Set<string>();
+    let place: string | null = null;
+    this.activities.add(async () => {
+      if (worker.mode === 'dead') return;
+      const end = { working: { ended: true }, throwing: { ended: true, error: 'no database' }, hanging: {} }[
+        worker.mode
+      ];
+      const runs = [...attempts].map((execution) => ({ execution, ...end }));
+      const { status, json } = await this.call('POST /v1/work', { ...identity, ...fields, place, runs }, headers);
+      if (status !== 200) return;
+      const answer = json as { place: string; start: { execution: string }[]; done: string[] };
+      place = answer.place;
+      for (const { execution } of answer.start) attempts.add(execution);
+      for (const execution of answer.done) attempts.delete(execution);
+    });
+    return worker;
+  }
+
+  /** Starts a new watch after a failover. */
+  #leader() {
+    const { context, server } = this.cluster;
+    const backend = context.backend as ServerBackend;
+    if (this.#watched?.backend !== backend) {
+      const reader = new DiskReader(server.running?.consensus?.reader ?? assert.fail('the server is down'));
+      backend.readAhead();
+      this.#watched = { backend, watch: new AttentionWatch({ ...context, backend, reader }) };
+    }
+    return this.#watched;
+  }
+}

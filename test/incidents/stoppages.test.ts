@@ -1,0 +1,25 @@
+/** Whenever work stops, the overview shows it, and a default Slack receiver gets its start and its end. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Scene } from './scene.ts';
+import { STOPPAGES } from './stoppages.ts';
+
+for (const [title, kind, heard, stop] of STOPPAGES)
+  test(`within 15 minutes, people know that ${title}`, async () => {
+    const scene = await Scene.start();
+    const repair = await stop(scene);
+
+    await scene.pass(15);
+    const [shown, start] = [await scene.shown(), scene.heard()];
+    await repair();
+    await scene.pass(15);
+
+    const end = scene.heard().slice(start.length);
+    assert.equal([...start, ...end].join(', ').replace(/\b(failed|missed)(, \1)+/, '$1+'), heard);
+    assert.equal(end.length, 1);
+    assert.ok(
+      shown.some((one) => one === kind),
+      `the overview showed: ${shown}`,
+    );
+    assert.deepEqual(await scene.shown(), []);
+  });
