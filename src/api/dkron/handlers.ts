@@ -12,7 +12,7 @@ import { isPlainJob, writeJob } from '../job-json.ts';
 import { ownDefaults } from '../jobs/choose-defaults.ts';
 import { isDroppedFieldWarning } from '../jobs/dropped-fields.ts';
 import { putList } from '../jobs/put-list.ts';
-import { unknownFieldWarnings, withFieldNames } from '../jobs/unknown-fields.ts';
+import { hasForeignDefaults, unknownFieldWarnings, withFieldNames } from '../jobs/unknown-fields.ts';
 import { checkJson, parseBody, shorten } from '../json.ts';
 import { OPERATIONS } from '../operation-table.ts';
 import { afterWrite } from '../partial-write.ts';
@@ -50,7 +50,11 @@ async function restoreJobs(context: ApiContext, request: ApiRequest): Promise<Ap
       const some = jobs.slice(start, start + IMPORT_BATCH_SIZE);
       const body = Buffer.from(
         JSON.stringify(
-          some.map(({ document }) => ({ defaults: ownDefaults(document) ?? RELEASED_DEFAULTS, ...document })),
+          some.map(({ document }) => ({
+            defaults: ownDefaults(document) ?? RELEASED_DEFAULTS,
+            ...document,
+            ...(hasForeignDefaults(document) && { defaults: RELEASED_DEFAULTS }),
+          })),
         ),
       );
       const list = await putList(context, { ...request, requestId: `${requestId} ${start}`, body });

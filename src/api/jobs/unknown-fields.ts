@@ -4,6 +4,7 @@
  */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { nearestName, withNearestName } from '../../base/text/nearest-name.ts';
+import { DEFAULTS_SYNTAX } from '../../jobs/fields/defaults-field.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { READ_ONLY_FIELDS } from '../job-json.ts';
 import { shorten, shortenValue } from '../json.ts';
@@ -61,6 +62,7 @@ export function unknownFieldsError(document: Document, subject: string): CodedEr
   if (names.length === 0) return undefined;
   if (Array.isArray(document['jobs']))
     return new CodedError('invalid', `${subject}: expected a plain list of jobs, not an object with a jobs field`);
+  if (names.includes('defaults')) return new CodedError('invalid', `${subject}: defaults must be ${DEFAULTS_SYNTAX}`);
   const fields = names.length === 1 ? 'field' : 'fields';
   const allowed = NAMES.join(', ');
   return new CodedError(
@@ -73,9 +75,10 @@ export function unknownFields(document: Document): string[] {
   return Object.keys(document).filter((key) => !KNOWN.has(key) || (key === 'defaults' && hasForeignDefaults(document)));
 }
 
-/** Up to 0.13.0, clients could send a `defaults` field of their own. A number or string may be a mistyped year. */
+/** Up to 0.13.0, clients could send a `defaults` field of their own. What resembles a year is validated instead. */
 export function hasForeignDefaults({ defaults }: Document): boolean {
-  return typeof defaults === 'boolean' || (typeof defaults === 'object' && defaults !== null);
+  if (typeof defaults !== 'string' && typeof defaults !== 'number') return defaults !== undefined && defaults !== null;
+  return ![defaults, Number(defaults)].some((value) => /^(?:2\w{2,4}|\d{4})$/.test(String(value)));
 }
 
 function shownNames(names: readonly string[], document: Document): string {

@@ -9,7 +9,12 @@ test("a client's own `defaults` field is ignored with a warning, but a mistyped 
   const { call } = await workflowFixture({ old: {}, adopted: { defaults: 2027 } });
   const save = (name: string, fields: object) => call('POST', '/v1/jobs', documentsOf({ [name]: fields })[0]);
 
-  for (const fields of [{ defaults: { region: 'eu' } }, { Defaults: [2027] }, { defaults: true }])
+  for (const fields of [
+    { defaults: { region: 'eu' } },
+    { Defaults: [2027] },
+    { defaults: true },
+    ...['prod', 'eu-2', 'prod-2027', '', 1].map((defaults) => ({ defaults })),
+  ])
     for (const [name, year] of Object.entries({ old: undefined, adopted: 2027 })) {
       const { status, json } = await save(name, fields);
 
@@ -18,5 +23,6 @@ test("a client's own `defaults` field is ignored with a warning, but a mistyped 
         [201, year, ['unknown fields were ignored: defaults']],
       );
     }
-  for (const defaults of [2072, '2O27']) assert.equal((await save('old', { defaults })).status, 400);
+  for (const defaults of [2072, '2O27', '2028', 20277, 227])
+    assert.equal((await save('old', { defaults })).status, 400);
 });
