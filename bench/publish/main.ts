@@ -5,6 +5,8 @@ import { chartOf, chartsIn } from './charts.ts';
 import { fillPage, PAGES } from './pages.ts';
 import { readResults } from './results.ts';
 
-for (const path of PAGES) await writeFile(path, fillPage(await readFile(path, 'utf8'), readResults()));
+// `npm run bench:charts` leaves the pages as they are.
+if (!process.argv.includes('--charts-only'))
+  for (const path of PAGES) await writeFile(path, fillPage(await readFile(path, 'utf8'), readResults()));
 for (const { title, file, bars } of chartsIn(await readFile('bench/README.md', 'utf8')))
   await writeFile(`bench/${file}`, await plot(chartOf(title, bars)));
