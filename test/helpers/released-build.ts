@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { projectRoot } from './project-root.ts';
 
-export const LATEST_RELEASE = '887c6b13';
+export const LATEST_RELEASE = 'b4f45f00';
 
 const STARTER = 'src/executors/shell/starter';
 const run = promisify(execFile);

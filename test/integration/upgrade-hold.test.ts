@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
+import { knownLevelOf } from '../chaos/cluster/upgrade.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import {
   carillon,
@@ -15,10 +16,11 @@ import {
 } from '../helpers/dev-node.ts';
 import { freeJoinPort } from '../helpers/free-port.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
-import { releasedMain } from '../helpers/released-build.ts';
+import { releasedBuild, releasedMain } from '../helpers/released-build.ts';
 
-const OLD = [process.execPath, await releasedMain()] as const;
-const OLD_LEVEL = 13;
+const RELEASE = await releasedBuild(process.env['CARILLON_UPGRADE_FROM']);
+const OLD = [process.execPath, await releasedMain(RELEASE)] as const;
+const OLD_LEVEL = await knownLevelOf(RELEASE);
 const hold = (level: number) => ({ CARILLON_HOLD_FEATURE_LEVEL: String(level) });
 const HOLD = hold(OLD_LEVEL);
 
@@ -87,12 +89,15 @@ test('a held single server rolls back with its data and backups, until the hold 
   const backup = join(await temporaryDirectory(), 'held.jsonl.gz');
   let node = await start(OLD);
   await runJob(node, 'before');
-  assert.match(await cli(node, 'cluster', 'status'), /feature level 13/);
+  assert.match(await cli(node, 'cluster', 'status'), new RegExp(`feature level ${OLD_LEVEL}`));
   await node.stop();
 
   node = await start(MAIN_COMMAND, HOLD);
   await runJob(node, 'during');
-  assert.match(await cli(node, 'cluster', 'status'), /feature level 13\n.*hold-feature-level is set on s1/);
+  assert.match(
+    await cli(node, 'cluster', 'status'),
+    new RegExp(`feature level ${OLD_LEVEL}\n.*hold-feature-level is set on s1`),
+  );
   assert.match((await node.cli('doctor')).out, /WARNING +versions/);
   await cli(node, 'backup', backup);
   await node.stop();

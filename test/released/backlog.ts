@@ -46,6 +46,7 @@ export interface Task {
   readonly attempt: number;
   readonly headers?: Item;
   readonly workflow?: Item;
+  readonly parents?: readonly Item[];
   readonly schedule_key?: string;
   readonly scheduled_at?: string;
   /** The number of the response that delivered it. Order within one response is unspecified. */

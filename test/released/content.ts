@@ -86,6 +86,7 @@ export function differences(released: Content, current: Content, scheduledJobs: 
   const found = compareItems('jobs', released.jobs, current.jobs, ({ name }) => [
     ...(scheduledJobs.includes(String(name)) ? CHANGING_FIELDS : []),
     ...(hasExpired(released.lapses, `taken ${String(name)}`) ? ['taken'] : []),
+    ...(hasExpired(released.lapses, 'joins') ? ['arrived'] : []),
   ]);
   for (const { name } of released.jobs) {
     const job = String(name);

@@ -1,4 +1,4 @@
-/** An upgrade finds damage that the latest release did not notice, on a single server whose log cannot rebuild the state. */
+/** An upgrade finds damage that 0.13.0 did not notice, on a single server whose log cannot rebuild the state. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -14,7 +14,7 @@ const REFUSAL = /with 6.*does not match its checksum.*carillon backup FILE --job
 
 async function releasedServer(): Promise<DevNodeOptions & { readonly directory: string }> {
   const directory = join(await temporaryDirectory(), 'data');
-  const released = { directory, command: [process.execPath, await releasedMain()] } as const;
+  const released = { directory, command: [process.execPath, await releasedMain('887c6b13')] } as const;
   const node = await startDevNode(released);
   await node.call('POST', '/v1/jobs', { body: recordingJob('pay', '/dev/null') });
   await node.stop();

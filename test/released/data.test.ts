@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
-import { connect } from 'nats';
+import { connect, type NatsConnection } from 'nats';
 import { isFormat2 } from '../../src/scheduler/storage/state-names.ts';
 import { callWithRetry } from '../helpers/call-with-retry.ts';
 import { type DevNode, FORMAT, startNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
@@ -28,8 +28,10 @@ import {
   type Format2Content,
 } from './format-2-content.ts';
 import { assertProblems, drainLevel13, type Level13Content } from './level-13-content.ts';
+import { assertLevel14Content, assertRestored, drainLevel14, type Level14Content } from './level-14-content.ts';
 import { type QueueContent, queueMismatches } from './queue-content.ts';
 import { exerciseQueue, type QueueUse } from './queue-use.ts';
+import { startReceivers } from './stored-receivers.ts';
 
 const HOUR_MS = 3_600_000;
 const READY_MS_MAX = 60_000;
@@ -41,6 +43,7 @@ const EMPTY_CONTENT = {
   join_tokens: [],
   identities: [],
   timers: {},
+  batches: [],
   batch_results: {},
 };
 
@@ -115,12 +118,7 @@ test('a server and its agent open the data that release b9ba543a stored in forma
 test('a restored server opens the data and streams that release 887c6b13 stored, and finishes its work', async (t) => {
   const released = await unpack('data-887c6b13-single');
   const content = { ...EMPTY_CONTENT, ...released.content } as unknown as Format2Data & Level13Content;
-  const config = `jetstream { store_dir: "${join(released.folder, '887c6b13/streams')}" }`;
-  const nats = await startNatsServer({ config, binary: await bundledNatsServer() });
-  const publisher = await connect({ servers: `127.0.0.1:${nats.port}`, token: nats.token });
-  t.after(() => publisher.close().finally(() => nats.stop()));
-  const server = (await released.start(nats.url))[0] as DevNode;
-  await until('the server is ready', () => isReady(server), READY_MS_MAX);
+  const { server, publisher } = await startWithStreams(t, released, '887c6b13');
   const api = apiClientOf(server);
 
   await assertFormat2Data(content, released.moving, api);
@@ -130,7 +128,53 @@ test('a restored server opens the data and streams that release 887c6b13 stored,
   assert.equal((await server.stop()).code, 0);
 });
 
+test('a server opens the data, receivers and streams that release b4f45f00 stored, and finishes its work', async (t) => {
+  const released = await unpack('data-b4f45f00-single');
+  const content = { ...EMPTY_CONTENT, ...released.content } as unknown as Format2Data &
+    Pick<Level13Content, 'problems'> &
+    Level14Content;
+  const receivers = await startReceivers(t, content.use_level_14.receivers);
+  const { server, publisher } = await startWithStreams(t, released, 'b4f45f00', receivers.environment);
+  const api = apiClientOf(server);
+
+  await assertLevel14Content(content, api);
+  await assertFormat2Data(content, released.moving, api);
+  await assertProblems(content, api);
+  await drainLevel14(content, api, receivers, publisher);
+
+  assert.equal((await server.stop()).code, 0);
+});
+
+test('a new server restores the backup of release b4f45f00', async (t) => {
+  const released = await unpack('data-b4f45f00-single', 'restore');
+  const content = released.content as Level14Content;
+  const { environment } = await startReceivers(t, content.use_level_14.receivers);
+  const { server } = await startWithStreams(t, released, 'b4f45f00', environment);
+
+  const { code, error } = await server.cli('restore', join(released.folder, 'b4f45f00/backup.jsonl.gz'));
+
+  assert.equal(code, 0, error);
+  await assertRestored(content, apiClientOf(server));
+  assert.equal((await server.stop()).code, 0);
+});
+
 type Format2Data = Content & AdminContent & Backlog & Format2Content;
+type Environment = Readonly<Record<string, string>>;
+
+async function startWithStreams(
+  t: TestContext,
+  released: ReleasedData,
+  commit: string,
+  environment: Environment = {},
+): Promise<{ server: DevNode; publisher: NatsConnection }> {
+  const config = `jetstream { store_dir: "${join(released.folder, commit, 'streams')}" }`;
+  const nats = await startNatsServer({ config, binary: await bundledNatsServer() });
+  const publisher = await connect({ servers: `127.0.0.1:${nats.port}`, token: nats.token });
+  t.after(() => publisher.close().finally(() => nats.stop()));
+  const server = (await released.start(nats.url, environment))[0] as DevNode;
+  await until('the server is ready', () => isReady(server), READY_MS_MAX);
+  return { server, publisher };
+}
 
 async function assertFormat2Data(content: Format2Data, moving: readonly string[], api: ApiClient): Promise<void> {
   const current = await readContent(api);
@@ -152,21 +196,20 @@ interface ReleasedData {
   /** The address of the built-in NATS, if the set uses it. */
   readonly natsAddress: string;
   /** Starts the nodes with the recorded commands, on free ports. */
-  start(natsUrl?: string): Promise<readonly DevNode[]>;
+  start(natsUrl?: string, environment?: Environment): Promise<readonly DevNode[]>;
 }
 
-async function unpack(name: string): Promise<ReleasedData> {
+async function unpack(name: string, script: 'start' | 'restore' = 'start'): Promise<ReleasedData> {
   const source = join(projectRoot(), 'test', 'released', name);
   const manifest = JSON.parse(gunzipSync(await readFile(`${source}.json.gz`)).toString()) as Omit<
     ReleasedData,
     'start'
-  > & {
-    start: string[];
-  };
+  > &
+    Record<typeof script, string[]>;
   const folder = await temporaryDirectory();
   await promisify(execFile)('tar', ['xzf', `${source}.tgz`, '-C', folder]);
   const natsAddress = `127.0.0.1:${await freeJoinPort()}`;
-  const commands = manifest.start
+  const commands = manifest[script]
     .filter((line) => line.startsWith('node '))
     .map((line) => line.replace(/--nats-peers \S+/, `--nats-peers ${natsAddress}`));
   return {
@@ -174,12 +217,18 @@ async function unpack(name: string): Promise<ReleasedData> {
     folder,
     natsAddress,
     needsNats: manifest.start.some((line) => line.startsWith('nats-server ')),
-    start: (natsUrl = '') => Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl))),
+    start: (natsUrl = '', environment = {}) =>
+      Promise.all(commands.map((line) => startAsListed(line, folder, natsUrl, environment))),
   };
 }
 
 /** Runs a line such as `node dist/src/main.js dev --http-addr 127.0.0.1:22040 --data-dir single`. */
-async function startAsListed(line: string, folder: string, natsUrl: string): Promise<DevNode> {
+async function startAsListed(
+  line: string,
+  folder: string,
+  natsUrl: string,
+  environment: Environment,
+): Promise<DevNode> {
   const [kind, ...args] = line
     .replace(/ &( +#.*)?$/, '')
     .replace(/nats:\S+/, natsUrl)
@@ -189,11 +238,11 @@ async function startAsListed(line: string, folder: string, natsUrl: string): Pro
   assert.ok(kind === 'dev' || kind === 'server' || kind === 'agent', line);
   const index = args.indexOf('--data-dir');
   const [, directory = ''] = args.splice(index, 2);
-  const environment = args.includes('--nats-peers') ? { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` } : {};
+  const path = args.includes('--nats-peers') ? { PATH: `${dirname(await findNatsServer())}:/usr/bin:/bin` } : {};
   const node = await startNode(kind, {
     directory: join(folder, directory),
     args,
-    environment,
+    environment: { ...path, ...environment },
     workingDirectory: folder,
   });
   if (kind !== 'agent' && FORMAT.CARILLON_TEST_FORMAT_2 !== '0')

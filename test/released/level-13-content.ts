@@ -35,7 +35,10 @@ interface SentWork {
 
 const ACCEPTED: RetryOptions = { status: 202 };
 
-export async function assertProblems({ problems, lapses }: Level13Content, api: ApiClient): Promise<void> {
+export async function assertProblems(
+  { problems, lapses }: Pick<Level13Content, 'problems' | 'lapses'>,
+  api: ApiClient,
+): Promise<void> {
   for (const problem of problems) {
     const label = `problem ${problem['kind']} of ${problem['job']}`;
     if (!hasExpired(lapses, label))
@@ -139,14 +142,14 @@ async function finishBackfills({ backfills, incomplete, large_inputs }: SentWork
   assertMatches(await drain(api, 'index', 1, 1), [{ workflow: large_inputs }], 'index');
 }
 
-async function problemOf(api: ApiClient, job: unknown, kind: unknown): Promise<Item | undefined> {
+export async function problemOf(api: ApiClient, job: unknown, kind: unknown): Promise<Item | undefined> {
   const { body } = await api.call('GET', '/v1/attention?limit=1000&consistent=true');
   const found = (body['items'] as Item[]).find((item) => item['job'] === job && item['kind'] === kind);
   // The recording has null for an absent acknowledgement.
   return found && { taken: null, ...found };
 }
 
-function assertSameItems(actual: readonly unknown[], expected: readonly unknown[]): void {
+export function assertSameItems(actual: readonly unknown[], expected: readonly unknown[]): void {
   const sorted = (items: readonly unknown[]) => items.map((item) => JSON.stringify(item)).sort();
   assert.deepEqual(sorted(actual), sorted(expected));
 }

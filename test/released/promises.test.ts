@@ -42,7 +42,7 @@ interface OperationContract {
   readonly fields: readonly string[];
 }
 
-for (const commit of ['b34cc85', '0bc3d6cc', '9c52d5a6', '5c8facfa', 'b9ba543a', '887c6b13']) {
+for (const commit of ['b34cc85', '0bc3d6cc', '9c52d5a6', '5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00']) {
   const file = join(projectRoot(), 'test/released', commit, 'promises.json');
   suite(commit, () => testContract(JSON.parse(readFileSync(file, 'utf8')) as Contract));
 }

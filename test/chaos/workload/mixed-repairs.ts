@@ -72,8 +72,6 @@ export class RepairLoad {
   }
 
   async #failAndRepair(job: string): Promise<RepairedUnit> {
-    // Below feature level 14, only the retries of a run know of each other.
-    const isMixed = !this.#world.hasOldNodes && this.#world.rollbackBuild === null;
     const time = new Date(Date.UTC(2020, 0, 1 + this.#units.length, 12)).toISOString();
     const name = time.slice(0, 10);
     const route = `POST /v1/jobs/${job}/run?wait=false`;
@@ -95,7 +93,7 @@ export class RepairLoad {
             [`${route}&missing=true`, body],
             [`POST /v1/jobs/${job}/backfills`, { times: [time], missing: true }],
           ];
-    const requests = shuffle(this.#random, isMixed ? [...retries, ...others] : retries);
+    const requests = shuffle(this.#random, [...retries, ...others]);
     const sent: Promise<Response>[] = [];
     for (const request of requests) {
       sent.push(this.#api.send(...request));
@@ -105,7 +103,6 @@ export class RepairLoad {
       request: `${requests[index]?.[0]}: ${status} ${warning}`,
       hasWarned: requests[index] === byId && warning.includes('already'),
     }));
-    if (isMixed) this.#world.coverage.add('checked', 'mixed-repairs');
     await this.#repairWhileOwed(job, id);
 
     const successes: string[] = [];

@@ -89,8 +89,7 @@ export const ADMINISTRATION_STEPS: Steps = {
         team.write<{ defaults?: number; targets?: number }>('POST /v1/jobs', edit(job.name), { ...job, ...fields });
       const created = await save({ defaults: 2027 });
       const { outcome, body } = await save({ displayname: 'saved again' });
-      // Below feature level 14, the field is not stored.
-      if (outcome === 'accepted' && created.body.defaults === 2027)
+      if (outcome === 'accepted' && created.outcome === 'accepted')
         team.compare(
           'effect',
           `the defaults of ${job.name}`,

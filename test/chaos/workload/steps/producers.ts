@@ -127,8 +127,7 @@ export const PRODUCER_STEPS: Steps = {
   'edited-filter': {
     operations: ['ranges-run'],
     async run(team) {
-      // Release 0.13 would run the message without its payload.
-      await setHeadersOnly(team, !team.world.hasOldNodes && team.world.rollbackBuild === null);
+      await setHeadersOnly(team, true);
       await publish(team, {});
       await setHeadersOnly(team, false);
       await setSource(team, sourceOf(team, 'order'));
