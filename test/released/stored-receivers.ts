@@ -56,7 +56,7 @@ export async function startReceivers(context: TestContext, secrets: ReceiverSecr
       );
       assert.equal((await requestTo('/chat/made-up-path', run)).method, 'POST');
       const { to, login } = await until('an email', async () => mail.mails[0]);
-      assert.deepEqual([to, login], [['oncall@example.org'], `jobs:${secrets.mail_password}`]);
+      assert.deepEqual([to, login], [['oncall@example.org'], `jobs ${secrets.mail_password}`]);
       // This job has failed too, but lacks the receivers' label.
       assert.ok(!site.requests.some((request) => request.body.includes('new-status')));
     },
