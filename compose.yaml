@@ -53,6 +53,7 @@ x-server: &server
     CARILLON_DEFAULTS: # from .env, if it is set there
     CARILLON_LITERAL_PAYLOADS: ${CARILLON_LITERAL_PAYLOADS:-true}
     CARILLON_HOLD_FEATURE_LEVEL: ${CARILLON_HOLD_FEATURE_LEVEL:-}
+    CARILLON_LINK_URL: http://127.0.0.1:${CARILLON_UI_PORT:-8080}
     CARILLON_TLS_NAMES: ${CARILLON_TLS_NAMES:-localhost}
   stop_grace_period: 35s
 
@@ -99,7 +100,7 @@ services:
     environment:
       SERVER_SCHEME: https
       SSL_CERT_FILE: /run/ca/ca.pem
-    ports: ["127.0.0.1:8080:8080"]
+    ports: ["127.0.0.1:${CARILLON_UI_PORT:-8080}:8080"]
     volumes: ["./deploy/Caddyfile:/etc/caddy/Caddyfile:ro", "ca:/run/ca:ro"]
 
   # Creates the tokens of the agents and of Prometheus, unless the stored ones are valid.
@@ -109,6 +110,7 @@ services:
     depends_on: [s1, s2, s3]
     environment:
       <<: *client-environment
+      UI_PORT: ${CARILLON_UI_PORT:-8080}
       AGENT_TAGS: ${CARILLON_AGENT_TAG:-}
     volumes:
       - server-secrets:/run/secrets/server:ro

@@ -16,14 +16,20 @@ x-certificate: &certificate
 
 x-node: &node
   <<: *certificate
-  environment:
+  environment: &environment
     CARILLON_HTTP_TLS_CERT: /run/secrets/tls.crt
     CARILLON_HTTP_TLS_KEY: /run/secrets/tls.key
 
+x-server: &server
+  <<: *certificate
+  environment:
+    <<: *environment
+    CARILLON_LINK_URL: https://localhost:${CARILLON_UI_PORT:-8080}
+
 services:
-  s1: *node
-  s2: *node
-  s3: *node
+  s1: *server
+  s2: *server
+  s3: *server
   agent: *node
 
   balancer:

@@ -54,6 +54,8 @@ x-server-environment: &server-environment
   CARILLON_DEFAULTS:
   CARILLON_LITERAL_PAYLOADS:
   CARILLON_HOLD_FEATURE_LEVEL: ${CARILLON_HOLD_FEATURE_LEVEL:-}
+  # For links in notifications. Set CARILLON_UI_PORT in .env to publish the balancer on another port.
+  CARILLON_LINK_URL: http://127.0.0.1:${CARILLON_UI_PORT:-8080}
 
 services:
   s1:
@@ -96,7 +98,7 @@ services:
     restart: unless-stopped
     logging: *logging
     ports:
-      - 127.0.0.1:8080:8080
+      - 127.0.0.1:${CARILLON_UI_PORT:-8080}:8080
     volumes:
       - ./Caddyfile:/etc/caddy/Caddyfile:ro
 

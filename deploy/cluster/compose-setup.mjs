@@ -50,7 +50,7 @@ async function tokens() {
   await withRetries(() => update(`${SECRETS}/prometheus/metrics-token`, metricsToken, ANY_USER));
   const agentToken = update(`${SECRETS}/agent/agent-metrics-token`, (stored) => stored ?? randomSecret());
   update(`${SECRETS}/prometheus/agent-metrics-token`, () => agentToken, ANY_USER);
-  console.log('Carillon is ready at http://127.0.0.1:8080/ui/');
+  console.log(`Carillon is ready at http://127.0.0.1:${process.env.UI_PORT ?? 8080}/ui/`);
   console.log('To sign in, get the admin token with: docker compose run --rm secrets show token');
 }
 

@@ -19,8 +19,9 @@ export interface NodeMessengerOptions {
   readonly renewal: ConfigReloader;
   readonly nodeName: string;
   readonly cluster: string;
-  /** The advertised HTTP address, used in links unless `public-url` is set. */
+  /** The advertised HTTP address, used in links unless `public-url` or `link-url` is set. */
   readonly address: string;
+  readonly linkUrl: string;
   readonly zones: Zones;
   readonly log: Log;
   readonly secretKey?: SecretKey | undefined;
@@ -33,6 +34,7 @@ export function startMessenger({
   nodeName,
   cluster,
   address,
+  linkUrl,
   zones,
   log,
   findNats,
@@ -48,7 +50,7 @@ export function startMessenger({
   let stored: readonly StoredReceiver[] = [];
   const linked = (post: NotificationConfig): NotificationConfig => ({
     ...withStoredReceivers(post, stored),
-    publicUrl: post.publicUrl || `${scheme}://${address}`,
+    publicUrl: post.publicUrl || linkUrl || `${scheme}://${address}`,
   });
   const common = { nodeName, zones, clock: new SystemClock({ unref: true }) };
   const tools = { post: sendPost, publish: events.publish, cluster };

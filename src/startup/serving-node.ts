@@ -120,7 +120,8 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const thread = settings.threads > 1 ? consensusThread({ directory, disk, nats, onStopProcess }) : null;
   renewal.onLogLevel((level) => thread?.setLogLevel(level));
   const zones = openZones();
-  const { sender, receivers, messenger, close: closeMessenger } = startMessenger({ ...options, ...config, zones });
+  const messengerOptions = { ...options, ...config, zones, linkUrl: settings.linkUrl };
+  const { sender, receivers, messenger, close: closeMessenger } = startMessenger(messengerOptions);
   const { executors, executorsHere, programs } =
     predecessor?.executors ?? createExecutors(settings, version, log, directory);
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' }, log);

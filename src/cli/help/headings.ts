@@ -89,6 +89,7 @@ const NODE: Headings = {
     'http-addr',
     'advertise-addr',
     'public-url',
+    'link-url',
     'min-free-mib',
     'threads',
   ],

@@ -12,7 +12,14 @@ export const NOTIFICATION_SETTINGS = {
   'public-url': {
     ...reloadable('publicUrl', 'URL', {
       allowed: 'an address that begins with http:// or https://',
-      help: "base URL of the web UI for single sign-on and for links in notifications; links default to the server's address",
+      help: 'base URL of the web UI for single sign-on and for links in notifications',
+    }),
+    read: readWebAddress,
+  },
+  'link-url': {
+    ...text('linkUrl', 'URL', forServers(''), {
+      allowed: 'an address that begins with http:// or https://',
+      help: "base URL for links in notifications if public-url is not set; defaults to the server's address",
     }),
     read: readWebAddress,
   },
