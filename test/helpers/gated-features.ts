@@ -104,6 +104,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'slot-offers',
   'status-classes',
   'stream-identities',
+  'structured-errors',
   'worker-stalls',
   'worker-streams',
   'workflow-statistics',

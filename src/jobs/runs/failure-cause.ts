@@ -5,7 +5,8 @@
 
 import type { ReasonCode } from '../execution.ts';
 import { describeEnding } from './describe-outcome.ts';
-import { exceptionMessage } from './exception-message.ts';
+import { plainErrorLine, structuredErrorLine } from './error-line.ts';
+import { readLogRecord } from './log-record.ts';
 
 export interface FailedAttempt {
   readonly state: string;
@@ -21,21 +22,26 @@ export interface FailureCause {
   readonly ending: string;
   /** The ending, followed by a line of output if the ending is only an exit status. */
   readonly error: string;
+  /** What was read from JSON, logfmt or make's output, at full length. */
+  readonly message?: string;
+}
+
+interface OutputReaders {
+  /** False below level 12. */
+  readonly readsTraces?: boolean;
+  /** False below level 15. */
+  readonly readsLogs?: boolean;
 }
 
 const LENGTH_MAX = 200;
-/** Lines at the end of the output that are searched for an error message, which a stack trace may follow. */
-const LINES_MAX = 30;
-const ERROR_WORDS = /error|exception|fatal|fail|panic|denied|refused|cannot|timed? ?out/i;
-const STACK_FRAME = /^(?:at |File "|from )/;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: removes terminal colours
-const COLOURS = /\x1b\[[0-9;]*m/g;
+const RECORD_LENGTH_MAX = 4_096;
+const MESSAGE_LENGTH_MAX = 600;
 
-/** `attempt` is the attempt that decided the run; a missed run may have none. `readsTraces` is false below level 12. */
+/** `attempt` is the attempt that decided the run; a missed run may have none. */
 export function failureCause(
   run: { readonly state: string; readonly reason: string },
   attempt: FailedAttempt | undefined,
-  readsTraces = true,
+  { readsTraces = true, readsLogs = true }: OutputReaders = {},
 ): FailureCause {
   if (run.state === 'missed' || attempt === undefined) {
     const ending = run.reason === '' ? run.state : `${run.state}: ${run.reason}`;
@@ -46,19 +52,20 @@ export function failureCause(
     .trim()
     .split('\n');
   const ending = first.slice(0, LENGTH_MAX);
-  const line = ending === `exit code ${exitCode}` || ending === outcome ? errorLine(outputTail, readsTraces) : '';
-  return { ending, error: line === '' ? ending : `${ending}: ${line}`.slice(0, LENGTH_MAX) };
+  if (ending !== `exit code ${exitCode}` && ending !== outcome) {
+    const message = readsLogs && readLogRecord(first.slice(0, RECORD_LENGTH_MAX))?.text;
+    return { ending, error: ending, ...(message && { message }) };
+  }
+  const plain = plainErrorLine(outputTail, readsTraces);
+  const line = readsLogs ? structuredErrorLine(outputTail) : plain;
+  const message = line === '' ? ending : `${ending}: ${line}`;
+  return { ending, error: message.slice(0, LENGTH_MAX), ...(line !== plain && { message }) };
 }
 
-function errorLine(output: string, readsTraces: boolean): string {
-  const message = readsTraces ? exceptionMessage(output.replace(COLOURS, '')) : undefined;
-  if (message !== undefined) return message;
-  const lines = output
-    .split(/[\r\n]+/)
-    .slice(-LINES_MAX)
-    .map((line) => line.replace(COLOURS, '').trim())
-    .filter((line) => line !== '' && !STACK_FRAME.test(line));
-  return lines.findLast((line) => ERROR_WORDS.test(line)) ?? lines.at(-1) ?? '';
+/** A message is shortened last, so that the length of its IDs does not move the cut. */
+export function causePattern({ error, message }: FailureCause, isRefined: boolean): string {
+  if (message === undefined) return errorPattern(error, isRefined);
+  return errorPattern(message.slice(0, MESSAGE_LENGTH_MAX), isRefined).slice(0, LENGTH_MAX);
 }
 
 /** Applied in order. */

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import type { Attention } from '../../../src/api/attention/schemas.ts';
 import type { AttentionKind } from '../../../src/jobs/attention.ts';
+import { groupsOf } from '../../../src/scheduler/state/failures/error-groups.ts';
 import { RECENT_GROUPS_MAX } from '../../../src/scheduler/state/failures/new-errors.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { test } from '../../helpers/slow.ts';
@@ -113,4 +114,30 @@ for (const [kind, level] of [
     assert.equal(await isOpen(), false);
     await fail(level === 14 ? status : dated);
     assert.equal(await isOpen(), true);
+  });
+
+for (const kind of ['failing-attempts', 'unretried-failures', 'failed-run'] as const)
+  test(`after the rise to level 15, acknowledged ${kind} still covers its JSON error, but no other`, {
+    slow: true,
+  }, async () => {
+    const line = (msg: string): string => JSON.stringify({ level: 'error', msg });
+    const { cluster, post, fail, isOpen, status } = await acknowledged(kind, BAD.map(line), 14);
+    await fail(line('refused'));
+    await fail(line('bad address'));
+    assert.equal(await isOpen(), false);
+    const [stored] = groupsOf(cluster.state, cluster.state.get(keys.name('sms'))?.uid ?? '');
+    cluster.crash(cluster.server);
+    cluster.server.knownLevel = 15;
+    await cluster.start();
+    await cluster.runFor(10_000);
+    assert.equal(cluster.state.meta.featureLevel, 15);
+
+    await fail(line('bad address'));
+    assert.equal(await isOpen(), false);
+    await fail(line('the database is down'));
+    assert.equal(await isOpen(), true);
+
+    if (kind !== 'unretried-failures') return;
+    await post(`/v1/runs/discard?job=sms&group=${stored?.id}`);
+    assert.deepEqual([stored?.count, status()?.failedRuns], [7, 2]);
   });

@@ -53,5 +53,8 @@ test('an exception followed by further output is not reported as the cause of th
 });
 
 test('below feature level 12, failures are grouped by the same error text as in earlier releases', () => {
-  assert.equal(failureCause(RUN, attemptWith(TRACES.Go.join('')), false).error, 'exit code 1: /src/errors.go:8 +0x1d');
+  assert.equal(
+    failureCause(RUN, attemptWith(TRACES.Go.join('')), { readsTraces: false, readsLogs: false }).error,
+    'exit code 1: /src/errors.go:8 +0x1d',
+  );
 });

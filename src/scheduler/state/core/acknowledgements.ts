@@ -124,18 +124,40 @@ export function endAcknowledgement(state: State, uid: string, kind: AttentionKin
 
 /** Removes a group of kept failures from the acknowledgements. Returns whether one of them covers all the `others`. */
 export function uncoverGroup(state: State, uid: string, group: string, others: readonly string[]): boolean {
+  const left = editCoveredGroups(state, uid, (ids) => ids.filter((id) => id !== group));
+  return (
+    acknowledgementOf(left, { kind: 'unretried-failures', sinceMs: 0, groups: others }, state.meta.loggedMs) !==
+    undefined
+  );
+}
+
+/** Whatever covers `former` also covers the new `group`, which has one of its errors. `others` are the job's other groups. */
+export function coverSplitGroup(
+  state: State,
+  uid: string,
+  { former, group, others }: { readonly former: string; readonly group: string; readonly others: readonly string[] },
+): void {
+  editCoveredGroups(state, uid, (ids) =>
+    ids.filter((id) => others.includes(id)).concat(ids.includes(former) ? group : []),
+  );
+}
+
+function editCoveredGroups(
+  state: State,
+  uid: string,
+  edit: (ids: readonly string[]) => readonly string[],
+): Acknowledgements {
   const status = statusRow(state, uid);
-  const kind = 'unretried-failures';
-  const narrow = (one: Occurrence): Occurrence =>
-    one.kind === kind && one.groups ? { ...one, groups: one.groups.filter((id) => id !== group) } : one;
-  const uncover = (one: Acknowledgement): Acknowledgement =>
-    one.problems ? { ...one, problems: one.problems.map(narrow) } : one;
-  const left = {
-    taken: status.taken && uncover(status.taken),
-    takenProblems: status.takenProblems?.map(uncover) ?? null,
+  const editProblem = (one: Occurrence): Occurrence =>
+    one.kind === 'unretried-failures' && one.groups ? { ...one, groups: edit(one.groups) } : one;
+  const editAll = (one: Acknowledgement): Acknowledgement =>
+    one.problems ? { ...one, problems: one.problems.map(editProblem) } : one;
+  const edited = {
+    taken: status.taken && editAll(status.taken),
+    takenProblems: status.takenProblems?.map(editAll) ?? null,
   };
-  patchStatus(state, uid, left);
-  return acknowledgementOf(left, { kind, sinceMs: 0, groups: others }, state.meta.loggedMs) !== undefined;
+  patchStatus(state, uid, edited);
+  return edited;
 }
 
 function listOf({ taken, takenProblems }: Acknowledgements): readonly Acknowledgement[] {

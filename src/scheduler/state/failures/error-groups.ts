@@ -1,7 +1,8 @@
 /** Counts a job's kept failures by error, so that listing the groups reads one row however many failures there are. */
 
+import type { Feature } from '../../../base/features.ts';
 import { hashKey } from '../../../jobs/ids.ts';
-import { errorPattern, type FailureCause, failureCause } from '../../../jobs/runs/failure-cause.ts';
+import { causePattern, errorPattern, type FailureCause, failureCause } from '../../../jobs/runs/failure-cause.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { lastExecutions } from '../history/large-run.ts';
@@ -19,24 +20,29 @@ export const GROUPS_MAX = 100;
 export const OTHER_ERRORS = 'other errors';
 const ID_LENGTH = 8;
 
-export function causeOfFailure(source: Pick<RowSource, 'get'>, run: RunRow, readsTraces = true): FailureCause {
-  return failureCause(runView(run), lastExecutions(source, run, 1)[0], readsTraces);
+type Source = Pick<RowSource, 'get'> & Partial<Pick<State, 'meta'>>;
+
+export function causeOfFailure(source: Source, run: RunRow, readsTraces = true): FailureCause {
+  const readsLogs = isEnabled(source, 'structured-errors');
+  return failureCause(runView(run), lastExecutions(source, run, 1)[0], { readsTraces, readsLogs });
 }
 
 /** The error of a run's last attempt, and the ID of the group to which that error belongs. */
-export function errorGroupOf(
-  source: Pick<RowSource, 'get'> & Partial<Pick<State, 'meta'>>,
-  run: RunRow,
-): Readonly<Record<'group' | 'pattern' | 'error', string>> {
-  const { error } = causeOfFailure(source, run);
-  const meta = source.meta ?? source.get(keys.meta);
-  const pattern = errorPattern(error, meta !== undefined && hasFeature({ meta }, 'new-errors'));
-  return { group: hashKey(pattern).slice(0, ID_LENGTH), pattern, error };
+export function errorGroupOf(source: Source, run: RunRow): Readonly<Record<'group' | 'pattern' | 'error', string>> {
+  const cause = causeOfFailure(source, run);
+  const pattern = causePattern(cause, isEnabled(source, 'new-errors'));
+  return { group: hashKey(pattern).slice(0, ID_LENGTH), pattern, error: cause.error };
 }
 
-export function groupOfAttempt(run: RunRow, attempt: ExecutionRow): string {
-  const { error } = failureCause({ state: 'running', reason: '' }, executionView(run, attempt));
-  return hashKey(errorPattern(error, true)).slice(0, ID_LENGTH);
+export function groupOfAttempt(state: State, run: RunRow, attempt: ExecutionRow): string {
+  const readsLogs = hasFeature(state, 'structured-errors');
+  const cause = failureCause({ state: 'running', reason: '' }, executionView(run, attempt), { readsLogs });
+  return hashKey(causePattern(cause, true)).slice(0, ID_LENGTH);
+}
+
+function isEnabled(source: Source, feature: Feature): boolean {
+  const meta = source.meta ?? source.get(keys.meta);
+  return meta !== undefined && hasFeature({ meta }, feature);
 }
 
 /** Counts a failed run in its group, and returns the group's id. */
@@ -47,7 +53,7 @@ export function joinGroup({ state, loggedMs }: ApplyContext, uid: string, run: R
   const ifAllowed = (pattern: string, max: number): string | undefined =>
     groups.length < max || groups.some(({ error }) => error === pattern) ? pattern : undefined;
   const error =
-    ifAllowed(errorPattern(cause.error, isRefined), DETAILED_GROUPS_MAX) ??
+    ifAllowed(causePattern(cause, isRefined), DETAILED_GROUPS_MAX) ??
     ifAllowed(errorPattern(cause.ending, isRefined), GROUPS_MAX) ??
     OTHER_ERRORS;
   const known = groups.find((group) => group.error === error);

@@ -5,11 +5,12 @@
 
 import { MINUTE_MS } from '../../../base/time-units.ts';
 import type { AttentionKind } from '../../../jobs/attention.ts';
-import { acknowledgedKinds, endAcknowledgement, uncoverGroup } from '../core/acknowledgements.ts';
+import { acknowledgedKinds, coverSplitGroup, endAcknowledgement, uncoverGroup } from '../core/acknowledgements.ts';
 import { type ApplyContext, patchStatus, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { attemptsOfTarget } from '../history/large-run.ts';
 import { hasFeature } from '../model/feature-level.ts';
+import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow } from '../model/rows.ts';
 import { idsIn, SECTION } from '../model/run-index.ts';
 import { attemptOf, findRun } from '../model/run-lookup.ts';
@@ -27,6 +28,7 @@ const SAMPLED_RANGES = [
   { prefix: SECTION.running },
 ] as const;
 const RUNS_PER_RANGE = 50;
+const SAMPLED_FAILURES = 50;
 
 /** Call once a kept failure has joined its group. */
 export function noteKeptError(state: State, uid: string, group: string): void {
@@ -34,7 +36,21 @@ export function noteKeptError(state: State, uid: string, group: string): void {
   const groups = groupsOf(state, uid);
   if (groups.find(({ id }) => id === group)?.count !== 1) return;
   const others = groups.flatMap(({ id }) => (id === group ? [] : id));
-  if (uncoverGroup(state, uid, group, others)) notifyAgain(state, uid, 'unretried-failures');
+  const former = hasFeature(state, 'structured-errors') ? formerGroup(state, uid, group) : undefined;
+  if (former !== undefined) coverSplitGroup(state, uid, { former, group, others });
+  else if (uncoverGroup(state, uid, group, others)) notifyAgain(state, uid, 'unretried-failures');
+}
+
+/** The group in which one of the newest kept failures has the same error, because an earlier level grouped it differently. */
+function formerGroup(state: State, uid: string, group: string): string | undefined {
+  let number = statusRow(state, uid).newestFailure;
+  for (let count = 0; number !== null && count < SAMPLED_FAILURES; count += 1) {
+    const row = state.get(keys.failure(uid, number));
+    const run = row && state.get(keys.run(uid, row.run));
+    if (run && errorGroupOf(state, run).group === group) return row.group;
+    number = row?.older ?? null;
+  }
+  return undefined;
 }
 
 /** The group of the job's last failed run, if that problem is acknowledged. */
@@ -59,13 +75,14 @@ export function noteAttemptError(
   const status = statusRow(state, uid);
   const { trend } = status;
   if (trend === null || !isAcknowledged(state, status, 'failing-attempts')) return;
-  const group = groupOfAttempt(run, failed.row);
+  const group = groupOfAttempt(state, run, failed.row);
   const recent = (trend.groups ?? []).filter(({ lastMs }) => loggedMs - lastMs < RECENT_MS);
   const seen = new Set([group]);
   if (!recent.some(({ id }) => id === group)) {
     if (recent.length >= RECENT_GROUPS_MAX) return;
     const previous = attemptOf(state, run, failed.ordinal, failed.attempt - 1);
-    const present = previous && groupOfAttempt(run, previous) === group ? [group] : retryingGroups(state, uid, run.id);
+    const present =
+      previous && groupOfAttempt(state, run, previous) === group ? [group] : retryingGroups(state, uid, run.id);
     for (const id of present) seen.add(id);
     if (!present.includes(group) && seen.size <= RECENT_GROUPS_MAX) reopen(state, uid, 'failing-attempts');
   }
@@ -87,7 +104,7 @@ function retryingGroups(state: State, uid: string, except: string): readonly str
     const run = findRun(state, id);
     if (run === undefined) return [];
     const last = attemptOf(state, run, 0, attemptsOfTarget(state, run, 0) - Number(run.attempt?.state === 'assigned'));
-    return last === undefined ? [] : groupOfAttempt(run, last);
+    return last === undefined ? [] : groupOfAttempt(state, run, last);
   });
 }
 
