@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { fieldsOf } from '../../../src/cli/commands/job/put-options.ts';
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';
 import { documentsOf, workflowFixture } from '../workflow-fixture.ts';
@@ -25,4 +26,9 @@ test("a client's own `defaults` field is ignored with a warning, but a mistyped 
     }
   for (const defaults of [2072, '2O27', '2028', 20277, 227])
     assert.equal((await save('old', { defaults })).status, 400);
+});
+
+test('the flag --defaults refuses a word, which a server would ignore', () => {
+  assert.throws(() => fieldsOf({ defaults: 'latest' }), /--defaults latest: allowed: 2026 or 2027/);
+  assert.equal(Number(fieldsOf({ defaults: '2027' })['defaults']), 2027);
 });

@@ -1,8 +1,10 @@
 /** The flags of `carillon job put`, generated from the table of job fields. */
 import { type Command, Option } from 'commander';
+import { hasForeignDefaults } from '../../../api/jobs/unknown-fields.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { isJson } from '../../../base/text/decode.ts';
 import { withNearestName } from '../../../base/text/nearest-name.ts';
+import { DEFAULTS_SYNTAX } from '../../../jobs/fields/defaults-field.ts';
 import type { Json } from '../../../jobs/job.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
 import { pairs } from '../common/name-values.ts';
@@ -82,6 +84,9 @@ export function fieldsOf(flags: JobFlags): Record<string, unknown> {
       const remedy = 'use a UTF-8 terminal, or read the job from a file';
       throw new CodedError('invalid', `--${name} ${JSON.stringify(given)}: its text is not UTF-8; ${remedy}`);
     }
+    // A server would ignore a word, as a client's own field.
+    if (json === 'defaults' && hasForeignDefaults({ defaults: given }))
+      throw new CodedError('invalid', `--defaults ${given}: allowed: ${DEFAULTS_SYNTAX}`);
     fields[json] = fieldValue(`--${name}`, placeholder, given);
   }
   return fields;
