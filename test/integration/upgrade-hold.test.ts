@@ -23,6 +23,8 @@ const OLD = [process.execPath, await releasedMain(RELEASE)] as const;
 const OLD_LEVEL = await knownLevelOf(RELEASE);
 const hold = (level: number) => ({ CARILLON_HOLD_FEATURE_LEVEL: String(level) });
 const HOLD = hold(OLD_LEVEL);
+/** 0.13.0 cannot read the rows, and later releases refuse the feature level. */
+const TOO_OLD = /start a newer carillon|with 5:.*this build of carillon is too old/s;
 
 async function cli(node: DevNode, ...args: string[]): Promise<string> {
   const { code, out, error } = await node.cli(...args);
@@ -114,7 +116,7 @@ test('a held single server rolls back with its data and backups, until the hold 
   await untilLevel(node, KNOWN_LEVEL);
   await node.stop();
   // A supervisor tries again, when the record of the clean shutdown is gone.
-  for (const _ of [1, 2]) await assert.rejects(start(OLD, HOLD), /start a newer carillon/);
+  for (const _ of [1, 2]) await assert.rejects(start(OLD, HOLD), TOO_OLD);
   node = await start(MAIN_COMMAND, HOLD);
   await runJob(node, 'late');
   assert.match((await node.call('GET', '/v1/doctor')).text, /hold-feature-level on s1 is below/);
@@ -135,7 +137,7 @@ test('cluster recover respects the hold of the last start, or of its own environ
   await node.stop();
   assert.equal((await recover(hold(KNOWN_LEVEL))).code, 0);
 
-  await assert.rejects(start(OLD), /start a newer carillon/);
+  await assert.rejects(start(OLD), TOO_OLD);
 });
 
 test('a hold at 10 postpones the switch to data format 2, and a hold at 11 stops right after it', async () => {
