@@ -10,6 +10,7 @@ import { packBackup } from '../../src/backup/state-items.ts';
 import { pagesOf } from '../../src/backup/verify/scratch.ts';
 import { HASH_KEY } from '../../src/scheduler/state/core/overlay.ts';
 import { readMeta } from '../../src/scheduler/state/core/state.ts';
+import { CheckedStorage } from '../../src/scheduler/storage/checked-storage.ts';
 import { openLevelStorage } from '../../src/store/level-storage.ts';
 import { backupItems } from '../backup/verify/backup-items.ts';
 import { carillon } from '../cli/cli.ts';
@@ -35,7 +36,7 @@ for (const archive of readdirSync(RELEASED).filter((name) => /^data-.*\.tgz$/.te
   });
 
 async function backUp(directory: string, file: string): Promise<void> {
-  const storage = await openLevelStorage(directory);
+  const storage = new CheckedStorage(await openLevelStorage(directory));
   const rows = new Map<string, Uint8Array>();
   for await (const page of pagesOf(storage)) for (const { key, value } of page) rows.set(key, value);
   rows.delete(HASH_KEY);
