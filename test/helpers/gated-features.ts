@@ -106,6 +106,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'slot-offers',
   'status-classes',
   'stream-identities',
+  'structured-errors',
   'worker-stalls',
   'worker-streams',
   'workflow-statistics',
