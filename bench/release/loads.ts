@@ -30,6 +30,8 @@ export interface Load {
   /** Runs once, on the release. Every trial then starts from a copy of that node's data. */
   readonly fill?: (trial: Trial) => Promise<void>;
   readonly isLateness?: true;
+  /** It takes minutes, so it runs only if `--loads` lists it. */
+  readonly isOptional?: true;
   /** Returns the total CPU time or lateness in ms. For `slack`, see `repeatIfVoid`. */
   readonly run: (trial: Trial, slack: number) => Promise<number>;
 }
@@ -43,6 +45,11 @@ export const LOADS: Readonly<Record<string, Load>> = {
   'shell-run': { count: 600, unit: 'run', run: shellRuns },
   'queued-run': { count: 4_000, unit: 'run', run: queuedRuns },
   idle: { count: 10, unit: 'second', isSimultaneous: true, run: idle },
+  'idle-jobs': {
+    ...{ count: 100, unit: 'second', isSimultaneous: true, isOptional: true },
+    fill: (trial) => storeJobs({ ...trial, count: 10_000 }),
+    run: idleWithReceiver,
+  },
 };
 
 const SAME_SECOND: Bursts = { executor: 'http', jobs: 100, seconds: [0, 1, 2, 3, 4] };
@@ -144,6 +151,16 @@ async function idle({ node, count }: Trial): Promise<number> {
   const beforeMs = busyMs();
   await pause(1_000 * count);
   return busyMs() - beforeMs;
+}
+
+/** Nothing is sent, so the receiver's URL can be the node's own. */
+async function idleWithReceiver(trial: Trial): Promise<number> {
+  const [url] = trial.node.urls;
+  const request = { headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ type: 'slack', url }) };
+  const response = await fetch(`${url}/v1/receivers/ops`, { method: 'PUT', ...request });
+  if (!response.ok) throw new Error(await response.text());
+  await settledCpuMs(trial.node);
+  return idle(trial);
 }
 
 /** Saves twice: the first time shows how far ahead the scheduled time must be. Returns just before that time. */

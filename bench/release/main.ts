@@ -38,7 +38,7 @@ const { values } = readArguments('bench:release', USAGE, {
     baseline: { type: 'string' },
   },
 });
-const loads = values.loads?.split(',') ?? Object.keys(LOADS);
+const loads = values.loads?.split(',') ?? Object.keys(LOADS).filter((load) => !LOADS[load]?.isOptional);
 for (const load of loads) if (!Object.hasOwn(LOADS, load)) fail(`unknown load: ${load}`);
 const [rounds, scale, minutes] = [integer('rounds', 3), integer('scale', 1), integer('minutes', 9)];
 if ('CARILLON_BENCH_PROGRAM' in process.env !== 'CARILLON_BENCH_BASELINE_PROGRAM' in process.env)
