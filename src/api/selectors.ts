@@ -54,6 +54,7 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'receiver-set': ['on', 'labels'],
   'receiver-update': ['on', 'labels'],
   'carillon notification add': ['--on', '--label'],
+  'carillon notification update': ['--on', '--label'],
   'message-test': ['job', 'receiver'],
   'carillon notification test': ['<receiver>', '--job'],
   'token-create': ['jobs', 'labels', 'nodes', 'su', 'secrets', 'limits', 'subjects', 'max_waiting'],

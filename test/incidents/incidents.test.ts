@@ -183,3 +183,50 @@ test('below feature level 15, a receiver of all problems gets the earlier events
 
   assert.deepEqual(scene.heard(), ['waiting']);
 });
+
+test('runs that expire again are a new incident, although the earlier ones are still kept', async () => {
+  const scene = await withoutWorker({}, { start_within: '20s' });
+
+  for (const minutes of [1, 6]) {
+    await scene.pass(minutes);
+    await scene.enqueue(2);
+  }
+  await scene.pass(1);
+
+  assert.deepEqual(scene.heard(), ['problem unretried-failures', 'problem unretried-failures']);
+});
+
+test('a backlog that has begun to drain at its rate limit is resolved', async () => {
+  const scene = await Scene.start();
+  await scene.ok('PUT /v1/limits/api?rate=2/minute');
+  await scene.queue({ command: 'true', limits: { api: 1 } });
+  scene.activities.add(() => scene.enqueue(1));
+  await scene.pass(7);
+
+  scene.activities.clear();
+  await scene.pass(7);
+
+  assert.deepEqual(await scene.shown(), ['growing-backlog']);
+  assert.deepEqual(scene.heard(), ['problem growing-backlog', 'resolved growing-backlog']);
+});
+
+test("each run that exceeds the job's own slower_than is sent", async () => {
+  const scene = await Scene.start();
+  scene.durations.set('work', FOREVER_MS);
+  await scene.queue({ command: 'true', notify: { slower_than: '20s' } });
+
+  await scene.enqueue(2);
+  await scene.pass(2);
+
+  assert.deepEqual(scene.heard(), ['slow', 'slow']);
+});
+
+test('a run that blocks its schedule is slow even if a timeout ends each of its attempts', async () => {
+  const scene = await Scene.start();
+  scene.cluster.fateOf = () => ({ runMs: 9 * MINUTE_MS, outcome: 'timed-out', outputBytes: 0 });
+  await scene.job({ schedule: '* * * * *', concurrency: 'forbid', timeout: '9m', retries: 3 });
+
+  await scene.pass(13);
+
+  assert.deepEqual(scene.heard(), ['problem slow-run']);
+});

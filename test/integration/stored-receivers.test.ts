@@ -243,6 +243,7 @@ test('the problems that reach nobody are named, and one command widens a receive
   assert.doesNotMatch(widened.error, /no receiver/);
   assert.match((await doctor()).join('\n'), /^ +ok .*$/);
   await received('/wide', /mail needs attention: 1 failed run/);
+  assert.match((await node.cli('notification', 'add', 'late', '--slack', hook.url)).error, /are not sent again/);
   await node.stop();
 });
 

@@ -11,6 +11,7 @@ import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { AttentionNote } from '../../scheduler/state/model/notification-rows.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../scheduler/state/model/rows.ts';
+import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
 import { hasSubscribers } from '../../scheduler/state/notifications/subscribers.ts';
 import type { ApiContext } from '../request.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -26,8 +27,6 @@ interface WatchOptions extends Pick<ApiContext, 'clock' | 'makeRequestId'> {
 
 /** A round refreshes the job index, so the interval grows with the number of jobs. */
 const INTERVAL_MS = { min: 5_000, perJob: 5, max: 60_000 };
-/** A problem that returns within this time continues its episode. A new leader starts the time again. */
-const QUIET_MS = 300_000;
 /** Per log entry. */
 export const NOTES_MAX = 100;
 /** Further notes wait for the next round. */
@@ -36,7 +35,7 @@ const JOBS_PER_TURN = 200;
 
 export class AttentionWatch {
   readonly #options: WatchOptions;
-  /** When each notified or acknowledged problem was first found to be gone. */
+  /** When each notified or acknowledged problem was first found to be gone. A new leader starts the time again. */
   #goneMs = new Map<string, number>();
   /** When each problem without an incident was first found. */
   #foundMs = new Map<string, number>();
@@ -99,7 +98,7 @@ export class AttentionWatch {
     this.#foundMs = new Map(unsent.map(holdKeyOf).map((key) => [key, this.#foundMs.get(key) ?? nowMs]));
     const lasting = unsent.filter((one) => nowMs - (this.#foundMs.get(holdKeyOf(one)) ?? nowMs) >= holdMsOf(one));
     const silent = problems
-      .filter(({ job, kind }) => job.incidents?.[kind] === 'announced')
+      .filter(({ job, kind, isRateLimited }) => job.incidents?.[kind] === 'announced' && !isRateLimited)
       .map(({ job: { uid }, kind }): AttentionNote => ({ uid, kind, text: null, incident: 'confirmed' }));
     const fresh: JobProblem[] = [];
     for (const problem of await this.#subscribed(lasting, meta, 'problem', (one) => startsIncident(reader, one))) {
@@ -140,20 +139,24 @@ export class AttentionWatch {
     const { reader, clock } = this.#options;
     const nowMs = clock.monotonic();
     const isTracked = (job: JobEntry): boolean => (job.notified ?? job.acknowledged ?? job.incidents) !== undefined;
-    const present = new Set(problems.filter(({ job }) => isTracked(job)).map(({ job, kind }) => `${job.uid} ${kind}`));
+    const listed = new Map(
+      problems.filter(({ job }) => isTracked(job)).map((one) => [`${one.job.uid} ${one.kind}`, one]),
+    );
     const goneMs = new Map<string, number>();
+    const staysGone = (key: string): boolean => {
+      const sinceMs = this.#goneMs.get(key) ?? nowMs;
+      goneMs.set(key, sinceMs);
+      return nowMs - sinceMs >= QUIET_MS;
+    };
     const notes: AttentionNote[] = [];
     for (const job of watched.filter(isTracked)) {
       const { uid, notified = [], acknowledged = [], incidents = {} } = job;
-      const noted = [...notified, ...acknowledged];
-      for (const kind of ATTENTION_KINDS.filter((one) => one in incidents || noted.includes(one))) {
-        const key = `${uid} ${kind}`;
-        if (present.has(key)) continue;
-        const sinceMs = this.#goneMs.get(key) ?? nowMs;
-        goneMs.set(key, sinceMs);
-        if (nowMs - sinceMs < QUIET_MS) continue;
-        if (noted.includes(kind)) notes.push({ uid, kind, text: null });
-        if (kind in incidents) notes.push(endOfIncident(reader, meta, job, kind));
+      for (const kind of new Set([...notified, ...acknowledged]))
+        if (!listed.has(`${uid} ${kind}`) && staysGone(`${uid} ${kind}`)) notes.push({ uid, kind, text: null });
+      for (const kind of ATTENTION_KINDS.filter((one) => one in incidents)) {
+        const problem = listed.get(`${uid} ${kind}`);
+        if ((problem === undefined || problem.isRateLimited) && staysGone(`${uid} ${kind} incident`))
+          notes.push(endOfIncident(reader, meta, job, kind));
       }
     }
     this.#goneMs = goneMs;

@@ -1,5 +1,6 @@
 /** Reads what the rule needs to tell whether a job has a slow run. */
 
+import { forbidsOverlap } from '../../jobs/job.ts';
 import { jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
@@ -21,8 +22,8 @@ export function longestRun(reader: DiskReader, uid: string, status: StatusRow): 
   const running: Pick<LongestRun, 'run' | 'sinceMs'>[] = [];
   for (const { run: id } of idsIn(reader, uid, { prefix: SECTION.running })) {
     const run = findRun(reader, id);
-    // By default, a run is not slow because of its backoffs and snoozes.
-    const attempt = ownLimitMs === undefined ? run?.attempt : undefined;
+    // By default, earlier attempts count only where the run blocks its job throughout.
+    const attempt = ownLimitMs === undefined && !forbidsOverlap(job) ? run?.attempt : undefined;
     const sinceMs = attempt?.assignedMs ?? (run && firstAssignedMs(reader, run));
     if (sinceMs !== undefined && running.push({ run: id, sinceMs }) === EXAMINED_MAX) break;
   }

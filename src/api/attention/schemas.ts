@@ -59,4 +59,4 @@ export const ATTENTION = object(
   },
   'Attention',
 );
-export type Attention = ValueOf<typeof ATTENTION>;
+export type Attention = Omit<ValueOf<typeof ATTENTION>, 'items'> & { readonly items: readonly AttentionItem[] };

@@ -33,6 +33,7 @@ export const RECEIVER_HANDLERS = {
 };
 
 const SHOWN_JOBS_MAX = 5;
+const EXAMINED_PROBLEMS_MAX = 100;
 const NAME_CLASH = "this server's notification settings have a receiver of that name, which takes precedence";
 
 async function setReceiver(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -70,7 +71,7 @@ async function storeReceiver(
   }
   if (route.mailsOwners) await checkMailOwners(context, name);
   const { box, warnings: keyWarnings } = keyOf(context);
-  const warnings = [...keyWarnings, ...(await levelWarnings(context, route))];
+  const warnings = [...keyWarnings, ...(await incidentWarnings(context, name, route))];
   const value = { ...route, sealed: box.seal(sealedName(name), JSON.stringify(options)) };
   const body = box.fingerprint(JSON.stringify([route, options]));
   expectResult(
@@ -93,10 +94,16 @@ async function checkMailOwners(context: ApiContext, name: string): Promise<void>
   throw new CodedError('conflict', `receiver '${other.name}' already emails job owners: ${remedy}`);
 }
 
-async function levelWarnings(context: ApiContext, { on }: ReceiverRoute): Promise<readonly string[]> {
+async function incidentWarnings(context: ApiContext, name: string, { on }: ReceiverRoute): Promise<readonly string[]> {
+  const { notifications, attention } = context.backend;
   const level = levelOf('incidents');
-  if (!on.includes('problem') || (await hasFeatureLevel(context, level))) return [];
-  return [`problem and resolved are not sent ${untilLevel(context, level)}`];
+  if (!on.includes('problem')) return [];
+  if (!(await hasFeatureLevel(context, level)))
+    return [`problem and resolved are not sent ${untilLevel(context, level)}`];
+  if ((await notifications.receivers()).some((row) => row.name === name && row.value.on.includes('problem'))) return [];
+  const { items } = await attention.list({ job: undefined, metadata: {}, limit: EXAMINED_PROBLEMS_MAX });
+  if (items.every(({ job }) => job.incidents === undefined)) return [];
+  return ['current problems that another receiver already got are not sent again: see carillon run failures'];
 }
 
 function writeReceiver({ messages }: ApiContext, name: string, route: ReceiverRoute): Receiver {

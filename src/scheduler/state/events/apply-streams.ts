@@ -1,4 +1,5 @@
 /** Changes a job's stream ledger, for the stream's reader or for an operator. */
+
 import { noSuch } from '../../../base/errors.ts';
 import { isSameCursor, type StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import { canRun, type StreamLedger, visibleRanges } from '../../../jobs/runs/stream-ledger.ts';
@@ -16,6 +17,7 @@ import {
 import { hasFeature } from '../model/feature-level.ts';
 import type { StatusRow } from '../model/status-row.ts';
 import type { NoteStream, SettleRanges } from '../model/stream-intents.ts';
+import { noteLoss } from '../notifications/subscribers.ts';
 
 /** Whether a reader's write follows the job's current state. Without `revision`, only the cursor is compared. */
 export function isNextInStream(status: StatusRow, cursor: StreamCursor | null, revision: number | undefined): boolean {
@@ -23,7 +25,8 @@ export function isNextInStream(status: StatusRow, cursor: StreamCursor | null, r
   return isSameCursor(cursor, status.streamCursor) && (revision ?? current) === current;
 }
 
-export function noteStream({ state }: ApplyContext, command: NoteStream): Applied {
+export function noteStream(applying: ApplyContext, command: NoteStream): Applied {
+  const { state } = applying;
   const { name, checkedIndex, afterCursor, cursor, ledger } = command;
   if (!hasFeature(state, 'stream-ranges')) return refused('conflict', 'the cluster does not record stream ranges yet');
   const row = jobNamed(state, name);
@@ -32,8 +35,14 @@ export function noteStream({ state }: ApplyContext, command: NoteStream): Applie
     !isNextInStream(statusRow(state, row.uid), afterCursor, ledger.revision - 1)
   )
     return refused('conflict', `job '${name}' or its stream position has changed meanwhile`);
+  const previousMs = lastRangeMs(statusRow(state, row.uid).streamLedger);
+  if (lastRangeMs(ledger) > previousMs) noteLoss(applying, row.uid, 'missed-messages', previousMs);
   patchStatus(state, row.uid, { streamCursor: cursor, streamLedger: ledger });
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
+}
+
+function lastRangeMs(ledger: StatusRow['streamLedger']): number {
+  return Math.max(0, ...visibleRanges(ledger).map(({ recordedMs }) => recordedMs));
 }
 
 /** Selecting nothing is no error, so that a request can be repeated. */

@@ -120,7 +120,7 @@ function reopen(state: State, uid: string, kind: AttentionKind): void {
 
 function notifyAgain(state: State, uid: string, kind: AttentionKind): void {
   // For the other kinds, `failed` reports the new error.
-  if (kind === 'failing-attempts') reportAgain(state, uid, kind, 'open');
+  if (kind === 'failing-attempts') reportAgain(state, uid, kind);
   const { told } = statusRow(state, uid);
   if (told?.attention?.includes(kind))
     patchStatus(state, uid, { told: { ...told, attention: told.attention.filter((one) => one !== kind) } });

@@ -18,6 +18,9 @@ type RunEvent = Pick<NotifiedEvent, 'happening' | 'approvalIn' | 'endOf'>;
 /** What an event changes, or the event type whose subscribers already know what it says. */
 export type EventEffect = Pick<NotificationState, 'incidents' | 'isResolved'> & Pick<NotifiedEvent, 'impliedBy'>;
 
+/** A problem that returns within this time continues its incident. */
+export const QUIET_MS = 300_000;
+
 /** They stay listed after the job has recovered. */
 const LEFTOVERS: Kinds = ['missed', 'unretried-failures'];
 /** Problems of the job's runs. One turns into another, so only the end of the last is sent. */

@@ -12,6 +12,7 @@ import type { Check, NotifiedEvent, Output } from '../model/notification-rows.ts
 import { executionView } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { ExecutionRow, JobRow } from '../model/rows.ts';
+import { findRun } from '../model/run-lookup.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
 import { addCheck, takeChecks } from './checks.ts';
 import { queueNotification } from './notification-queue.ts';
@@ -20,10 +21,10 @@ import { isDeadlineWatched } from './sla-deadlines.ts';
 import {
   hasSubscribers,
   mayHaveSubscribers,
+  noteLoss,
   notificationStateOf,
   notifySubscribers,
   patchNotificationState,
-  reportAgain,
   summarizeJob,
 } from './subscribers.ts';
 
@@ -74,7 +75,7 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): v
     reason: run.reason,
   };
   if (run.phase === 'missed') {
-    if (missedTimeOf(run) === null) return reportAgain(state, uid, 'unretried-failures', 'closed');
+    if (missedTimeOf(run) === null) return noteExpiry(applying, uid, run);
     patchNotificationState(state, uid, { isTroubled: true });
     return notifySubscribers(applying, row, { happening: 'missed', ...about, ...shortageFields(row, run) });
   }
@@ -102,6 +103,14 @@ function restoreStartDeadline(state: State, { uid, job }: JobRow, run: EndedRun)
   if (nominalMs === null || run.attempts === 0 || job.mustStartWithinMs === null) return;
   if (isDeadlineWatched(state, job, 'not-started'))
     addCheck(state, uid, { what: 'not-started', nominalMs, atMs: nominalMs + job.mustStartWithinMs });
+}
+
+function noteExpiry(applying: ApplyContext, uid: string, { id }: EndedRun): void {
+  const { state } = applying;
+  const number = findRun(state, id)?.failure;
+  if (number === undefined) return;
+  const older = state.get(keys.failure(uid, number))?.older ?? null;
+  noteLoss(applying, uid, 'unretried-failures', older === null ? 0 : state.get(keys.failure(uid, older))?.atMs);
 }
 
 /** Null for a manual or enqueued run, whose miss has no event of its own. */

@@ -16,7 +16,7 @@ import type { NotificationState, NotifiedEvent } from '../model/notification-row
 import type { JobRow } from '../model/rows.ts';
 import { runCounts } from '../model/run-counts.ts';
 import { addCheck } from './checks.ts';
-import { effectOfEvent, withoutIncidents } from './incidents.ts';
+import { effectOfEvent, QUIET_MS, withoutIncidents } from './incidents.ts';
 import { queueNotification } from './notification-queue.ts';
 
 type NewEvent = Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>;
@@ -75,14 +75,22 @@ function trackIncident(state: State, { uid, job }: JobRow, event: NewEvent): New
     runCounts(statusRow(state, uid)),
   );
   if (change.incidents !== undefined) patchNotificationState(state, uid, change);
-  return impliedBy === undefined ? event : { ...event, impliedBy };
+  // A job that sets its own limit asks to hear of each run that exceeds it.
+  const isRequested = event.happening === 'slow' && job.notify?.slowerThanMs !== undefined;
+  return impliedBy === undefined || isRequested ? event : { ...event, impliedBy };
 }
 
-/** Lets a problem be sent as a new incident, if its current one is in this state. */
-export function reportAgain(state: State, uid: string, kind: AttentionKind, current: 'open' | 'closed'): void {
+/** Lets a problem that is still listed be sent as a new incident. */
+export function reportAgain(state: State, uid: string, kind: AttentionKind): void {
   const told = notificationStateOf(state, uid);
-  if (told.incidents?.[kind] === current)
+  if (told.incidents?.[kind] !== undefined)
     patchNotificationState(state, uid, { incidents: withoutIncidents(told, [kind]) });
+}
+
+/** Call for lost work that has no event of its own. Losses stay listed for days, so only those in a row share an incident. */
+export function noteLoss({ state, loggedMs }: ApplyContext, uid: string, kind: AttentionKind, previousMs = 0): void {
+  const isClosed = notificationStateOf(state, uid).incidents?.[kind] === 'closed';
+  if (isClosed || loggedMs - previousMs >= QUIET_MS) reportAgain(state, uid, kind);
 }
 
 function queueEvent(applying: ApplyContext, row: JobRow, event: NewEvent): void {

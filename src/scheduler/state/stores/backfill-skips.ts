@@ -23,6 +23,7 @@ import { keys } from '../model/row-keys.ts';
 import { hasEnded, type RunRow } from '../model/run-row.ts';
 import { countedKindOf } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
+import { noteLoss } from '../notifications/subscribers.ts';
 
 /** Further times are only counted, so a later backfill cannot clear them. */
 export const HASHES_MAX = 500;
@@ -72,7 +73,8 @@ function isSkipped(step: Step | undefined): boolean {
   return step?.reason === 'overlap' && ['skipped', 'cancelled'].includes(countedKindOf(step));
 }
 
-function addIncompleteTime({ state, loggedMs }: ApplyContext, workflow: WorkflowRow): void {
+function addIncompleteTime(applying: ApplyContext, workflow: WorkflowRow): void {
+  const { state, loggedMs } = applying;
   const [uid] = partsOfRun(workflow.id);
   const list = backfillsOf(state, uid);
   const known = list.incomplete && isRecent(list.incomplete, loggedMs) ? list.incomplete : undefined;
@@ -88,6 +90,7 @@ function addIncompleteTime({ state, loggedMs }: ApplyContext, workflow: Workflow
     recordedMs: loggedMs,
   };
   state.put(keys.backfills(uid), { ...list, incomplete });
+  noteLoss(applying, uid, 'incomplete-backfill', known?.recordedMs);
 }
 
 /** Call with a workflow run whose last skipped step is being repaired, or with one that has succeeded. */
