@@ -1,7 +1,7 @@
 /** Credentials for the `nats-server` that a server manages. All are derived from the cluster key. */
 import { createHmac } from 'node:crypto';
 
-interface Account {
+export interface Account {
   readonly user: string;
   readonly password: string;
 }

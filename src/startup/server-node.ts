@@ -131,6 +131,7 @@ export async function startServerNode(
   }
   waiting.setReason('it has found its cluster, and is opening its log and state');
   const { directory, disk, natsAccess, natsHealth, presence, mesh } = member;
+  if (mesh !== null && nats !== undefined) mesh.repairRoute = nats.repairRoute;
   const clock = new SystemClock();
   const addressNow = () => advertisedAddress(settings, waiting.address, own?.host);
   const address = addressNow();

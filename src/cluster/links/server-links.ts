@@ -29,6 +29,8 @@ export interface ServerLinksOptions {
   /** Why that connection is down, or null. */
   readonly ownProblem: () => string | null;
   readonly probe: (address: string) => Promise<Diagnosis>;
+  /** Called with backoff while a route is missing although its port is open. */
+  readonly repair: (address: string) => void;
   readonly clock: Clock;
 }
 
@@ -39,13 +41,17 @@ interface Link {
   heardMs: number;
   probedMs: number;
   diagnosis: Diagnosis | undefined;
+  /** The repairs since the last beacon, and the earliest time of the next. */
+  backoff: { readonly repairs: number; readonly untilMs: number };
 }
 
 const BEACON_MS = 2_000;
 /** Three beacons, and longer than a restarted `nats-server` needs to open its routes. */
 const MISSING_MS = 7_000;
 const PROBE_MS = 10_000;
+const REPAIR_MS_MAX = 300_000;
 const NEVER = Number.NEGATIVE_INFINITY;
+const NO_BACKOFF: Link['backoff'] = { repairs: 0, untilMs: NEVER };
 
 export class ServerLinks {
   readonly #options: ServerLinksOptions;
@@ -60,6 +66,7 @@ export class ServerLinks {
       link.heardMs = options.clock.monotonic();
       link.expectedMs = link.heardMs;
       link.diagnosis = undefined;
+      link.backoff = NO_BACKOFF;
     });
   }
 
@@ -86,11 +93,18 @@ export class ServerLinks {
   }
 
   #update(peer: LinkPeer, nowMs: number): Link {
-    const fresh = { peer, expectedMs: nowMs, heardMs: NEVER, probedMs: NEVER, diagnosis: undefined };
+    const fresh = {
+      peer,
+      expectedMs: nowMs,
+      heardMs: NEVER,
+      probedMs: NEVER,
+      diagnosis: undefined,
+      backoff: NO_BACKOFF,
+    };
     const link: Link = this.#links.get(peer.nodeId) ?? fresh;
     // A new address needs time for its route, and may change the cause.
     if (peer.address !== link.peer.address)
-      Object.assign(link, { expectedMs: nowMs, probedMs: NEVER, diagnosis: undefined });
+      Object.assign(link, { expectedMs: nowMs, probedMs: NEVER, diagnosis: undefined, backoff: NO_BACKOFF });
     link.peer = peer;
     if (peer.isExempt) return Object.assign(link, fresh, { heardMs: link.heardMs });
     if (nowMs - link.expectedMs < MISSING_MS || nowMs - link.probedMs < PROBE_MS) return link;
@@ -98,9 +112,19 @@ export class ServerLinks {
     const { expectedMs } = link;
     void this.#diagnose(peer).then((diagnosis) => {
       // A beacon may have arrived during the probe.
-      if (link.expectedMs === expectedMs) link.diagnosis = diagnosis;
+      if (link.expectedMs !== expectedMs) return;
+      link.diagnosis = diagnosis;
+      if (diagnosis.isPortOpen === true) this.#repair(link);
     });
     return link;
+  }
+
+  #repair(link: Link): void {
+    const { peer, backoff, probedMs } = link;
+    if (peer.address === undefined || peer.hasReplacement === true || probedMs < backoff.untilMs) return;
+    const waitMs = Math.min(PROBE_MS * 2 ** backoff.repairs, REPAIR_MS_MAX);
+    link.backoff = { repairs: backoff.repairs + 1, untilMs: probedMs + waitMs };
+    this.#options.repair(peer.address);
   }
 
   async #diagnose({ address }: LinkPeer): Promise<Diagnosis> {

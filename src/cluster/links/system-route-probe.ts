@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createConnection, isIP, type Socket } from 'node:net';
-import { checkServerIdentity, connect } from 'node:tls';
+import { checkServerIdentity, connect, type PeerCertificate } from 'node:tls';
 import { messageOf } from '../../base/errors.ts';
 import { trustedCas } from '../../base/net/system-outgoing.ts';
 import type { LinkCause } from '../discovery/link-report.ts';
@@ -12,6 +12,8 @@ import { DIAL_MS, hostOf, type NatsEndpoint } from '../nats/nats-endpoint.ts';
 export interface Diagnosis {
   readonly cause: LinkCause;
   readonly why: string;
+  /** The probe has found no obstacle, so another dial may help. */
+  readonly isPortOpen?: true;
 }
 
 /** NATS servers connect to each other ("routes") on the client port plus this offset, as with 6222 and 4222. */
@@ -20,7 +22,7 @@ const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
 
 /** `address` is `host:port` of the route port. `endpoint` has this server's TLS files and the known addresses. */
 export async function probeRoute(address: string, endpoint: NatsEndpoint, signal: AbortSignal): Promise<Diagnosis> {
-  const port = Number(address.slice(address.lastIndexOf(':') + 1));
+  const port = portOf(address);
   const deadline = AbortSignal.timeout(DIAL_MS);
   const socket = createConnection({ host: hostOf(address), port, signal }).on('error', () => {});
   try {
@@ -29,7 +31,11 @@ export async function probeRoute(address: string, endpoint: NatsEndpoint, signal
       (error: unknown) => `the TLS handshake fails (${tlsReason(error)}): do all servers have nats-tls-cert?`,
     );
     if (why !== undefined) return { cause: 'certificate', why };
-    return { cause: 'route', why: `port ${port} is open, but NATS has no route: see the logs of both servers` };
+    return {
+      cause: 'route',
+      why: `port ${port} is open, but NATS has no route: see the logs of both servers`,
+      isPortOpen: true,
+    };
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException;
     if (/ENOTFOUND|EAI_/.test(code)) return { cause: 'dns', why: 'the host name cannot be resolved' };
@@ -38,6 +44,18 @@ export async function probeRoute(address: string, endpoint: NatsEndpoint, signal
   } finally {
     socket.destroy();
   }
+}
+
+export function portOf(address: string): number {
+  return Number(address.slice(address.lastIndexOf(':') + 1));
+}
+
+/** For an IP address, `nats-server` also accepts the host name of another route. It ignores the common name. */
+export function isCertifiedFor(presented: PeerCertificate, host: string, servers: readonly string[]): boolean {
+  const names = isIP(host) === 0 ? [host] : [host, ...servers.map(hostOf).filter((name) => isIP(name) === 0)];
+  return (
+    presented.subjectaltname !== undefined && names.some((name) => checkServerIdentity(name, presented) === undefined)
+  );
 }
 
 /** A certificate without the extended key usage extension is valid for every purpose. */
@@ -70,10 +88,7 @@ async function certificateProblem(
     const theirs = new X509Certificate(presented.raw);
     if (!secure.authorized)
       return `the certificate there (${namesIn(theirs)}) is rejected: ${String(secure.authorizationError)}`;
-    // For an IP address, `nats-server` also accepts the host name of another route. It ignores the common name.
-    const names = isIP(host) === 0 ? [host] : [host, ...servers.map(hostOf).filter((name) => isIP(name) === 0)];
-    const isValid = names.some((name) => checkServerIdentity(name, presented) === undefined);
-    if (isValid && theirs.subjectAltName !== undefined) return undefined;
+    if (isCertifiedFor(presented, host, servers)) return undefined;
     return `the certificate there is for ${namesIn(theirs)}, not for ${host}`;
   } finally {
     secure.destroy();

@@ -8,6 +8,7 @@ import {
   NatsConnectionImpl,
   ProtocolHandler,
   type ServerInfo,
+  type Status,
   setTransportFactory,
   type TlsOptions,
 } from 'nats';
@@ -37,6 +38,7 @@ export async function dialNats(
   const client: NatsConnectionImpl = Reflect.construct(NatsConnectionImpl, [clientOptions(endpoint, name, busy)]);
   const protocol = new PatchedProtocol(client.options, client);
   protocol.busy = busy;
+  protocol.isBuiltIn = endpoint.isBuiltIn === true;
   protocol.onFailed = onFailed;
   client.protocol = protocol;
   if (endpoint.only !== undefined) protocol.servers.setServers([endpoint.only]);
@@ -164,8 +166,12 @@ const PING_LOOSE_MS = 100;
 const PINGS_OUT_MAX = 2;
 const RELAXED_PING_SECONDS = 5;
 
+/** A new token causes two reloads in a row. */
+const REPEATED_LOGINS_MAX = 2;
+
 class PatchedProtocol extends ProtocolHandler {
-  busy: BusyServers | undefined;
+  busy = new BusyServers();
+  isBuiltIn = false;
   onFailed: (server: string, error: unknown) => void = () => {};
   hasConnected = false;
 
@@ -175,15 +181,19 @@ class PatchedProtocol extends ProtocolHandler {
     const startedMs = performance.now();
     try {
       await super.dial(server);
-      this.busy?.clear();
+      this.busy.clear();
       const { transport } = this;
       if (transport instanceof PatchedTransport) transport.readBy((bytes) => this.#read(transport, bytes));
     } catch (error) {
+      if (this.#mayBeReload(error)) {
+        this.busy.repeatedLogins += 1;
+        return this.dial(server);
+      }
       const nowMs = performance.now();
       // A server that rejects quickly is not overloaded.
       const isBusy =
         nowMs - startedMs >= SLOW_MS && this.transport instanceof PatchedTransport && this.transport.isAnswered;
-      if (isBusy) this.busy?.failed(this.servers.getCurrentServer().listen, nowMs);
+      if (isBusy) this.busy.failed(this.servers.getCurrentServer().listen, nowMs);
       const { tls } = this.options;
       // Give up on bad credentials. Every server would reject them, but each first advertises the other servers, so the
       // library would keep cycling through them forever.
@@ -196,6 +206,16 @@ class PatchedProtocol extends ProtocolHandler {
       tls.handshakeFirst = false;
       await this.dial(server);
     }
+  }
+
+  /** A reload checks the credentials of all clients, and so refuses those that have not sent theirs yet. */
+  #mayBeReload(error: unknown): boolean {
+    const isRefusal = error instanceof AuthorizationError && /violation/i.test(error.message);
+    return isRefusal && this.isBuiltIn && !this.connected && this.busy.repeatedLogins < REPEATED_LOGINS_MAX;
+  }
+
+  override dispatchStatus(status: Status): void {
+    if (status.type !== 'error' || !this.#mayBeReload(status.error)) super.dispatchStatus(status);
   }
 
   /** After a parse error the rest of the stream is unusable, so reconnect. */

@@ -20,6 +20,8 @@ export interface NatsEndpoint {
   readonly first?: string;
   /** Connect only to this server. Its certificate may still be for any of `servers`. */
   readonly only?: string;
+  /** The servers are the built-in NATS, whose reloads refuse unfinished logins. */
+  readonly isBuiltIn?: true;
   readonly user?: string;
   readonly password?: string;
   /** The file that the password came from. Reread at each dial, to pick up a rotated password. */

@@ -11,6 +11,8 @@ const BACKOFF_MS_MAX = 120_000;
  * server overloaded. Unreachable servers are not tracked here.
  */
 export class BusyServers {
+  /** Refused logins that were repeated at once, since the last successful dial. */
+  repeatedLogins = 0;
   readonly #failures = new Map<string, { readonly count: number; readonly untilMs: number }>();
 
   /** `nowMs` is monotonic and fractional. */
@@ -23,6 +25,7 @@ export class BusyServers {
 
   clear(): void {
     this.#failures.clear();
+    this.repeatedLogins = 0;
   }
 
   /** Returns 0 if the server may be dialled now. */

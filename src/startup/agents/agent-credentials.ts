@@ -79,7 +79,12 @@ export class CredentialStore {
         return authorities();
       },
     };
-    return { servers, nkeySeed: () => this.#current.seed, tls: authorities().length > 0 ? clusterTls : ownTls(tls) };
+    return {
+      servers,
+      isBuiltIn: true,
+      nkeySeed: () => this.#current.seed,
+      tls: authorities().length > 0 ? clusterTls : ownTls(tls),
+    };
   }
 }
 

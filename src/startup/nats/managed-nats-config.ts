@@ -36,12 +36,12 @@ export interface ClusterTls {
 const HANDSHAKE_SECONDS = 5;
 
 export function peerEndpoint(peers: readonly string[], clusterKey: Uint8Array): NatsEndpoint {
-  return { servers: peers, ...account('node', clusterKey) };
+  return { servers: peers, isBuiltIn: true, ...account('node', clusterKey) };
 }
 
 /** Renders the configuration file. `apiToken` is the client password, if any; `instanceId` is random per process. */
 export function natsConfig(
-  settings: PeerSettings,
+  settings: PeerSettings & { readonly routes: readonly string[] },
   { clusterKey, otherClusterKey }: ClusterKeys,
   apiToken: string | null,
   port: number,
@@ -50,13 +50,8 @@ export function natsConfig(
   { agents, tokens }: AgentDirectory = { agents: [], tokens: [] },
   logins: readonly TokenAccount[] = [],
 ): string {
-  const { natsPeers, natsPublishers, nodeName, cluster, natsTlsCa, natsTlsCert, natsTlsKey } = settings;
+  const { natsPeers, routes, natsPublishers, nodeName, cluster, natsTlsCa, natsTlsCert, natsTlsKey } = settings;
   const clusterKeys = otherClusterKey === undefined ? [clusterKey] : [clusterKey, otherClusterKey];
-  // A NATS server accepts only one route password, so the connecting side tries both keys.
-  const routes = clusterKeys.flatMap((key) => {
-    const { user, password } = account('route', key);
-    return natsPeers.map((peer) => `nats://${user}:${password}@${routeAddress(peer)}`);
-  });
   const files = { cert_file: natsTlsCert, key_file: natsTlsKey, ...(natsTlsCa === '' ? {} : { ca_file: natsTlsCa }) };
   const ownTls = natsTlsCert === '' ? {} : { tls: files };
   const [tls, routeTls] = clusterTls === undefined ? [ownTls, ownTls] : tlsSections(clusterTls);

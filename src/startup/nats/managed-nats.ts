@@ -20,15 +20,26 @@ import { trustedCas } from '../../base/net/system-outgoing.ts';
 import { pauseFor, SystemClock } from '../../base/system-clock.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { KnownAgents } from '../../cluster/agents/known-agents.ts';
+import { acceptsRouteLogin, type RouteTls } from '../../cluster/links/system-route-login.ts';
 import { lacksClientAuth } from '../../cluster/links/system-route-probe.ts';
 import type { DetachedNats } from '../../format-1/nats-contract.ts';
+import { account } from '../nats-logins.ts';
 import type { NodeSettings } from '../settings/table.ts';
-import { type ClusterKeys, natsConfig, type PeerSettings, splitHostPort } from './managed-nats-config.ts';
-import type { NatsEncryption } from './nats-encryption.ts';
+import {
+  type ClusterKeys,
+  type ClusterTls,
+  natsConfig,
+  type PeerSettings,
+  routeAddress,
+  splitHostPort,
+} from './managed-nats-config.ts';
+import { type NatsEncryption, replaceFile } from './nats-encryption.ts';
 import type { NatsPeers } from './nats-peers.ts';
+import { NatsRoutes } from './nats-routes.ts';
+import { readServerLog } from './nats-server-log.ts';
 import { readCertificate } from './own-address.ts';
 import { findNatsServer, reloadNatsServer, startNatsServer, stopNatsServer } from './system-nats-server.ts';
-import { ACCOUNT_PREFIX, readLogins, type TokenAccount, writeLogins } from './token-accounts.ts';
+import { readLogins, type TokenAccount, writeLogins } from './token-accounts.ts';
 
 const RESTART_MS = 1_000;
 const POLL_MS = 10_000;
@@ -38,6 +49,7 @@ const PORT_MS = 15_000;
 const PORT_RETRY_MS = 200;
 const FILE = 'nats.conf';
 const TRUSTED_CAS_FILE = 'nats-ca.pem';
+const ROUTE_REFUSED = "Route Error 'Authorization Violation'";
 const INSTANCE_ID = randomBytes(4).toString('hex');
 
 interface ManagedNatsOptions {
@@ -57,6 +69,8 @@ export interface ManagedNats {
   readonly port: number;
   /** Replaces the logins of tokens. */
   admit(logins: readonly TokenLogin[]): Promise<void>;
+  /** Dials the route port at `address` again. */
+  repairRoute(address: string): void;
   /** Needed only if the process continues: the `nats-server` exits with it. */
   stop(): Promise<void>;
 }
@@ -75,18 +89,26 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   const directory = resolve(settings.dataDir);
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const file = join(directory, FILE);
+  let tls = await writeTlsFiles(options);
+  const routes = openRoutes(options, () => tls);
+  const updateRoutes = (): Promise<void> => routes.update(options.peers.addresses.map(routeAddress));
+  await updateRoutes();
   const port = inherited?.port ?? (await ownPort(settings));
   // An empty list would disconnect the agents.
   if (inherited?.agents !== undefined) await options.agents?.update(inherited.agents);
   let logins: readonly TokenAccount[] = await readLogins(directory);
-  let written = inherited?.written ?? (await readDesired(options, port, logins));
+  let written = inherited?.written ?? (await readDesired(options, { port, logins, tls, routes }));
   if (inherited === undefined) await writeFile(file, written.config, { mode: 0o600 });
   // Rate-limit the logged errors, because rejected clients retry every second.
   const faults = rateLimited(log, new SystemClock(), ERRORS_PER_MINUTE);
   let isStopped = false;
+  const onError = (error: string): void => {
+    faults.warn(`nats-server: ${error}`);
+    if (error.includes(ROUTE_REFUSED)) void routes.checkLogins();
+  };
   const start = (): ChildProcess => watch(startNatsServer(binary, ['--config', file]));
   const watch = (started: ChildProcess): ChildProcess => {
-    if (started.stderr !== null) createInterface(started.stderr).on('line', (line) => logError(line, faults));
+    if (started.stderr !== null) createInterface(started.stderr).on('line', readServerLog(onError));
     started.once('exit', (code) => {
       if (isStopped) return;
       log.warn(`nats-server exited: restarting it in ${RESTART_MS / 1_000} s`, { code });
@@ -101,9 +123,10 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   let child = isRunning ? watch(inherited.child) : start();
   const reloadIfChanged = async (): Promise<void> => {
     if (isStopped) return;
-    const wanted = await readDesired(options, port, logins);
+    tls = await writeTlsFiles(options);
+    const wanted = await readDesired(options, { port, logins, tls, routes });
     if (wanted.config === written.config && wanted.certificate === written.certificate) return;
-    await writeFile(file, wanted.config, { mode: 0o600 });
+    await replaceFile(file, wanted.config);
     written = wanted;
     log.info('reloading nats-server: its peers, users or certificate have changed');
     await reloadNatsServer(child);
@@ -120,7 +143,8 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
   const scheduleReload = (): void => void clock.after(POLL_MS, () => void reload().then(scheduleReload), POLL_MS / 10);
   scheduleReload();
   if (options.agents !== undefined) options.agents.onChange = reload;
-  options.peers.onChange = () => void reload();
+  options.peers.onChange = () => void updateRoutes();
+  routes.onChange = () => void reload();
   options.encryption?.onChange(() => void reload());
   await warnOfCertificate(settings, log);
   if (isRunning) await reload();
@@ -136,12 +160,49 @@ export async function startManagedNats(options: ManagedNatsOptions): Promise<Man
       await reload();
       await writeLogins(directory, wanted);
     },
+    repairRoute(address) {
+      log.info('a route is missing although its port is open: dialling it again', { address });
+      void routes.repair(address);
+    },
     async stop() {
       isStopped = true;
       await reloading;
       await stopNatsServer(child);
     },
   };
+}
+
+function openRoutes({ settings, secrets, peers }: ManagedNatsOptions, files: () => TlsFiles): NatsRoutes {
+  const { clusterKey, otherClusterKey } = secrets;
+  const { cluster } = settings;
+  return new NatsRoutes({
+    logins: [account('route', clusterKey), ...(otherClusterKey ? [account('route', otherClusterKey)] : [])],
+    accepts: (address, login) =>
+      acceptsRouteLogin({ ...login, address, cluster, tls: routeTls(settings, files()), servers: peers.addresses }),
+    clock: new SystemClock(),
+  });
+}
+
+interface TlsFiles {
+  readonly natsTlsCa: string;
+  readonly clusterTls: ClusterTls | undefined;
+}
+
+async function writeTlsFiles({ settings, encryption }: ManagedNatsOptions): Promise<TlsFiles> {
+  const { natsTlsCa, natsTlsCert } = settings;
+  return {
+    natsTlsCa: natsTlsCa === '' && natsTlsCert !== '' ? await exportCas(settings) : natsTlsCa,
+    clusterTls: await encryption?.writeFiles(),
+  };
+}
+
+function routeTls(
+  { natsTlsCert, natsTlsKey }: PeerSettings,
+  { natsTlsCa, clusterTls }: TlsFiles,
+): RouteTls | undefined {
+  if (natsTlsCert !== '') return { certFile: natsTlsCert, keyFile: natsTlsKey, caFile: natsTlsCa };
+  if (clusterTls?.encryptsRoutes !== true) return undefined;
+  return { certFile: clusterTls.pairFile, keyFile: clusterTls.pairFile, caFile: clusterTls.caFile };
 }
 
 async function warnOfCertificate({ natsTlsCert }: PeerSettings, log: Log): Promise<void> {
@@ -158,19 +219,23 @@ interface DesiredConfig {
   readonly certificate: string;
 }
 
+interface ConfigParts {
+  readonly port: number;
+  readonly logins: readonly TokenAccount[];
+  readonly tls: TlsFiles;
+  readonly routes: NatsRoutes;
+}
+
 async function readDesired(
-  { settings, peers, secrets, apiToken, encryption, agents, inherited }: ManagedNatsOptions,
-  port: number,
-  logins: readonly TokenAccount[],
+  { settings, peers, secrets, apiToken, agents, inherited }: ManagedNatsOptions,
+  { port, logins, tls: { natsTlsCa, clusterTls }, routes }: ConfigParts,
 ): Promise<DesiredConfig> {
   const { natsTlsCert, natsTlsKey } = settings;
-  const natsTlsCa = settings.natsTlsCa === '' && natsTlsCert !== '' ? await exportCas(settings) : settings.natsTlsCa;
-  const clusterTls = await encryption?.writeFiles();
   const paths = [natsTlsCa, natsTlsCert, natsTlsKey, clusterTls?.pairFile ?? ''].filter((path) => path !== '');
   const files = await Promise.all(paths.map((path) => readFile(path, 'latin1')));
   return {
     config: natsConfig(
-      { ...settings, natsTlsCa, natsPeers: peers.addresses },
+      { ...settings, natsTlsCa, natsPeers: peers.addresses, routes: routes.urls },
       secrets,
       apiToken?.() ?? null,
       port,
@@ -218,17 +283,4 @@ function isFree(port: number): Promise<boolean> {
     server.once('error', () => done(false));
     server.listen(port, () => server.close(() => done(true)));
   });
-}
-
-/**
- * The node itself reports unreachable peers, a joining agent disconnects once it has seen the CA, and the accounts of tokens
- * are meant to be unknown to other servers.
- */
-const EXPECTED_ERROR = new RegExp(
-  `^Error trying to connect to route|TLS handshake error: EOF|Unknown account "${ACCOUNT_PREFIX}`,
-);
-
-function logError(text: string, log: Pick<Log, 'warn'>): void {
-  const [, error] = /\[(?:ERR|FTL)\] (.*)/.exec(text) ?? [];
-  if (error !== undefined && !EXPECTED_ERROR.test(error)) log.warn(`nats-server: ${error}`);
 }

@@ -94,7 +94,8 @@ export class NatsEncryption {
   }
 }
 
-async function replaceFile(file: string, text: string): Promise<void> {
+/** Replaces the file atomically, because `nats-server` may be reading it. */
+export async function replaceFile(file: string, text: string): Promise<void> {
   await writeFile(`${file}.new`, text, { mode: 0o600 });
   await rename(`${file}.new`, file);
 }

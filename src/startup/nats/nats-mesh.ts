@@ -43,6 +43,8 @@ const EMPTY_SEEN_MS = 3_000;
 export class NatsMesh {
   /** Steers the consensus thread's connections. */
   steerOthers: (steering: NatsSteering) => void = () => {};
+  /** Makes this server's `nats-server` dial a route port again. */
+  repairRoute: (address: string) => void = () => {};
   /** Looks up a server in the replicated state, which also has those that were unreachable ever since this start. */
   storedName: (nodeId: string) => string | undefined = () => undefined;
   readonly #options: NatsMeshOptions;
@@ -146,6 +148,7 @@ export class NatsMesh {
       ...{ nodeId: speaker.nodeId, name: speaker.name, subject: this.#subjects.link, connection: this.#beacons, clock },
       ownProblem: () => ownProblem,
       probe: (address) => probeRoute(address, this.#endpoint, this.#closing.signal),
+      repair: (address) => this.repairRoute(address),
     });
     this.#serverLinks = links;
     let names = new Map<string, string | undefined>();

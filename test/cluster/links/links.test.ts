@@ -7,6 +7,7 @@ import { AgentLinks } from '../../../src/cluster/links/agent-links.ts';
 import { LinkLog } from '../../../src/cluster/links/link-log.ts';
 import { chooseNatsServer, type Scan } from '../../../src/cluster/links/rendezvous.ts';
 import { type LinkPeer, ServerLinks } from '../../../src/cluster/links/server-links.ts';
+import type { Diagnosis } from '../../../src/cluster/links/system-route-probe.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 
 const HEALTHY = { problems: [], isPending: false };
@@ -54,6 +55,21 @@ test('a server reports its link to a peer as broken after seven seconds without 
 
   assert.deepEqual(problems, [{ ...PROBLEM, detail: 's1 cannot reach s2 directly at s2:6280: blocked' }]);
   assert.deepEqual(await check(S2, 1_000), HEALTHY);
+});
+
+test('a missing route is repaired only if its port is open, with a backoff that a beacon resets', async () => {
+  const [open, closed] = [serverLinks({ cause: 'route', why: 'no route', isPortOpen: true }), serverLinks()];
+
+  for (const { check, receive } of [open, closed]) {
+    await check(S2, 0);
+    for (let second = 1; second <= 1_020; second += 1) {
+      await check(S2, 1_000);
+      if (second === 1_000) receive('id2');
+    }
+  }
+
+  assert.deepEqual(open.repairSeconds, [7, 17, 37, 77, 157, 317, 617, 917, 1_007, 1_017]);
+  assert.deepEqual(closed.repairSeconds, []);
 });
 
 test('the log warns of a closed port only if it outlasts a restart, and of a bad certificate at once', () => {
@@ -144,12 +160,14 @@ function choose(serverId: string | null, current: string, scans: readonly Scan[]
   return chooseNatsServer({ scans, current, serverId, isYielding });
 }
 
-function serverLinks() {
+function serverLinks(diagnosis: Diagnosis = { cause: 'port', why: 'blocked' }) {
+  const repairSeconds: number[] = [];
   const clock = new VirtualClock();
   let listener: (message: Msg) => void = () => {};
   const links = new ServerLinks({
     ...{ nodeId: 'id1', name: 's1', subject: 'link', clock, ownProblem: () => null },
-    probe: () => Promise.resolve({ cause: 'port', why: 'blocked' }),
+    probe: () => Promise.resolve(diagnosis),
+    repair: () => void repairSeconds.push(clock.monotonic() / 1_000),
     connection: {
       publish() {},
       subscribe(_subject, handler) {
@@ -159,6 +177,7 @@ function serverLinks() {
     },
   });
   return {
+    repairSeconds,
     receive: (nodeId: string) => listener({ string: () => nodeId } as Msg),
     async check(peer: LinkPeer, afterMs: number) {
       clock.advance(afterMs);
