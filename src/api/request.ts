@@ -80,6 +80,8 @@ export interface ApiContext {
   readonly payloads: { readonly isLiteral: boolean; readonly loggedJobs: Set<string> };
   /** Absent on a single-node cluster. */
   readonly discovered?: DiscoveredFacts;
+  /** Empty for a scoped token. */
+  readonly clusterProblems?: () => readonly Readonly<Record<'kind' | 'subject' | 'text' | 'advice', string>>[];
   /** Absent if agents cannot join this node. */
   readonly joinTerms?: () => JoinTerms;
   /** Shuts this node down gracefully once in-flight requests have been answered. */

@@ -11,6 +11,7 @@ export const FEATURES = {
   'backfill-repairs': [13, 'Backfills take inputs, can be resumed, and record steps that an overlap skipped'],
   backfills: [12, 'Backfills that the servers run'],
   'blocking-children': [13, 'A refused deletion identifies the dependent job in a field'],
+  'broken-links': [15, 'Notifications about broken links between servers'],
   'bulk-actions': [13, 'Bulk actions on selected runs, and "run now" keeps the order of runs without a key'],
   'clock-jumps': [13, 'A forward clock jump does not age idempotency keys, and a clock reset corrects delays'],
   'cluster-problems': [14, "Notifications about the cluster's own problems"],

@@ -17,6 +17,7 @@ export function isClusterEvent(name: string): name is ClusterEvent {
 export const PROBLEM_KINDS = {
   'server-down': { meaning: 'the leader cannot reach the server', afterMs: 60_000 },
   'no-quorum': { meaning: 'there is no leader, so no job starts', afterMs: 60_000 },
+  'broken-link': { meaning: 'running servers lack a direct link; all such links are one problem', afterMs: 60_000 },
   'low-disk': { meaning: 'the server is low on disk space, while the cluster still accepts work', afterMs: 30_000 },
   'storage-low': { meaning: 'the cluster refuses new jobs and runs with 507', afterMs: 0 },
   'token-expiry': { meaning: 'a token in use expires soon or has expired; revoking it ends the problem', afterMs: 0 },

@@ -12,7 +12,9 @@ import type { NotificationSender } from '../messages/sender.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { openServerSurvey, type SurveyMember } from './node-survey.ts';
 
-interface NodeProblemsOptions extends Pick<ProblemWatchOptions, 'reader'>, Pick<QuorumWatchOptions, 'self' | 'disk'> {
+interface NodeProblemsOptions
+  extends Pick<ProblemWatchOptions, 'reader' | 'current'>,
+    Pick<QuorumWatchOptions, 'self' | 'disk'> {
   readonly context: ApiContext;
   readonly sender: NotificationSender;
   readonly member: SurveyMember | undefined;
@@ -29,12 +31,15 @@ export interface NodeProblems {
 }
 
 export function watchProblems(options: NodeProblemsOptions): NodeProblems {
-  const { context, reader, sender, member, self, log } = options;
+  const { context, reader, sender, member, self, log, current } = options;
   const { backend, clock, makeRequestId } = context;
   const level = levelOf('cluster-problems');
   const hasLevel = (): boolean => (reader.get(keys.meta)?.featureLevel ?? 0) >= level;
   let backupFailure: string | null | undefined = options.hasBackups ? undefined : null;
-  const report = async (): Promise<BriefReport> => ({ ...options.report(), quorum: quorum.standing });
+  const report = async (problemsOfLeader?: unknown): Promise<BriefReport> => {
+    current.replace(problemsOfLeader);
+    return { ...options.report(), quorum: quorum.standing, links: member?.presence.links };
+  };
   const survey = openServerSurvey(member, self.node, report, 'problems');
   const quorum = new QuorumWatch({
     ...{ ...options, clock, survey },
@@ -42,7 +47,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
     members: async () => (await backend.cluster.servers()).known.map(({ node }) => node),
   });
   const problems = new ProblemWatch({
-    ...{ backend, reader, clock, makeRequestId, survey },
+    ...{ backend, reader, clock, makeRequestId, survey, current },
     servers: async () => (await clusterStatus(context)).servers,
     backupFailure: () => backupFailure,
   });

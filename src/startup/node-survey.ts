@@ -11,13 +11,13 @@ import type { Member } from './cluster-member.ts';
 import { mint } from './node-parts.ts';
 import type { NodeSettings } from './settings/table.ts';
 
-export type SurveyMember = Pick<Member, 'identity' | 'connection' | 'natsAccess'>;
+export type SurveyMember = Pick<Member, 'identity' | 'connection' | 'natsAccess' | 'presence'>;
 
 /** Answers surveys until the node disconnects, and returns a function that starts one. */
 export function joinSurveys(
   { identity, connection, natsAccess }: SurveyMember,
   isServer: boolean,
-  report: () => Promise<object>,
+  report: (attachment?: unknown) => Promise<object>,
   topic?: SurveyTopic,
 ): Survey {
   const { nodeId, boot, nodeName: name, clusterName } = identity;
@@ -31,12 +31,18 @@ export function joinSurveys(
 export function openServerSurvey(
   member: SurveyMember | undefined,
   nodeId: string,
-  report: () => Promise<object>,
+  report: (attachment?: unknown) => Promise<object>,
   topic?: SurveyTopic,
 ): Survey {
   const surveyOthers = member === undefined ? undefined : joinSurveys(member, true, report, topic);
-  return async (nodes) => {
-    const [others = [], own] = await Promise.all([surveyOthers?.(nodes.filter((node) => node !== nodeId)), report()]);
+  return async (nodes, attachment) => {
+    const [others = [], own] = await Promise.all([
+      surveyOthers?.(
+        nodes.filter((node) => node !== nodeId),
+        attachment,
+      ),
+      report(),
+    ]);
     return new Map([...others, [nodeId, { report: own, aheadMs: 0, errorMs: 0 }]]);
   };
 }

@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { systemTurns } from '../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../api/access/denials.ts';
 import { AttentionWatch } from '../api/attention/attention-watch.ts';
+import { CurrentProblems } from '../api/cluster-problems/current-problems.ts';
 import { API } from '../api/dispatch.ts';
 import {
   type ApiContext,
@@ -183,6 +184,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   ]);
   const logRefusal = createDenialLogger({ clock: node.system.clock, log, metrics });
   const refusals = new DenialAuditor({ backend, clock: node.system.clock, makeRequestId: randomUUID });
+  const currentProblems = new CurrentProblems(node.system.clock);
   const context: ApiContext = {
     operations: API,
     version,
@@ -215,6 +217,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       isLiteral: () => context.payloads.isLiteral,
     }),
     access,
+    clusterProblems: () => currentProblems.list(),
     diskUsage: outlook.diskUsage,
     refused: (refusal) => {
       logRefusal(refusal);
@@ -268,6 +271,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       const problems = watchProblems({
         ...{ context, reader, sender, disk, member: options.member, log: nodeLog },
         self: { node: node.self.node, name: settings.nodeName },
+        current: currentProblems,
         hasBackups: settings.backupDir !== '',
         report: () => ({ ...outlook.latest(), damage: node.damage() }),
       });

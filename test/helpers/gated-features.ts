@@ -73,6 +73,7 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
 /** Fixes and formats, which no field or command selects. */
 export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'blocking-children',
+  'broken-links',
   'clock-jumps',
   'cluster-problems',
   'event-headers',

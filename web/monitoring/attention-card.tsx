@@ -18,7 +18,7 @@ import { formatTimeWithZone, useZone } from '../format/time.ts';
 import { ReleaseButton } from '../jobs/quarantine.tsx';
 import { queuePath } from '../queues/queue-text.ts';
 import { gridPath } from '../workflows/workflow-text.ts';
-import { clusterProblem } from './health.ts';
+import { clusterProblems } from './health.ts';
 import { appearanceOf, groupByJob, type JobProblems, jobPath, repairPath } from './problems.ts';
 import { UndeliveredRow } from './undelivered-row.tsx';
 
@@ -38,9 +38,9 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
   // The list follows the headline's figures even under the pointer.
   const [frozen, hold] = useFrozenOnHover(attention, `${attention?.total} ${attention?.jobs}`);
   const { items = [], total = 0 } = frozen ?? {};
-  const ofCluster = cluster && clusterProblem(cluster);
+  const ofCluster = cluster === undefined ? [] : clusterProblems(cluster);
   const undelivered = attention?.undelivered;
-  if (items.length === 0 && ofCluster === undefined && undelivered === undefined) return null;
+  if (items.length === 0 && ofCluster.length === 0 && undelivered === undefined) return null;
 
   const jobsIn = (category: string): readonly JobProblems[] =>
     groupByJob(items.filter((item) => category === '' || appearanceOf(item).category === category));
@@ -62,16 +62,16 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
           />
         )}
       </div>
-      {ofCluster !== undefined && (
-        <div className="need">
+      {ofCluster.map(({ title, why }) => (
+        <div key={title} className="need">
           <StatusIcon kind="bad" />
           <b className="need-job">Cluster</b>
           <div className="need-problems">
-            <Link href="/cluster">{ofCluster.title}</Link>
-            <p>{ofCluster.why}</p>
+            <Link href="/cluster">{title}</Link>
+            <p>{why}</p>
           </div>
         </div>
-      )}
+      ))}
       {undelivered !== undefined && <UndeliveredRow undelivered={undelivered} />}
       {jobs.slice(0, jobs.length - hidden).map((problems) => (
         <JobRow

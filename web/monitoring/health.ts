@@ -23,7 +23,7 @@ export function headline(
   if (cluster === undefined || attention === undefined) return 'Loading …';
   return (
     summarizeProblems(attention) ??
-    (clusterProblem(cluster) === undefined && attention.undelivered === undefined
+    (clusterProblems(cluster).length === 0 && attention.undelivered === undefined
       ? 'Everything is healthy.'
       : 'All jobs are healthy, but the cluster needs attention.')
   );
@@ -44,7 +44,19 @@ export function countUnreachable({ servers }: Cluster): number {
   return servers.filter(({ alive }) => alive === false).length;
 }
 
-export function clusterProblem(cluster: Cluster): { readonly title: string; readonly why: string } | undefined {
+interface ShownProblem {
+  readonly title: string;
+  readonly why: string;
+}
+
+export function clusterProblems(cluster: Cluster): readonly ShownProblem[] {
+  const outage = serverProblem(cluster);
+  // `serverProblem` shows these two kinds without their delay.
+  const others = (cluster.problems ?? []).filter(({ kind }) => kind !== 'server-down' && kind !== 'broken-link');
+  return [...(outage ? [outage] : []), ...others.map(({ text, advice }) => ({ title: text, why: advice }))];
+}
+
+function serverProblem(cluster: Cluster): ShownProblem | undefined {
   const unreachable = cluster.servers.filter(({ alive }) => alive === false).map(({ name }) => name);
   if (cluster.leader === null)
     return {

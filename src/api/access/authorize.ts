@@ -66,6 +66,7 @@ export async function authorizeRequest(
     call: request,
     context: {
       ...watched,
+      clusterProblems: () => [],
       backend,
       ...(isPutting ? { mayPut: (wanted) => authorizeIntent(judging, { type: 'put-job', ...wanted }) } : {}),
       mayRun: (job, change) => authorizeRun(judging, job, change),

@@ -1,4 +1,5 @@
 /** Splits the findings of `carillon doctor` and the health checks into single problems. It has no thresholds of its own. */
+import { type LinkReport, readLinkReport } from '../../cluster/discovery/link-report.ts';
 import type { ProblemKind, ProblemName } from '../../messages/cluster-events.ts';
 import { type ClusterShortage, shortageText } from '../../scheduler/state/model/meta-fields.ts';
 import type { ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
@@ -7,12 +8,15 @@ import { damageFinding } from '../doctor/damage-rule.ts';
 import { checkTimeAhead } from '../doctor/go-live-rules.ts';
 import type { Outlook } from '../doctor/node-report.ts';
 import { SPACE_ADVICE } from '../doctor/outlook-rules.ts';
+import { LINK_ADVICE } from '../doctor/survival-rules.ts';
 import { EXPIRY_KINDS, expiryText, readDueExpiries } from '../expiry/expiry.ts';
 
 /** What a server knows about itself without any I/O. Other versions read it; an absent field is unknown. */
 export interface BriefReport extends Partial<Outlook> {
   readonly damage?: readonly DamageReport[];
   readonly quorum?: QuorumStanding;
+  /** Also absent with an external NATS. */
+  readonly links?: LinkReport | undefined;
 }
 
 /** `lost`: the server has no leader, and would report that. `reported`: it has done so. */
@@ -54,6 +58,7 @@ function* clusterFindings({ servers, shortage, loggedAheadMs, backupFailure }: W
     const text = `disk space is low, so new jobs and runs are refused with 507 (free: ${shortageText(shortage)})`;
     yield { kind: 'storage-low', subject: '', text, advice: SPACE_ADVICE };
   }
+  yield* linkFindings(servers);
   const clocks = servers.flatMap(({ reply }) => reply ?? []);
   for (const { detail, advice } of checkTimeAhead(loggedAheadMs, clocks))
     yield { kind: 'stalled-clock', subject: '', text: detail, advice: advice ?? '' };
@@ -64,6 +69,26 @@ function* clusterFindings({ servers, shortage, loggedAheadMs, backupFailure }: W
       text: backupFailure,
       advice: 'Fix the cause. The leader keeps trying.',
     };
+}
+
+/** One firewall rule or certificate breaks several links, so they are one problem. `server-down` covers a server's links. */
+function* linkFindings(servers: readonly WatchedServer[]): Generator<Finding> {
+  const running = servers.filter(({ alive, reply }) => alive === true && reply !== undefined);
+  const broken = running.flatMap(({ name: from, reply }) =>
+    (readLinkReport(reply?.report.links)?.problems ?? [])
+      .filter(({ to }) => running.some(({ name }) => name === to))
+      .map((problem) => ({ ...problem, ends: [from, problem.to].sort().join(' and ') })),
+  );
+  const first = broken.find(({ cause }) => cause !== 'route') ?? broken[0];
+  if (first === undefined) return;
+  const pairs = [...new Set(broken.map(({ ends }) => `between ${ends}`))].join(', ');
+  const text = `there is no link ${pairs}, so the loss of a server may interrupt jobs (${first.detail})`;
+  yield { kind: 'broken-link', subject: '', text, advice: LINK_ADVICE[first.cause] };
+}
+
+function hasAllLinks({ reply }: WatchedServer): boolean {
+  const { problems = [], isPending = false } = readLinkReport(reply?.report.links) ?? {};
+  return reply !== undefined && problems.length === 0 && !isPending;
 }
 
 function* serverFindings({ name, alive, reply }: WatchedServer, { shortage }: WatchedFacts): Generator<Finding> {
@@ -98,6 +123,7 @@ export function isGone({ kind, subject }: ProblemName, facts: WatchedFacts): boo
   const rules: Readonly<Record<ProblemKind, () => boolean>> = {
     'server-down': () => own.every(({ alive }) => alive === true),
     'no-quorum': () => true,
+    'broken-link': () => facts.servers.every(hasAllLinks),
     'low-disk': () => own.every(({ reply }) => reply !== undefined && reply.report.diskRemainingSeconds !== 0),
     'storage-low': () => true,
     'token-expiry': () => !facts.mayBeInUse(subject),

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import type { Survey } from '../../cluster/nats/nats-survey.ts';
-import { PROBLEM_KINDS, problemKey, quietMs } from '../../messages/cluster-events.ts';
+import { PROBLEM_KINDS, type ProblemName, problemKey, quietMs } from '../../messages/cluster-events.ts';
 import { isRestoring } from '../../scheduler/state/cluster/restore.ts';
 import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
 import type { Episode, ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
@@ -15,7 +15,8 @@ import { episodesOf, findEpisode, isNews } from '../../scheduler/state/notificat
 import type { Backend } from '../backend.ts';
 import type { Cluster } from '../cluster/schemas.ts';
 import { mayBeInUse } from '../expiry/stored-expiries.ts';
-import { findProblems, isGone, type WatchedFacts } from './find-problems.ts';
+import type { CurrentProblems } from './current-problems.ts';
+import { type Finding, findProblems, isGone, type WatchedFacts } from './find-problems.ts';
 
 export interface ProblemWatchOptions {
   readonly backend: Pick<Backend, 'isLeading' | 'submit'>;
@@ -26,6 +27,7 @@ export interface ProblemWatchOptions {
   readonly servers: () => Promise<readonly Pick<Cluster['servers'][number], 'name' | 'node' | 'alive'>[]>;
   /** Collects `BriefReport`s, including this server's. */
   readonly survey: Survey;
+  readonly current: CurrentProblems;
   readonly backupFailure: () => WatchedFacts['backupFailure'];
 }
 
@@ -44,30 +46,42 @@ export class ProblemWatch {
     this.#options = options;
   }
 
-  /** Call instead of a round while there is no subscriber. It drops open problems, which would become stale. */
-  async reset(): Promise<void> {
+  /** Call instead of a round while there is no subscriber. It drops open episodes, so that a later rule gets them. */
+  async roundWithoutSubscriber(): Promise<void> {
     const { backend, reader } = this.#options;
-    this.#foundMs = new Map();
     if (backend.isLeading() && episodesOf(reader).some(({ endedMs }) => endedMs === null)) await this.#submit(null);
+    await this.#detect();
   }
 
   async round(): Promise<void> {
     const { backend, reader, clock } = this.#options;
+    for (const note of await this.#detect())
+      if (backend.isLeading() && isNews(episodesOf(reader), note, clock.now())) await this.#submit(note);
+  }
+
+  /** Updates the current problems, and returns the problems and recoveries that have lasted long enough to be recorded. */
+  async #detect(): Promise<readonly ProblemNote[]> {
+    const { backend, reader, clock, current } = this.#options;
     const earlier = this.#foundMs;
     this.#foundMs = new Map();
     const meta = backend.isLeading() ? reader.get(keys.meta) : undefined;
-    if (meta === undefined || !hasFeature({ meta }, 'cluster-problems') || isRestoring({ meta })) return;
+    if (meta === undefined || !hasFeature({ meta }, 'cluster-problems') || isRestoring({ meta })) return [];
     const facts = await this.#gather();
-    const episodes = episodesOf(reader);
+    const findings = findProblems(facts);
     const nowMs = clock.monotonic();
-    for (const { note, afterMs } of changesOf(facts, episodes)) {
+    const lasting: ProblemNote[] = [];
+    for (const { note, afterMs } of changesOf(findings, facts, episodesOf(reader))) {
       const key = `${note.text === null} ${problemKey(note)}`;
       // Several servers report the same token.
-      if (this.#foundMs.has(key) || !isNews(episodes, note, clock.now())) continue;
+      if (this.#foundMs.has(key)) continue;
       const foundMs = earlier.get(key) ?? nowMs;
       this.#foundMs.set(key, foundMs);
-      if (nowMs - foundMs >= afterMs && backend.isLeading()) await this.#submit(note);
+      if (nowMs - foundMs >= afterMs) lasting.push(note);
     }
+    const open = [...current.list(), ...lasting].filter((one) => one.text !== null && !hasEnded(one, findings, facts));
+    current.replace([...new Map(open.map((one) => [problemKey(one), one])).values()]);
+    // A leader of level 14 fails on an episode of a kind that it does not know.
+    return lasting.filter(({ kind }) => kind !== 'broken-link' || hasFeature({ meta }, 'broken-links'));
   }
 
   async #submit(note: ProblemNote | null): Promise<void> {
@@ -76,9 +90,12 @@ export class ProblemWatch {
   }
 
   async #gather(): Promise<WatchedFacts> {
-    const { reader, clock, survey, backupFailure } = this.#options;
+    const { reader, clock, survey, backupFailure, current } = this.#options;
     const servers = await this.#options.servers();
-    const replies = await survey(servers.filter(({ alive }) => alive !== false).map(({ node }) => node));
+    const replies = await survey(
+      servers.filter(({ alive }) => alive !== false).map(({ node }) => node),
+      current.list(),
+    );
     const { shortage, loggedMs = 0 } = reader.get(keys.meta) ?? {};
     return {
       servers: servers.map(({ name, node, alive }) => {
@@ -93,15 +110,27 @@ export class ProblemWatch {
   }
 }
 
-function* changesOf(facts: WatchedFacts, episodes: readonly Episode[]): Generator<Change> {
-  const findings = findProblems(facts);
+function* changesOf(
+  findings: readonly Finding[],
+  facts: WatchedFacts,
+  episodes: readonly Episode[],
+): Generator<Change> {
   for (const { isOver, ...note } of findings)
     if (!isOver || findEpisode(episodes, note)?.occurrence !== note.occurrence)
       yield { note, afterMs: PROBLEM_KINDS[note.kind].afterMs };
   for (const { problem, repeats } of episodes.filter(({ endedMs }) => endedMs === null)) {
-    const found = findings.find((finding) => problemKey(finding) === problemKey(problem));
-    if (!(found === undefined ? isGone(problem, facts) : found.isOver)) continue;
+    if (!hasEnded(problem, findings, facts)) continue;
+    const found = findingOf(problem, findings);
     const covered = found?.occurrence === undefined ? {} : { occurrence: found.occurrence };
     yield { note: { kind: problem.kind, subject: problem.subject, text: null, ...covered }, afterMs: quietMs(repeats) };
   }
+}
+
+function hasEnded(problem: ProblemName, findings: readonly Finding[], facts: WatchedFacts): boolean {
+  const found = findingOf(problem, findings);
+  return found === undefined ? isGone(problem, facts) : found.isOver === true;
+}
+
+function findingOf({ kind, subject }: ProblemName, findings: readonly Finding[]): Finding | undefined {
+  return findings.find((finding) => finding.kind === kind && finding.subject === subject);
 }

@@ -55,7 +55,7 @@ export class QuorumWatch {
   }
 
   /** Call instead of a round while there is no subscriber. It drops open problems, which would become stale. */
-  async reset(): Promise<void> {
+  async roundWithoutSubscriber(): Promise<void> {
     this.#see('silent');
     await this.#loading;
     const latest = this.#latest;

@@ -1,4 +1,4 @@
-/** Runs the watches for the cluster's own problems, while a notification rule asks for them. */
+/** Runs the watches for the cluster's own problems. They notify only while a rule asks for them. */
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
@@ -6,7 +6,7 @@ import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
 import { clusterRecipients, type Rules } from '../../messages/routing.ts';
 
 interface WatchesOptions {
-  readonly watches: readonly { round(): Promise<void>; reset(): Promise<void> }[];
+  readonly watches: readonly { round(): Promise<void>; roundWithoutSubscriber(): Promise<void> }[];
   readonly rules: () => Rules;
   /** Brings the stored receivers in `rules` up to date. */
   readonly loadReceivers: () => Promise<void>;
@@ -29,7 +29,7 @@ export function startWatches({ watches, rules, loadReceivers, levelIssues, clock
     if (isWanted()) loading.catch(() => {});
     else await loading;
     if (!isWanted()) {
-      for (const watch of watches) await watch.reset();
+      for (const watch of watches) await watch.roundWithoutSubscriber();
       return;
     }
     for (const watch of watches) await watch.round();

@@ -114,9 +114,11 @@ async function sendMembershipRequest(context: ApiContext, request: MembershipReq
   const servers = await backend.cluster.servers();
   const issues =
     servers.level.featureLevel < KNOWN_LEVEL ? levelIssues(backend.cluster.serverLevels(), KNOWN_LEVEL) : [];
+  const problems = context.clusterProblems?.() ?? [];
   const view = {
     ...writeCluster(answer.status, answer.leader, servers),
     ...writeLinks(context),
+    ...(problems.length > 0 && { problems }),
     ...(issues.length > 0 && { level_issues: issues }),
   };
   return { status: 200, headers: {}, body: why === undefined ? view : { ...view, issues: [why] } };

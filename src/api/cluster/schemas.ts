@@ -171,6 +171,12 @@ export const CLUSTER = object(
     waiting: listOf(object({ name: text(), node: text() }), 'servers waiting to be added'),
     issues: optional(listOf(text(), 'why there is no leader')),
     links: optional(LINKS),
+    problems: optional(
+      listOf(
+        object({ kind: text('such as `failed-backup`'), subject: text(), text: text(), advice: text() }),
+        'the current cluster problems, at most 100; omitted for scoped tokens',
+      ),
+    ),
     level_issues: optional(listOf(text(), 'why the feature level is below the highest that this server supports')),
   },
   'Cluster',

@@ -83,7 +83,7 @@ function machineOf({ reply }: NodeFacts): string | null {
   return reply?.report.machine ?? null;
 }
 
-const LINK_ADVICE: Readonly<Record<LinkCause, string>> = {
+export const LINK_ADVICE: Readonly<Record<LinkCause, string>> = {
   port: 'Start that server if it is down. Otherwise open that port in the firewalls of both machines.',
   dns: 'Add that name to DNS or /etc/hosts on all nodes.',
   certificate: "Issue nats-tls-cert for the server's name and for both serverAuth and clientAuth, and trust its CA.",

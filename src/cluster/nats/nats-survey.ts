@@ -25,7 +25,7 @@ export interface SurveyOptions {
   /** Returns a new random ID. */
   readonly mint: () => string;
   /** Returns this node's report as plain data, well within `SURVEY_MS`. Never rejects. */
-  readonly report: () => Promise<unknown>;
+  readonly report: (attachment?: unknown) => Promise<unknown>;
 }
 
 export interface SurveyReply {
@@ -37,8 +37,11 @@ export interface SurveyReply {
   readonly errorMs: number;
 }
 
-/** Resolves with the replies by node ID, once all of the given nodes have replied or `SURVEY_MS` have passed. */
-export type Survey = (nodes: readonly string[]) => Promise<ReadonlyMap<string, SurveyReply>>;
+/**
+ * Resolves with the replies by node ID, once all of the given nodes have replied or `SURVEY_MS` have passed. The other
+ * nodes' `report` receives the `attachment`, which must be plain data.
+ */
+export type Survey = (nodes: readonly string[], attachment?: unknown) => Promise<ReadonlyMap<string, SurveyReply>>;
 
 const SURVEY_MS = 4_000;
 
@@ -63,14 +66,14 @@ export function openSurvey(options: SurveyOptions): Survey {
       if (fields['type'] === type) listener(heard.word.from, fields);
     });
 
-  listen(subject, 'survey', (from, { id }) => {
+  listen(subject, 'survey', (from, { id, attachment }) => {
     const [wallMs, startMs] = [clock.now(), clock.monotonic()];
-    void report().then((own) =>
+    void report(attachment).then((own) =>
       send(replySubject(from), { type: 'reply', id, wallMs, tookMs: clock.monotonic() - startMs, report: own }),
     );
   });
 
-  return (nodes) =>
+  return (nodes, attachment) =>
     new Promise((resolve) => {
       const replies = new Map<string, SurveyReply>();
       const missing = new Set(nodes);
@@ -93,7 +96,7 @@ export function openSurvey(options: SurveyOptions): Survey {
       };
       const replySubjects = [replySubject(speaker.nodeId), ...(hearsAgents ? [ofAgents] : [])];
       const subscriptions = replySubjects.map((on) => listen(on, 'reply', onReply));
-      send(subject, { type: 'survey', id });
+      send(subject, { type: 'survey', id, attachment });
     });
 }
 

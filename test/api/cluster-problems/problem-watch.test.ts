@@ -1,6 +1,7 @@
 /** The leader's watch, with the real state machine and scripted reports. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { CurrentProblems } from '../../../src/api/cluster-problems/current-problems.ts';
 import type { BriefReport } from '../../../src/api/cluster-problems/find-problems.ts';
 import { ProblemWatch } from '../../../src/api/cluster-problems/problem-watch.ts';
 import { ROUND_MS } from '../../../src/api/cluster-problems/start-watches.ts';
@@ -15,6 +16,7 @@ const DUE = { expiresMs: NOON_MS + 3_600_000, hasExpired: false };
 class World {
   readonly machine = new Machine();
   readonly servers = new Map<string, BriefReport | 'down' | 'silent'>(NAMES.map((name) => [name, HEALTHY]));
+  readonly current = new CurrentProblems(this.machine.clock);
   backupFailure: string | null | undefined = null;
   submissions = 0;
   #watch = this.#newWatch();
@@ -25,7 +27,7 @@ class World {
   }
 
   skipRound(): Promise<void> {
-    return this.#watch.reset();
+    return this.#watch.roundWithoutSubscriber();
   }
 
   /** Returns the new notifications: `+` for a problem, and `-` for a recovery. */
@@ -50,6 +52,7 @@ class World {
     return new ProblemWatch({
       reader: { get: (key) => (key === 'meta' ? machine.state.meta : machine.state.get(key)) as never },
       clock: machine.clock,
+      current: this.current,
       makeRequestId: () => '',
       backend: {
         isLeading: () => true,
@@ -215,4 +218,79 @@ test('after a time without subscribers, a lasting problem is reported again, and
   world.servers.set('s2', HEALTHY);
 
   assert.deepEqual(await world.pass(100), ['+server-down s3']);
+});
+
+test('without a subscriber, a problem is shown until it ends, across a failover and without log entries', async () => {
+  const world = new World();
+  const shown = async (backupFailure: World['backupFailure']): Promise<readonly string[]> => {
+    world.backupFailure = backupFailure;
+    world.failOver();
+    await world.skipRound();
+    return world.current.list().map(({ text }) => text);
+  };
+  world.servers.set('s2', 'down');
+
+  assert.deepEqual([await shown('full'), await shown(undefined), await shown(null)], [['full'], ['full'], []]);
+  assert.equal(world.submissions, 0);
+});
+
+test("a follower shows the leader's problems of known kinds, for a minute", () => {
+  const { current, machine } = new World();
+  const problem = { kind: 'low-disk', subject: 's2', text: 'low', advice: 'Free some.' };
+
+  current.replace([problem, { ...problem, kind: 'of-a-later-build' }, null]);
+  current.replace(undefined);
+  assert.deepEqual(current.list(), [problem]);
+  machine.clock.advance(60_000);
+
+  assert.deepEqual(current.list(), []);
+});
+
+function cutOffFrom(...names: readonly string[]): BriefReport {
+  const problems = names.map((to) => ({ to, cause: 'port', address: null, detail: `${to} is blocked` }) as const);
+  return { ...HEALTHY, links: { problems, isPending: false } };
+}
+
+test('broken links, also between followers, are one problem, which ends only when all links work', async () => {
+  const world = new World();
+
+  world.servers.set('s2', cutOffFrom('s3')).set('s3', cutOffFrom('s2'));
+  assert.deepEqual([await world.pass(60), await world.pass(10)], [[], ['+broken-link']]);
+  assert.match(world.current.list()[0]?.text ?? '', /^there is no link between s2 and s3, so .*s3 is blocked/);
+  world.servers.set('s2', cutOffFrom());
+  for (const report of [cutOffFrom('s1'), 'silent', { links: { problems: [], isPending: true } }] as const) {
+    world.servers.set('s3', report);
+    world.failOver();
+    assert.deepEqual(await world.pass(200), []);
+  }
+  world.servers.set('s3', cutOffFrom());
+
+  assert.deepEqual(await world.pass(200), ['-broken-link']);
+});
+
+test('the links to a restarting or dead server are no problem of their own', async () => {
+  const world = new World();
+  const restart = async (name: string, seconds: number): Promise<readonly string[]> => {
+    for (const other of NAMES) world.servers.set(other, other === name ? 'down' : cutOffFrom(name));
+    const sent = await world.pass(seconds);
+    world.servers.set(name, cutOffFrom());
+    return [...sent, ...(await world.pass(10))];
+  };
+
+  for (const name of [...NAMES, ...NAMES]) assert.deepEqual(await restart(name, 50), []);
+
+  assert.deepEqual(await restart('s2', 600), ['+server-down s2']);
+});
+
+test('a broken link is not recorded while a server of level 14 may become the leader', async () => {
+  const world = new World();
+  const { state } = world.machine;
+  const { meta } = state;
+  world.servers.set('s2', cutOffFrom('s3'));
+
+  state.meta = { ...meta, featureLevel: 14 };
+  assert.deepEqual(await world.pass(200), []);
+  state.meta = meta;
+
+  assert.deepEqual(await world.pass(10), ['+broken-link']);
 });

@@ -44,7 +44,7 @@ class World {
     return this;
   }
 
-  async pass(seconds: number, step: 'round' | 'reset' = 'round'): Promise<readonly string[]> {
+  async pass(seconds: number, step: 'round' | 'roundWithoutSubscriber' = 'round'): Promise<readonly string[]> {
     for (let ms = 0; ms < seconds * 1_000; ms += ROUND_MS) {
       this.clock.advance(ROUND_MS);
       await Promise.all([...this.#watches.values()].map((watch) => watch[step]()));
@@ -80,7 +80,7 @@ test('no recovery is sent after a time without subscribers', async () => {
   await world.pass(70);
 
   world.hasLeader = true;
-  await world.pass(10, 'reset');
+  await world.pass(10, 'roundWithoutSubscriber');
 
   assert.deepEqual(await world.start('s1').pass(300), []);
 });
@@ -90,7 +90,7 @@ test('nothing is checked until a rule asks, and then a held level is logged once
   const rules: Rule[] = [{ labels: {}, on: null, to: ['ops'] }];
   const calls: string[] = [];
   const stop = startWatches({
-    watches: [{ round: async () => void calls.push('round'), reset: async () => {} }],
+    watches: [{ round: async () => void calls.push('round'), roundWithoutSubscriber: async () => {} }],
     loadReceivers: async () => {},
     rules: () => ({ rules, receivers: new Map(), ownersOn: [] }),
     levelIssues: () => ['hold-feature-level is set on s1'],
