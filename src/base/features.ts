@@ -36,6 +36,7 @@ export const FEATURES = {
   'new-errors': [14, 'A new or returning error group reopens an acknowledged problem; groups ignore dates'],
   'omitted-inputs': [13, 'A workflow run counts the inputs that are too large to pass on'],
   'omitted-results': [12, 'A step records that its result was too large for its children'],
+  'ordered-delivery': [15, 'A retried notification keeps its position, and is abandoned for each receiver separately'],
   'overlapping-subjects': [12, "A job's NATS subjects may overlap"],
   'owed-work': [14, 'Retries and backfills skip work that another repair has done or claimed'],
   'packed-runs': [12, 'Short rows and log entries for runs that succeed'],

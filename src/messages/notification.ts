@@ -23,10 +23,7 @@ export interface JobNotification {
   readonly kind?: AttentionKind;
   /** Set if it concerns the cluster. Receivers treat each problem like a job that has `failed` or `recovered`. */
   readonly cluster?: ClusterNews;
-  /**
-   * The run is for an earlier time than the job's current problem, so a heartbeat monitor must not count it. With
-   * `cluster`: there is a later notification about the same problem.
-   */
+  /** The run is for an earlier time than the job's current problem, so a heartbeat monitor must not count it. */
   readonly isOutdated?: true;
   readonly atMs: number;
   /** An earlier leader may have sent it, or an earlier attempt may have arrived without a response. */
@@ -120,10 +117,14 @@ export interface DeliveryFailure {
   readonly error: string;
   /** This or an earlier attempt got no response, so the notification may have arrived anyway. */
   readonly mayHaveIt?: true;
-  /** It was not sent, because the receiver was busy with other notifications. */
+  /** No attempt has failed since the last recorded result. */
   readonly isUntried?: true;
   /** The failure is permanent, so delivery to this receiver is not retried. */
   readonly isFinal?: true;
+  /** The HTTP status, or the SMTP reply code for the recipient or content. Not stored. */
+  readonly status?: number;
+  /** The receiver asked for a pause, with `Retry-After` or status 429. Not stored. */
+  readonly pauseMs?: number;
 }
 
 export interface Undelivered extends DeliveryFailure {
@@ -137,10 +138,9 @@ export interface Notifier {
   load?(recordsIndex: number): Promise<void>;
   /** Calls back with this server's subscriptions immediately, and again after each reload (SIGHUP). */
   onSubscriptions(listener: (wishes: readonly NotificationSubscription[]) => void): void;
-  /**
-   * Returns the receivers that were not reached. `only` restricts a retry to those that failed earlier; null sends to
-   * all subscribers. Resolves within a minute and never rejects.
-   */
+  /** Returns the receiver names and email addresses that the rules select. */
+  recipients(message: JobNotification): readonly string[];
+  /** Makes one attempt for each receiver in `only`, or for all subscribers if it is null. Returns those not reached. */
   send(message: JobNotification, only: readonly string[] | null): Promise<readonly Undelivered[]>;
   /** Like `send`, for output processors. */
   process(output: OutputDue, only: readonly string[] | null): Promise<readonly Undelivered[]>;

@@ -1,7 +1,7 @@
 /** Passes an execution's full output to its job's processors. The run has finished, so they cannot delay or fail it. */
 import { readableText } from '../base/text/readable-text.ts';
 import { describeEnding } from '../jobs/runs/describe-outcome.ts';
-import { DeliveryLanes } from './delivery-lanes.ts';
+import { attemptDelivery } from './delivery-attempt.ts';
 import type { Notifier, NotifierTools, OutputDue, Undelivered } from './notification.ts';
 import type { ProcessorTools, Result } from './processors/processor.ts';
 import { openProcessor } from './processors/processors.ts';
@@ -18,11 +18,9 @@ export interface OutputProcessingOptions
 
 export class OutputProcessing implements Pick<Notifier, 'process'> {
   readonly #options: OutputProcessingOptions;
-  readonly #lanes: DeliveryLanes;
 
   constructor(options: OutputProcessingOptions) {
     this.#options = options;
-    this.#lanes = new DeliveryLanes(options.clock);
   }
 
   async process(execution: OutputDue, only: readonly string[] | null): Promise<readonly Undelivered[]> {
@@ -31,8 +29,7 @@ export class OutputProcessing implements Pick<Notifier, 'process'> {
     const done = Object.entries(execution.processors).map(async ([name, given]): Promise<readonly Undelivered[]> => {
       const process = openProcessor(name, given);
       if (process === null || !(only?.includes(name) ?? true)) return [];
-      // Read the output only once the delivery has a slot, so that few outputs are in memory at once.
-      const failure = await this.#lanes.run(laneOf(name, given), async (signal) => {
+      const failure = await attemptDelivery(clock, async (signal) => {
         const result = await this.#readResult(execution);
         signal.throwIfAborted();
         await process(result, tools, signal);
@@ -59,9 +56,4 @@ export class OutputProcessing implements Pick<Notifier, 'process'> {
       variables: variablesOf(source, { ...this.#options, publicUrl: sender.post.publicUrl }),
     };
   }
-}
-
-/** Returns the name of the delivery queue. Jobs that send to the same host share one. */
-function laneOf(name: string, { url = '' }: Readonly<Record<string, string>>): string {
-  return name === 'http' ? `http ${/^[^/]*\/\/[^/?#]*/.exec(url.trim().toLowerCase())}` : name;
 }

@@ -51,12 +51,6 @@ export function clusterRecipients({ rules }: Rules, event: ClusterEvent): readon
   return [...new Set(rules.flatMap(({ on, to }) => (on?.includes(event) ? to : [])))].filter((name) => name !== OWNER);
 }
 
-/** A late retry must not reopen an incident that a later notification has resolved, or the reverse. */
-export function isSupersededFor(rules: Rules, { cluster, isOutdated }: JobNotification, name: string): boolean {
-  if (cluster === undefined || !isOutdated) return false;
-  return CLUSTER_EVENT_NAMES.every((event) => clusterRecipients(rules, event).includes(name));
-}
-
 /** Returns the recipients of any event type for the notification's job, or every recipient if it is null. */
 export function allRecipients(rules: Rules, message: JobNotification | null): readonly string[] {
   const all =

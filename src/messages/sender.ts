@@ -1,14 +1,12 @@
 /**
- * Sends each notification to the recipients that the rules select.
- *
- *   notification ─► recipientsOf (`routing.ts`) ─► one lane each (`delivery-lanes.ts`) ─► receivers/ or email
- *                                                      └─► failed recipients, with reasons
+ * Renders a notification and sends it to receivers or email addresses. Order, pace and retries are up to the leader
+ * (`delivery-lane.ts`); tests and notices bypass its queue.
  */
 
 import { once } from 'node:events';
 import type { Clock } from '../base/clock.ts';
 import { lruSet } from '../base/lru-map.ts';
-import { DeliveryLanes } from './delivery-lanes.ts';
+import { attemptDelivery } from './delivery-attempt.ts';
 import type { DeliveryFailure, JobNotification, Notifier, Undelivered } from './notification.ts';
 import { oneLine } from './plain-text.ts';
 import type { Send, Tools } from './receivers/receiver.ts';
@@ -24,7 +22,6 @@ import {
 import {
   allRecipients,
   clusterRecipients,
-  isSupersededFor,
   type ReceiverDefaults,
   type Rules,
   recipientsOf,
@@ -61,12 +58,13 @@ export interface DeliveryResult {
   readonly error: string | null;
 }
 
-/** All emails share one delivery queue (lane), since they go through one SMTP server. */
-const MAIL_LANE = '@';
+/** Concurrent emails for one notification. */
+const MAILS_MAX = 4;
+/** The longest `Retry-After` that a test or notice waits for, since nothing retries it later. */
+const PAUSE_MS_MAX = 10_000;
 
-export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'send'> {
+export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'recipients' | 'send'> {
   readonly #options: NotificationSenderOptions;
-  readonly #lanes: DeliveryLanes;
   readonly #sendMail: SendMail;
   readonly #listeners: ((subscriptions: readonly NotificationSubscription[]) => void)[] = [];
   #config: NotificationConfig;
@@ -74,7 +72,6 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
   constructor(config: NotificationConfig, options: NotificationSenderOptions) {
     this.#config = config;
     this.#options = options;
-    this.#lanes = new DeliveryLanes(options.clock);
     this.#sendMail = deduplicateRetries(options.sendMail);
   }
 
@@ -94,13 +91,13 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
     listener(storedSubscriptions(this.#config));
   }
 
-  /** A retry uses `only`, not the current rules, so that a rule change cannot hide a failed delivery. */
+  recipients(message: JobNotification): readonly string[] {
+    return recipientsOf(this.#config, message);
+  }
+
   async send(message: JobNotification, only: readonly string[] | null): Promise<readonly Undelivered[]> {
     const rendered = renderNotification(message, this.#sender);
-    const names = (only ?? recipientsOf(this.#config, message)).filter(
-      (name) => !isSupersededFor(this.#config, message, name),
-    );
-    const sent = await this.#sendTo(names, rendered, this.#lanes);
+    const sent = await this.#sendTo(only ?? this.recipients(message), rendered);
     const earlier = message.mayBeRepeated ? { mayHaveIt: true as const } : {};
     return sent.flatMap(({ receiver, failure }) => (failure === null ? [] : [{ receiver, ...failure, ...earlier }]));
   }
@@ -112,7 +109,7 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
     const names = allRecipients(this.#config, job === null ? null : rendered.message).filter(
       (name) => only === undefined || name === only,
     );
-    const sent = await this.#sendTo(names, rendered, new DeliveryLanes(clock));
+    const sent = await this.#sendTo(names, rendered, PAUSE_MS_MAX);
     return sent.map(({ receiver, failure }) => ({ receiver, error: failure?.error ?? null }));
   }
 
@@ -125,7 +122,7 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
         (this.#config.receivers.get(name) ?? EMAIL_DEFAULTS).readers === 'people' && !subscribers.includes(name),
     );
     const rendered = renderNotice({ title, happening: 'notice' }, clock.now(), this.#sender);
-    const sent = await this.#sendTo(names, rendered, this.#lanes);
+    const sent = await this.#sendTo(names, rendered, PAUSE_MS_MAX);
     return sent.filter(({ failure }) => failure === null).length;
   }
 
@@ -137,12 +134,26 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 's
   #sendTo(
     names: readonly string[],
     rendered: RenderedNotification,
-    lanes: DeliveryLanes,
+    pauseMsMax: number = Number.NEGATIVE_INFINITY,
   ): Promise<readonly { readonly receiver: string; readonly failure: DeliveryFailure | null }[]> {
+    const { clock } = this.#options;
+    const attempt = async (receiver: string): Promise<DeliveryFailure | null> => {
+      const send = (signal: AbortSignal): Promise<void> => this.#sendOne(receiver, rendered, signal);
+      const failure = await attemptDelivery(clock, send);
+      const pauseMs = failure?.pauseMs;
+      if (pauseMs === undefined || pauseMs > pauseMsMax) return failure;
+      await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+      return attemptDelivery(clock, send);
+    };
+    const mails: Promise<DeliveryFailure | null>[] = [];
     return Promise.all(
       names.map(async (receiver) => {
-        const lane = receiver.includes('@') ? MAIL_LANE : receiver;
-        return { receiver, failure: await lanes.run(lane, (signal) => this.#sendOne(receiver, rendered, signal)) };
+        if (!receiver.includes('@')) return { receiver, failure: await attempt(receiver) };
+        // If the SMTP server does not respond, the remaining emails fail without a timeout of their own.
+        const queued = mails.at(-MAILS_MAX)?.then((failure) => (failure?.mayHaveIt ? failure : attempt(receiver)));
+        const mailed = queued ?? attempt(receiver);
+        mails.push(mailed);
+        return { receiver, failure: await mailed };
       }),
     );
   }

@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { atAddress, messageOf } from '../base/errors.ts';
 import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/net/system-outgoing.ts';
 import type { Renderer } from '../jobs/options/templates.ts';
-import { PermanentFailure } from './delivery-lanes.ts';
+import { PermanentFailure } from './delivery-attempt.ts';
 
 export interface MailServer {
   readonly host: string;
@@ -82,14 +82,17 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
   await mailed.catch((error: unknown) => {
     forgetProbe(host, port);
     const named = atAddress(`${host}:${port}`, error);
-    throw isFinal(error) ? new PermanentFailure(messageOf(named)) : named;
+    const { permanent, command = '', responseCode }: SmtpError = Object(error);
+    // Login and sender errors are retried even if they are permanent: settings may change.
+    if (!['RCPT TO', 'DATA'].includes(command)) throw named;
+    throw permanent ? new PermanentFailure(messageOf(named)) : Object.assign(Object(named), { status: responseCode });
   });
 }
 
-/** A permanent rejection of the recipient or content. Login and sender errors are retried: settings may change. */
-function isFinal(error: unknown): boolean {
-  const { permanent, command = '' } = error as { readonly permanent?: boolean; readonly command?: string };
-  return permanent === true && ['RCPT TO', 'DATA'].includes(command);
+interface SmtpError {
+  readonly permanent?: boolean;
+  readonly command?: string;
+  readonly responseCode?: number;
 }
 
 const LOOPBACK = /^(?:localhost|127\.[\d.]+|::1)$/i;

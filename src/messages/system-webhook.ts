@@ -2,7 +2,6 @@
 
 import type { IncomingMessage } from 'node:http';
 import { addAbortSignal } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
 import { atAddress } from '../base/errors.ts';
 import { openRequest, viaProxyText } from '../base/net/system-outbound-request.ts';
 import { retryAfterMs } from '../base/net/system-retry-after.ts';
@@ -35,11 +34,6 @@ export class HttpStatusError extends Error {
   }
 }
 
-const TOO_MANY_REQUESTS = 429;
-/** Must fit in a delivery attempt, which times out after 20 s. */
-const PAUSE_MS_MAX = 10_000;
-const PAUSE_MS_MIN = 50;
-
 /** How much of an error response is read. */
 const REASON_BYTES = 300;
 /** How much of a successful response `askPost` reads. */
@@ -47,13 +41,8 @@ const RESPONSE_BYTES = 4_000;
 /** How long an unneeded response body is drained. It may never end. */
 const DRAIN_MS = 2_000;
 
-/** Retries once after a 429 with a short `Retry-After`, which Slack sends above a few messages per second. */
 export async function sendPost(post: PostRequest, signal: AbortSignal): Promise<void> {
-  const response = await exchange(post, signal).catch((error: unknown) => {
-    const { status = 0, pauseMs = null } = error instanceof HttpStatusError ? error : {};
-    if (status !== TOO_MANY_REQUESTS || pauseMs === null || pauseMs > PAUSE_MS_MAX) throw error;
-    return pause(Math.max(PAUSE_MS_MIN, pauseMs), undefined, { signal }).then(() => exchange(post, signal));
-  });
+  const response = await exchange(post, signal);
   // Drain the response for a while: some servers abort their work when the client disconnects.
   addAbortSignal(AbortSignal.timeout(DRAIN_MS), response.resume());
 }

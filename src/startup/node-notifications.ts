@@ -73,6 +73,7 @@ export function startMessenger({
       return {
         load: (recordsIndex) => receivers.load(recordsIndex),
         onSubscriptions: (listener) => sender.onSubscriptions(listener),
+        recipients: (message) => sender.recipients(message),
         send: (message, only) => sender.send(message, only),
         process: (output, only) => processing.process(output, only),
       };

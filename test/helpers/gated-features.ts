@@ -90,6 +90,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'new-errors',
   'omitted-inputs',
   'omitted-results',
+  'ordered-delivery',
   'owed-work',
   'packed-runs',
   'payload-lanes',

@@ -6,7 +6,7 @@ import { NotificationSender } from '../../src/messages/sender.ts';
 import { test } from '../helpers/slow.ts';
 import { NO_NOTIFICATIONS, sampleNotification } from './sample-notification.ts';
 
-test('a burst of 1,000 emails is fully delivered over at most 4 connections', { slow: true }, async () => {
+test('a notification for 1,000 addresses is fully delivered over at most 4 connections', { slow: true }, async () => {
   let [inFlight, peak, count] = [0, 0, 0];
   const sender = new NotificationSender(
     buildNotificationConfig({ ...NO_NOTIFICATIONS, mailHost: '127.0.0.1' }, null, []),
@@ -25,12 +25,11 @@ test('a burst of 1,000 emails is fully delivered over at most 4 connections', { 
     },
   );
 
-  const undelivered = await Promise.all(
-    Array.from({ length: 1_000 }, (_unused, number) =>
-      sender.send(sampleNotification({}, { ownerEmail: `p${number % 300}@example.org` }), null),
-    ),
+  const undelivered = await sender.send(
+    sampleNotification(),
+    Array.from({ length: 1_000 }, (_unused, number) => `p${number}@example.org`),
   );
 
-  assert.deepEqual(undelivered.flat(), []);
+  assert.deepEqual(undelivered, []);
   assert.deepEqual([peak, count], [4, 1_000]);
 });

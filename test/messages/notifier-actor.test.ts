@@ -4,7 +4,7 @@ import type { Notifier } from '../../src/messages/notification.ts';
 import { createNotifierActor, NOOP_NOTIFIER, type NotifierAnswer } from '../../src/messages/notifier-actor.ts';
 import { sampleNotification } from './sample-notification.ts';
 
-test('a notification that fails to render is reported as undelivered, and retried for all recipients', async () => {
+test('a notification that fails to render is reported as undelivered to all recipients', async () => {
   const attemptedRecipients: (readonly string[] | null)[] = [];
   const sender: Notifier = {
     ...NOOP_NOTIFIER,
@@ -18,10 +18,9 @@ test('a notification that fails to render is reported as undelivered, and retrie
     new Promise<NotifierAnswer>((reply) => actor.receive({ type: 'send', message: sampleNotification(), only }, reply));
 
   const response = await send(null);
-  await send(['']);
 
   assert.deepEqual(response, { type: 'sent', undelivered: [{ receiver: '', error: 'Invalid time value' }] });
-  assert.deepEqual(attemptedRecipients, [null, null]);
+  assert.deepEqual(attemptedRecipients, [null]);
 });
 
 test('a notification waits for the stored receivers, and is retried if they cannot be read', async () => {

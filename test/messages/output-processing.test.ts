@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
-import { EventEmitter, once } from 'node:events';
+import { once } from 'node:events';
 import { closeSync, constants, openSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
@@ -209,31 +209,6 @@ test('a failing processor is reported with the reason, and the other processors 
     { receiver: 'fluent', error: 'FLUENTBIT_HOST is not set in the environment of the server' },
   ]);
   assert.equal((await readdir(directory)).length, 1);
-});
-
-test('output is read only when a delivery slot is free, and jobs that send to one host share its slots', async () => {
-  const arrivals = new EventEmitter();
-  const receiver = await startWebReceiver(() => {
-    arrivals.emit(`${receiver.requests.length}`);
-    return null;
-  });
-  after(() => receiver.close());
-  const fourthArrival = once(arrivals, '4');
-  let readCount = 0;
-  const outputOf = async () => {
-    readCount += 1;
-    return Buffer.from(FULL_OUTPUT);
-  };
-  const processing = processingWith({ outputOf });
-  const processors = { http: { url: `${receiver.url}/{{.JobName}}` } };
-
-  for (let number = 0; number < 100; number += 1) {
-    const job = { ...sampleNotification().job, name: `backup-${number}` };
-    void processing.process({ ...execution(processors), job }, null);
-  }
-  await fourthArrival;
-
-  assert.equal(readCount, 4);
 });
 
 test('unreadable output is reported as undelivered, so that it can be retried', async () => {

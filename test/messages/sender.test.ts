@@ -136,7 +136,7 @@ test('long output is truncated to its tail to fit one Slack or Discord message',
   assert.match(text, /\n```\n(&(lt|amp|gt);)+end\n```$/);
 });
 
-test('a 429 response with a short Retry-After is retried', async () => {
+test('a notice, which is not queued, is retried once after a short Retry-After', async () => {
   // https://docs.slack.dev/apis/web-api/rate-limits
   let requestCount = 0;
   const receiver = await startWebReceiver(() => {
@@ -149,9 +149,9 @@ test('a 429 response with a short Retry-After is retried', async () => {
     { receivers: { ops: { type: 'slack', url: receiver.url } }, rules: [{ to: 'ops' }] },
   );
 
-  const undelivered = await sender.send(sampleNotification(), null);
+  const reached = await sender.notify('The backup failed');
 
-  assert.deepEqual([undelivered, requestCount], [[], 2]);
+  assert.deepEqual([reached, requestCount], [1, 2]);
 });
 
 test('heartbeat monitors are pinged on start, success and failure', async () => {
@@ -242,7 +242,7 @@ test('only failed receivers are reported, with their response, and retried', asy
   const first = await sender.send(sampleNotification(), null);
   const second = await sender.send(sampleNotification(), ['bad']);
 
-  assert.deepEqual(first, [{ receiver: 'bad', error: 'status 503: out of order' }]);
+  assert.deepEqual(first, [{ receiver: 'bad', error: 'status 503: out of order', status: 503 }]);
   assert.deepEqual(second, first);
   assert.deepEqual([healthy.requests.length, failing.requests.length], [1, 2]);
 });

@@ -11,7 +11,11 @@ import { decodeFrame } from '../../src/cluster/transport/json-frame.ts';
 import { Dispatcher } from '../../src/dispatcher/dispatcher.ts';
 import type { FromNode, ToNode } from '../../src/executors/protocol.ts';
 import type { Undelivered } from '../../src/messages/notification.ts';
-import type { NotifierAnswer, NotifierMessage } from '../../src/messages/notifier-actor.ts';
+import type {
+  DeliveryRequest as Delivery,
+  NotifierAnswer,
+  NotifierMessage,
+} from '../../src/messages/notifier-actor.ts';
 import type { NotificationSubscription } from '../../src/messages/subscriptions.ts';
 import type { Entry, ProposeAnswer, RaftAnswer, RaftEvent, RaftRequest } from '../../src/raft/model/raft-protocol.ts';
 import { ClusterTime } from '../../src/scheduler/leader/cluster-time.ts';
@@ -66,8 +70,6 @@ class StubRaft implements Actor<RaftRequest, RaftAnswer> {
   }
 }
 
-type Delivery = Exclude<NotifierMessage, { readonly type: 'wishes' }>;
-
 /** A server's state, scheduler, dispatcher and calls actors, on virtual time and with a Raft stub. */
 export class Server {
   readonly machine = new Machine();
@@ -84,6 +86,9 @@ export class Server {
   readonly proposedBytes: number[] = [];
   /** The applied index at the time of each proposal. */
   readonly proposedAt: number[] = [];
+  /** The receivers of every notification; '' stands for all subscribers. */
+  recipients: readonly string[] = [''];
+  deliveryMs = 0;
   holdsReads = false;
   /** The leader that Raft reports as having confirmed a read. */
   leader = 's1';
@@ -176,9 +181,13 @@ export class Server {
       create: () => ({
         receive: (message, reply) => {
           if (message.type === 'wishes') return reply({ type: 'wishes', wishes: this.subscriptions });
+          if (message.type === 'route')
+            return reply({ type: 'routed', recipients: message.messages.map(() => this.recipients) });
           this.deliveries.push(message);
           const undelivered = this.deliver(message);
-          if (undelivered !== null) reply({ type: 'sent', undelivered });
+          if (undelivered === null) return;
+          if (this.deliveryMs === 0) reply({ type: 'sent', undelivered });
+          else clock.after(this.deliveryMs, () => reply({ type: 'sent', undelivered }));
         },
       }),
     });

@@ -1,6 +1,7 @@
 /** Interfaces between the scheduler actor, which runs on the leader, and the components that it hosts. */
 
 import type { AskOutcome } from '../../actors/actor.ts';
+import type { Timer } from '../../base/clock.ts';
 import { CodedError } from '../../base/errors.ts';
 import type { Finish } from '../../jobs/execution.ts';
 import type { RaftAnswer, RaftRequest } from '../../raft/model/raft-protocol.ts';
@@ -38,7 +39,7 @@ export interface Leader {
   propose(command: Command, settled?: (outcome: AskOutcome<RaftAnswer>) => void): void;
   askRaft(request: RaftRequest, deadlineMs: number, answered: (outcome: AskOutcome<RaftAnswer>) => void): void;
   /** `run` executes inside the actor, and is dropped if leadership has changed. `looseMs` is the timer slack. */
-  after(delayMs: number, run: () => void, looseMs?: number): void;
+  after(delayMs: number, run: () => void, looseMs?: number): Timer;
   /** Wraps `run` so that it can be called from outside the actor. */
   bindToActor(run: () => void): () => void;
   /** Gives freed slots to waiting runs first, then to due jobs. */

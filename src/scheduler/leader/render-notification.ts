@@ -7,35 +7,26 @@ import { describeMiss, describeNodeShortage, describeWait, type WaitContext } fr
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';
-import type { ClusterNews } from '../../messages/cluster-events.ts';
 import { type JobNotification, runDurationMs } from '../../messages/notification.ts';
-import type { NotifierMessage } from '../../messages/notifier-actor.ts';
+import type { DeliveryRequest } from '../../messages/notifier-actor.ts';
 import { clusterNotification } from '../../messages/render.ts';
 import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import type { MessageRow, NotifiedEvent, RunSummary } from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { findRun, stateOfRun } from '../state/model/run-lookup.ts';
-import { episodesOf, findEpisode } from '../state/notifications/cluster-problems.ts';
 import type { Roster } from './cache/roster.ts';
 import type { Leader } from './leader.ts';
 
 export function notificationFromRow(
   state: State,
-  { about, term: writtenIn, tries, undelivered }: MessageRow,
-  { term, cache }: Pick<Leader, 'term' | 'cache'>,
-): Exclude<NotifierMessage, { type: 'wishes' }> {
-  const mayHaveIt = undelivered === null ? tries > 0 : undelivered.some((failure) => failure.mayHaveIt);
-  const mayBeRepeated = mayHaveIt || writtenIn !== term;
-  const only = undelivered?.map(({ receiver }) => receiver) ?? null;
-  if (about.type === 'cluster') {
-    const isOutdated = tries > 0 && isSuperseded(state, about);
-    return {
-      type: 'send',
-      message: { ...clusterNotification(about, mayBeRepeated), ...(isOutdated && { isOutdated }) },
-      only,
-    };
-  }
+  { about, undelivered }: MessageRow,
+  { cache }: Pick<Leader, 'cache'>,
+): DeliveryRequest {
+  const mayBeRepeated = undelivered?.some(({ mayHaveIt }) => mayHaveIt) ?? false;
+  const receivers = undelivered?.map(({ receiver }) => receiver) ?? [''];
+  const only = receivers.includes('') ? null : receivers;
+  if (about.type === 'cluster') return { type: 'send', message: clusterNotification(about, mayBeRepeated), only };
   const uid = about.type === 'news' ? about.uid : partsOfRun(about.run)[0];
   const { nextMs = null, paused = null, lastSuccessMs = null } = state.get(keys.status(uid)) ?? {};
   const job: JobNotification['job'] = { ...about.job, nextMs };
@@ -66,12 +57,6 @@ export function notificationFromRow(
     ...(isForPrograms === true ? { isForPrograms } : {}),
   };
   return { type: 'send', message, only };
-}
-
-function isSuperseded(state: State, { problem, happening }: ClusterNews): boolean {
-  const latest = findEpisode(episodesOf(state), problem);
-  if (happening === 'cluster-problem') return latest?.problem.id !== problem.id || latest.endedMs !== null;
-  return latest !== undefined && latest.problem.id !== problem.id;
 }
 
 /** A paused job sends nothing more until it is resumed, so the notification must say so. */

@@ -144,42 +144,26 @@ test('a missed start deadline sends a notification with the tag that no node mat
   );
 });
 
-test('a notification is resent only to the failed receiver, flagged as a repeat if it may have arrived', () => {
-  for (const mayHaveArrived of [true, undefined]) {
-    const { server, fail } = setup();
-    const failure = { receiver: 'webhook hooks.example.org', error: 'status 503' };
-    server.deliver = () => [mayHaveArrived ? { ...failure, mayHaveIt: mayHaveArrived } : failure];
-    fail();
-
-    server.deliver = () => [];
-    server.advance(MINUTE_MS + 6 * SECOND_MS, ['n1']);
-
-    const [first, second, ...others] = sentNotifications(server);
-    assert.deepEqual([first?.id === second?.id, others], [true, []]);
-    assert.deepEqual(
-      server.deliveries.map(({ only }) => only),
-      [null, ['webhook hooks.example.org']],
-    );
-    assert.deepEqual([first?.mayBeRepeated, second?.mayBeRepeated], [false, mayHaveArrived === true]);
-    assert.equal(server.machine.state.meta.messages?.due, 0);
-  }
-});
-
-test('a resent notification is flagged as a possible repeat if any failed receiver may already have received it', () => {
+test('a notification is resent only to the failed receivers, flagged as a repeat where it may have arrived', () => {
   const { server, fail } = setup();
-  server.deliver = () => [
-    { receiver: 'ops@example.org', error: 'connection refused' },
-    { receiver: 'webhook hooks.example.org', error: 'no answer in time', mayHaveIt: true },
-  ];
+  const failures = [
+    { receiver: 'down', error: 'connection refused' },
+    { receiver: 'slow', error: 'no answer in time', mayHaveIt: true },
+  ] as const;
+  server.recipients = ['good', 'down', 'slow'];
+  server.deliver = ({ only }) => failures.filter(({ receiver }) => only?.includes(receiver));
   fail();
 
   server.deliver = () => [];
-  server.advance(MINUTE_MS + 6 * SECOND_MS, ['n1']);
+  server.advance(MINUTE_MS, ['n1']);
 
+  const sent = sentNotifications(server);
+  assert.equal(new Set(sent.map(({ id }) => id)).size, 1);
   assert.deepEqual(
-    sentNotifications(server).map(({ mayBeRepeated }) => mayBeRepeated),
-    [false, true],
+    server.deliveries.map(({ only }, index) => `${only} ${sent[index]?.mayBeRepeated}`),
+    ['good false', 'down false', 'slow false', 'down false', 'slow true'],
   );
+  assert.equal(server.machine.state.meta.messages?.due, 0);
 });
 
 test('notifications of failures below the `notify.after` threshold are flagged for automated subscribers only', () => {
@@ -197,32 +181,6 @@ test('notifications of failures below the `notify.after` threshold are flagged f
   );
 });
 
-test('a notification deferred because its receiver was busy is retried within seconds', () => {
-  const { server, fail } = setup();
-  server.deliver = () => [{ receiver: 'ops', error: 'other messages are still on their way to it', isUntried: true }];
-  fail();
-  server.deliver = () => [];
-
-  server.advance(11 * SECOND_MS, ['n1']);
-
-  assert.equal(sentNotifications(server).length, 2);
-  assert.equal(server.machine.state.meta.messages?.due, 0);
-});
-
-test('a hanging delivery does not block other notifications', () => {
-  const { server, fail } = setup();
-  server.deliver = () => null;
-  fail();
-  server.deliver = () => [];
-
-  fail();
-
-  assert.equal(sentNotifications(server).length, 2);
-  assert.equal(server.machine.state.meta.messages?.due, 1);
-  server.advance(4 * MINUTE_MS, ['n1']);
-  assert.equal(server.machine.state.meta.messages?.due, 0);
-});
-
 test("a run's end notification waits for its start notification, even if delivery of the start notification hangs", () => {
   const { server, fail } = setup({ notify: { on: ['started', 'failed'], to: ['ops'] } });
   server.deliver = () => null;
@@ -235,7 +193,10 @@ test("a run's end notification waits for its start notification, even if deliver
   server.deliver = () => [];
   server.advance(2 * MINUTE_MS, ['n1']);
 
-  assert.equal(sentNotifications(server)[1]?.happening, 'failed');
+  assert.deepEqual(
+    sentNotifications(server).map(({ happening }) => happening),
+    ['started', 'started', 'failed'],
+  );
 });
 
 test('a new leader resends notifications with no recorded delivery result, flagged as possible repeats', () => {
@@ -336,8 +297,7 @@ test('a delivery error too large for a log entry does not block other notificati
 
   fail();
 
-  assert.equal(server.machine.state.meta.messages?.due, 1);
-  server.advance(MINUTE_MS + 6 * SECOND_MS, ['n1']);
+  assert.equal(sentNotifications(server).length, 3);
   assert.equal(server.machine.state.meta.messages?.due, 0);
 });
 

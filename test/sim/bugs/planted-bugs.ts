@@ -406,8 +406,15 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: 'a new leader ignores pending notifications',
     file: 'scheduler/leader/notification-dispatcher.js',
-    find: 'this.#readDue();\n        if (this.#isGraceOver)',
-    replace: 'if (this.#isGraceOver)',
+    find: 'for (const [key] of inOrder)',
+    replace: 'for (const [key] of [])',
+    seedsMax: 20,
+  },
+  {
+    name: "a new leader sends a job's notifications in the order of their next attempts",
+    file: 'scheduler/leader/notification-dispatcher.js',
+    find: 'for (const [key] of inOrder)',
+    replace: 'for (const [key] of loading)',
     seedsMax: 20,
   },
   {
@@ -438,8 +445,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a new leader does not flag notifications as possible duplicates',
-    file: 'scheduler/leader/render-notification.js',
-    find: ' || writtenIn !== term',
+    file: 'scheduler/leader/deliveries.js',
+    find: 'term !== leader.term || ',
     replace: '',
     seedsMax: 40,
   },

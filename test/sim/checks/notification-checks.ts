@@ -1,16 +1,18 @@
 /**
  * Checks that every due notification is eventually delivered, across failovers. If a receiver gets duplicates, at most
  * one may lack `mayBeRepeated`. That one can arrive last, from a leader that does not know it was deposed.
+ * A job's notifications first arrive in queue order, except that routine events of different runs may overlap.
  */
 
 import type { Clock } from '../../../src/base/clock.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { partsOfRun } from '../../../src/jobs/ids.ts';
 import type { RunState } from '../../../src/jobs/run.ts';
-import type { Notifier, Undelivered } from '../../../src/messages/notification.ts';
+import type { JobNotification, Notifier, Undelivered } from '../../../src/messages/notification.ts';
 import type { NotificationSubscription } from '../../../src/messages/subscriptions.ts';
 import type { State } from '../../../src/scheduler/state/core/state.ts';
 import type { StateEvent } from '../../../src/scheduler/state/model/event.ts';
+import type { NotifiedEvent } from '../../../src/scheduler/state/model/notification-rows.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { between, chance, STREAMS, streamFor } from '../draw.ts';
 import type { World } from '../runtime/world.ts';
@@ -36,6 +38,10 @@ export class NotificationChecks {
   readonly #delivered = new Set<string>();
   /** Notifications delivered without `mayBeRepeated`. */
   readonly #unflagged = new Set<string>();
+  /** By `identityOf`. */
+  readonly #positions = new Map<string, number>();
+  /** The latest position that has arrived: of a job, of its events that are not routine, and of a run. */
+  readonly #latest = new Map<string, number>();
 
   constructor(world: World) {
     this.#world = world;
@@ -50,7 +56,9 @@ export class NotificationChecks {
         onPromise();
         return Promise.resolve([]);
       },
-      send: ({ id, mayBeRepeated }) => {
+      recipients: () => ['sim'],
+      send: (message) => {
+        const { id, mayBeRepeated } = message;
         const { undeliveredShare, unansweredShare } = this.#world.plan;
         this.#world.guard(() =>
           check(
@@ -59,6 +67,7 @@ export class NotificationChecks {
           ),
         );
         const isDelivered = !chance(this.#random, undeliveredShare);
+        if (isDelivered && !this.#delivered.has(id)) this.#world.guard(() => this.#checkOrder(message));
         if (isDelivered) this.#delivered.add(id);
         if (isDelivered && !mayBeRepeated) this.#unflagged.add(id);
         const refusal: Undelivered = {
@@ -80,7 +89,25 @@ export class NotificationChecks {
     };
   }
 
+  #checkOrder(message: JobNotification): void {
+    const { id, job, run, happening } = message;
+    const position = this.#positions.get(identityOf(message));
+    if (position === undefined) return;
+    const [ofJob, ofAlerts, ofRun] = [`job ${job.name}`, `alerts ${job.name}`, `run ${run?.id}`];
+    const isRoutine = happening === 'started' || happening === 'succeeded';
+    for (const scope of isRoutine ? [ofAlerts, ofRun] : [ofJob])
+      check(
+        position >= (this.#latest.get(scope) ?? 0),
+        () => `notification ${id} arrived after a later one of its job`,
+      );
+    for (const scope of [ofJob, isRoutine ? ofRun : ofAlerts])
+      this.#latest.set(scope, Math.max(position, this.#latest.get(scope) ?? 0));
+  }
+
   record(state: State, event: StateEvent): void {
+    const queued = event.type === 'message-due' ? state.get(event.key) : undefined;
+    if (queued?.type === 'message' && queued.about.type === 'news')
+      this.#positions.set(identityOf(queued.about), this.#positions.size);
     if (state.meta.wishes === undefined || event.type !== 'run-ended') return;
     const { run, state: runState, finished } = event;
     const eventType = EVENT_TYPES[runState];
@@ -97,4 +124,8 @@ export class NotificationChecks {
     for (const [id, index] of this.#due)
       check(this.#delivered.has(id), () => `notification ${id}, due since entry ${index}, was never delivered`);
   }
+}
+
+function identityOf({ job, happening, kind, run, atMs, nominalMs }: JobNotification | NotifiedEvent): string {
+  return [job.name, happening, kind, run?.id, atMs, nominalMs].join(' ');
 }

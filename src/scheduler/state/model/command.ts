@@ -276,7 +276,12 @@ type InternalChange =
   /** Delivery results by notification key. `undelivered` lists the failed channels, or is null if unknown. */
   | {
       readonly type: 'settle-messages';
-      readonly settled: readonly { readonly key: string; readonly undelivered: readonly Undelivered[] | null }[];
+      readonly settled: readonly {
+        readonly key: string;
+        readonly undelivered: readonly Undelivered[] | null;
+        /** The least delay before the next attempt. From feature level 15. */
+        readonly retryMs?: number;
+      }[];
     }
   /** Reports deadline checks that are due (by row key), and runs that have been running for longer than `limitMs`. */
   | {

@@ -83,6 +83,7 @@ export type StateEvent =
   | { readonly type: 'purge-continued' }
   /** A new notification is due. Retries have no event; the leader's periodic scan finds them. */
   | { readonly type: 'message-due'; readonly key: string }
+  | { readonly type: 'message-settled'; readonly key: string; readonly nextKey: string | null }
   /** All rows of a backup have arrived; its active runs must now be ended. */
   | { readonly type: 'restore-complete' }
   /** The restore has finished, and the leader must reload its cache. */

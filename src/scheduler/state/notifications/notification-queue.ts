@@ -1,10 +1,10 @@
 /**
  * The notification queue. `apply` writes a notification in the entry that causes it, so a failover cannot lose it. The
- * leader's notification dispatcher reports the result of each delivery attempt.
+ * leader's notification dispatcher reports which receivers still lack it, and which it has given up on.
  *
- *   message/<ms>/<n> ─┬─ delivered ──────────────────────► removed
- *                     ├─ failed ─────────────────────────► message/<later>/<n'>   after 1, 2, 4 … 60 min
- *                     └─ failed for a day, or rejected ──► undelivered/<n>        the newest 1,000, for a week
+ *   message/<ms>/<n> ─┬─ delivered to all ─► removed
+ *                     ├─ still pending ────► message/<next attempt>/<n>
+ *                     └─ abandoned ────────► undelivered/<n'>   the newest 1,000, for a week
  */
 
 import { MINUTE_MS } from '../../../base/time-units.ts';
@@ -12,17 +12,20 @@ import type { ApplyContext } from '../core/apply-context.ts';
 import { retentionTimeMs } from '../core/retention-time.ts';
 import type { State } from '../core/state.ts';
 import type { Command } from '../model/command.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import { type MessageCounts, type MessageRow, NO_MESSAGES } from '../model/notification-rows.ts';
 import { keys } from '../model/row-keys.ts';
+
+type Settle = Extract<Command, { type: 'settle-messages' }>;
 
 const BACKOFF_MS_MAX = 60 * MINUTE_MS;
 /** Retry delay for a notification that was not attempted because its channel was busy. */
 const BUSY_RETRY_MS = 5_000;
-const RETRY_WINDOW_MS = 24 * BACKOFF_MS_MAX;
+export const RETRY_WINDOW_MS = 24 * BACKOFF_MS_MAX;
 export const UNDELIVERED_KEPT_MS = 7 * RETRY_WINDOW_MS;
 const UNDELIVERED_MAX = 1_000;
 /** Queue length at which each kind is dropped. Retries cannot crowd out job events, nor these the cluster's problems. */
-const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000, cluster: 21_000 };
+export const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000, cluster: 21_000 };
 /** Maximum old undelivered rows dropped per new one. */
 const DROPPED_MAX = 3;
 
@@ -31,34 +34,47 @@ export function queueNotification(applying: ApplyContext, about: MessageRow['abo
   const { state, loggedMs } = applying;
   const undelivered = receiver === undefined ? null : [{ receiver, error: 'not confirmed yet' }];
   const row = { type: 'message', about, sinceMs: loggedMs, triedMs: null, tries: 0, undelivered } as const;
-  if (hasCapacity(state, about.type)) return enqueue(applying, loggedMs, row);
+  if (hasCapacity(state, about.type))
+    return void applying.events.push({ type: 'message-due', key: enqueue(state, loggedMs, row) });
   abandon(applying, { ...row, undelivered: [{ receiver: '', error: `${DUE_MAX[about.type]} others were waiting` }] });
 }
 
 /** Records delivery results. A notification that another leader has already settled has no row and is ignored. */
-export function settleNotifications(
-  applying: ApplyContext,
-  { settled }: Extract<Command, { type: 'settle-messages' }>,
-): void {
-  const { state, loggedMs } = applying;
-  for (const { key, undelivered: unreached } of settled) {
+export function settleNotifications(applying: ApplyContext, { settled }: Settle): void {
+  const { state, events } = applying;
+  for (const result of settled) {
+    const { key } = result;
     const row = state.get(key);
     if (row?.type !== 'message') continue;
     state.delete(key);
     count(state, { due: -1 });
-    const refused = (unreached ?? []).filter(({ isFinal }) => isFinal);
-    if (refused.length > 0) abandon(applying, { ...row, tries: row.tries + 1, undelivered: refused });
-    const undelivered = unreached?.filter((failure) => !refused.includes(failure));
-    if (undelivered?.length === 0) continue;
-    const isTried = undelivered?.every(({ isUntried }) => isUntried) !== true;
-    const tries = row.tries + (isTried ? 1 : 0);
-    const tried = { ...row, triedMs: loggedMs, tries, undelivered: undelivered ?? markUncertain(row.undelivered) };
-    const backoffMs = isTried ? Math.min(BACKOFF_MS_MAX, MINUTE_MS * 2 ** (tries - 1)) : BUSY_RETRY_MS;
-    const isTriedAgain =
-      loggedMs - row.sinceMs < RETRY_WINDOW_MS && hasCapacity(state, isTried ? 'retry' : row.about.type);
-    if (isTriedAgain) enqueue(applying, loggedMs + backoffMs, tried);
-    else abandon(applying, tried);
+    events.push({ type: 'message-settled', key, nextKey: settle(applying, row, result) });
   }
+}
+
+export function numberOfMessage(key: string): number {
+  return Number(key.slice(key.lastIndexOf('/') + 1));
+}
+
+/** Returns the row's new key, or null if it has left the queue. */
+function settle(applying: ApplyContext, row: MessageRow, result: Settle['settled'][number]): string | null {
+  const { state, loggedMs } = applying;
+  const { key, undelivered: unreached, retryMs } = result;
+  const refused = (unreached ?? []).filter(({ isFinal }) => isFinal);
+  if (refused.length > 0) abandon(applying, { ...row, tries: row.tries + 1, undelivered: refused });
+  const undelivered = unreached?.filter((failure) => !refused.includes(failure));
+  if (undelivered?.length === 0) return null;
+  const isTried = undelivered?.every(({ isUntried }) => isUntried) !== true;
+  const tries = row.tries + (isTried ? 1 : 0);
+  const tried = { ...row, triedMs: loggedMs, tries, undelivered: undelivered ?? markUncertain(row.undelivered) };
+  if (retryMs !== undefined && hasFeature(state, 'ordered-delivery'))
+    return enqueue(state, loggedMs + retryMs, tried, numberOfMessage(key));
+  // Below feature level 15, the state decides on retries, for all receivers together.
+  const backoffMs = isTried ? Math.min(BACKOFF_MS_MAX, MINUTE_MS * 2 ** (tries - 1)) : BUSY_RETRY_MS;
+  if (loggedMs - row.sinceMs < RETRY_WINDOW_MS && hasCapacity(state, isTried ? 'retry' : row.about.type))
+    return enqueue(state, loggedMs + backoffMs, tried);
+  abandon(applying, tried);
+  return null;
 }
 
 /** Marks the channels as possibly reached, after an attempt with an unknown result. */
@@ -70,11 +86,11 @@ function hasCapacity({ meta }: State, kind: keyof typeof DUE_MAX): boolean {
   return (meta.messages?.due ?? 0) < DUE_MAX[kind];
 }
 
-function enqueue({ state, loggedMs, events }: ApplyContext, dueMs: number, row: Omit<MessageRow, 'term'>): void {
-  const key = keys.message(dueMs, state.meta.messages?.next ?? 0);
+function enqueue(state: State, dueMs: number, row: Omit<MessageRow, 'term'>, number?: number): string {
+  const key = keys.message(dueMs, number ?? state.meta.messages?.next ?? 0);
   state.create(key, { ...row, term: state.meta.appliedTerm });
-  count(state, { next: 1, due: 1 });
-  if (dueMs === loggedMs) events.push({ type: 'message-due', key });
+  count(state, { next: number === undefined ? 1 : 0, due: 1 });
+  return key;
 }
 
 function abandon({ state, loggedMs }: ApplyContext, row: Omit<MessageRow, 'term'>): void {

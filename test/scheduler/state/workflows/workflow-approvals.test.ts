@@ -16,7 +16,7 @@ test('the default subscription reports an approval request and its expiry, each 
 
   const texts = [...machine.rows().values()]
     .filter((row) => row.type === 'message')
-    .map((row) => notificationFromRow(machine.state, row, { term: row.term, cache: {} as never }))
+    .map((row) => notificationFromRow(machine.state, row, { cache: {} as never }))
     .map((sent) => sent.type === 'send' && `${sent.message.happening}: ${sent.message.reason}`);
   assert.deepEqual(texts.sort(), [
     `missed: it was not approved in time (to ask again: carillon workflow retry ${id})`,
