@@ -370,7 +370,7 @@ export class Dispatcher implements Dispatching<FromNode> {
   #reviewSoon(): void {
     if (!this.#mayReview) return;
     this.#mayReview = false;
-    if (!this.#isLarge) return this.#leader.after(REVIEW_MS, () => this.review(false));
+    if (!this.#isLarge) return void this.#leader.after(REVIEW_MS, () => this.review(false));
     this.#leader.after(LARGE_REVIEW_MS, () => {
       this.#mayReview = true;
       this.#repeatOpen(() => false);
