@@ -90,7 +90,7 @@ export class ScheduleReplanner {
     const leader = this.#leader;
     const { uid, planned } = scan;
     const continueAt = (key: string | null): void =>
-      leader.after(PAUSE_MS, () =>
+      void leader.after(PAUSE_MS, () =>
         key === null ? this.#findQueue(`${keys.schedules(uid)}\0`) : this.#scanPage(scan, key),
       );
     this.#read(from, endOfPrefix(keys.schedule(uid, '')), (page, nextFrom) => {
