@@ -8,7 +8,7 @@
  * 3. Retries back off, and use at most one slot.
  * 4. Overtaking. When a notification has kept failing and fails again, a later one is tried at once. If the receiver
  *    accepts that, the earlier ones are set aside: they are still retried, but block nothing.
- * 5. A problem that was set aside is abandoned once a later recovery is delivered, and vice versa.
+ * 5. A problem that was set aside is abandoned once a later recovery on its topic is delivered, and vice versa.
  */
 
 import { HOUR_MS, MINUTE_MS } from '../base/time-units.ts';
@@ -19,6 +19,8 @@ export interface Ordered {
   /** Rises with each notification. */
   readonly sequence: number;
   readonly kind: 'problem' | 'recovery' | 'routine';
+  /** Tells a subject's independent problems apart. */
+  readonly topic?: string;
   readonly run: string;
 }
 
@@ -69,6 +71,10 @@ export class DeliveryLane<Item extends Ordered> {
   /** The latest error, if the receiver accepts nothing at present. */
   get error(): string | undefined {
     return this.#failuresInRow >= FAILING_AFTER ? this.#lastError : undefined;
+  }
+
+  get size(): number {
+    return this.#entries.size;
   }
 
   get isSlowed(): boolean {
@@ -144,6 +150,7 @@ export class DeliveryLane<Item extends Ordered> {
     if (item.kind === 'routine') return [];
     return [...aside]
       .map((passed) => passed.item)
+      .filter(({ topic }) => topic === item.topic)
       .filter(({ kind, sequence }) => sequence < item.sequence && kind !== 'routine' && kind !== item.kind);
   }
 

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import type { Clock } from '../base/clock.ts';
 import { lruSet } from '../base/lru-map.ts';
 import { attemptDelivery } from './delivery-attempt.ts';
+import { withMaskedErrors } from './masked-errors.ts';
 import type { DeliveryFailure, JobNotification, Notifier, Undelivered } from './notification.ts';
 import { oneLine } from './plain-text.ts';
 import type { Send, Tools } from './receivers/receiver.ts';
@@ -177,7 +178,8 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'r
     const subject = oneLine(`${mail.subjectPrefix}${rendered.title}`);
     const own = mail.payload?.(rendered.variables);
     const content = own === undefined ? { text: renderPlainText(rendered), html: renderHtml(rendered) } : { text: own };
-    await this.#sendMail(mail, { id: rendered.message.id, to, subject, ...content }, signal);
+    const sending = this.#sendMail(mail, { id: rendered.message.id, to, subject, ...content }, signal);
+    await withMaskedErrors(sending, [mail.password]);
   }
 }
 

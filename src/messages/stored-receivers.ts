@@ -1,10 +1,10 @@
 /** Turns the receivers that are stored in the cluster into ordinary receivers and rules, like those of the rules file. */
 
 import type { ValidationError } from '../base/errors.ts';
-import { Mask } from '../base/text/mask.ts';
 import { parseHeaders } from '../jobs/options/http-options.ts';
+import { withMaskedErrors } from './masked-errors.ts';
 import { EMAIL, mailServerOf } from './receivers/email.ts';
-import type { Opened, Send } from './receivers/receiver.ts';
+import type { Opened } from './receivers/receiver.ts';
 import { SLACK, WEBHOOK } from './receivers/receivers.ts';
 import type { Rule, RuleEvent } from './routing.ts';
 import type { NotificationConfig, Receiver } from './sender.ts';
@@ -55,7 +55,7 @@ export function withStoredReceivers(config: NotificationConfig, all: readonly St
 /** Validation errors quote nothing of the options. */
 export function openStored(type: StoredType, options: ReceiverOptions): Opened {
   const opened = STORED_TYPES[type].open(options, type);
-  if (typeof opened === 'function') return withMaskedErrors(opened, options);
+  if (typeof opened === 'function') return (...given) => withMaskedErrors(opened(...given), credentialsIn(options));
   return opened.map(({ field: path, allowed, message }): ValidationError => {
     const field = path.slice(type.length + 1);
     const mayQuote = (field === 'url' || field === 'headers') && field in options;
@@ -71,16 +71,6 @@ function receiverOf({ type, on, options }: StoredReceiver): Receiver {
   const opened = options && openStored(type, options);
   const why = opened === undefined ? UNKNOWN_KEY : 'this server does not accept its options: add it again';
   return { readers, happenings, send: typeof opened === 'function' ? opened : () => Promise.reject(new Error(why)) };
-}
-
-/** A service may quote the request in its response, and any viewer can read delivery errors. */
-function withMaskedErrors(send: Send, options: ReceiverOptions): Send {
-  return (...given) =>
-    send(...given).catch((error: unknown) => {
-      if (!(error instanceof Error)) throw error;
-      // An abort's error has only a getter.
-      throw Object.defineProperty(error, 'message', { value: new Mask(credentialsIn(options)).text(error.message) });
-    });
 }
 
 function credentialsIn(options: ReceiverOptions): readonly string[] {

@@ -14,7 +14,7 @@ const [hook, mails, directory] = await Promise.all([
   startWebReceiver(({ path, headers }) =>
     path.startsWith('/broken') ? [401, `no ${headers.authorization}`] : [200, ''],
   ),
-  startMailServer({ refuses: { 'gone@example.org': '550 no such user' } }),
+  startMailServer({ refuses: { 'gone@example.org': '550 no such user', 'echo@example.org': `550 not with ${KEY}` } }),
   temporaryDirectory(),
 ]);
 after(() => Promise.all([hook.close(), mails.close()]));
@@ -253,7 +253,7 @@ test("an owner who cannot be emailed is pointed out, until a receiver's SMTP ser
   const save = (name: string) => node.cli('job', 'add', name, '--command', 'true', '--owner-email', 'bo@example.org');
   const subjects = () =>
     mails.mails.flatMap(({ text }) => (/^To: bo@/m.test(text) ? /^Subject: .*owned (.*)/m.exec(text)?.[1] : []));
-  await put(node, 'relay', smtp);
+  await put(node, 'relay', { ...smtp, mail_username: 'me', mail_password: KEY });
   const warned = [await save('first'), await node.cli('notification', 'test', '--job', 'first')];
 
   await node.cli('notification', 'update', 'relay', '--mail-owners');
@@ -264,6 +264,8 @@ test("an owner who cannot be emailed is pointed out, until a receiver's SMTP ser
   for (const { error } of warned) assert.match(error, /owner_email gets no emails: .*--mail-owners/);
   assert.deepEqual(subjects(), ['failed: exit code 3', 'has recovered', 'failed: exit code 4']);
   assert.doesNotMatch((await save('second')).error, /owner_email/);
+  await runJob(node, 'echo', { command: 'true', owner_email: 'echo@example.org' });
+  assert.match((await node.cli('notification', 'test', '--job', 'echo')).out, /not with \*\*\*/);
   const second = await node.call('PUT', '/v1/receivers/other', { body: { ...smtp, mail_owners: true } });
   assert.match(second.text, /'relay' already emails job owners/);
   assert.match((await node.cli('notification', 'delete', 'relay')).error, /job owners no longer get emails/);

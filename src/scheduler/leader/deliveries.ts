@@ -14,6 +14,7 @@ import type { State } from '../state/core/state.ts';
 import { COMMAND_ITEMS_MAX } from '../state/model/command.ts';
 import { hasFeature } from '../state/model/feature-level.ts';
 import type { MessageRow } from '../state/model/notification-rows.ts';
+import { isOfRuns } from '../state/notifications/incidents.ts';
 import { DUE_MAX, RETRY_WINDOW_MS } from '../state/notifications/notification-queue.ts';
 import { type DeliveryResult, DeliveryResults } from './delivery-results.ts';
 import type { Leader } from './leader.ts';
@@ -55,6 +56,7 @@ type Lane = DeliveryLane<Delivery>;
 const IN_FLIGHT_MAX = 2_000;
 const ANSWER_MS = ATTEMPT_MS + 10_000;
 const ROUTE_RETRY_MS = 1_000;
+const CLUSTER_TOPIC = 'cluster';
 const NOT_TRIED = 'other messages are still on their way to it';
 const NO_ANSWER: DeliveryFailure = { error: 'the result of the attempt is unknown', mayHaveIt: true };
 
@@ -106,11 +108,12 @@ export class Deliveries {
   review(): void {
     const { leader, clock } = this.#options;
     const expiredMs = leader.nowMs - RETRY_WINDOW_MS;
+    const share = DUE_MAX.retry / this.#lanes.size;
     for (const { deliveries } of this.#routed)
       for (const delivery of deliveries) {
-        const { error, isSlowed } = delivery.lane;
+        const { error, isSlowed, size } = delivery.lane;
         if (error !== undefined && !delivery.hasFailed) this.#report(delivery, { error });
-        const isExcess = this.#routed.size > DUE_MAX.retry;
+        const isExcess = this.#routed.size > DUE_MAX.retry && size > share && delivery.topic !== CLUSTER_TOPIC;
         if (delivery.hasFailed && (isExcess || delivery.sinceMs <= expiredMs)) this.#abandon(delivery);
         else if (isSlowed && isExcess) this.#abandon(delivery, `${DUE_MAX.retry} others were waiting`);
       }
@@ -262,6 +265,7 @@ function laneOf(about: MessageRow['about'], receiver: string): string {
 const KINDS: Readonly<Record<string, Ordered['kind']>> = {
   started: 'routine',
   succeeded: 'routine',
+  summary: 'routine',
   recovered: 'recovery',
   resolved: 'recovery',
   'cluster-recovered': 'recovery',
@@ -271,6 +275,14 @@ const KINDS: Readonly<Record<string, Ordered['kind']>> = {
 function orderOf(about: MessageRow['about'], receiver: string): Omit<Ordered, 'sequence'> {
   if (about.type === 'output') return { subject: about.id, kind: 'routine', run: about.run };
   const kind = KINDS[about.happening] ?? 'problem';
-  if (about.type === 'news') return { subject: `${receiver} job ${about.job.name}`, kind, run: about.run?.id ?? '' };
-  return { subject: `${receiver} ${about.problem.kind} ${about.problem.subject}`, kind, run: '' };
+  if (about.type === 'cluster')
+    return {
+      subject: `${receiver} ${about.problem.kind} ${about.problem.subject}`,
+      kind,
+      run: '',
+      topic: CLUSTER_TOPIC,
+    };
+  const problem = about.approvalIn === undefined ? about.kind : 'pending-approval';
+  const topic = problem === undefined || isOfRuns(problem) ? 'runs' : problem;
+  return { subject: `${receiver} job ${about.job.name}`, kind, run: about.run?.id ?? '', topic };
 }

@@ -293,3 +293,29 @@ test('under failures, failovers and refused entries, notifications first arrive 
     { numRuns: 60 },
   );
 });
+
+test("one receiver's long backlog costs a briefly slowed receiver nothing", { slow: true }, () => {
+  const { server, queue, got } = setup(
+    ({ receiver, atMs }) => receiver === 'ops' && atMs === 0 && { ...refusal(429), pauseMs: 9 * SECOND_MS },
+    ['hook'],
+  );
+  for (const _ of upTo(10_500)) queue('busy');
+  server.recipients = ['ops'];
+
+  queue('sync');
+  server.advance(15 * SECOND_MS);
+
+  assert.deepEqual(got(), [10_500]);
+});
+
+test("a job's recovery does not supersede its request for an approval", () => {
+  const { server, queue, queueRow, got } = setup(
+    ({ number, atMs }) => number === 7 && atMs < 2 * MINUTE_MS && refusal(400),
+  );
+  queueRow({ ...SAMPLE, type: 'news', uid: '1-0', happening: 'waiting', approvalIn: 'w', run: null, heldBack: 7 });
+
+  queue(SAMPLE.job.name, 'recovered');
+  server.advance(6 * MINUTE_MS);
+
+  assert.deepEqual(got(), [0, 7]);
+});

@@ -19,7 +19,7 @@ import type { World } from '../runtime/world.ts';
 import { check } from './violation.ts';
 
 const SUBSCRIPTION: NotificationSubscription = {
-  happenings: ['started', 'succeeded', 'failed', 'missed', 'slow', 'attention'],
+  happenings: ['started', 'succeeded', 'failed', 'missed', 'slow', 'attention', 'problem', 'resolved'],
   labels: {},
   readers: 'programs',
 };
