@@ -230,3 +230,24 @@ test('a run that blocks its schedule is slow even if a timeout ends each of its 
 
   assert.deepEqual(scene.heard(), ['problem slow-run']);
 });
+
+test('must_succeed_by reports a job whose runs are all replaced', async () => {
+  const scene = await Scene.start();
+  scene.durations.set('work', FOREVER_MS);
+  await scene.job({ schedule: '* * * * *', concurrency: 'replace', must_succeed_by: '2m' });
+
+  await scene.pass(3.5);
+
+  assert.deepEqual([await scene.shown(), scene.heard()], [['missed-deadline'], ['not-succeeded']]);
+});
+
+test('after_timeout reports a join whose other parent never runs', async () => {
+  const scene = await Scene.start();
+  for (const name of ['work', 'idle']) await scene.job({}, name);
+  await scene.job({ after: 'work, idle', after_timeout: '1m' }, 'join');
+
+  await scene.run();
+  await scene.pass(2);
+
+  assert.deepEqual(scene.heard(), ['missed']);
+});
