@@ -209,7 +209,7 @@ ${meanings('Kind', Object.fromEntries(Object.entries(PROBLEM_KINDS).map(problemM
 
 - **The event** also has \`kind\` and \`problem\`, with \`id\`, \`subject\`, \`since\` and \`advice\`. A problem and its recovery share \`problem.id\`. The NATS subject is \`carillon.<cluster>.events.cluster.<happening>\`; scoped tokens do not get it.
 - **Incidents.** \`job.name\` and \`JobName\` identify the problem, as in \`cluster-main-server-down-s2\`, and \`Success\` is \`true\` for the recovery. Use them to open and resolve incidents. Heartbeat monitors get a failure, then a success, and no regular pings.
-- **Recovery** is sent once the problem has been gone for 30 seconds. Each time that it returns within a day, this time quadruples, up to an hour.
+- **Recovery** is sent once the problem has been gone for 30 seconds. Each time that it returns within a day, this time quadruples, up to an hour. A receiver that was unreachable until then gets only the recovery, which describes the problem.
 - **Limit.** At most 20 problems of one kind are reported at a time. Each counts until an hour after its recovery.
 - **A lost quorum** is sent by one surviving server, and retried every minute for a day; \`notification list\` does not show it. Each isolated server sends its own. If all servers are down, nothing is sent.
 - **While a backup is being restored**, only a lost quorum is reported.`;

@@ -98,6 +98,12 @@ export class DeliveryLane<Item extends Ordered> {
     return Math.max(this.#openMs, first === undefined ? 0 : backoffEndMs(first));
   }
 
+  /** The subject's newest item, unless it is in flight. */
+  lastWaiting(subject: string): Item | undefined {
+    const item = this.#subjects.get(subject)?.queue.at(-1)?.item;
+    return item !== undefined && this.#sending.has(item) ? undefined : item;
+  }
+
   add(item: Item, nowMs: number): void {
     const subject = this.#subjects.get(item.subject) ?? { queue: [], aside: new Set(), overtaking: null };
     const entry: Entry<Item> = { item, subject, queuedMs: nowMs, failures: 0, failedMs: null };

@@ -157,6 +157,9 @@ export class Deliveries {
       const report: Undelivered = { receiver, error, ...(mayHaveIt && { mayHaveIt }) };
       const { sequence } = pending;
       const delivery = { ...orderOf(about, receiver), sequence, pending, lane, sinceMs, report, hasFailed: false };
+      // The recovery of a cluster problem describes the problem, so it replaces one that has not arrived.
+      const earlier = about.type === 'cluster' && delivery.kind === 'recovery' && lane.lastWaiting(delivery.subject);
+      if (earlier && earlier.kind === 'problem' && earlier.hasFailed) this.#end(earlier);
       pending.deliveries.add(delivery);
       lane.add(delivery, clock.monotonic());
       this.#lanes.set(name, lane);

@@ -97,6 +97,6 @@ test('an undelivered problem is hidden from scoped tokens, and never arrives aft
   const [listed] = await cluster.send([{ method: 'GET', url: '/v1/messages' }]);
   assert.match(listed?.text ?? '', /"what":"failed","problem":"stalled-clock","job":""/);
 
-  assert.deepEqual(await noteAndWait(null, 90), ['cluster-problem', 'cluster-recovered']);
+  assert.deepEqual(await noteAndWait(null, 90), ['cluster-recovered']);
   assert.equal(await waiting(backend), 0);
 });
