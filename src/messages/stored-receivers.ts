@@ -23,6 +23,8 @@ export interface ReceiverRoute {
   readonly target: string;
   readonly on: readonly RuleEvent[];
   readonly labels: Rule['labels'];
+  /** With an empty `on`: the jobs that refer to it send it all their problems. Receivers of 0.14 lack this. */
+  readonly getsIncidents?: true;
   /** Its SMTP server replaces a missing `mail-host`, and sends job owners their problems. From feature level 15. */
   readonly mailsOwners?: true;
 }
@@ -64,10 +66,10 @@ export function openStored(type: StoredType, options: ReceiverOptions): Opened {
 }
 
 /** An unusable receiver keeps its rule, so that its notifications are retried and listed as undelivered. */
-function receiverOf({ type, on, options }: StoredReceiver): Receiver {
+function receiverOf({ type, on, getsIncidents, options }: StoredReceiver): Receiver {
   const { readers } = STORED_TYPES[type];
   // These apply to the jobs that list it in `notify.to`.
-  const happenings = on.includes('problem') ? INCIDENT_EVENTS : STORED_TYPES[type].happenings;
+  const happenings = getsIncidents || on.includes('problem') ? INCIDENT_EVENTS : STORED_TYPES[type].happenings;
   const opened = options && openStored(type, options);
   const why = opened === undefined ? UNKNOWN_KEY : 'this server does not accept its options: add it again';
   return { readers, happenings, send: typeof opened === 'function' ? opened : () => Promise.reject(new Error(why)) };

@@ -110,8 +110,10 @@ export function wants(happenings: readonly Happening[], happening: Happening): b
 
 function jobSubscriptions(subscriptions: readonly NotificationSubscription[], notify: Notify | null): readonly Match[] {
   if (notify === null) return [];
+  // A stored receiver that emails owners sets the default for all addresses.
+  const email = subscriptions.find(({ receiver, happenings }) => receiver === OWNER && happenings.includes('problem'));
   return (notify.to ?? [OWNER]).map((to) => {
-    const { readers, happenings } = subscriptions.find(({ receiver }) => receiver === to) ?? EMAIL_DEFAULTS;
+    const { readers, happenings } = subscriptions.find(({ receiver }) => receiver === to) ?? email ?? EMAIL_DEFAULTS;
     return { to, readers, happenings: notify.on ? withIncludedEvents(notify.on) : happenings };
   });
 }

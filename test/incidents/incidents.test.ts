@@ -251,3 +251,52 @@ test('after_timeout reports a join whose other parent never runs', async () => {
 
   assert.deepEqual(scene.heard(), ['missed']);
 });
+
+test('a new receiver without events of its own gets all problems of the jobs that refer to it', async () => {
+  const scene = await withoutWorker({ receivers: { team: { on: 'none' } } }, { notify: { to: ['team'] } });
+
+  await scene.pass(2.5);
+
+  assert.deepEqual(scene.heard('team'), [UNATTENDED]);
+});
+
+test('a backlog is not resolved by the expiry of its runs', async () => {
+  const scene = await withoutWorker({}, { start_within: '3m' });
+
+  await scene.pass(9);
+
+  assert.deepEqual(scene.heard(), [UNATTENDED, 'problem unretried-failures']);
+});
+
+test('the missed deadline of a cancelled run does not hide a later outage', async () => {
+  const scene = await Scene.start();
+  scene.durations.set('work', FOREVER_MS);
+  await scene.job({ ...DAILY, must_succeed_by: '20s' });
+  await scene.pass(1.5);
+  await scene.unblock();
+
+  await scene.job({ schedule: '0 3 12 * * *', must_succeed_by: '5h', tags: { role: 'gone' } });
+  await scene.pass(4);
+
+  assert.deepEqual(scene.heard(), ['not-succeeded', UNATTENDED]);
+});
+
+test('a job that pauses itself before it reaches notify.after is reported', async () => {
+  const scene = await Scene.start();
+  scene.failing.add('work');
+  await scene.job({ schedule: '@every 10s', pause_after: 2, notify: { after: 3 } });
+
+  await scene.pass(1);
+
+  assert.deepEqual(scene.heard(), ['problem failed-run']);
+});
+
+test('a long backoff that skips scheduled times is a slow run', async () => {
+  const scene = await Scene.start();
+  scene.failing.add('work');
+  await scene.job({ schedule: '* * * * *', concurrency: 'forbid', retries: 1, retry: { delay: '30m' } });
+
+  await scene.pass(13);
+
+  assert.deepEqual(scene.heard(), ['problem slow-run']);
+});

@@ -8,9 +8,10 @@ import { stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { OWNER } from '../../messages/subscriptions.ts';
 import { findStatus, jobRow } from '../../scheduler/state/core/apply-context.ts';
 import type { AttentionNote } from '../../scheduler/state/model/notification-rows.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { MetaRow } from '../../scheduler/state/model/rows.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
-import { isNewIncident } from '../../scheduler/state/notifications/incidents.ts';
+import { isNewIncident, isOfRuns } from '../../scheduler/state/notifications/incidents.ts';
 import { INITIAL_STATE, subscriptionsOf } from '../../scheduler/state/notifications/subscribers.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -38,9 +39,12 @@ export function holdKeyOf({ job, kind }: JobProblem): string {
 }
 
 /** False while another incident explains the problem, or the job has fewer failures in a row than its `notify.after`. */
-export function startsIncident(reader: DiskReader, { job: { uid }, kind, run }: JobProblem): boolean {
+export function startsIncident(reader: DiskReader, { job: { uid, paused }, kind, run }: JobProblem): boolean {
   const told = findStatus(reader, uid)?.told ?? INITIAL_STATE;
-  const after = jobRow(reader, uid)?.job.notify?.after ?? 1;
+  const job = jobRow(reader, uid)?.job;
+  // A job that has paused itself would never reach the number.
+  const after =
+    paused !== null && told.failures >= (job?.pauseAfter ?? Number.POSITIVE_INFINITY) ? 1 : (job?.notify?.after ?? 1);
   const isEarly = after > 1 && told.failures < after && FAILURES.includes(kind);
   const isMiss = (): boolean => run !== undefined && findRun(reader, run)?.phase === 'missed';
   return isNewIncident(told, kind) && (!isEarly || isMiss());
@@ -76,10 +80,19 @@ function subscribersOf(meta: MetaRow, job: Job): readonly string[] {
 /** A pause, a quarantine or disabling can hide a problem without fixing it, so the text mentions them. */
 export function endOfIncident(reader: DiskReader, meta: MetaRow, job: JobEntry, kind: AttentionKind): AttentionNote {
   const { uid } = job;
+  if (kind !== 'unretried-failures' && isOfRuns(kind) && hasLostRuns(reader, job))
+    return { uid, kind, text: null, incident: 'ended' };
   const condition =
     (job.quarantinedMs !== undefined && 'quarantined') ||
     (job.disabled && 'disabled') ||
     (pausesOf(job, job.paused, reader.pauses).some((one) => !hasPauseEnded(one, meta.loggedMs)) && 'paused');
   const text = `${ATTENTION_TITLES[kind]}${condition ? ` (the job is ${condition})` : ''}`;
   return { uid, kind, text, incident: 'ended' };
+}
+
+/** A backlog also disappears when its runs expire, or a restore ends them. The incident then continues with those runs. */
+function hasLostRuns(reader: DiskReader, { uid, incidents, lastSuccessMs }: JobEntry): boolean {
+  const newest = findStatus(reader, uid)?.newestFailure ?? null;
+  if (newest === null || incidents?.['unretried-failures'] !== 'open') return false;
+  return (reader.get(keys.failure(uid, newest))?.atMs ?? 0) > (lastSuccessMs ?? 0);
 }

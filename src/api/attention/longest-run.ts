@@ -16,11 +16,13 @@ import type { LongestRun } from './rule.ts';
 const EXAMINED_MAX = 20;
 
 export function longestRun(reader: DiskReader, uid: string, status: StatusRow): LongestRun | undefined {
-  const job = runCounts(status).running === 0 ? undefined : jobRow(reader, uid)?.job;
+  const counts = runCounts(status);
+  const job = counts.running + counts.retrying === 0 ? undefined : jobRow(reader, uid)?.job;
   if (job === undefined) return undefined;
+  const prefix = counts.running === 0 && forbidsOverlap(job) ? SECTION.started : SECTION.running;
   const ownLimitMs = job.notify?.slowerThanMs;
   const running: Pick<LongestRun, 'run' | 'sinceMs'>[] = [];
-  for (const { run: id } of idsIn(reader, uid, { prefix: SECTION.running })) {
+  for (const { run: id } of idsIn(reader, uid, { prefix })) {
     const run = findRun(reader, id);
     // By default, earlier attempts count only where the run blocks its job throughout.
     const attempt = ownLimitMs === undefined && !forbidsOverlap(job) ? run?.attempt : undefined;

@@ -51,7 +51,16 @@ export function readReceiver(body: Uint8Array, current?: ReceiverDefinition): Re
   const rule = { ...readSelection(on ?? defaults, labels, errors), ...readMailOwners(owners, options, errors) };
   if (errors.length > 0) fail(errors);
   const { url = '', to = '' } = options;
-  return { route: { type, target: URL.canParse(url) ? shorten(new URL(url).host, 260) : to, ...rule }, options };
+  const getsIncidents = 'on' in given ? type !== 'webhook' && rule.on.length === 0 : current?.route.getsIncidents;
+  return {
+    route: {
+      type,
+      target: URL.canParse(url) ? shorten(new URL(url).host, 260) : to,
+      ...rule,
+      ...(getsIncidents && { getsIncidents }),
+    },
+    options,
+  };
 }
 
 /** The target cannot change, or an admin could have the stored credentials sent to another host. */

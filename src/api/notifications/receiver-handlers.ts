@@ -19,6 +19,7 @@ import {
   requireFeatureLevel,
   untilLevel,
   warningHeader,
+  withWarnings,
 } from '../request.ts';
 import { keyOf } from '../secrets/handlers.ts';
 import { expectResult, submit } from '../submit.ts';
@@ -37,7 +38,10 @@ const EXAMINED_PROBLEMS_MAX = 100;
 const NAME_CLASH = "this server's notification settings have a receiver of that name, which takes precedence";
 
 async function setReceiver(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  return storeReceiver(context, request, readReceiver(request.body));
+  const definition = readReceiver(request.body);
+  const rows = await context.backend.notifications.receivers();
+  const response = await storeReceiver(context, request, definition);
+  return withWarnings(response, relayWarnings(context, rows, request.name));
 }
 
 async function updateReceiver(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -127,9 +131,20 @@ async function deleteReceiver(context: ApiContext, request: ApiRequest): Promise
   const warnings = context.messages.isInSettings(name)
     ? []
     : await readAfterWrite(Promise.all([referenceWarnings(context, name), pendingWarnings(context, name)]));
-  const wasRelay = rows.some((row) => row.name === name && row.value.mailsOwners) && !context.messages.hasMail();
-  const ofOwners = wasRelay ? ['job owners no longer get emails, which this receiver sent'] : [];
+  const ofOwners = relayWarnings(context, rows, name);
   return { status: 200, headers: warningHeader([...warnings.flat(), ...ofOwners]), body: { name } };
+}
+
+/** Call after a receiver was replaced or deleted, with the receivers from before. */
+function relayWarnings(
+  { messages }: ApiContext,
+  before: readonly RecordRow<'receiver'>[],
+  name: string,
+): readonly string[] {
+  const wasRelay = before.some((row) => row.name === name && row.value.mailsOwners);
+  return wasRelay && !messages.hasMail()
+    ? ['job owners no longer get emails, which this receiver sent with mail_owners']
+    : [];
 }
 
 async function referenceWarnings({ backend }: ApiContext, receiver: string): Promise<readonly string[]> {

@@ -28,10 +28,22 @@ const DEPTH_MAX = 8;
 const WRAPPER = /^(?:fields|record|log)\./;
 
 /** The first that is present applies. Serilog's templates come first, since they contain no values. */
-const MESSAGE_KEYS = ['@mt', 'messagetemplate', 'msg', 'message', '@m', '@message', 'renderedmessage', 'event'];
+const MESSAGE_KEYS = [
+  '@mt',
+  'messagetemplate',
+  'msg',
+  'message',
+  '@m',
+  '@message',
+  'renderedmessage',
+  'event',
+  'text',
+  'log',
+  'description',
+];
 const ERROR_KEY =
   /^(?:err|errors?|exception|exc_info|@x)(?:\.cause|\.error)*(?:[._]?(?:message|msg|type|name|code|detail|value|exc_type|exc_value))?$/;
-const DETAIL_KEY = /^(?:reason|cause|title|detail|code)$/;
+const DETAIL_KEY = /^(?:reason|cause|title|detail|code|step|stage|phase|op|operation)$/;
 const STATUS_KEY = /^(?:(?:err|error|res|response|http)[._])*(?:status_?(?:code)?|code)$/;
 const LEVEL_KEY = /^(?:@?level|level\.?name|loglevel|lvl|severity|@l)$/;
 /** pino and bunyan use 50 and 60, Monolog 400 to 600. */

@@ -52,6 +52,8 @@ const OUTPUTS: Readonly<Record<string, string>> = {
   'slog JSON':
     '{"time":"WHEN","level":"ERROR","msg":"WHAT","mail":{"message":"hello WHO"},"list":[{},{"error":"WHO"}]}',
   'slog text': 'time=WHEN level=ERROR msg="WHAT" request.id=WHO err=<nil>',
+  'logfmt with a step': 'level=error msg=failed step="WHAT" user=WHO',
+  'JSON with text': '{"time":"WHEN","severity":"ERROR","text":"WHAT"}',
   'slog default': '2027/01/02 03:00:00 ERROR not sent err="WHAT" user=WHO',
   'structlog JSON':
     '{"user": "WHO", "event": "not sent", "level": "error", "exception": "Traceback (most recent call last):\\n  File \\"a.py\\", line 3, in <module>\\n    send()\\nValueError: WHAT"}',

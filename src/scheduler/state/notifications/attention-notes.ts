@@ -45,7 +45,7 @@ function applyIncident(applying: ApplyContext, row: JobRow, note: AttentionNote)
   if (incident === 'confirmed') {
     if (told.incidents?.[kind] === 'announced') patch({ incidents: { ...told.incidents, [kind]: 'open' } });
   } else if (incident === 'ended') {
-    const isSent = endsIncident(told, kind);
+    const isSent = note.text !== null && endsIncident(told, kind);
     patch({ incidents: withoutIncidents(told, [kind]), ...(isSent && isOfRuns(kind) && { isResolved: true }) });
     if (isSent) notify(applying, row, 'resolved', note);
   } else if (isNewIncident(told, kind)) {

@@ -69,6 +69,7 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): v
   if (run.phase === 'succeeded' && affectsStatus(run))
     meetDeadlines(state, uid, 'not-succeeded', run, () => endOfRun(state, run));
   if (!mayHaveSubscribers(state, job)) return;
+  if (run.phase !== 'succeeded') closeDeadlineIncident(state, uid);
   const about = {
     nominalMs: run.scheduledAtMs,
     run: summarizeRun(state, run),
@@ -103,6 +104,13 @@ function restoreStartDeadline(state: State, { uid, job }: JobRow, run: EndedRun)
   if (nominalMs === null || run.attempts === 0 || job.mustStartWithinMs === null) return;
   if (isDeadlineWatched(state, job, 'not-started'))
     addCheck(state, uid, { what: 'not-started', nominalMs, atMs: nominalMs + job.mustStartWithinMs });
+}
+
+/** Once no late run is left, a missed deadline must not explain the job's next problem. */
+function closeDeadlineIncident(state: State, uid: string): void {
+  const { told, openRuns } = statusRow(state, uid);
+  if (openRuns === 0 && told?.incidents?.['missed-deadline'] !== undefined)
+    patchNotificationState(state, uid, { incidents: { ...told.incidents, 'missed-deadline': 'closed' } });
 }
 
 function noteExpiry(applying: ApplyContext, uid: string, { id }: EndedRun): void {
