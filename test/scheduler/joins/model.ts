@@ -1,0 +1,294 @@
+/**
+ * The rules of `docs/reference/joins.md`, for jobs with at most two parents that must succeed. It imports nothing from
+ * the product, and has no clock. Documented behaviour forces three exceptions to "one cycle", marked below.
+ */
+
+export interface Graph {
+  /** Each job's parents. Parents come before their children. */
+  readonly parents: Readonly<Record<string, readonly string[]>>;
+  readonly match: 'newest' | 'date';
+  readonly needsApproval?: string;
+}
+
+export interface Run {
+  readonly job: string;
+  readonly flow: string;
+  readonly parents: readonly string[];
+  state: string;
+  /** How many runs of its job had ended before it. */
+  rank?: number;
+  isSettled?: boolean;
+}
+
+interface Step {
+  /** As in the API, but `waiting` is split into `undecided`, `pairing` and `approval`. */
+  state: string;
+  run?: string | undefined;
+  parents?: readonly string[] | undefined;
+  continuedIn?: string;
+  completedIn?: string;
+}
+
+/** A workflow run. */
+export interface Flow {
+  readonly id: string;
+  readonly day: number;
+  readonly kind: 'scheduled' | 'manual' | 'backfill';
+  /** The workflow runs in which its root job had started or ended when it was created. */
+  readonly follows: readonly string[];
+  readonly steps: Record<string, Step>;
+  isRetried?: boolean;
+  isCancelled?: boolean;
+}
+
+/** The runs that wait for a partner, and the blocked cycle that they may complete. */
+interface Pool {
+  runs: string[];
+  blocked?: { readonly cycle: string; readonly flows: readonly string[] } | undefined;
+}
+
+export interface World {
+  day: number;
+  paused: string;
+  /** Oldest first. */
+  readonly flows: Flow[];
+  readonly runs: Record<string, Run>;
+  readonly pools: Record<string, Pool>;
+}
+
+const WAITING = ['undecided', 'pairing', 'approval'];
+const UNSUCCESSFUL = ['failed', 'cancelled', 'upstream-failed'];
+export const isOpen = ({ state }: Step): boolean => state === 'active' || WAITING.includes(state);
+export const isUndone = ({ state }: Step): boolean => state === 'paused' || UNSUCCESSFUL.includes(state);
+
+export class Model {
+  readonly graph: Graph;
+  readonly world: World;
+
+  constructor(graph: Graph, world: World = { day: 0, paused: '', flows: [], runs: {}, pools: {} }) {
+    this.graph = graph;
+    this.world = world;
+  }
+
+  flow(id: string): Flow {
+    return this.world.flows.find((flow) => flow.id === id) as Flow;
+  }
+
+  withDescendants(jobs: readonly string[]): string[] {
+    const found = new Set(jobs);
+    for (const [job, parents] of Object.entries(this.graph.parents))
+      if (parents.some((one) => found.has(one))) found.add(job);
+    return [...found];
+  }
+
+  begin(id: string, root: string, kind: Flow['kind'], day: number): void {
+    const begun = this.world.flows.filter(
+      ({ steps }) => ![...WAITING, 'continued'].includes(steps[root]?.state ?? 'undecided'),
+    );
+    const steps = Object.fromEntries(this.withDescendants([root]).map((job) => [job, { state: 'undecided' }]));
+    this.world.flows.push({ id, day, kind, steps, follows: kind === 'manual' ? begun.map((flow) => flow.id) : [] });
+    this.launch(this.flow(id), root, []);
+  }
+
+  launch(flow: Flow, job: string, parents: readonly string[]): void {
+    const earlier = Object.values(this.world.runs).filter((run) => run.job === job && run.flow === flow.id);
+    for (const run of earlier) run.isSettled = true;
+    const run = `${job}@${flow.id}${"'".repeat(earlier.length)}`;
+    this.world.runs[run] = { job, flow: flow.id, parents: parents.toSorted(), state: 'active' };
+    flow.steps[job] = { state: 'active', run, parents };
+  }
+
+  /** Ends a step through its run, a rejection or a mark. */
+  end(flow: Flow, job: string, state: string): void {
+    const step = Object.assign(flow.steps[job] as Step, { state });
+    const others = Object.values(this.world.runs).filter((run) => run.job === job && run.rank !== undefined);
+    if (step.run) Object.assign(this.#run(step.run), { state, rank: others.length });
+    // Rule 4.
+    for (const [join, parents] of Object.entries(this.graph.parents)) {
+      const cycle = parents.length > 1 && parents.includes(job) && this.#cycleOf(flow, join);
+      const pool = cycle && this.#pool(flow, join);
+      if (!cycle || !pool || !pool.blocked || !this.#isNewer(cycle.id, pool.blocked.cycle)) continue;
+      if (
+        state === 'failed' ||
+        (state === 'succeeded' && this.#offered(pool).some((run) => this.#run(run).job === job))
+      )
+        this.#close(pool);
+    }
+  }
+
+  /** For a retry or a mark. The steps keep their parent runs (rule 1). */
+  reset(flow: Flow, jobs: readonly string[]): void {
+    for (const job of this.withDescendants(jobs)) {
+      for (const pool of this.#pools(job)) if (pool.blocked?.flows.includes(flow.id)) this.#close(pool);
+      this.#leave(flow, job);
+      flow.steps[job] = { state: 'undecided', parents: flow.steps[job]?.parents, run: flow.steps[job]?.run };
+    }
+    Object.assign(flow, { isRetried: true, isCancelled: false });
+  }
+
+  cancel(flow: Flow): void {
+    flow.isCancelled = true;
+    for (const [job, step] of Object.entries(flow.steps).filter(([, one]) => isOpen(one))) {
+      const isJoining = step.state !== 'active' && step.state !== 'approval' && this.#parents(job).length > 1;
+      this.#leave(flow, job);
+      if (step.state === 'active') this.end(flow, job, 'cancelled');
+      step.state = 'cancelled';
+      if (isJoining) this.#joinCycle(flow, job);
+    }
+  }
+
+  /** Decides each step whose parents in its own workflow run have ended. */
+  settle(): void {
+    for (const [job, names] of Object.entries(this.graph.parents))
+      for (const flow of this.world.flows) {
+        const [step, reached] = [flow.steps[job], names.flatMap((name) => flow.steps[name] ?? [])];
+        if (step?.state === 'undecided' && !reached.some(isOpen)) this.#decide(flow, job, step, reached);
+      }
+  }
+
+  /** A failure is owed until it is retried or marked, or a later run has the same roots and times. */
+  owed(): string[] {
+    const rootsOf = ({ job, flow, parents }: Run): string[] =>
+      parents.length > 0
+        ? parents.flatMap((id) => rootsOf(this.#run(id)))
+        : [this.flow(flow).kind === 'manual' ? flow : `${job}${this.flow(flow).day}`];
+    const workOf = (run: Run): string => `${run.job} ${[...new Set(rootsOf(run))].sort()}`;
+    const runs = Object.entries(this.world.runs);
+    const isRepaired = (run: Run): boolean =>
+      runs.some(
+        ([, other]) =>
+          other.state !== 'cancelled' && workOf(other) === workOf(run) && (other.rank ?? 0) > (run.rank ?? 0),
+      );
+    return runs.filter(([, run]) => run.state === 'failed' && !run.isSettled && !isRepaired(run)).map(([id]) => id);
+  }
+
+  #decide(flow: Flow, job: string, step: Step, reached: readonly Step[]): void {
+    if (reached.length === 0) return this.launch(flow, job, []);
+    const here = reached.filter(({ state }) => state !== 'continued');
+    if (here.length === 0)
+      return void Object.assign(step, { state: 'continued', continuedIn: reached[0]?.continuedIn });
+    const own = here.flatMap(({ state, run }) => (state === 'succeeded' ? [run as string] : []));
+    const kept = step.parents?.filter((run) => !here.includes(flow.steps[this.#run(run).job] as Step)) ?? [];
+    if (own.length + kept.length === this.#parents(job).length) return this.#startCycle(flow, job, [...own, ...kept]);
+    if (own.length === here.length) step.state = 'pairing';
+    else step.state = here.some(({ state }) => UNSUCCESSFUL.includes(state)) ? 'upstream-failed' : 'skipped';
+    if (this.#parents(job).length === 1) return;
+    if (this.#cycleOf(flow, job)) return this.#joinCycle(flow, job);
+    const [pool, { state, run = '' }] = [this.#pool(flow, job), here[0] as Step];
+    // Exception: outside a cycle, only a failure withdraws an earlier success.
+    if (state !== 'succeeded' && state !== 'failed') return;
+    if (state === 'succeeded' && !this.#mayStandIn(run, pool)) return void Object.assign(step, { state: 'skipped' });
+    // Exception: manual runs of both parents are paired like independent roots.
+    this.#fill(pool, job, [...pool.runs.filter((other) => this.#run(other).job !== this.#run(run).job), ...own]);
+  }
+
+  #joinCycle(flow: Flow, job: string): void {
+    const cycle = this.#cycleOf(flow, job);
+    if (cycle === undefined) return;
+    const homes = this.#parents(job).map((name) => this.#home(cycle, name));
+    if (homes.some(({ steps }) => steps[job]?.state === 'undecided')) return;
+    const steps = this.#parents(job).flatMap((name, at) =>
+      homes[at]?.isCancelled ? [] : (homes[at]?.steps[name] ?? []),
+    );
+    const runs = steps.flatMap(({ state, run }) => (state === 'succeeded' ? [run as string] : []));
+    if (runs.length === homes.length) return this.#startCycle(flow, job, runs);
+    // Rules 2 and 3. A cycle in which no parent has a result displaces no other.
+    const pool = this.#pool(runs[0] ? this.flow(this.#run(runs[0]).flow) : flow, job);
+    const isEmpty =
+      runs.length === 0 && !steps.some(({ state }) => state === 'failed') && pool.blocked?.cycle !== cycle.id;
+    if (isEmpty && (this.#offered(pool).length > 0 || !Object.values(flow.steps).some(isUndone))) return;
+    if (pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id) && this.#offered(pool).length > 0) return;
+    this.#close(pool);
+    pool.blocked = { cycle: cycle.id, flows: homes.map(({ id }) => id) };
+    const manual = flow.isCancelled && runs.length > 0 ? [] : pool.runs.filter((run) => this.#mayStandIn(run, pool));
+    // Exception: of two successes of a parent the newer counts, even if it is a manual run.
+    const all = [...runs, ...manual].map((id) => ({ id, rank: 0, ...this.#run(id) }));
+    this.#fill(
+      pool,
+      job,
+      all.filter((run) => !all.some((other) => other.job === run.job && other.rank > run.rank)).map(({ id }) => id),
+    );
+  }
+
+  /** Rule 1. Waiting manual runs are superseded, unless this is a retry or they follow a newer cycle. */
+  #startCycle(flow: Flow, job: string, runs: readonly string[]): void {
+    const [pool, cycle = flow] = [this.#pool(flow, job), this.#cycleOf(flow, job)];
+    if (!flow.isRetried && !(pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id))) {
+      this.#close(pool);
+      this.#fill(pool, job, []);
+    }
+    this.#start(
+      flow,
+      job,
+      runs,
+      runs.map((run) => this.#run(run).flow),
+    );
+  }
+
+  #fill(pool: Pool, job: string, runs: string[]): void {
+    const { flows = [] } = pool.blocked ?? {};
+    const waiting = (ids: string[]) => ids.map((id) => this.#run(id).flow).filter((id) => !flows.includes(id));
+    for (const id of waiting(pool.runs.filter((run) => !runs.includes(run))))
+      this.flow(id).steps[job] = { state: 'skipped' };
+    pool.runs = runs;
+    if (runs.length < 2) return;
+    const owner = this.flow(waiting(runs).at(-1) as string);
+    Object.assign(pool, { runs: [], blocked: undefined });
+    for (const step of flows.map((id) => this.flow(id).steps[job] as Step))
+      if (isUndone(step) || step.state === 'skipped')
+        Object.assign(step, {
+          completedIn: owner.id,
+          parents: runs.filter((run) => flows.includes(this.#run(run).flow)),
+        });
+    this.#start(owner, job, runs, [...waiting(runs), ...flows]);
+  }
+
+  #start(flow: Flow, job: string, parents: readonly string[], partners: readonly string[]): void {
+    for (const { steps } of partners.map((id) => this.flow(id)))
+      if (steps[job]?.state === 'pairing') steps[job] = { state: 'continued', continuedIn: flow.id, parents };
+    if (job === this.world.paused) flow.steps[job] = { state: 'paused', parents };
+    else if (job === this.graph.needsApproval) flow.steps[job] = { state: 'approval', parents };
+    else this.launch(flow, job, parents);
+  }
+
+  #mayStandIn(run: string, { blocked }: Pool): boolean {
+    return blocked?.flows.some((id) => this.flow(this.#run(run).flow).follows.includes(id)) ?? true;
+  }
+
+  #cycleOf(flow: Flow, job: string): Flow | undefined {
+    const names = this.#parents(job);
+    return [flow, ...this.world.flows].find(
+      (one) => names.every((name) => name in one.steps) && names.some((name) => this.#home(one, name) === flow),
+    );
+  }
+
+  #home(flow: Flow, job: string): Flow {
+    const next = flow.steps[job]?.continuedIn;
+    return next === undefined ? flow : this.#home(this.flow(next), job);
+  }
+
+  /** A backfill or retry of an earlier date counts only for that date. */
+  #pool({ day, kind, isRetried }: Flow, job: string): Pool {
+    const isDated = this.graph.match === 'date' || (day < this.world.day && (kind === 'backfill' || isRetried));
+    const key = `${job} ${isDated ? day : 'newest'}`;
+    this.world.pools[key] ??= { runs: [] };
+    return this.world.pools[key];
+  }
+
+  #leave({ id, steps }: Flow, job: string): void {
+    if (steps[job]?.state !== 'pairing') return;
+    for (const pool of this.#pools(job)) pool.runs = pool.runs.filter((run) => this.#run(run).flow !== id);
+  }
+
+  #close(pool: Pool): void {
+    Object.assign(pool, { runs: pool.runs.filter((run) => !this.#offered(pool).includes(run)), blocked: undefined });
+  }
+
+  #offered = ({ runs, blocked }: Pool): string[] => runs.filter((run) => blocked?.flows.includes(this.#run(run).flow));
+  #pools = (job: string): Pool[] =>
+    Object.entries(this.world.pools).flatMap(([key, pool]) => (key.startsWith(`${job} `) ? pool : []));
+  #isNewer = (one: string, other: string): boolean =>
+    this.world.flows.indexOf(this.flow(one)) > this.world.flows.indexOf(this.flow(other));
+  #parents = (job: string): readonly string[] => this.graph.parents[job] ?? [];
+  #run = (id: string): Run => this.world.runs[id] as Run;
+}
