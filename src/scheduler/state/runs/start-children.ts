@@ -19,7 +19,8 @@ import { endWaitingStep } from '../workflows/end-steps.ts';
 import { afterOf, decideJoin, followsEachParent, isCleanup, parentRunOf } from '../workflows/join.ts';
 import { recordForSchedule } from '../workflows/matching.ts';
 import { linkedStep, putStep, type Step, stepRow, waitsOutside, workflowRow } from '../workflows/steps.ts';
-import { joinParents, markReplacedRun } from './join-parents.ts';
+import { joinBelowLevel15 } from './legacy-joins.ts';
+import { markReplacedRun } from './start-step.ts';
 import { needsApproval, triggerChild } from './trigger-child.ts';
 
 /** Notifies the children of ended steps, oldest first, as far as the entry's budget allows. */
@@ -99,7 +100,7 @@ export function advanceStep(
   }
   if (isCancelled && (join.type === 'blocked' || join.needsOthers))
     return endWaitingStep(applying, id, step, { state: 'cancelled' });
-  joinParents(applying, { id, child, step, isRestored }, join);
+  joinBelowLevel15(applying, { id, child, step, isRestored }, join);
 }
 
 function waitingStep({ loggedMs }: ApplyContext, { uid, job }: JobRow, known: Partial<Step>): Step {

@@ -45,15 +45,6 @@ export function runsInSlot(state: State, uid: string, slot: Slot): readonly Pare
   return state.get(keys.join(uid, slot))?.arrived ?? [];
 }
 
-/** Whether a recent parent run belongs to a chain that started below feature level 10, without a workflow run. */
-export function spansUpgrade(state: State, { atMs, workflow }: ParentRunEnd): boolean {
-  if (atMs + MATCH_TIMEOUT_MS <= state.meta.loggedMs) return false;
-  if (workflow === undefined) return true;
-  const root = state.get(keys.workflow(workflow))?.job;
-  const step = root === undefined ? undefined : state.get(keys.step(workflow, root));
-  return step?.parents?.some((parent) => parent.workflow === undefined) === true;
-}
-
 /**
  * Returns the runs in a slot that may be joined with `parents`, the parent runs of a workflow run. That excludes those of
  * its root's other workflow runs, and earlier runs of a parent that it has handed over to another workflow run.

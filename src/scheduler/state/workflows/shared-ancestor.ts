@@ -9,11 +9,10 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
-import { hasFeature } from '../model/feature-level.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import type { Slot } from '../model/workflow-rows.ts';
 import { hasEndedHere, mayReach, viaOf } from './join.ts';
-import { isUnfinished, type Step, stepRow } from './steps.ts';
+import { stepRow } from './steps.ts';
 
 /** Returns the slot of a workflow run that reaches all the job's parents, if some have not ended in `id`. */
 export function sharedSlotOf(
@@ -38,32 +37,4 @@ export function sharedSlotOf(
   const shared = [id, ...(viaOf(id, own).via ?? [])].filter(reachesAll);
   const first = shared.find((one) => shared.every((other) => one <= other));
   return first === undefined ? undefined : (partsOfRun(first)[1] as Slot);
-}
-
-/**
- * Whether a parent run waits in its ancestor's slot for a sibling that has yet to end outside the workflow run `id`.
- * Until then, an unrelated run must not take the sibling's place, or the job would run for both.
- */
-export function awaitsSibling(
-  applying: ApplyContext,
-  { id, step: own }: { readonly id: string; readonly step: Step },
-  job: Job,
-  run: ParentRunEnd,
-): boolean {
-  const { state } = applying;
-  if (run.workflow === undefined || !hasFeature(state, 'reserved-siblings')) return false;
-  // The step that is being decided has not been stored yet.
-  const slot = (run.workflow === id ? own.match : undefined) ?? stepRow(state, run.workflow, job.name)?.match;
-  const ancestor = [run.workflow, ...(run.via ?? [])].find((other) => partsOfRun(other)[1] === slot);
-  if (ancestor === undefined) return false;
-  return triggersOf(job).parents.some((name) => {
-    const workflows = new Set([ancestor]);
-    for (const workflow of workflows) {
-      const step = stepRow(state, workflow, name);
-      if (step === undefined) return mayReach(applying, workflow, name, new Set());
-      if (step.continuedIn === undefined) return isUnfinished(step) || (step.isNotifying === true && workflow !== id);
-      workflows.add(step.continuedIn);
-    }
-    return false;
-  });
 }

@@ -1,49 +1,38 @@
-/** Starts or blocks a step whose parents in its own workflow run have ended, and matches it with any others. */
+/** Joins below feature level 15. Released logs must replay to the same rows, so do not change this file. */
 
+import { partsOfRun } from '../../../jobs/ids.ts';
+import type { Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
-import { recordTrigger } from '../history/fires.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import type { JobRow } from '../model/rows.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
-import { branchOf, isOutdated } from '../model/workflow-branches.ts';
-import type { Slot, StepRow } from '../model/workflow-rows.ts';
-import { requestApproval } from '../workflows/approvals.ts';
+import { isOutdated } from '../model/workflow-branches.ts';
+import type { Slot } from '../model/workflow-rows.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
 import { hasEndedHere, type Join, mayReach, NOT_NEEDED, type Outcome } from '../workflows/join.ts';
+import { spansUpgrade } from '../workflows/legacy-slots.ts';
 import {
   isReplacedBy,
   MATCH_TIMEOUT_MS,
   matchableRuns,
   runsInSlot,
   slotOf,
-  spansUpgrade,
   storeSlot,
   withParentRuns,
 } from '../workflows/matching.ts';
-import { awaitsSibling, sharedSlotOf } from '../workflows/shared-ancestor.ts';
-import { putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
-import { claimTrigger, markRetried } from './record-repairs.ts';
-import { needsApproval, triggerChild } from './trigger-child.ts';
-
-export interface Deciding {
-  /** The id of the workflow run. */
-  readonly id: string;
-  readonly child: JobRow;
-  readonly step: Step;
-  readonly isRestored: boolean;
-}
+import { sharedSlotOf } from '../workflows/shared-ancestor.ts';
+import { isUnfinished, putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
+import { blockStep, type Deciding, startStep } from './start-step.ts';
 
 type Decided = Exclude<Join, { type: 'wait' }>;
 
-const UPSTREAM_FAILED = { outcome: 'skipped', reason: 'upstream-failed' } as const;
 const SUPERSEDED: Outcome = { state: 'skipped', reason: 'superseded' };
 
 /**
  * If the job cannot run now, the parents that ended as required still count for it, so that a manual run of a missing
  * parent completes the join.
  */
-export function joinParents(applying: ApplyContext, deciding: Deciding, join: Decided): void {
+export function joinBelowLevel15(applying: ApplyContext, deciding: Deciding, join: Decided): void {
   const { state, loggedMs } = applying;
   const { id, child, step } = deciding;
   const { uid, job } = child;
@@ -156,28 +145,30 @@ function fillSlot(
   return owner !== undefined;
 }
 
-function blockStep(applying: ApplyContext, { id, child, step }: Deciding, outcome: Outcome): void {
-  if (outcome.state === 'upstream-failed') recordTrigger(applying, child, UPSTREAM_FAILED);
-  endWaitingStep(applying, id, step, outcome);
-}
-
-export function startStep(applying: ApplyContext, deciding: Deciding, parents: readonly ParentRunEnd[]): void {
-  const { id, child, step, isRestored } = deciding;
-  if (step.mark?.as !== 'approved' && needsApproval(applying, child, isRestored))
-    return requestApproval(applying, id, child, { ...step, parents });
-  const started = triggerChild(applying, child, {
-    parents,
-    isRestored,
-    lineage: { type: 'step', workflow: id, ...branchOf(step) },
+/**
+ * Whether a parent run waits in its ancestor's slot for a sibling that has yet to end outside the workflow run `id`.
+ * Until then, an unrelated run must not take the sibling's place, or the job would run for both.
+ */
+function awaitsSibling(
+  applying: ApplyContext,
+  { id, step: own }: { readonly id: string; readonly step: Step },
+  job: Job,
+  run: ParentRunEnd,
+): boolean {
+  const { state } = applying;
+  if (run.workflow === undefined || !hasFeature(state, 'reserved-siblings')) return false;
+  // The step that is being decided has not been stored yet.
+  const slot = (run.workflow === id ? own.match : undefined) ?? stepRow(state, run.workflow, job.name)?.match;
+  const ancestor = [run.workflow, ...(run.via ?? [])].find((other) => partsOfRun(other)[1] === slot);
+  if (ancestor === undefined) return false;
+  return triggersOf(job).parents.some((name) => {
+    const workflows = new Set([ancestor]);
+    for (const workflow of workflows) {
+      const step = stepRow(state, workflow, name);
+      if (step === undefined) return mayReach(applying, workflow, name, new Set());
+      if (step.continuedIn === undefined) return isUnfinished(step) || (step.isNotifying === true && workflow !== id);
+      workflows.add(step.continuedIn);
+    }
+    return false;
   });
-  if (typeof started !== 'string') return endWaitingStep(applying, id, { ...step, parents }, started);
-  if (step.triggeredMs !== undefined) claimTrigger(applying.state, started, step.triggeredMs);
-  if (step.run !== undefined) markRetried(applying, step.run, started);
-  else if (step.branch !== undefined) markReplacedRun(applying, stepRow(applying.state, id, step.job, step.branch));
-}
-
-/** Call when a step in a branch has got a run, which replaces any from before the branch was undone. */
-export function markReplacedRun(applying: ApplyContext, step: StepRow | undefined): void {
-  const replaced = step?.earlier?.at(-1)?.run;
-  if (replaced !== undefined && step?.run !== undefined) markRetried(applying, replaced, step.run);
 }

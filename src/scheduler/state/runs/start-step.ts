@@ -1,0 +1,50 @@
+/** Gives a decided step its run, its approval request, or an outcome without a run. */
+
+import type { ApplyContext } from '../core/apply-context.ts';
+import { recordTrigger } from '../history/fires.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { ParentRunEnd } from '../model/status-row.ts';
+import { branchOf } from '../model/workflow-branches.ts';
+import type { StepRow } from '../model/workflow-rows.ts';
+import { requestApproval } from '../workflows/approvals.ts';
+import { endWaitingStep } from '../workflows/end-steps.ts';
+import type { Outcome } from '../workflows/join.ts';
+import { type Step, stepRow } from '../workflows/steps.ts';
+import { claimTrigger, markRetried } from './record-repairs.ts';
+import { needsApproval, triggerChild } from './trigger-child.ts';
+
+export interface Deciding {
+  /** The id of the workflow run. */
+  readonly id: string;
+  readonly child: JobRow;
+  readonly step: Step;
+  readonly isRestored: boolean;
+}
+
+const UPSTREAM_FAILED = { outcome: 'skipped', reason: 'upstream-failed' } as const;
+
+export function blockStep(applying: ApplyContext, { id, child, step }: Deciding, outcome: Outcome): void {
+  if (outcome.state === 'upstream-failed') recordTrigger(applying, child, UPSTREAM_FAILED);
+  endWaitingStep(applying, id, step, outcome);
+}
+
+export function startStep(applying: ApplyContext, deciding: Deciding, parents: readonly ParentRunEnd[]): void {
+  const { id, child, step, isRestored } = deciding;
+  if (step.mark?.as !== 'approved' && needsApproval(applying, child, isRestored))
+    return requestApproval(applying, id, child, { ...step, parents });
+  const started = triggerChild(applying, child, {
+    parents,
+    isRestored,
+    lineage: { type: 'step', workflow: id, ...branchOf(step) },
+  });
+  if (typeof started !== 'string') return endWaitingStep(applying, id, { ...step, parents }, started);
+  if (step.triggeredMs !== undefined) claimTrigger(applying.state, started, step.triggeredMs);
+  if (step.run !== undefined) markRetried(applying, step.run, started);
+  else if (step.branch !== undefined) markReplacedRun(applying, stepRow(applying.state, id, step.job, step.branch));
+}
+
+/** Call when a step in a branch has got a run, which replaces any from before the branch was undone. */
+export function markReplacedRun(applying: ApplyContext, step: StepRow | undefined): void {
+  const replaced = step?.earlier?.at(-1)?.run;
+  if (replaced !== undefined && step?.run !== undefined) markRetried(applying, replaced, step.run);
+}
