@@ -23,6 +23,7 @@ export const FEATURES = {
   'interrupted-runs': [13, "Runs that a restore ends are kept failures, whatever their job's limits"],
   'job-contents': [13, 'A deletion reports all runs and schedules that went with the job'],
   'job-defaults': [14, 'Jobs and clusters store their set of `defaults`, and `expectCode` accepts `2xx`'],
+  'join-cycles': [15, 'A join takes no run from before its cycle, and all its roots identify its work'],
   'list-order': [13, 'No run overtakes an earlier run of its list that was refused for backpressure'],
   'held-responses': [13, 'An idempotency key holds until all its runs have ended, and survives a restore'],
   'kept-decisions': [13, 'An approval of a busy job stays open, and a retry keeps rejections'],

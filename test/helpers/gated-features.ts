@@ -88,6 +88,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'list-order',
   'logical-recovery',
   'new-errors',
+  'join-cycles',
   'omitted-inputs',
   'omitted-results',
   'owed-work',

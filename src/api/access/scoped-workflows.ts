@@ -24,6 +24,15 @@ export function scopedWorkflows({ unscoped, own, job, refuse }: ScopeGuard): Wor
       return affected;
     },
     reviewRetry: (request, review) => unscoped.workflows.reviewRetry(request, review, { fits }),
+    fedJoinWarnings: (id) => unscoped.workflows.fedJoinWarnings(id, { fits }),
+    async repeatsJoin(id, name) {
+      await get(id, { stepsMax: 0 }, false);
+      return unscoped.workflows.repeatsJoin(id, name);
+    },
+    async owesJoin(id) {
+      await get(id, { stepsMax: 0 }, false);
+      return unscoped.workflows.owesJoin(id);
+    },
     async job(name) {
       const found = await unscoped.workflows.job(name);
       return found !== undefined && fits(found) ? found : undefined;

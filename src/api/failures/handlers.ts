@@ -217,7 +217,8 @@ async function settleAll(context: ApiContext, request: ApiRequest, selection: Se
       tally.remaining = page.status.failedRuns;
       const runs = page.items.map(({ run }) => run);
       // Reading each run would slow down the retry of an ordinary queue.
-      if (action === 'retry' && (forbidsOverlap(job) || job.targets !== 1)) await review.add(runs, 'write');
+      if (action === 'retry' && (forbidsOverlap(job) || job.targets !== 1 || view.dependentJobs.length > 0))
+        await review.add(runs, 'write');
       for await (const { settled, from } of settleInParts(context, request, {
         name,
         action,

@@ -22,6 +22,7 @@ import { runWithKey } from '../../scheduler/state/queue/run-keys.ts';
 import { missingParentsError } from '../failures/missing-parents.ts';
 import { newestFires } from '../fires/fire-history.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
+import { repeatsJoin } from './repeated-joins.ts';
 
 export interface Obstacle {
   /** As in the `skipped` of a bulk action. */
@@ -75,8 +76,13 @@ export class RetryReview {
       const timing = retryTiming(this.#reader, row, run, this.#nowMs);
       const isPartial = run.phase === 'partially-failed';
       const mayRepeat = !skipsRepaired && run.cause === CAUSE.schedule;
+      const isRejoined = run.workflow !== undefined && repeatsJoin(this.#reader, run.workflow.id, run.job);
       const isExamined =
-        mode !== 'write' || isPartial || mayRepeat || (timing.atMs ?? timing.concurrencyKey) !== undefined;
+        mode !== 'write' ||
+        isRejoined ||
+        isPartial ||
+        mayRepeat ||
+        (timing.atMs ?? timing.concurrencyKey) !== undefined;
       if ((isExamined || run !== given) && ++reads % RUNS_PER_TURN === 0) await pause();
       if (!isExamined) continue;
       const isTaken = (skipsRepaired || mayRepeat) && (await this.#isSuperseded(row, run));
@@ -87,6 +93,7 @@ export class RetryReview {
         obstacles.set(run.id, obstacle);
         continue;
       }
+      if (isRejoined) this.#warn('rejoined', row);
       if (isPartial) this.#warn('partial', row);
       if (mode === 'by-id' && this.#isMarkedParent(row, run)) this.#warn('marked', row);
       if (mayRepeat && isTaken) this.#warn('repeated', row);
@@ -102,6 +109,11 @@ export class RetryReview {
     if (run?.isDiscarded) this.#warn('discarded', row);
     if (!isSubmitted || this.options.isAsScheduled) return;
     this.#noteTiming(row, retryTiming(this.#reader, row, run, this.#nowMs));
+  }
+
+  /** For a workflow retry that resets a completed join below this job. */
+  addCompletedJoin(row: JobRow): void {
+    this.#warn('rejoined', row);
   }
 
   /** For a request that is repeated with `again`. It brings its own due time, so it is never early. */

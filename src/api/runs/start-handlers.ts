@@ -10,6 +10,7 @@ import { EXEC_JOB_NAME } from '../../jobs/names.ts';
 import { parseTags } from '../../jobs/placement/placement.ts';
 import { KEPT_OPTIONS } from '../../jobs/runs/enqueue-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { triggersOf } from '../../jobs/triggers.ts';
 import type { CheckedVersion, Intent } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend.ts';
 import { jobPath, writeJob } from '../job-json.ts';
@@ -236,6 +237,10 @@ async function runResponse(
       ? [intent.isMissingOnly || intent.scheduledAtMs === undefined ? UNKNOWN_RESULT_WARNING : RERUN_WARNING]
       : [];
   if (!isRepeated) warnings.push(...surprises);
+  const isManual = intent.type === 'run-job' && intent.scheduledAtMs === undefined && !isRepeated;
+  // The run is accepted, so a failed read must not fail the request.
+  if (isManual && workflow?.id.startsWith(`${accepted.job.uid}-`) && !triggersOf(accepted.job.job).isScheduled)
+    warnings.push(...(await context.backend.workflows.fedJoinWarnings(workflow.id).catch(() => [])));
   // `run` must come last in the body, where our client looks for it.
   const job = {
     ...writeJob(finished?.job ?? accepted.job, clusterNow(context)),

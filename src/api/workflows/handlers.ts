@@ -5,6 +5,7 @@ import { definedFields } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { isJobName, parseRunId, parseWorkflowId } from '../../jobs/ids.ts';
+import { surpriseWarnings } from '../../jobs/runs/repair-surprises.ts';
 import { objectionsTo } from '../../jobs/workflows/describe-workflow.ts';
 import { isWorkflowFinished } from '../../jobs/workflows/workflow.ts';
 import type { Intent } from '../../scheduler/state/model/intent.ts';
@@ -126,13 +127,13 @@ async function markStep(context: ApiContext, request: ApiRequest): Promise<ApiRe
     throw invalidField('step', step, 'the name of a job', step ? 'is not a job name' : 'is required');
   if (as === undefined) throw invalidField('as', '', query.as.allowed, 'is required');
   const mark = { step, as, reason };
-  const warnings = as === 'approved' ? await approvalWarnings(context, request.id, step) : [];
-  const response = await changeWorkflow(
-    context,
-    request,
-    (workflow) => ({ type: 'mark-step', workflow, ...mark }),
-    JSON.stringify(mark),
-  );
+  const warnings = as === 'approved' ? [...(await approvalWarnings(context, request.id, step))] : [];
+  const intentFor = async (workflow: string): Promise<Intent> => {
+    if ((as === 'succeeded' || as === 'skipped') && (await context.backend.workflows.repeatsJoin(workflow, step)))
+      warnings.push(...surpriseWarnings('rejoined', [step]));
+    return { type: 'mark-step', workflow, ...mark };
+  };
+  const response = await changeWorkflow(context, request, intentFor, JSON.stringify(mark));
   return withWarnings(response, warnings);
 }
 

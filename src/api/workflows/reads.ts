@@ -2,6 +2,7 @@
  * Reads workflow runs. A token with a scope sees only the steps of its own jobs, in workflow runs whose root job it
  * covers or that need its approval.
  */
+
 import { pause } from '../../base/system-clock.ts';
 import { parseRunId, parseWorkflowId, partsOfRun } from '../../jobs/ids.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -10,15 +11,20 @@ import { HIDDEN_ROOT, logicalDateOf, NO_STEPS, stepKindOf, type WorkflowState } 
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
+import { startingParentsOf } from '../../scheduler/state/model/step-units.ts';
+import { originsOf } from '../../scheduler/state/model/unit-index.ts';
 import type { StepRow, WorkflowRetry, WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, type WorkflowView, workflowView } from '../../scheduler/state/model/workflow-views.ts';
+import { isUndone } from '../../scheduler/state/workflow-repairs/spare-steps.ts';
 import { deletedJobAt, readVersions } from '../audit/list-audit.ts';
+import { repeatsJoin } from '../failures/repeated-joins.ts';
 import type { RetryReview } from '../failures/retry-review.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope, JobScopeFields } from '../state/job-filters.ts';
 import { type Indexed, jobNamed, type StoredState } from '../state/stored-state.ts';
 import { isApprovalStep, restrictedStep, restrictedView, supersedingWorkflow } from './approval-views.ts';
 import { byLogicalTime } from './logical-order.ts';
+import { fedJoinWarnings } from './manual-joins.ts';
 import { type RecentStep, readRecentSteps } from './recent-steps.ts';
 import { type PredictedRetry, reviewRetry } from './review-retry.ts';
 import { type ExplainedStep, explainStep, stepRows } from './workflow-steps.ts';
@@ -160,6 +166,24 @@ export class WorkflowReader {
     // A preview asks for up to 100 workflow runs in a row.
     await pause();
     return reviewRetry(this.#reader, request, review, scope);
+  }
+
+  async fedJoinWarnings(id: string, scope: JobScope = {}): Promise<readonly string[]> {
+    await this.#stored();
+    return fedJoinWarnings(this.#reader, id, scope);
+  }
+
+  async repeatsJoin(id: string, job: string): Promise<boolean> {
+    await this.#stored();
+    return repeatsJoin(this.#reader, id, job);
+  }
+
+  /** Whether some of its undone work descends from other workflow runs too. */
+  async owesJoin(id: string): Promise<boolean> {
+    await this.#stored();
+    for await (const step of stepRows(this.#reader, id))
+      if (isUndone(step) && originsOf(this.#reader, id, startingParentsOf(step)).length > 0) return true;
+    return false;
   }
 
   /** For following dependencies. A job outside the token's scope is undefined, instead of an error. */

@@ -49,7 +49,8 @@ export async function retryWorkflows(context: ApiContext, request: ApiRequest): 
       continue;
     }
     const later = candidates.find((backfill) => isLaterBackfill(backfill, workflow));
-    if (later !== undefined) {
+    // The backfill of one root does not take over a join of several.
+    if (later !== undefined && !(await context.backend.workflows.owesJoin(id))) {
       items.push({ ...item, refused: `superseded by backfill ${later.id} (${later.state})`, superseded_by: later.id });
       continue;
     }

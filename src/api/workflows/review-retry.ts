@@ -1,4 +1,5 @@
 /** Predicts the retry of a workflow run from the rows on disk, with the state machine's own plan. */
+
 import { partsOfRun } from '../../jobs/ids.ts';
 import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
@@ -13,6 +14,7 @@ import {
   spareSteps,
 } from '../../scheduler/state/workflow-repairs/spare-steps.ts';
 import { planReset } from '../../scheduler/state/workflows/reset-steps.ts';
+import { isCompleted } from '../failures/repeated-joins.ts';
 import type { RetryReview } from '../failures/retry-review.ts';
 import { rangeWith } from '../runs/repair-view.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -44,6 +46,11 @@ export function reviewRetry(
     const isReviewed = step === root || step.state === 'partially-failed' || (step.run !== undefined && isUndone(step));
     const row = isReviewed ? reader.get(keys.job(step.uid)) : undefined;
     if (row !== undefined && fits?.(row.job) !== false) review.addStep(row, step, step === root);
+  }
+  if (!request.isAlone && steps.some((step) => isCompleted(reader, step))) {
+    const first = steps.findLast(isSelected);
+    const row = first && reader.get(keys.job(first.uid));
+    if (row !== undefined && fits?.(row.job) !== false) review.addCompletedJoin(row);
   }
   return { steps: steps.length, repeats, spared };
 }

@@ -44,11 +44,12 @@ export function writeWholeWorkflow(view: ReadWorkflow): WholeWorkflowRun {
 
 export function writeStep(step: ExplainedStep): WorkflowStep {
   const isWaiting = step.state === 'waiting';
+  const completion = step.completedIn && `a manual run has completed the join in workflow run ${step.completedIn}`;
   return {
     job: step.job,
     state: step.state,
     reason: step.reason || null,
-    why: describeStep(step),
+    why: completion ? [describeStep(step), completion].filter(Boolean).join(', but ') : describeStep(step),
     run: step.run ?? null,
     after: step.after ?? [],
     since: writeInstant(step.sinceMs),
@@ -57,6 +58,7 @@ export function writeStep(step: ExplainedStep): WorkflowStep {
     waiting_for: isWaiting ? step.blockers : null,
     expires_at: writeInstantOrNull(isWaiting ? (step.untilMs ?? null) : null),
     continued_in: step.continuedIn ?? null,
+    ...(step.completedIn && { completed_in: step.completedIn }),
     ...(step.awaitsApproval && { awaits_approval: true }),
     ...(step.mark && { mark: writeMark(step.mark) }),
     ...(step.rejections && { rejections: step.rejections.map(writeMark) }),

@@ -56,7 +56,7 @@ const ROLLBACK =
   "carillon job versions NAME lists a job's versions, and carillon job restore-version NAME VERSION restores one";
 const CHANGE = 'carillon job update NAME --schedule @daily changes one field';
 const RENAME =
-  'carillon job copy NAME NEW && carillon job delete NAME renames a job, but deletes its history, waiting runs and queue schedules';
+  'carillon job copy NAME NEW && carillon job delete NAME renames a job, but deletes its history, waiting runs and queue schedules. Copy a paused job with --disabled. For a JetStream job, stop its publishers, let it finish, and copy it with --starts-at set to the current time';
 
 /** Suggestions for commonly guessed subcommands. They are not run, because a wrong guess could do harm. */
 const SUGGESTIONS: Readonly<Record<string, string>> = {

@@ -28,6 +28,10 @@ const SURPRISES = {
     'the retry of a marked step of # also repeats its descendants',
     'to retry only the step, use workflow retry ID --only JOB instead',
   ],
+  rejoined: [
+    'a manual run has already completed a join after #, so that join runs again',
+    'to close such a failure without another run, use run discard instead',
+  ],
   repeated: [
     'a backfill has already taken over a scheduled time of #, so its work runs twice',
     'until the cluster reaches feature level 14, retry only the runs of --phase owed',

@@ -1,6 +1,6 @@
 /**
  * The rules of `docs/reference/joins.md`, for jobs with at most two parents that must succeed. It imports nothing from
- * the product, and has no clock. Documented behaviour forces three exceptions to "one cycle", marked below.
+ * the product, and has no clock. Documented behaviour forces the exceptions marked below.
  */
 
 export interface Graph {
@@ -17,6 +17,8 @@ export interface Run {
   state: string;
   /** How many runs of its job had ended before it. */
   rank?: number;
+  /** How many had ended when it was created. */
+  readonly since: number;
   isSettled?: boolean;
 }
 
@@ -94,20 +96,19 @@ export class Model {
     const earlier = Object.values(this.world.runs).filter((run) => run.job === job && run.flow === flow.id);
     for (const run of earlier) run.isSettled = true;
     const run = `${job}@${flow.id}${"'".repeat(earlier.length)}`;
-    this.world.runs[run] = { job, flow: flow.id, parents: parents.toSorted(), state: 'active' };
+    this.world.runs[run] = { job, flow: flow.id, parents: parents.toSorted(), state: 'active', since: this.#ended(job) };
     flow.steps[job] = { state: 'active', run, parents };
   }
 
   /** Ends a step through its run, a rejection or a mark. */
   end(flow: Flow, job: string, state: string): void {
     const step = Object.assign(flow.steps[job] as Step, { state });
-    const others = Object.values(this.world.runs).filter((run) => run.job === job && run.rank !== undefined);
-    if (step.run) Object.assign(this.#run(step.run), { state, rank: others.length });
+    if (step.run) Object.assign(this.#run(step.run), { state, rank: this.#ended(job) });
     // Rule 4.
     for (const [join, parents] of Object.entries(this.graph.parents)) {
       const cycle = parents.length > 1 && parents.includes(job) && this.#cycleOf(flow, join);
-      const pool = cycle && this.#pool(flow, join);
-      if (!cycle || !pool || !pool.blocked || !this.#isNewer(cycle.id, pool.blocked.cycle)) continue;
+      const pool = this.#pool(flow, join);
+      if (!cycle || !pool.blocked || !this.#isNewer(cycle.id, pool.blocked.cycle)) continue;
       if (
         state === 'failed' ||
         (state === 'succeeded' && this.#offered(pool).some((run) => this.#run(run).job === job))
@@ -146,7 +147,7 @@ export class Model {
       }
   }
 
-  /** A failure is owed until it is retried or marked, or a later run has the same roots and times. */
+  /** A failure is owed until it is retried or marked, or the same roots and times succeed after its creation. */
   owed(): string[] {
     const rootsOf = ({ job, flow, parents }: Run): string[] =>
       parents.length > 0
@@ -154,11 +155,12 @@ export class Model {
         : [this.flow(flow).kind === 'manual' ? flow : `${job}${this.flow(flow).day}`];
     const workOf = (run: Run): string => `${run.job} ${[...new Set(rootsOf(run))].sort()}`;
     const runs = Object.entries(this.world.runs);
-    const isRepaired = (run: Run): boolean =>
-      runs.some(
-        ([, other]) =>
-          other.state !== 'cancelled' && workOf(other) === workOf(run) && (other.rank ?? 0) > (run.rank ?? 0),
-      );
+    // Exception: a scheduled step of a single root records nothing when it succeeds at once.
+    const successes = runs.filter(([id, run]) => {
+      const isPlain = this.flow(run.flow).kind === 'scheduled' && !id.endsWith("'") && run.parents.length > 0;
+      return run.state === 'succeeded' && !(isPlain && new Set(rootsOf(run)).size === 1);
+    });
+    const isRepaired = (run: Run): boolean => successes.some(([, other]) => workOf(other) === workOf(run) && (other.rank ?? 0) >= run.since);
     return runs.filter(([, run]) => run.state === 'failed' && !run.isSettled && !isRepaired(run)).map(([id]) => id);
   }
 
@@ -289,6 +291,7 @@ export class Model {
     Object.entries(this.world.pools).flatMap(([key, pool]) => (key.startsWith(`${job} `) ? pool : []));
   #isNewer = (one: string, other: string): boolean =>
     this.world.flows.indexOf(this.flow(one)) > this.world.flows.indexOf(this.flow(other));
+  #ended = (job: string): number => Object.values(this.world.runs).filter((run) => run.job === job && run.rank !== undefined).length;
   #parents = (job: string): readonly string[] => this.graph.parents[job] ?? [];
   #run = (id: string): Run => this.world.runs[id] as Run;
 }

@@ -41,7 +41,8 @@ Examples:
       throw new CodedError('invalid', `job ${name} needs ${flag}${advice}`);
     }
     await refuseOtherSite(flags);
-    return create(session, document, await readServerDefaults(session), flags);
+    await create(session, document, await readServerDefaults(session), flags);
+    return 0;
   });
 }
 
@@ -59,11 +60,30 @@ export function addCopy(job: Command): void {
     const [stored = {}] = await readJobs(session, [source]);
     checkRemovals([stored], edit);
     const server = await readServerDefaults(session);
-    return create(session, applyEdit({ ...definitionOf(stored, edit.fields), name }, edit), server, flags);
+    const document = applyEdit({ ...definitionOf(stored, edit.fields), name }, edit);
+    const { paused } = await create(session, document, server, flags);
+    for (const warning of copyWarnings(stored, document, Boolean(paused), session.where))
+      session.warn(`job ${name}: ${warning}`);
+    return 0;
   });
 }
 
-async function create(session: Session, wanted: JsonMap, server: ServerDefaults, flags: EditFlags): Promise<number> {
+/** A copy has neither the pause nor the stream position of its source. */
+function copyWarnings(source: JsonMap, copy: JsonMap, isPaused: boolean, where: string): readonly string[] {
+  const { name, nats_stream: stream, starts_at: startsAt } = copy;
+  const warnings: string[] = [];
+  if (source['paused'] && !isPaused)
+    warnings.push(
+      `the pause of ${source['name']} was not copied; to pause the copy: carillon job pause ${name}${where}`,
+    );
+  if (stream && stream === source['nats_stream'] && (!startsAt || startsAt === source['starts_at']))
+    warnings.push(
+      `the stored messages of stream ${stream} run again, even if ${source['name']} has run them; --starts-at skips earlier ones`,
+    );
+  return warnings;
+}
+
+async function create(session: Session, wanted: JsonMap, server: ServerDefaults, flags: EditFlags): Promise<{ readonly paused?: unknown }> {
   const { document, warnings } = forServer(wanted, server);
   const { name } = document;
   const query = flags['runOnCreate'] === true ? { runoncreate: 'true' } : {};
@@ -76,5 +96,5 @@ async function create(session: Session, wanted: JsonMap, server: ServerDefaults,
     });
   for (const warning of warnings) session.warn(`job ${name}: ${warning}`);
   reportStored(session, { job: answerOf(reply), text: reply.text, isReplaced: false });
-  return 0;
+  return answerOf(reply);
 }

@@ -18,18 +18,24 @@ import type { FireRow } from './rows.ts';
 import { findRun } from './run-lookup.ts';
 import { type EndedRun, hasEnded, isWithdrawn, type RunRow } from './run-row.ts';
 import type { IndexSource } from './sorted-index.ts';
-import { stepsOfUnit, unitsOfStep } from './step-units.ts';
+import { startingParentsOf, stepsOfUnit, unitsOfStep } from './step-units.ts';
 import {
+  hasJoinCycles,
+  isOtherJoin,
   isPlainTime,
   listedUnits,
+  originsOf,
   runOfUnit,
   scheduledRunOf,
   timeOfUnit,
   unitNotes,
+  unitOfJoin,
   unitOfTime,
   unitOfWorkflow,
+  workOfOrigin,
 } from './unit-index.ts';
-import type { StepRow, WorkflowRow } from './workflow-rows.ts';
+import { branchOf } from './workflow-branches.ts';
+import type { Origin, StepRow, WorkflowRow } from './workflow-rows.ts';
 import { findWorkflow, ownStateOf, type WorkflowView } from './workflow-views.ts';
 
 /** A longer chain of failed repairs counts as owed. */
@@ -139,7 +145,12 @@ export function workOfStep(source: IndexSource, workflow: WorkflowRow, step: Ste
   const run = step.run === undefined ? undefined : findRun(source, step.run);
   if (run !== undefined) return workOfRun(source, run);
   const units = unitsOfStep(source, workflow, step);
-  return units.flatMap((unit) => claimOf(source, step.uid, unit, workflow.createdMs) ?? [])[0] ?? { state: 'owed' };
+  const join = unitOfJoin(source, { workflow: { ...workflow, ...branchOf(step) }, parents: startingParentsOf(step) });
+  return (
+    [...(join === undefined ? [] : [join]), ...units].flatMap(
+      (unit) => claimOf(source, step.uid, unit, workflow.createdMs, join) ?? [],
+    )[0] ?? { state: 'owed' }
+  );
 }
 
 /** For backfills that the index lacks: those from below feature level 14, and those whose root run is gone. */
@@ -172,21 +183,50 @@ function otherRepairOf(source: IndexSource, run: RunRow): Work | undefined {
   const [unit] = units;
   if (unit === undefined) return undefined;
   // An earlier success does not count: the rerun was requested in spite of it.
-  const [claim] = units.flatMap((one) => claimOf(source, uid, one, run.createdMs) ?? []);
+  const [claim] = units.flatMap((one) => claimOf(source, uid, one, run.createdMs, unit) ?? []);
+  const origins = claim || !run.workflow ? [] : originsOf(source, run.workflow.id, run.parents);
   const [rootUnit = unit] = unit.split('+');
-  if (claim !== undefined || rootUnit === unit || run.workflow === undefined) return claim;
-  const later = laterWorkflow(source, run.workflow.id, rootUnit);
+  if (claim !== undefined || (rootUnit === unit && origins.length === 0) || run.workflow === undefined) return claim;
+  const later =
+    origins.length > 0 ? successorOfJoin(source, origins) : laterWorkflow(source, run.workflow.id, rootUnit);
+  if (later !== undefined && hasJoinCycles(source) && stateOfRepair(source, later) === 'waiting') return undefined;
   if (later === undefined || later.state === 'in-progress') return later;
   // If it has ended without running this step, the step is still owed here.
   const step = later.state === 'owed' ? runOfUnit(source, uid, unit, 'owed', run.id) : undefined;
   return step?.phase === 'failed' && step.createdMs > run.createdMs ? { state: 'owed', run: step.id } : undefined;
 }
 
-function claimOf(source: IndexSource, uid: string, unit: string, afterMs: number): Work | undefined {
+/** The backfills that have taken over from all the workflow runs of a join. One alone would only wait for the others. */
+export function successorOfJoin(source: IndexSource, origins: readonly Origin[]): Work | undefined {
+  const later = origins.flatMap(({ id, unit }) => (unit === undefined ? [] : (laterWorkflow(source, id, unit) ?? [])));
+  if (later.length < origins.length) return undefined;
+  const joining = later.find((work, at) => {
+    const joined = workflowOfRepair(source, work)?.joined?.map(workOfOrigin) ?? [];
+    return origins.every((origin, other) => other === at || joined.includes(workOfOrigin(origin)));
+  });
+  if (joining !== undefined || later.some(({ state }) => state !== 'in-progress')) return joining;
+  return later.find((work) => stateOfRepair(source, work) !== 'waiting');
+}
+
+function workflowOfRepair(source: IndexSource, { run }: Work): WorkflowRow | undefined {
+  const context = run === undefined ? undefined : findRun(source, run)?.workflow;
+  return context && findWorkflow(source, context.id);
+}
+
+function stateOfRepair(source: IndexSource, work: Work): WorkflowView['state'] | undefined {
+  const row = workflowOfRepair(source, work);
+  return row && ownStateOf(row);
+}
+
+/** `own` is the unit of the work in question, if `unit` may be only an alias of it. */
+function claimOf(source: IndexSource, uid: string, unit: string, afterMs: number, own?: string): Work | undefined {
   const done = runOfUnit(source, uid, unit, 'done');
-  if (done !== undefined && (done.finishedMs ?? 0) > afterMs) return { state: 'done', run: done.id };
+  if (done !== undefined && (done.finishedMs ?? 0) > afterMs && !isOtherJoin(own, done))
+    return { state: 'done', run: done.id };
   const active = runOfUnit(source, uid, unit, 'in-progress');
-  return active === undefined ? plannedWork(source, uid, unit) : { state: 'in-progress', run: active.id };
+  return active === undefined || isOtherJoin(own, active)
+    ? plannedWork(source, uid, unit)
+    : { state: 'in-progress', run: active.id };
 }
 
 /** A plain backfill will run its remaining times whatever happens to them, so it has claimed them all. */

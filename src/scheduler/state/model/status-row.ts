@@ -81,6 +81,8 @@ export interface StatusRow extends ResultSummary {
   readonly taken: Acknowledgement | null;
   /** Parent runs that have not yet triggered a run, at most one per parent. */
   readonly arrived: readonly ParentRunEnd[];
+  /** The cycle that a manual run can complete with `arrived`. From feature level 15. */
+  readonly blockedCycle: Cycle | null;
   /** Number of scheduled runs, counted only for `max_runs`. */
   readonly startedRuns: number;
   /** Set when `apply` has failed for this job (`quarantine.ts`). */
@@ -243,6 +245,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   evictedOtherPayloads: 0,
   streamLedger: null,
   takenProblems: null,
+  blockedCycle: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */
@@ -258,6 +261,15 @@ export interface ParentRunEnd {
   readonly via?: readonly string[];
   /** The time for which the run counts, if that is not when it ended: the logical time of its workflow run. */
   readonly forMs?: number;
+}
+
+/** A workflow run that reaches several parents of a join (`workflows/cycles.ts`). */
+export interface Cycle {
+  readonly id: string;
+  /** The parents that it reaches. */
+  readonly jobs: readonly string[];
+  /** The workflow runs that have their steps: itself, or those in which it has continued. */
+  readonly workflows: readonly string[];
 }
 
 /** A job's steps that are waiting for an approval (`pending-approvals.ts`). */

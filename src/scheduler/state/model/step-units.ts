@@ -19,10 +19,15 @@ export function unitsOfStep(source: IndexSource, workflow: WorkflowRow, step: St
   const { uid, job, sinceMs: createdMs, triggeredMs = NO_TRIGGER } = step;
   const run: Run = {
     ...{ type: 'run', id: runIdOf(uid, CAUSE.schedule, createdMs), job, group: '', targets: 0, attempts: 0 },
-    ...{ cause: CAUSE.parent, scheduledAtMs: null, createdMs, triggeredMs },
+    ...{ cause: CAUSE.parent, scheduledAtMs: null, createdMs, triggeredMs, parents: startingParentsOf(step) },
     workflow: { ...contextOf(workflow), ...branchOf(step) },
   };
   return unitNotes(source, run).aliases?.filter((unit) => timeOfUnit(unit) !== NO_TRIGGER) ?? [];
+}
+
+/** Omits the parent runs of a manual completion, which say nothing about the step's own work. */
+export function startingParentsOf({ parents = [], completedIn }: StepRow): NonNullable<StepRow['parents']> {
+  return completedIn === undefined ? parents : [];
 }
 
 /** Yields a dependent job's steps for a scheduled time, which it finds through the runs of its ancestors. */

@@ -11,10 +11,15 @@ import { isOnlyTrace } from '../../../jobs/runs/enqueue-options.ts';
 import type { WorkState } from '../../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { asVariables, defaultInputs } from '../../../jobs/values/inputs.ts';
+import { hasFeature } from './feature-level.ts';
 import { keys } from './row-keys.ts';
+import type { MetaRow } from './rows.ts';
 import { findRun } from './run-lookup.ts';
 import { hasEnded, isWithdrawn, type Run, type RunRow } from './run-row.ts';
 import { type IndexSource, readIndex } from './sorted-index.ts';
+import type { ParentRunEnd } from './status-row.ts';
+import type { Origin } from './workflow-rows.ts';
+import { viaOf } from './workflow-views.ts';
 
 /** The fields that distinguish runs for the same scheduled time. */
 export type Variant = { readonly [Field in 'change' | 'options']?: Run[Field] | undefined };
@@ -22,6 +27,7 @@ export type Variant = { readonly [Field in 'change' | 'options']?: Run[Field] | 
 /** `passed`: another run has taken over its work. */
 type ListedState = WorkState | 'passed';
 
+const JOIN = '&';
 const NONE: readonly string[] = [];
 /** Each retry of a workflow run adds a trigger. */
 const ALIASES_MAX = 4;
@@ -54,7 +60,7 @@ export function listedUnits({ unit, aliases = NONE }: Pick<Run, 'unit' | 'aliase
 }
 
 /** A dependent job is backfilled for the time of its trigger, or for the scheduled time of its workflow run. */
-function aliasesOf(source: IndexSource, { id, aliases, triggeredMs, workflow }: Run): readonly string[] {
+function aliasesOf(source: IndexSource, { id, aliases, triggeredMs, workflow, parents: runs }: Run): readonly string[] {
   if (aliases !== undefined || triggeredMs === undefined) return aliases ?? NONE;
   const [uid] = partsOfRun(id);
   const job = source.get(keys.job(uid))?.job;
@@ -65,7 +71,10 @@ function aliasesOf(source: IndexSource, { id, aliases, triggeredMs, workflow }: 
     workflow !== undefined &&
     workflow.branch === undefined &&
     !(isOneEnough && parents.length > 1) &&
-    isPlainTime(source, partsOfRun(workflow.id)[0], unitOfWorkflow(source, workflow.id));
+    isPlainTime(source, partsOfRun(workflow.id)[0], unitOfWorkflow(source, workflow.id)) &&
+    originsOf(source, workflow.id, runs).every(
+      (origin) => origin.unit === undefined || isPlainTime(source, partsOfRun(origin.id)[0], origin.unit),
+    );
   const inputs = Object.entries(workflow?.inputs ?? {}).filter(([name]) => Object.hasOwn(job.inputs ?? {}, name));
   const times = isOnlyStep ? [workflow.logicalMs, triggeredMs] : [triggeredMs];
   return times.map((atMs) => unitOfTime(source, uid, atMs, { change: { inputValues: Object.fromEntries(inputs) } }));
@@ -79,8 +88,52 @@ export function unitOfRun(source: IndexSource, run: Run): string | undefined {
     return schedule === undefined
       ? unitOfTime(source, partsOfRun(id)[0], scheduledAtMs, run)
       : withHash(scheduledAtMs, { schedule });
+  const joined = unitOfJoin(source, run);
+  if (joined !== undefined) return joined;
   const root = workflow && unitOfWorkflow(source, workflow.id);
   return workflow && root && withHash(`${root}+${partsOfRun(workflow.id)[0]}`, { branch: workflow.branch });
+}
+
+/** A step that descends from several workflow runs has `<earliest time>&.<hash of their roots and units>`. */
+export function unitOfJoin(
+  source: IndexSource,
+  { workflow, parents }: Pick<Run, 'workflow' | 'parents'>,
+): string | undefined {
+  const origins = workflow === undefined ? [] : originsOf(source, workflow.id, parents);
+  const times = origins.flatMap(({ unit }) => (unit === undefined ? [] : timeOfUnit(unit)));
+  if (times.length === 0) return undefined;
+  const roots = Object.fromEntries(origins.map((origin) => [workOfOrigin(origin), true]));
+  return withHash(`${Math.min(...times)}${JOIN}`, { roots, branch: workflow?.branch });
+}
+
+/** Equal for two workflow runs if one repeats the other. */
+export function workOfOrigin({ id, unit }: Origin): string {
+  return unit === undefined ? id : `${unit}+${partsOfRun(id)[0]}`;
+}
+
+/** Joins of different roots' runs can share an alias, but never repair each other. */
+export function isOtherJoin(unit: string | undefined, other: Run | undefined): boolean {
+  return unit?.includes(JOIN) === true && other?.unit?.includes(JOIN) === true && other.unit !== unit;
+}
+
+/** Returns `id` and the other workflow runs from which these runs descend, or nothing if there are no others. */
+export function originsOf(source: IndexSource, id: string, parents: readonly ParentRunEnd[] = []): readonly Origin[] {
+  const { via } = viaOf(id, parents);
+  if (via === undefined || !hasJoinCycles(source)) return [];
+  const known = [id, ...via].flatMap((one) => source.get(keys.workflow(one))?.joined ?? []);
+  return [id, ...via].map(
+    (one) =>
+      (one === id ? undefined : known.find((origin) => origin.id === one)) ?? {
+        id: one,
+        ...definedFields({ unit: unitOfWorkflow(source, one) }),
+      },
+  );
+}
+
+/** The state machine's own meta row is newer than the stored one. */
+export function hasJoinCycles(source: IndexSource & { readonly meta?: MetaRow }): boolean {
+  const meta = source.meta ?? source.get(keys.meta);
+  return meta !== undefined && hasFeature({ meta }, 'join-cycles');
 }
 
 /** The unit of its root, if that is a scheduled time of the job. */

@@ -10,7 +10,7 @@ import type {
   WorkflowContext,
   WorkflowState,
 } from '../../../jobs/workflows/workflow.ts';
-import type { ParentRunEnd } from './status-row.ts';
+import type { Cycle, ParentRunEnd } from './status-row.ts';
 
 /** `workflow/<uid>/<key>`. `by`: who started the root run. */
 export interface WorkflowRow extends WorkflowContext, Attributed {
@@ -33,6 +33,10 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly newestStep: StepLink | null;
   /** The workflow runs in which some of its jobs ran instead. */
   readonly continuedIn?: readonly string[];
+  /** The other workflow runs from which its steps descend, through joins. From feature level 15. */
+  readonly joined?: readonly Origin[];
+  /** One of its steps has had `completedIn`. */
+  readonly hasCompletions?: true;
   /** How often its steps were reset, by a retry or a mark. */
   readonly retries?: number;
   /** How many of `retries` were marks. */
@@ -56,6 +60,12 @@ export interface WorkflowRow extends WorkflowContext, Attributed {
   readonly listed?: string;
   /** Retention is removing its steps. It can no longer be read or retried. */
   readonly isDropped?: true;
+}
+
+export interface Origin {
+  readonly id: string;
+  /** The workflow run's unit of work, unless its root has no scheduled time. */
+  readonly unit?: string;
 }
 
 /** `step/<uid>/<key>/<escaped job name>[ <branch>]`: what became of one job in one branch. It outlives its job. */
@@ -112,6 +122,10 @@ export interface StepRow {
   readonly untilMs?: number;
   /** For the state `continued`: the workflow run that took over. */
   readonly continuedIn?: string;
+  /** The slot in which its cycle was recorded as blocked. From feature level 15, as is `completedIn`. */
+  readonly blockedIn?: Slot;
+  /** It was blocked here, and its cycle's runs have then started the job in this other workflow run. */
+  readonly completedIn?: string;
   readonly older: StepLink | null;
 }
 
@@ -167,6 +181,7 @@ export type Slot = 'newest' | number | `w${string}`;
 export interface JoinRow {
   readonly type: 'join';
   readonly arrived: readonly ParentRunEnd[];
+  readonly blockedCycle?: Cycle;
   /** The time of its timer, at which it is deleted. */
   readonly untilMs: number;
 }

@@ -1,4 +1,5 @@
 /** Builds client views of workflow runs. Works on the in-memory state and, in the API, on rows read from disk. */
+
 import type { Attributed, Caller } from '../../../jobs/caller.ts';
 import { parseWorkflowId } from '../../../jobs/ids.ts';
 import type { RunState } from '../../../jobs/run.ts';
@@ -12,6 +13,7 @@ import {
 } from '../../../jobs/workflows/workflow.ts';
 import type { RowSource } from './reader.ts';
 import { keys } from './row-keys.ts';
+import type { ParentRunEnd } from './status-row.ts';
 import { keyOfStep } from './workflow-branches.ts';
 import type { StepRow, WorkflowRow } from './workflow-rows.ts';
 
@@ -108,4 +110,13 @@ export function* stepsOf(source: Rows, { id, newestStep }: Pick<WorkflowRow, 'id
     yield step;
     link = step.older;
   }
+}
+
+const VIA_MAX = 20;
+
+/** Returns the other workflow runs from which a run with these parents descends. */
+export function viaOf(workflow: string, parents: readonly ParentRunEnd[] = []): Pick<ParentRunEnd, 'via'> {
+  const all = parents.flatMap(({ workflow: own = workflow, via = [] }) => [own, ...via]);
+  const via = [...new Set(all)].filter((other) => other !== workflow).slice(0, VIA_MAX);
+  return via.length === 0 ? {} : { via };
 }

@@ -17,7 +17,7 @@ import type { AssignItem } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import { type ExecutionRow, type JobRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
 import { isFannedOut, ONE_TARGET, type Run, type RunNotes, type RunRequest, type RunRow } from '../model/run-row.ts';
-import { unitNotes } from '../model/unit-index.ts';
+import { unitNotes, unitOfJoin } from '../model/unit-index.ts';
 import { notifyStart } from '../notifications/run-notifications.ts';
 import { blockerOf, needsUnits } from '../queue/blocker.ts';
 import { openNodes, placeAfterWait } from '../queue/busy-nodes.ts';
@@ -60,7 +60,8 @@ export function createRun(
   holdPayload(applying.state, run);
   const step = workflow === undefined ? run : { ...run, workflow };
   const isBackfill = cause === CAUSE.backfill || workflow?.isBackfill === true;
-  const notes = isBackfill && hasFeature(applying.state, 'owed-work') ? unitNotes(applying.state, step) : undefined;
+  const isListed = isBackfill || (workflow !== undefined && unitOfJoin(applying.state, step) !== undefined);
+  const notes = isListed && hasFeature(applying.state, 'owed-work') ? unitNotes(applying.state, step) : undefined;
   return followAdmission(applying, row, notes === undefined ? step : { ...step, ...notes }, admission);
 }
 

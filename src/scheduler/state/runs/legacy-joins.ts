@@ -8,6 +8,7 @@ import { hasFeature } from '../model/feature-level.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { isOutdated } from '../model/workflow-branches.ts';
 import type { Slot } from '../model/workflow-rows.ts';
+import { viaOf } from '../model/workflow-views.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
 import { hasEndedHere, type Join, mayReach, NOT_NEEDED, type Outcome } from '../workflows/join.ts';
 import { spansUpgrade } from '../workflows/legacy-slots.ts';
@@ -20,7 +21,7 @@ import {
   storeSlot,
   withParentRuns,
 } from '../workflows/matching.ts';
-import { sharedSlotOf } from '../workflows/shared-ancestor.ts';
+import { sharedAncestorOf, slotOfAncestor } from '../workflows/shared-ancestor.ts';
 import { isUnfinished, putStep, type Step, stepRow, workflowRow } from '../workflows/steps.ts';
 import { blockStep, type Deciding, startStep } from './start-step.ts';
 
@@ -56,7 +57,8 @@ export function joinBelowLevel15(applying: ApplyContext, deciding: Deciding, joi
   }
   const failed = join.type === 'blocked' ? join.failed : [];
   const isWaiting = join.type === 'satisfied';
-  const shared = sharedSlotOf(applying, id, job, [...join.parents, ...failed]);
+  const ancestor = sharedAncestorOf(applying, id, job, viaOf(id, [...join.parents, ...failed]).via);
+  const shared = ancestor === undefined ? undefined : slotOfAncestor(ancestor);
   const match = shared ?? slot;
   const candidates =
     shared === undefined ? matchableRuns(state, id, before, join.parents) : runsInSlot(state, uid, shared);

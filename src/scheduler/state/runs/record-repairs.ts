@@ -13,7 +13,7 @@ import { workOfRun } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { type EndedRun, type Ending, isWithdrawn, type RunRow } from '../model/run-row.ts';
-import { listedUnits, runOfUnit, timeOfUnit, unitNotes, unitOfTime } from '../model/unit-index.ts';
+import { isOtherJoin, listedUnits, runOfUnit, timeOfUnit, unitNotes, unitOfTime } from '../model/unit-index.ts';
 import { releaseFailure } from './retention.ts';
 
 /** Per ended run. Each failure supersedes the one before, so only cancelled runs can add up to more. */
@@ -78,11 +78,13 @@ export function settleUnit(applying: ApplyContext, ended: EndedRun): EndedRun {
   if (units.length === 0) return ended;
   if (phase === 'succeeded') for (const unit of units) markDoneInBackfills(state, uid, unit);
   const successes = phase === 'succeeded' ? [] : units.map((unit) => runOfUnit(state, uid, unit, 'done'));
-  const done = successes.find((run) => (run?.finishedMs ?? 0) > ended.createdMs);
+  const done = successes.find((run) => (run?.finishedMs ?? 0) > ended.createdMs && !isOtherJoin(notes.unit, run));
   if (done !== undefined) return patchRun(state, uid, key, { supersededBy: done.id }) as EndedRun;
   if (ended.cause === CAUSE.schedule) return ended;
   const others =
-    phase === 'cancelled' || isWithdrawn(ended) ? [] : units.flatMap((unit) => supersedeOthers(applying, id, unit));
+    phase === 'cancelled' || isWithdrawn(ended)
+      ? []
+      : units.flatMap((unit) => supersedeOthers(applying, id, unit, notes.unit));
   if (phase === 'succeeded') return ended;
   const isKept = others.some(({ failure }) => failure !== undefined);
   return patchRun(state, uid, key, { ...notes, ...(isKept && { retriesFailure: true }) }) as EndedRun;
@@ -100,11 +102,11 @@ function markDoneInBackfills(state: State, uid: string, unit: string): void {
   }
 }
 
-function supersedeOthers(applying: ApplyContext, id: string, unit: string): readonly RunRow[] {
+function supersedeOthers(applying: ApplyContext, id: string, unit: string, own?: string): readonly RunRow[] {
   const others: RunRow[] = [];
   while (others.length < SUPERSEDED_MAX) {
     const other = runOfUnit(applying.state, partsOfRun(id)[0], unit, 'owed', id);
-    if (other === undefined) break;
+    if (other === undefined || isOtherJoin(own, other)) break;
     markSettled(applying, other.id, { supersededBy: id });
     others.push(other);
   }

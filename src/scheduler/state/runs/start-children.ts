@@ -11,14 +11,16 @@ import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { recordParentEnd } from '../dependencies/parent-runs.ts';
 import { drainTriggers, forChildren } from '../dependencies/trigger-lists.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { JobRow } from '../model/rows.ts';
 import { branchAfter, branchOf } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { requestApproval } from '../workflows/approvals.ts';
-import { endWaitingStep } from '../workflows/end-steps.ts';
 import { afterOf, decideJoin, followsEachParent, isCleanup, parentRunOf } from '../workflows/join.ts';
 import { recordForSchedule } from '../workflows/matching.ts';
 import { linkedStep, putStep, type Step, stepRow, waitsOutside, workflowRow } from '../workflows/steps.ts';
+import { cancelStep, closeOlderCycle } from './blocked-cycles.ts';
+import { joinParents } from './join-parents.ts';
 import { joinBelowLevel15 } from './legacy-joins.ts';
 import { markReplacedRun } from './start-step.ts';
 import { needsApproval, triggerChild } from './trigger-child.ts';
@@ -65,6 +67,7 @@ function notifyChild(
   // A rerun of one step reaches only the children that another retry has reset meanwhile.
   if (parent.isAlone === true && !isUndecided) return;
   if (isScheduled) return recordForSchedule(applying, child, workflow, parent);
+  closeOlderCycle(applying, workflow.id, child, parent);
   if (step === undefined || isUndecided)
     advanceStep(applying, workflow, child, { known: step ?? branchOf(parent), isRestored });
   const run = followsEachParent(job) ? parentRunOf(workflow.id, parent, required) : undefined;
@@ -92,15 +95,16 @@ export function advanceStep(
   const { job } = child;
   const { id, isCancelled = false } = workflow;
   const step = waitingStep(applying, child, known);
-  if (isCancelled && !isCleanup(job)) return endWaitingStep(applying, id, step, { state: 'cancelled' });
+  const deciding = { id, child, step, isRestored };
+  if (isCancelled && !isCleanup(job)) return cancelStep(applying, deciding);
   const join = decideJoin(applying, id, job, step);
   if (join.type === 'wait') {
     const deadline = job.afterTimeoutMs === null ? {} : { untilMs: step.sinceMs + job.afterTimeoutMs };
     return putStep(applying, id, { ...step, ...deadline });
   }
-  if (isCancelled && (join.type === 'blocked' || join.needsOthers))
-    return endWaitingStep(applying, id, step, { state: 'cancelled' });
-  joinBelowLevel15(applying, { id, child, step, isRestored }, join);
+  if (isCancelled && (join.type === 'blocked' || join.needsOthers)) return cancelStep(applying, deciding);
+  if (hasFeature(applying.state, 'join-cycles')) joinParents(applying, deciding, join);
+  else joinBelowLevel15(applying, deciding, join);
 }
 
 function waitingStep({ loggedMs }: ApplyContext, { uid, job }: JobRow, known: Partial<Step>): Step {

@@ -18,6 +18,7 @@ import { findWorkflow, workflowView } from '../model/workflow-views.ts';
 import { notifySubscribers } from '../notifications/subscribers.ts';
 import { policyOf } from '../runs/admission.ts';
 import { cancelActiveRun } from '../runs/apply-ends.ts';
+import { cancelStep } from '../runs/blocked-cycles.ts';
 import { advanceStep } from '../runs/start-children.ts';
 import { rejectTrigger } from '../runs/trigger-child.ts';
 import { isRestoredRequest } from '../workflows/approvals.ts';
@@ -124,6 +125,7 @@ function reviewStep(
   if (isCancelled || child === undefined || isReplaced || triggersOf(child.job).isScheduled) {
     work.children += 1;
     if (isCancelled) leaveSlot(applying, id, step);
+    if (isCancelled && child?.uid === step.uid) return cancelStep(applying, { id, child, step, isRestored });
     return endWaitingStep(applying, id, step, isCancelled ? { state: 'cancelled' } : REMOVED);
   }
   if (isDue) return expireStep(applying, id, child, step);

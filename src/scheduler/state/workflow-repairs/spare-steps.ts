@@ -1,14 +1,16 @@
 /** Decides what the retry of a workflow run skips or repeats of other repairs' work. Its preview asks here too. */
 
 import { isClaimed, type Work } from '../../../jobs/runs/work-state.ts';
-import { ownClaimOf, successorOfWorkflow, workOfStep } from '../model/owed-work.ts';
+import { ownClaimOf, successorOfJoin, successorOfWorkflow, workOfStep } from '../model/owed-work.ts';
 import { keys } from '../model/row-keys.ts';
 import type { FireRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { IndexSource } from '../model/sorted-index.ts';
+import { startingParentsOf } from '../model/step-units.ts';
+import { hasJoinCycles, originsOf } from '../model/unit-index.ts';
 import { countedKindOf, isOutdated } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRetry, WorkflowRow } from '../model/workflow-rows.ts';
-import { followsEachParent } from '../workflows/join.ts';
+import { followsEachParent, hasEndedHere } from '../workflows/join.ts';
 import { type Reset, withDescendants } from '../workflows/reset-steps.ts';
 
 export interface RetryPlan extends Reset {
@@ -49,7 +51,11 @@ export function spareSteps(
   fire?: FireRow,
 ): RetryPlan {
   const undone = reset.steps.filter(isUndone);
-  const successor = successorOfWorkflow(source, workflow.id, workflow.job, fire);
+  const origins = originsOf(source, workflow.id, undone.flatMap(startingParentsOf));
+  const successor =
+    origins.length > 0
+      ? successorOfJoin(source, origins)
+      : successorOfWorkflow(source, workflow.id, workflow.job, fire);
   const root = rootAmong(workflow, undone);
   const whole = successor ?? (root && claimsAmong(source, workflow, [root]).get(root));
   const claims = claimsAmong(source, workflow, whole ? [] : undone);
@@ -91,6 +97,10 @@ function workOfTwin(source: IndexSource, workflow: WorkflowRow, step: StepRow, b
   const twin = backfill.workflow === undefined ? undefined : source.get(keys.step(backfill.workflow, step.job));
   if (twin?.state === 'succeeded' || twin?.state === 'active') return workOfStep(source, workflow, twin);
   if (twin?.state === 'cancelled') return ownClaimOf(source, twin);
+  // The twin waits for parents from elsewhere, which this workflow run has.
+  const isHere = (name: string): boolean => hasEndedHere(source.get(keys.step(workflow.id, name)));
+  if (twin?.match !== undefined && hasJoinCycles(source) && (step.parents || step.after?.every(isHere)))
+    return undefined;
   const isComing = twin === undefined ? backfill.work.state === 'in-progress' : twin.state === 'waiting';
   return isComing && step.run === undefined ? { ...backfill.work, state: 'in-progress' } : undefined;
 }

@@ -2,6 +2,7 @@
  * Decides what a job's parents in one workflow run mean for it. A join waits for every parent that the workflow run may
  * still reach, so the order in which they finish does not matter. Other parents are left to `matching.ts`.
  */
+
 import type { ParentOutcome } from '../../../jobs/fields/after.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { satisfiesOutcome, triggersOf } from '../../../jobs/triggers.ts';
@@ -11,6 +12,7 @@ import { RESTORED } from '../model/meta-fields.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { branchAfter, branchOf, isOverruled } from '../model/workflow-branches.ts';
 import type { StepRow } from '../model/workflow-rows.ts';
+import { viaOf } from '../model/workflow-views.ts';
 import { isUnfinished, type Step, stepRow } from './steps.ts';
 
 export type Outcome = Pick<Step, 'state' | 'reason' | 'continuedIn' | 'triggeredMs'>;
@@ -115,15 +117,6 @@ function stateForChildren(step: StepRow): ParentRunEnd['state'] {
   const { state } = step;
   if (state === 'succeeded' || isOverruled(step)) return 'succeeded';
   return state === 'failed' || state === 'partially-failed' || state === 'missed' ? state : 'cancelled';
-}
-
-const VIA_MAX = 20;
-
-/** Returns the other workflow runs from which a run with these parents descends. */
-export function viaOf(workflow: string, parents: readonly ParentRunEnd[] = []): Pick<ParentRunEnd, 'via'> {
-  const all = parents.flatMap(({ workflow: own = workflow, via = [] }) => [own, ...via]);
-  const via = [...new Set(all)].filter((other) => other !== workflow).slice(0, VIA_MAX);
-  return via.length === 0 ? {} : { via };
 }
 
 /** Whether a job without a step will get one, because an ancestor has yet to end or to notify its children. */

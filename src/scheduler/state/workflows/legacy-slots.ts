@@ -1,8 +1,12 @@
-/** Reads what older feature levels have left in the slots of half-finished joins. */
+import type { ApplyContext } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { keys } from '../model/row-keys.ts';
+import type { JobRow } from '../model/rows.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
-import { MATCH_TIMEOUT_MS } from './matching.ts';
+import type { Slot } from '../model/workflow-rows.ts';
+import { cycleOf, noteOnJoin, outcomeOfCycle } from './cycles.ts';
+import { blockedCycleIn, MATCH_TIMEOUT_MS, runsInSlot, storeSlot } from './matching.ts';
+import { stepRow } from './steps.ts';
 
 /** Whether a recent parent run belongs to a chain that started below feature level 10, without a workflow run. */
 export function spansUpgrade(state: State, { atMs, workflow }: ParentRunEnd): boolean {
@@ -11,4 +15,28 @@ export function spansUpgrade(state: State, { atMs, workflow }: ParentRunEnd): bo
   const root = state.get(keys.workflow(workflow))?.job;
   const step = root === undefined ? undefined : state.get(keys.step(workflow, root));
   return step?.parents?.some((parent) => parent.workflow === undefined) === true;
+}
+
+/** Below level 15, a slot held the runs of a cycle without a record of it, even before the cycle was blocked. */
+export function adoptSlot(applying: ApplyContext, child: JobRow, slot: Slot): void {
+  const { state } = applying;
+  const { uid, job } = child;
+  if (blockedCycleIn(state, uid, slot) !== null) return;
+  for (const id of new Set(runsInSlot(state, uid, slot).flatMap(({ workflow }) => workflow ?? []))) {
+    const step = stepRow(state, id, job.name);
+    const cycle = step === undefined || step.match === slot ? undefined : cycleOf(applying, id, job);
+    if (cycle === undefined) continue;
+    const runs = runsInSlot(state, uid, slot);
+    if (outcomeOfCycle(state, cycle, job) !== undefined) {
+      for (const workflow of cycle.workflows) noteOnJoin(state, workflow, job.name, { blockedIn: slot });
+      return storeSlot(applying, child, slot, runs, cycle);
+    }
+    if (cycle.workflows.length > 1)
+      storeSlot(
+        applying,
+        child,
+        slot,
+        runs.filter((run) => run.workflow !== id),
+      );
+  }
 }

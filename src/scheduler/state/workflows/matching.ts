@@ -13,9 +13,10 @@ import type { State } from '../core/state.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { isNeeded } from '../dependencies/parent-runs.ts';
 import { newestFire } from '../history/fires.ts';
+import type { RowSource } from '../model/reader.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
-import { NEW_STATUS, type ParentRunEnd } from '../model/status-row.ts';
+import { type Cycle, NEW_STATUS, type ParentRunEnd } from '../model/status-row.ts';
 import { partsOfTimerId, timerId } from '../model/timer-kinds.ts';
 import type { Slot, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { parentRunOf } from './join.ts';
@@ -43,6 +44,10 @@ function isOutdated(state: State, workflow: WorkflowRow): boolean {
 export function runsInSlot(state: State, uid: string, slot: Slot): readonly ParentRunEnd[] {
   if (slot === 'newest') return statusRow(state, uid).arrived;
   return state.get(keys.join(uid, slot))?.arrived ?? [];
+}
+
+export function blockedCycleIn(source: Pick<RowSource, 'get'>, uid: string, slot: Slot): Cycle | null {
+  return (slot === 'newest' ? source.get(keys.status(uid)) : source.get(keys.join(uid, slot)))?.blockedCycle ?? null;
 }
 
 /**
@@ -88,15 +93,17 @@ export function storeSlot(
   { uid, job }: JobRow,
   slot: Slot,
   arrived: readonly ParentRunEnd[],
+  blockedCycle = blockedCycleIn(applying.state, uid, slot),
 ): void {
   const { state, loggedMs } = applying;
-  if (arrived.length + runsInSlot(state, uid, slot).length === 0) return;
+  if (arrived.length + runsInSlot(state, uid, slot).length === 0 && blockedCycle === blockedCycleIn(state, uid, slot))
+    return;
   if (slot === 'newest')
-    return void patchStatus(state, uid, { arrived: arrived.length === 0 ? NEW_STATUS.arrived : arrived });
+    return void patchStatus(state, uid, { arrived: arrived.length === 0 ? NEW_STATUS.arrived : arrived, blockedCycle });
   const beforeMs = deleteJoin(applying, uid, slot);
-  if (arrived.length === 0) return;
+  if (arrived.length === 0 && blockedCycle === null) return;
   const untilMs = Math.max(beforeMs, loggedMs + (job.afterTimeoutMs ?? MATCH_TIMEOUT_MS));
-  state.put(keys.join(uid, slot), { type: 'join', arrived, untilMs });
+  state.put(keys.join(uid, slot), { type: 'join', arrived, untilMs, ...(blockedCycle && { blockedCycle }) });
   state.index(keys.joins(uid)).add(String(slot));
   addTimer(applying, timerId('join', uid, slot), untilMs);
 }

@@ -1,4 +1,5 @@
 /** Resets steps for a retry. They keep their workflow run, and the parent runs that they got from other ones. */
+
 import { partsOfRun } from '../../../jobs/ids.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
 import { patchRun } from '../core/run-store.ts';
@@ -6,6 +7,7 @@ import type { RowSource } from '../model/reader.ts';
 import { branchAfter, branchNamed, branchOf, keyOfStep, linkTo } from '../model/workflow-branches.ts';
 import type { StepRow, WorkflowRow } from '../model/workflow-rows.ts';
 import { contextOf, stepsOf } from '../model/workflow-views.ts';
+import { reopenCycle } from './cycles.ts';
 import { NOT_NEEDED } from './join.ts';
 import { leaveSlot } from './matching.ts';
 import { putStep, putSteps, type Step, storeWorkflow, withReview, workflowRow } from './steps.ts';
@@ -70,6 +72,7 @@ export function resetSteps(applying: ApplyContext, id: string, reset: Reset, sta
   const steps = reset.steps.filter(({ job, branch }) => job !== started?.job || branch !== started.branch);
   for (const step of steps) {
     leaveSlot(applying, id, step);
+    reopenCycle(applying, id, step);
     if (step.state === 'active') moveToOutdatedBranch(applying, workflowRow(state, id), step);
   }
   putSteps(

@@ -9,18 +9,17 @@ import { partsOfRun } from '../../../jobs/ids.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
-import type { ParentRunEnd } from '../model/status-row.ts';
 import type { Slot } from '../model/workflow-rows.ts';
-import { hasEndedHere, mayReach, viaOf } from './join.ts';
+import { hasEndedHere, mayReach } from './join.ts';
 import { stepRow } from './steps.ts';
 
-/** Returns the slot of a workflow run that reaches all the job's parents, if some have not ended in `id`. */
-export function sharedSlotOf(
+/** Returns `id` or the workflow run of `via` that reaches all the job's parents, if some have not ended in `id`. */
+export function sharedAncestorOf(
   applying: ApplyContext,
   id: string,
   job: Job,
-  own: readonly ParentRunEnd[],
-): Slot | undefined {
+  via: readonly string[] = [],
+): string | undefined {
   const { state } = applying;
   const { parents } = triggersOf(job);
   const isHere = parents.map((name) => hasEndedHere(stepRow(state, id, name)));
@@ -34,7 +33,10 @@ export function sharedSlotOf(
       return !(isHere[at] === true && hasEndedHere(step));
     });
   // If several qualify, both sides must choose the same.
-  const shared = [id, ...(viaOf(id, own).via ?? [])].filter(reachesAll);
-  const first = shared.find((one) => shared.every((other) => one <= other));
-  return first === undefined ? undefined : (partsOfRun(first)[1] as Slot);
+  const shared = [id, ...via].filter(reachesAll);
+  return shared.find((one) => shared.every((other) => one <= other));
+}
+
+export function slotOfAncestor(id: string): Slot {
+  return partsOfRun(id)[1] as Slot;
 }

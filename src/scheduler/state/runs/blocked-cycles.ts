@@ -1,0 +1,92 @@
+import type { Job } from '../../../jobs/job.ts';
+import { triggersOf } from '../../../jobs/triggers.ts';
+import type { ApplyContext } from '../core/apply-context.ts';
+import type { State } from '../core/state.ts';
+import { hasFeature } from '../model/feature-level.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { Cycle } from '../model/status-row.ts';
+import type { Slot, StepRow } from '../model/workflow-rows.ts';
+import {
+  closeCycle,
+  cycleOf,
+  isInCycle,
+  isNewer,
+  isWhole,
+  mayStandIn,
+  noteOnJoin,
+  outcomeOfCycle,
+} from '../workflows/cycles.ts';
+import { endWaitingStep } from '../workflows/end-steps.ts';
+import { parentRunOf } from '../workflows/join.ts';
+import { adoptSlot } from '../workflows/legacy-slots.ts';
+import { blockedCycleIn, matchableRuns, runsInSlot, slotOf, storeSlot, withParentRuns } from '../workflows/matching.ts';
+import { type Step, workflowRow } from '../workflows/steps.ts';
+import { fillSlot } from './fill-slot.ts';
+import type { Deciding } from './start-step.ts';
+
+/** Returns the slot in which the workflow run meets the job's other parent runs. */
+export function openSlot(applying: ApplyContext, child: JobRow, id: string): Slot {
+  const slot = slotOf(applying.state, child.job, workflowRow(applying.state, id));
+  adoptSlot(applying, child, slot);
+  return slot;
+}
+
+/** Call once the decided step is stored. A manual run that has waited for the failure completes the cycle at once. */
+export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycle: Cycle): void {
+  const { state } = applying;
+  const { id, child } = deciding;
+  const { uid, job } = child;
+  const outcome = outcomeOfCycle(state, cycle, job);
+  if (outcome === undefined) return;
+  const { parents, hasFailure } = outcome;
+  const { counts, isCancelled } = workflowRow(state, id);
+  const slot = openSlot(applying, child, parents[0]?.workflow ?? id);
+  const before = blockedCycleIn(state, uid, slot);
+  const hasRuns = runsInSlot(state, uid, slot).some((run) => isInCycle(before, run));
+  const isUnneeded = counts.failed + counts.cancelled + counts.skipped === 0;
+  // A cycle in which no parent has a result displaces no other.
+  if (parents.length === 0 && !hasFailure && before?.id !== cycle.id && (hasRuns || isUnneeded)) return;
+  if (before !== null && hasRuns && isNewer(state, before.id, cycle.id)) return;
+  // Nor does a failed attempt to complete it.
+  if (before === null || !hasRuns || before.jobs.every((name) => cycle.jobs.includes(name))) {
+    closeCycle(applying, child, slot);
+    storeSlot(applying, child, slot, runsInSlot(state, uid, slot), cycle);
+    for (const workflow of cycle.workflows) noteOnJoin(state, workflow, job.name, { blockedIn: slot });
+  }
+  const others = matchableRuns(state, id, runsInSlot(state, uid, slot), parents).filter((run) =>
+    mayStandIn(state, cycle, run),
+  );
+  // A cancellation starts no job.
+  fillSlot(
+    applying,
+    deciding,
+    slot,
+    isCancelled && parents.length > 0 ? parents : withParentRuns(job, others, { parents }),
+  );
+}
+
+/** Ends a waiting step of a cancelled workflow run. */
+export function cancelStep(applying: ApplyContext, deciding: Deciding): void {
+  const { id, child, step } = deciding;
+  endWaitingStep(applying, id, step, { state: 'cancelled' });
+  const cycle = hasCycles(applying.state, child.job, step) && !step.awaitsApproval && cycleOf(applying, id, child.job);
+  if (cycle) recordIfBlocked(applying, deciding, cycle);
+}
+
+/** Call when a parent has ended. If that outdates a blocked cycle, manual runs are meant for the newer one. */
+export function closeOlderCycle(applying: ApplyContext, id: string, child: JobRow, parent: StepRow): void {
+  const { state } = applying;
+  const { uid, job } = child;
+  if (!hasCycles(state, job, parent) || parentRunOf(id, parent, 'ended') === undefined) return;
+  const slot = openSlot(applying, child, id);
+  const blocked = blockedCycleIn(state, uid, slot);
+  if (blocked === null) return;
+  const isReplacing = runsInSlot(state, uid, slot).some((run) => run.job === parent.job && isInCycle(blocked, run));
+  const cycle = isReplacing || parentRunOf(id, parent, 'failed') ? cycleOf(applying, id, job) : undefined;
+  if (cycle && isWhole(cycle, job) && isNewer(state, cycle.id, blocked.id)) closeCycle(applying, child, slot);
+}
+
+function hasCycles(state: State, job: Job, { branch }: Step): boolean {
+  const { isOneEnough, isScheduled } = triggersOf(job);
+  return !isOneEnough && !isScheduled && branch === undefined && hasFeature(state, 'join-cycles');
+}

@@ -1,0 +1,182 @@
+/** The graphs and events whose orderings are compared, and what each event means for the model. */
+import { hash } from 'node:crypto';
+import { type Flow, type Graph, isOpen, isUndone, Model, type World } from './model.ts';
+
+const ROOTS = { x: [], y: [], d: ['x', 'y'] };
+const LONGER = { a: [], g: ['a'], b: ['g'], c: ['a'], d: ['b', 'c'] };
+const BEHIND = { x: [], y: [], j: ['x', 'y'], b: ['j'], c: ['j'], d: ['b', 'c'] };
+const SPLIT = { x: [], y: [], b: ['x', 'y'], c: ['x'], d: ['b', 'c'] };
+
+export const GRAPHS: Readonly<Record<string, Graph>> = {
+  'a diamond': { parents: { a: [], b: ['a'], c: ['a'], d: ['b', 'c'] }, match: 'newest' },
+  'a longer diamond': { parents: LONGER, match: 'newest' },
+  'a longer diamond with an approval': { parents: LONGER, match: 'newest', needsApproval: 'g' },
+  'independent roots by newest run': { parents: ROOTS, match: 'newest' },
+  'independent roots by date': { parents: ROOTS, match: 'date' },
+  'a diamond behind roots by newest run': { parents: BEHIND, match: 'newest' },
+  'a diamond behind roots by date': { parents: BEHIND, match: 'date' },
+  'a diamond with a second root in one branch': { parents: SPLIT, match: 'newest' },
+};
+
+const INTERVENTIONS = ['manual', 'backfill', 'retry', 'retry-run', 'mark', 'cancel', 'cancelled', 'pause'] as const;
+
+/** `day` fires the roots. A `backfill` is for the first day, and covers all roots if it has no job. */
+export interface Event {
+  readonly type: (typeof INTERVENTIONS)[number] | 'day' | 'succeeded' | 'failed' | 'approve' | 'reject' | 'resume';
+  readonly job: string;
+  readonly flow: string;
+}
+
+/** Two days, on each of which one run may fail or one approval may be rejected. */
+export interface Position {
+  readonly world: World;
+  /** How many are left. */
+  readonly interventions: number;
+  readonly failedDays: readonly number[];
+}
+
+export const textOf = (events: readonly Event[]): string =>
+  events.map(({ type, job, flow }) => `${type} ${job}${flow && `@${flow}`}`.trim()).join(', ');
+export const rootsOf = ({ parents }: Graph): string[] =>
+  Object.keys(parents).filter((job) => parents[job]?.length === 0);
+export const firstPosition = (graph: Graph, interventions: number): Position => ({
+  world: new Model(graph).world,
+  interventions,
+  failedDays: [],
+});
+export const isIntervention = ({ type }: Event): boolean => INTERVENTIONS.some((one) => one === type);
+
+/** When the last join ends matters only to repairs, so the larger graphs let it succeed at once. */
+export const endsAtOnce = ({ parents }: Graph, job: string): boolean => job === 'd' && Object.keys(parents).length > 3;
+
+/** Interventions come last. */
+export function possibleEvents(graph: Graph, { world, interventions, failedDays }: Position): Event[] {
+  const model = new Model(graph, world);
+  const events: Event[] = [];
+  const add = (type: Event['type'], job = '', flow = '') => events.push({ type, job, flow });
+  for (const flow of world.flows) {
+    const { id, steps } = flow;
+    const mayFail = !failedDays.includes(flow.day);
+    const isIdle = (jobs: string[]) => model.withDescendants(jobs).every((job) => steps[job]?.state !== 'active');
+    for (const [job, step] of Object.entries(steps)) {
+      if (step.state === 'active') for (const type of ['succeeded', 'cancelled'] as const) add(type, job, id);
+      if (step.state === 'active' && mayFail) add('failed', job, id);
+      if (step.state === 'approval' && world.paused !== job) add('approve', job, id);
+      if (step.state === 'approval' && mayFail) add('reject', job, id);
+      if (step.state === 'failed' && isIdle([job])) add('mark', job, id);
+      if (step.state === 'failed' && ![graph.needsApproval, world.paused].includes(job)) add('retry-run', job, id);
+    }
+    if (undoneJobs(flow).length > 0 && isIdle(undoneJobs(flow))) add('retry', '', id);
+    if (Object.values(steps).some(isOpen)) add('cancel', '', id);
+  }
+  if (world.day < 2) add('day');
+  if (world.paused) add('resume', world.paused);
+  const roots = rootsOf(graph);
+  for (const job of Object.keys(graph.parents)) {
+    if (!['d', graph.needsApproval].includes(job)) add('manual', job, `manual${interventions}`);
+    if (!roots.includes(job) && !world.paused) add('pause', job);
+  }
+  if (world.day > 0)
+    for (const job of roots.length > 1 ? [...roots, ''] : roots) add('backfill', job, `backfill${interventions}`);
+  return [
+    ...events.filter((event) => !isIntervention(event)),
+    ...(interventions > 0 ? events.filter(isIntervention) : []),
+  ];
+}
+
+function undoneJobs({ steps }: Flow): string[] {
+  return Object.entries(steps).flatMap(([job, step]) => (isUndone(step) ? job : []));
+}
+
+export function positionAfter(graph: Graph, before: Position, event: Event): Position {
+  const model = new Model(graph, JSON.parse(JSON.stringify(before.world)));
+  const { world } = model;
+  applyEvent(model, event);
+  model.settle();
+  for (const flow of world.flows)
+    if (endsAtOnce(graph, 'd') && flow.steps['d']?.state === 'active') model.end(flow, 'd', 'succeeded');
+  const failed = ['failed', 'reject'].includes(event.type) ? [model.flow(event.flow).day] : [];
+  return {
+    world,
+    interventions: before.interventions - Number(isIntervention(event)),
+    failedDays: [...before.failedDays, ...failed].sort(),
+  };
+}
+
+function applyEvent(model: Model, { type, job, flow: id }: Event): void {
+  const { world, graph } = model;
+  const flow = model.flow(id);
+  switch (type) {
+    case 'day':
+      world.day += 1;
+      for (const root of rootsOf(graph)) model.begin(`${root}${world.day}`, root, 'scheduled', world.day);
+      return;
+    case 'backfill':
+      for (const root of job ? [job] : rootsOf(graph)) model.begin(`${id}${root}`, root, 'backfill', 1);
+      return;
+    case 'manual':
+      return model.begin(id, job, 'manual', Math.max(1, world.day));
+    case 'pause':
+    case 'resume':
+      world.paused = type === 'pause' ? job : '';
+      return;
+    case 'approve':
+      return model.launch(flow, job, flow.steps[job]?.parents ?? []);
+    case 'reject':
+      return model.end(flow, job, 'cancelled');
+    case 'cancel':
+      return model.cancel(flow);
+    case 'retry':
+      return model.reset(flow, undoneJobs(flow));
+    case 'retry-run':
+      return model.reset(flow, [job]);
+    case 'mark':
+      model.reset(flow, [job]);
+      return model.end(flow, job, 'succeeded');
+    default:
+      return model.end(flow, job, type);
+  }
+}
+
+export type Ordering = readonly (readonly [Event, Position])[];
+
+/**
+ * Visits orderings that together take every possible event in every reachable state of the model, and returns the number
+ * of all orderings. Those that lead to the same state share their continuations.
+ */
+export function visitOrderings(graph: Graph, visit: (ordering: Ordering) => void): number {
+  const counts = new Map<string, number>();
+  const explore = (position: Position, path: Ordering): number => {
+    const key = keyOf(position);
+    const [known, events] = [counts.get(key), possibleEvents(graph, position)];
+    if (known !== undefined || events.length === 0) visit(path);
+    if (known !== undefined) return known;
+    let count = Number(events.every(isIntervention));
+    for (const event of events) {
+      const next = positionAfter(graph, position, event);
+      count += explore(next, [...path, [event, next]]);
+    }
+    counts.set(key, count);
+    return count;
+  };
+  return explore(firstPosition(graph, 1), []);
+}
+
+function keyOf({ world: { runs, pools, ...world }, ...rest }: Position): string {
+  const sorted = <Value>(values: Record<string, Value>) =>
+    Object.entries(values).sort(([one], [other]) => (one < other ? -1 : 1));
+  const used = sorted(pools).filter(([, pool]) => pool.runs.length > 0 || pool.blocked);
+  return hash('sha1', JSON.stringify([rest, world, sorted(runs), used]), 'base64');
+}
+
+/** Continues an ordering until `choose` returns nothing. */
+export function extend(
+  graph: Graph,
+  from: Position,
+  choose: (events: readonly Event[]) => Event | undefined,
+): Ordering {
+  const event = choose(possibleEvents(graph, from));
+  if (event === undefined) return [];
+  const next = positionAfter(graph, from, event);
+  return [[event, next], ...extend(graph, next, choose)];
+}
