@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { text as readAll } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { carillon } from '../cli/cli.ts';
-import { type DevNodeOptions, startDevNode } from '../helpers/dev-node.ts';
+import { type DevNodeOptions, startDevNode, until } from '../helpers/dev-node.ts';
 import { releasedMain } from '../helpers/released-build.ts';
 import { shellWords } from '../helpers/shell-words.ts';
 
@@ -36,6 +36,18 @@ test('`job add` uses the 2027 defaults, needs no schedule, and never overwrites'
     assert.match((await cli(line)).error, /already exists.*carillon job update dump\n/);
   assert.deepEqual(await fields('dump', 'defaults targets pipefail schedule'), [2027, 1, true, '@manually']);
   assert.match(await ok('run list --job dump'), /\n.*dump/);
+});
+
+test('`job copy` warns of a pause that it drops, and a disabled copy can be paused before it runs', async () => {
+  await ok("job add held --schedule '@every 1s' --command true");
+  await ok('job pause held');
+
+  assert.match((await cli('job copy held renamed --disabled')).error, /pause of held was not copied.*job pause renamed/);
+  for (const line of ['job pause renamed', 'job enable renamed', 'job delete held']) await ok(line);
+
+  await until('a time is skipped', async () => /paused/.test(await ok('job fires renamed')) || undefined);
+  assert.deepEqual(JSON.parse((await node.call('GET', '/v1/runs?job=renamed')).text).items, []);
+  await ok('job delete renamed');
 });
 
 test('`job update` keeps the pause, the disabled state, secrets and raw JSON', async () => {

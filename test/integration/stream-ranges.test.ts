@@ -35,6 +35,22 @@ async function setUp(name: string, config: Partial<StreamConfig> = {}, server = 
 }
 
 describe('stream ranges', { concurrency: true }, () => {
+  for (const retention of ['limits', 'workqueue'] as const)
+    test(`a job on a ${retention} stream that is renamed with --starts-at repeats no message`, async () => {
+      const job = await setUp(`old-${retention}`, { retention });
+      await job.put();
+      await job.publish('eu', 'a', 'b');
+      await job.ran('a', 'b');
+      const copy = async (...words: string[]) => JSON.stringify(await node.cli('job', 'copy', job.name, ...words));
+
+      assert.doesNotMatch(await copy(`new-${retention}`, '--starts-at', new Date().toISOString()), /run again/);
+      if (retention === 'limits') assert.match(await copy('careless', '--disabled'), /stored messages.*run again/);
+      assert.equal((await node.cli('job', 'delete', job.name)).code, 0);
+      await job.publish('eu', 'c');
+
+      await job.ran('a', 'b', 'c');
+    });
+
   test('messages since a backup are unknown after a restore, and deleting the consumer runs those that are stored', async (t) => {
     const [own, file] = [[...args, '--cluster', 'lost'], join(directory, 'lost.gz')];
     const old = await startDevNode({ args: own });

@@ -36,8 +36,8 @@ export interface Flow {
   readonly id: string;
   readonly day: number;
   readonly kind: 'scheduled' | 'manual' | 'backfill';
-  /** The workflow runs in which its root job had started or ended when it was created. */
-  readonly follows: readonly string[];
+  /** The workflow runs in which its root job had started or ended when its own root's run was created. */
+  follows: readonly string[];
   readonly steps: Record<string, Step>;
   isRetried?: boolean;
   isCancelled?: boolean;
@@ -84,15 +84,16 @@ export class Model {
   }
 
   begin(id: string, root: string, kind: Flow['kind'], day: number): void {
-    const begun = this.world.flows.filter(
-      ({ steps }) => ![...WAITING, 'continued'].includes(steps[root]?.state ?? 'undecided'),
-    );
     const steps = Object.fromEntries(this.withDescendants([root]).map((job) => [job, { state: 'undecided' }]));
-    this.world.flows.push({ id, day, kind, steps, follows: kind === 'manual' ? begun.map((flow) => flow.id) : [] });
+    this.world.flows.push({ id, day, kind, steps, follows: [] });
     this.launch(this.flow(id), root, []);
   }
 
   launch(flow: Flow, job: string, parents: readonly string[]): void {
+    const begun = this.world.flows.filter(
+      ({ steps }) => ![...WAITING, 'continued'].includes(steps[job]?.state ?? 'undecided'),
+    );
+    if (flow.kind === 'manual' && parents.length === 0) flow.follows = begun.map(({ id }) => id);
     const earlier = Object.values(this.world.runs).filter((run) => run.job === job && run.flow === flow.id);
     for (const run of earlier) run.isSettled = true;
     const run = `${job}@${flow.id}${"'".repeat(earlier.length)}`;

@@ -1,5 +1,4 @@
 /** The graphs and events whose orderings are compared, and what each event means for the model. */
-import { hash } from 'node:crypto';
 import { type Flow, type Graph, isOpen, isUndone, Model, type World } from './model.ts';
 
 const ROOTS = { x: [], y: [], d: ['x', 'y'] };
@@ -76,7 +75,7 @@ export function possibleEvents(graph: Graph, { world, interventions, failedDays 
     if (!['d', graph.needsApproval].includes(job)) add('manual', job, `manual${interventions}`);
     if (!roots.includes(job) && !world.paused) add('pause', job);
   }
-  if (world.day > 0)
+  if (world.day > 0 && world.flows.every(({ kind }) => kind !== 'backfill'))
     for (const job of roots.length > 1 ? [...roots, ''] : roots) add('backfill', job, `backfill${interventions}`);
   return [
     ...events.filter((event) => !isIntervention(event)),
@@ -89,7 +88,7 @@ function undoneJobs({ steps }: Flow): string[] {
 }
 
 export function positionAfter(graph: Graph, before: Position, event: Event): Position {
-  const model = new Model(graph, JSON.parse(JSON.stringify(before.world)));
+  const model = new Model(graph, copyOf(before.world));
   const { world } = model;
   applyEvent(model, event);
   model.settle();
@@ -138,45 +137,13 @@ function applyEvent(model: Model, { type, job, flow: id }: Event): void {
   }
 }
 
-export type Ordering = readonly (readonly [Event, Position])[];
-
-/**
- * Visits orderings that together take every possible event in every reachable state of the model, and returns the number
- * of all orderings. Those that lead to the same state share their continuations.
- */
-export function visitOrderings(graph: Graph, visit: (ordering: Ordering) => void): number {
-  const counts = new Map<string, number>();
-  const explore = (position: Position, path: Ordering): number => {
-    const key = keyOf(position);
-    const [known, events] = [counts.get(key), possibleEvents(graph, position)];
-    if (known !== undefined || events.length === 0) visit(path);
-    if (known !== undefined) return known;
-    let count = Number(events.every(isIntervention));
-    for (const event of events) {
-      const next = positionAfter(graph, position, event);
-      count += explore(next, [...path, [event, next]]);
-    }
-    counts.set(key, count);
-    return count;
+/** Several times faster than `structuredClone`. The model never changes an array of runs in place. */
+function copyOf(world: World): World {
+  const copies = <Value>(values: Record<string, Value>): Record<string, Value> => {
+    const copy = { ...values };
+    for (const key in copy) copy[key] = { ...(copy[key] as Value) };
+    return copy;
   };
-  return explore(firstPosition(graph, 1), []);
-}
-
-function keyOf({ world: { runs, pools, ...world }, ...rest }: Position): string {
-  const sorted = <Value>(values: Record<string, Value>) =>
-    Object.entries(values).sort(([one], [other]) => (one < other ? -1 : 1));
-  const used = sorted(pools).filter(([, pool]) => pool.runs.length > 0 || pool.blocked);
-  return hash('sha1', JSON.stringify([rest, world, sorted(runs), used]), 'base64');
-}
-
-/** Continues an ordering until `choose` returns nothing. */
-export function extend(
-  graph: Graph,
-  from: Position,
-  choose: (events: readonly Event[]) => Event | undefined,
-): Ordering {
-  const event = choose(possibleEvents(graph, from));
-  if (event === undefined) return [];
-  const next = positionAfter(graph, from, event);
-  return [[event, next], ...extend(graph, next, choose)];
+  const flows = world.flows.map((flow) => ({ ...flow, steps: copies(flow.steps) }));
+  return { ...world, flows, runs: copies(world.runs), pools: copies(world.pools) };
 }

@@ -30,6 +30,8 @@ export function seenInModel(graph: Graph, world: World): Seen {
   return { runs: runs.map(([id, { parents }]) => `${id} ${parents}`).sort(), steps: steps.sort(), owed: owed.sort() };
 }
 
+const UNDO = new Error('undo');
+
 export class Replay {
   readonly machine = new Machine();
   readonly #graph: Graph;
@@ -72,6 +74,30 @@ export class Replay {
     }
   }
 
+  /** Applies the event, calls `inspect`, and rolls the state back. */
+  tryOut(event: Event, inspect: () => void): void {
+    const { machine } = this;
+    const [nowMs, day, flows, runs] = [machine.nowMs, this.#day, this.#flows.size, this.#runs.size];
+    try {
+      machine.state.transact(() => {
+        this.apply(event);
+        inspect();
+        throw UNDO;
+      });
+    } catch (error) {
+      if (error !== UNDO) throw error;
+    }
+    [machine.nowMs, this.#day] = [nowMs, day];
+    for (const id of [...this.#flows.keys()].slice(flows)) this.#flows.delete(id);
+    for (const id of [...this.#runs.keys()].slice(runs)) this.#runs.delete(id);
+  }
+
+  /** The last join's newest parent runs. */
+  waitingRuns(): string {
+    const { arrived } = this.machine.status(this.machine.uid('d') as string);
+    return String(arrived.map(({ run }) => this.#runs.get(run)).sort());
+  }
+
   seen(): Seen {
     const { machine } = this;
     const runs = [...this.#runs].map(([id, name]) => [name, machine.storedRun(id)] as const);
@@ -99,7 +125,7 @@ export class Replay {
     const [workflow = ''] = [...this.#flows].find(([, name]) => name === flow) ?? [];
     const run = (workflow && machine.state.get(keys.step(workflow, job))?.run) ?? '';
     const submit = (intent: Intent): void => {
-      const result = machine.submit(intent);
+      const result = machine.submit(intent, `request-${machine.state.meta.appliedIndex}`);
       if (result.type === 'refused') assert.fail(result.message);
     };
     const record = (root: string, name: string): void =>

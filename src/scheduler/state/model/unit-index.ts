@@ -1,6 +1,6 @@
 /**
  * `units/<uid>` finds the runs that do the same work, although none retries another: an entry is
- * `<unit>/<state>/<run's key>`. It lists repairs and unsuccessful runs, so other runs never touch it.
+ * `<unit>/<state>/<run's key>`. It lists only repairs, unsuccessful runs and steps with several roots.
  */
 
 import { definedFields } from '../../../base/defined-fields.ts';

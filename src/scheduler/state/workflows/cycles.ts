@@ -97,7 +97,11 @@ export function mayStandIn(
   const root = findWorkflow(source, workflow)?.job ?? job;
   const createdMs = (name: string): number => source.get(keys.step(workflow, name))?.sinceMs ?? atMs;
   const original = source.get(keys.step(homeOf(source, cycle.id, root), root));
-  if (original === undefined) return createdMs(job) >= (findWorkflow(source, cycle.id)?.createdMs ?? 0);
+  if (original === undefined) {
+    const row = findWorkflow(source, cycle.id);
+    // A workflow run that is still being cancelled may not have reached the job yet.
+    return row === undefined || (createdMs(job) >= row.createdMs && !(row.isCancelled && row.endedMs === null));
+  }
   if (original.state === 'waiting') return false;
   return createdMs(root) >= (original.run === undefined ? (original.endedMs ?? 0) : original.sinceMs);
 }

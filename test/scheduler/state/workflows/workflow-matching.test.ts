@@ -289,9 +289,10 @@ for (const [slow, other] of ['pq', 'qp'])
       runRoots();
       const sibling = end(other as string);
 
-      runByHand();
+      const byHand = runByHand();
+      assert.deepEqual(active('d'), []);
       const original = end(slow as string, outcome);
-      const used = outcome === 'succeeded' ? original : runByHand();
+      const used = outcome === 'succeeded' ? original : byHand;
 
       assert.deepEqual(active('d').map(parentRuns), [[sibling.id, used.id].sort()]);
     });

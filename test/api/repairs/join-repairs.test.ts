@@ -1,0 +1,104 @@
+/** What callers are told about joins, and which repairs of a join recognise each other. */
+import assert from 'node:assert/strict';
+import { test } from '../../helpers/slow.ts';
+import { at } from '../http-transport.ts';
+import { workflowFixture } from '../workflow-fixture.ts';
+
+const SLOW = { slow: true } as const;
+
+async function setup(jobs: Record<string, object>) {
+  const fixture = await workflowFixture(jobs);
+  const { cluster, call, ok } = fixture;
+  const jobsIn = async (path: string) => (at(await ok('GET', `/v1/${path}consistent=true`), 'items') as { job: string }[]).map(({ job }) => job);
+  return {
+    ...fixture,
+    /** Returns the warnings. */
+    async post(path: string, body?: object) {
+      const { status, text, headers } = await call('POST', `/v1/${path}`, body);
+      assert.ok(status < 300, text);
+      await cluster.runFor(1_000);
+      return String(headers['carillon-warning'] ?? '');
+    },
+    owed: () => jobsIn('runs?phase=owed&'),
+    attention: () => jobsIn('attention?'),
+    runsOf: (name: string) => cluster.replica.createdRuns.filter(({ job }) => job === name),
+  };
+}
+
+async function blockedDiamond() {
+  const jobs = await setup({ a: {}, b: { after: 'a' }, c: { after: 'a' }, d: { after: 'b, c' } });
+  jobs.failing.add('b');
+  const { id } = await jobs.run('a');
+  jobs.failing.clear();
+  return { ...jobs, id };
+}
+
+test('a manual run says which join it feeds, and the failure stays owed until it is discarded', SLOW, async () => {
+  const { id, post, get, owed, attention, runsOf } = await blockedDiamond();
+
+  assert.match(await post('jobs/b/run'), new RegExp(`has completed the join d, with the results of workflow run ${id}`));
+
+  const step = (await get(id)).steps.find(({ job }) => job === 'd');
+  assert.deepEqual([step?.state, step?.completed_in], ['upstream-failed', runsOf('d')[0]?.workflow?.id]);
+  assert.match(step?.why ?? '', /b did not succeed, but a manual run has completed the join/);
+  assert.deepEqual([await owed(), (await attention()).includes('a')], [['b'], true]);
+  await post('queues/b/discard?all=true');
+  assert.deepEqual([await owed(), await attention()], [[], []]);
+  assert.match(await post('jobs/b/run'), /does not start the join d yet/);
+  assert.deepEqual([runsOf('d').length, await post('jobs/a/run')], [1, '']);
+});
+
+for (const path of ['queues/b/retry?all=true', 'runs/RUN/retry', 'workflows/ID/retry', 'jobs/a/workflows/retry?date=2026-01-01', 'workflows/ID/mark?step=b&as=succeeded'])
+  test(`${path} warns only if it repeats a join that a manual run has completed`, SLOW, async () => {
+    for (const isCompleted of [true, false]) {
+      const { id, post, runsOf } = await blockedDiamond();
+      if (isCompleted) assert.match(await post('jobs/b/run?wait=false'), /complete. the join d/);
+
+      const warning = await post(path.replace('ID', id).replace('RUN', runsOf('b')[0]?.id ?? ''));
+
+      assert.deepEqual([/already completed a join after b/.test(warning), runsOf('d').length], [isCompleted, isCompleted ? 2 : 1]);
+    }
+  });
+
+/** The join has failed in the workflow run of `y`. */
+async function failedJoin(failed = 'd') {
+  const jobs = await setup({
+    x: { schedule: '0 2 1 6 *', inputs: { region: { default: 'eu' } } },
+    y: { schedule: '0 4 1 6 *' },
+    d: { after: 'x, y', after_match: 'date' },
+    e: { after: 'd' },
+  });
+  const backfill = async (names: string, region = 'eu') => {
+    for (const name of names)
+      await jobs.post(`jobs/${name}/backfills`, name === 'x' ? { times: ['2024-06-01T02:00:00+09:00'], inputs: { region } } : { times: ['2024-06-01T04:00:00+09:00'] });
+  };
+  jobs.failing.add(failed);
+  await backfill('xy');
+  jobs.failing.clear();
+  return { ...jobs, backfill };
+}
+
+for (const job of 'de')
+  for (const path of [`queues/${job}/retry?all=true`, 'jobs/y/workflows/retry?date=2024-06-01'])
+    for (const [roots, region, isOwed] of [['x', 'eu', true], ['y', 'eu', true], ['xy', 'eu', false], ['yx', 'eu', false], ['xy', 'us', true], ['yx', 'us', true]] as const)
+      test(`after backfills of ${roots} for ${region}, ${path} ${isOwed ? 'runs' : 'skips'} the failed job ${job}`, SLOW, async () => {
+        const { backfill, post, owed, attention, runsOf } = await failedJoin(job);
+        await backfill(roots, region);
+        const before = runsOf(job).length;
+        assert.deepEqual([await owed(), (await attention()).length > 0], [isOwed ? [job] : [], isOwed]);
+
+        await post(path);
+
+        assert.deepEqual([runsOf(job).length - before, await owed(), await attention()], [Number(isOwed), [], []]);
+      });
+
+test('a failed join is in progress while the backfill of its last root runs', SLOW, async () => {
+  const { backfill, post, slow, runsOf, cluster } = await failedJoin();
+  slow.add('x');
+  await backfill('yx');
+
+  assert.match(await post('queues/d/retry?all=true'), /skipped 1 run/);
+
+  await cluster.runFor(25_000);
+  assert.equal(runsOf('d').length, 2);
+});
