@@ -42,13 +42,13 @@ test('a manual run says which join it feeds, and the failure stays owed until it
   assert.deepEqual([step?.state, step?.completed_in], ['upstream-failed', runsOf('d')[0]?.workflow?.id]);
   assert.match(step?.why ?? '', /b did not succeed, but a manual run has completed the join/);
   assert.deepEqual([await owed(), (await attention()).includes('a')], [['b'], true]);
-  await post('queues/b/discard?all=true');
+  await post('queues/b/failures/discard?all=true');
   assert.deepEqual([await owed(), await attention()], [[], []]);
   assert.match(await post('jobs/b/run'), /does not start the join d yet/);
   assert.deepEqual([runsOf('d').length, await post('jobs/a/run')], [1, '']);
 });
 
-for (const path of ['queues/b/retry?all=true', 'runs/RUN/retry', 'workflows/ID/retry', 'jobs/a/workflows/retry?date=2026-01-01', 'workflows/ID/mark?step=b&as=succeeded'])
+for (const path of ['queues/b/failures/retry?all=true', 'runs/RUN/retry', 'workflows/ID/retry', 'jobs/a/workflows/retry?date=2026-01-01', 'workflows/ID/mark?step=b&as=succeeded'])
   test(`${path} warns only if it repeats a join that a manual run has completed`, SLOW, async () => {
     for (const isCompleted of [true, false]) {
       const { id, post, runsOf } = await blockedDiamond();
@@ -79,7 +79,7 @@ async function failedJoin(failed = 'd') {
 }
 
 for (const job of 'de')
-  for (const path of [`queues/${job}/retry?all=true`, 'jobs/y/workflows/retry?date=2024-06-01'])
+  for (const path of [`queues/${job}/failures/retry?all=true`, 'jobs/y/workflows/retry?date=2024-06-01'])
     for (const [roots, region, isOwed] of [['x', 'eu', true], ['y', 'eu', true], ['xy', 'eu', false], ['yx', 'eu', false], ['xy', 'us', true], ['yx', 'us', true]] as const)
       test(`after backfills of ${roots} for ${region}, ${path} ${isOwed ? 'runs' : 'skips'} the failed job ${job}`, SLOW, async () => {
         const { backfill, post, owed, attention, runsOf } = await failedJoin(job);
@@ -97,7 +97,7 @@ test('a failed join is in progress while the backfill of its last root runs', SL
   slow.add('x');
   await backfill('yx');
 
-  assert.match(await post('queues/d/retry?all=true'), /skipped 1 run/);
+  assert.match(await post('queues/d/failures/retry?all=true'), /skipped 1 run/);
 
   await cluster.runFor(25_000);
   assert.equal(runsOf('d').length, 2);
