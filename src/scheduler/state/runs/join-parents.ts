@@ -62,9 +62,10 @@ function matchOutsideCycle(applying: ApplyContext, deciding: Deciding, join: Dec
   const slot = openSlot(applying, child, id);
   const blocked = blockedCycleIn(state, child.uid, slot);
   if (blocked !== null && join.parents.length > 0) {
-    // The next run of the same root brings its own parent runs.
-    if (blocked.workflows.some((other) => partsOfRun(other)[0] === partsOfRun(id)[0]))
-      closeCycle(applying, child, slot);
+    // The next cycle brings its own parent runs.
+    const isSameRoot = blocked.workflows.some((other) => partsOfRun(other)[0] === partsOfRun(id)[0]);
+    const isReplaced = blocked.jobs.every((name) => join.parents.some(({ job }) => job === name));
+    if (isSameRoot || isReplaced) closeCycle(applying, child, slot);
     else if (!join.parents.every((run) => mayStandIn(state, blocked, run)))
       return blockStep(applying, deciding, SUPERSEDED);
   }
