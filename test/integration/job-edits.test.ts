@@ -42,7 +42,10 @@ test('`job copy` warns of a pause that it drops, and a disabled copy can be paus
   await ok("job add held --schedule '@every 1s' --command true");
   await ok('job pause held');
 
-  assert.match((await cli('job copy held renamed --disabled')).error, /pause of held was not copied.*job pause renamed/);
+  assert.match(
+    (await cli('job copy held renamed --disabled')).error,
+    /pause of held was not copied.*job pause renamed/,
+  );
   for (const line of ['job pause renamed', 'job enable renamed', 'job delete held']) await ok(line);
 
   await until('a time is skipped', async () => /paused/.test(await ok('job fires renamed')) || undefined);

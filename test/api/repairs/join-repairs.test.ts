@@ -9,7 +9,8 @@ const SLOW = { slow: true } as const;
 async function setup(jobs: Record<string, object>) {
   const fixture = await workflowFixture(jobs);
   const { cluster, call, ok } = fixture;
-  const jobsIn = async (path: string) => (at(await ok('GET', `/v1/${path}consistent=true`), 'items') as { job: string }[]).map(({ job }) => job);
+  const jobsIn = async (path: string) =>
+    (at(await ok('GET', `/v1/${path}consistent=true`), 'items') as { job: string }[]).map(({ job }) => job);
   return {
     ...fixture,
     /** Returns the warnings. */
@@ -36,7 +37,10 @@ async function blockedDiamond() {
 test('a manual run says which join it feeds, and the failure stays owed until it is discarded', SLOW, async () => {
   const { id, post, get, owed, attention, runsOf } = await blockedDiamond();
 
-  assert.match(await post('jobs/b/run'), new RegExp(`has completed the join d, with the results of workflow run ${id}`));
+  assert.match(
+    await post('jobs/b/run'),
+    new RegExp(`has completed the join d, with the results of workflow run ${id}`),
+  );
 
   const step = (await get(id)).steps.find(({ job }) => job === 'd');
   assert.deepEqual([step?.state, step?.completed_in], ['upstream-failed', runsOf('d')[0]?.workflow?.id]);
@@ -48,7 +52,13 @@ test('a manual run says which join it feeds, and the failure stays owed until it
   assert.deepEqual([runsOf('d').length, await post('jobs/a/run')], [1, '']);
 });
 
-for (const path of ['queues/b/failures/retry?all=true', 'runs/RUN/retry', 'workflows/ID/retry', 'jobs/a/workflows/retry?date=2026-01-01', 'workflows/ID/mark?step=b&as=succeeded'])
+for (const path of [
+  'queues/b/failures/retry?all=true',
+  'runs/RUN/retry',
+  'workflows/ID/retry',
+  'jobs/a/workflows/retry?date=2026-01-01',
+  'workflows/ID/mark?step=b&as=succeeded',
+])
   test(`${path} warns only if it repeats a join that a manual run has completed`, SLOW, async () => {
     for (const isCompleted of [true, false]) {
       const { id, post, runsOf } = await blockedDiamond();
@@ -56,7 +66,10 @@ for (const path of ['queues/b/failures/retry?all=true', 'runs/RUN/retry', 'workf
 
       const warning = await post(path.replace('ID', id).replace('RUN', runsOf('b')[0]?.id ?? ''));
 
-      assert.deepEqual([/already completed a join after b/.test(warning), runsOf('d').length], [isCompleted, isCompleted ? 2 : 1]);
+      assert.deepEqual(
+        [/already completed a join after b/.test(warning), runsOf('d').length],
+        [isCompleted, isCompleted ? 2 : 1],
+      );
     }
   });
 
@@ -70,7 +83,12 @@ async function failedJoin(failed = 'd') {
   });
   const backfill = async (names: string, region = 'eu') => {
     for (const name of names)
-      await jobs.post(`jobs/${name}/backfills`, name === 'x' ? { times: ['2024-06-01T02:00:00+09:00'], inputs: { region } } : { times: ['2024-06-01T04:00:00+09:00'] });
+      await jobs.post(
+        `jobs/${name}/backfills`,
+        name === 'x'
+          ? { times: ['2024-06-01T02:00:00+09:00'], inputs: { region } }
+          : { times: ['2024-06-01T04:00:00+09:00'] },
+      );
   };
   jobs.failing.add(failed);
   await backfill('xy');
@@ -80,17 +98,28 @@ async function failedJoin(failed = 'd') {
 
 for (const job of 'de')
   for (const path of [`queues/${job}/failures/retry?all=true`, 'jobs/y/workflows/retry?date=2024-06-01'])
-    for (const [roots, region, isOwed] of [['x', 'eu', true], ['y', 'eu', true], ['xy', 'eu', false], ['yx', 'eu', false], ['xy', 'us', true], ['yx', 'us', true]] as const)
-      test(`after backfills of ${roots} for ${region}, ${path} ${isOwed ? 'runs' : 'skips'} the failed job ${job}`, SLOW, async () => {
-        const { backfill, post, owed, attention, runsOf } = await failedJoin(job);
-        await backfill(roots, region);
-        const before = runsOf(job).length;
-        assert.deepEqual([await owed(), (await attention()).length > 0], [isOwed ? [job] : [], isOwed]);
+    for (const [roots, region, isOwed] of [
+      ['x', 'eu', true],
+      ['y', 'eu', true],
+      ['xy', 'eu', false],
+      ['yx', 'eu', false],
+      ['xy', 'us', true],
+      ['yx', 'us', true],
+    ] as const)
+      test(
+        `after backfills of ${roots} for ${region}, ${path} ${isOwed ? 'runs' : 'skips'} the failed job ${job}`,
+        SLOW,
+        async () => {
+          const { backfill, post, owed, attention, runsOf } = await failedJoin(job);
+          await backfill(roots, region);
+          const before = runsOf(job).length;
+          assert.deepEqual([await owed(), (await attention()).length > 0], [isOwed ? [job] : [], isOwed]);
 
-        await post(path);
+          await post(path);
 
-        assert.deepEqual([runsOf(job).length - before, await owed(), await attention()], [Number(isOwed), [], []]);
-      });
+          assert.deepEqual([runsOf(job).length - before, await owed(), await attention()], [Number(isOwed), [], []]);
+        },
+      );
 
 test('a failed join is in progress while the backfill of its last root runs', SLOW, async () => {
   const { backfill, post, slow, runsOf, cluster } = await failedJoin();

@@ -8,7 +8,13 @@ import { type Event, GRAPHS } from './orderings.ts';
 import { Replay } from './replay.ts';
 
 const LEVEL = levelOf('join-cycles');
-const [DIAMOND, LONGER, GATED, ROOTS, SPLIT] = ['a diamond', 'a longer diamond', 'a longer diamond with an approval', 'independent roots by date', 'a diamond with a second root in one branch'].map((name) => GRAPHS[name]);
+const [DIAMOND, LONGER, GATED, ROOTS, SPLIT] = [
+  'a diamond',
+  'a longer diamond',
+  'a longer diamond with an approval',
+  'independent roots by date',
+  'a diamond with a second root in one branch',
+].map((name) => GRAPHS[name]);
 const THIRD: Graph = { parents: { x: [], ...LONGER?.parents, d: ['b', 'c', 'x'] }, match: 'newest' };
 
 /** Returns the runs of the join. The level rises before the event at `riseAt`. */
@@ -22,19 +28,70 @@ function joinsAfter(graph: Graph | undefined, story: string, riseAt: number): st
     replay.apply({ type: type as Event['type'], job, flow });
   }
   checkState(machine);
-  return replay.seen().runs.filter((run) => run.startsWith('d')).join('; ');
+  return replay
+    .seen()
+    .runs.filter((run) => run.startsWith('d'))
+    .join('; ');
 }
 
 const EARLY = 'manual b@m, b@m, day, a@a1';
 for (const [name, graph, story, before, now] of [
-  ['an earlier manual run does not stand in after an upstream failure', LONGER, `${EARLY}, failed g@a1, c@a1`, 'd@m b@m,c@a1', ''],
-  ['an earlier manual run does not stand in after a rejection', GATED, `${EARLY}, reject g@a1, c@a1`, 'd@m b@m,c@a1', ''],
-  ['a manual run does not bypass an open approval', GATED, 'day, a@a1, c@a1, manual b@m, b@m, reject g@a1', 'd@m b@m,c@a1', ''],
-  ['an earlier manual run does not stand in for a cancelled run', DIAMOND, `${EARLY}, cancelled b@a1, c@a1`, 'd@m b@m,c@a1', ''],
-  ['an earlier manual run does not stand in for a paused job', LONGER, `${EARLY}, pause b, g@a1, c@a1`, 'd@m b@m,c@a1', ''],
-  ['an independent third parent does not admit an earlier manual run', THIRD, `${EARLY}, failed g@a1, c@a1, x@x1`, 'd@x1 b@m,c@a1,x@x1', ''],
-  ['a manual run completes the join once the hanging run fails', DIAMOND, 'day, a@a1, c@a1, manual b@m, b@m, failed b@a1', '', 'd@m b@m,c@a1'],
-  ["a manual run waits for today's sibling", DIAMOND, 'day, a@a1, c@a1, failed b@a1, day, a@a2, failed b@a2, manual b@m, b@m, c@a2', 'd@m b@m,c@a1', 'd@m b@m,c@a2'],
+  [
+    'an earlier manual run does not stand in after an upstream failure',
+    LONGER,
+    `${EARLY}, failed g@a1, c@a1`,
+    'd@m b@m,c@a1',
+    '',
+  ],
+  [
+    'an earlier manual run does not stand in after a rejection',
+    GATED,
+    `${EARLY}, reject g@a1, c@a1`,
+    'd@m b@m,c@a1',
+    '',
+  ],
+  [
+    'a manual run does not bypass an open approval',
+    GATED,
+    'day, a@a1, c@a1, manual b@m, b@m, reject g@a1',
+    'd@m b@m,c@a1',
+    '',
+  ],
+  [
+    'an earlier manual run does not stand in for a cancelled run',
+    DIAMOND,
+    `${EARLY}, cancelled b@a1, c@a1`,
+    'd@m b@m,c@a1',
+    '',
+  ],
+  [
+    'an earlier manual run does not stand in for a paused job',
+    LONGER,
+    `${EARLY}, pause b, g@a1, c@a1`,
+    'd@m b@m,c@a1',
+    '',
+  ],
+  [
+    'an independent third parent does not admit an earlier manual run',
+    THIRD,
+    `${EARLY}, failed g@a1, c@a1, x@x1`,
+    'd@x1 b@m,c@a1,x@x1',
+    '',
+  ],
+  [
+    'a manual run completes the join once the hanging run fails',
+    DIAMOND,
+    'day, a@a1, c@a1, manual b@m, b@m, failed b@a1',
+    '',
+    'd@m b@m,c@a1',
+  ],
+  [
+    "a manual run waits for today's sibling",
+    DIAMOND,
+    'day, a@a1, c@a1, failed b@a1, day, a@a2, failed b@a2, manual b@m, b@m, c@a2',
+    'd@m b@m,c@a1',
+    'd@m b@m,c@a2',
+  ],
 ] as const)
   test(`${name}, from level ${LEVEL}`, () => {
     assert.deepEqual([joinsAfter(graph, story, -1), joinsAfter(graph, story, 0)], [before, now]);
@@ -52,5 +109,6 @@ for (const [graph, story, expected] of [
   [SPLIT, 'day, x@x1, y@y1, failed c@x1, b@y1, retry @x1, c@x1, manual c@m, c@m', "d@x1 b@y1,c@x1'"],
 ] as const)
   test(`a join runs once wherever the level rises in: ${story}`, { slow: true }, () => {
-    for (const at of story.split(', ').keys()) assert.equal(joinsAfter(graph, story, at), expected, `before event ${at}`);
+    for (const at of story.split(', ').keys())
+      assert.equal(joinsAfter(graph, story, at), expected, `before event ${at}`);
   });

@@ -4,7 +4,14 @@ import type { Random } from '../../../src/base/random.ts';
 import { pick } from '../../helpers/seed.ts';
 import { chance } from '../../sim/draw.ts';
 import type { Graph } from './model.ts';
-import { type Event, firstPosition, isIntervention, type Position, positionAfter, possibleEvents } from './orderings.ts';
+import {
+  type Event,
+  firstPosition,
+  isIntervention,
+  type Position,
+  positionAfter,
+  possibleEvents,
+} from './orderings.ts';
 import type { Replay } from './replay.ts';
 
 /** Called after each event. Returns whether to continue the ordering. */
@@ -38,25 +45,48 @@ function keyOf({ world: { runs, pools, flows, day, paused }, interventions, fail
   const all = Object.entries(runs);
   const facts = all.map(([id, { job, flow, state, rank = -1, since, isSettled, parents }]) => {
     const isOrdered = flow.startsWith('manual') && Object.values(pools).some((pool) => pool.runs.includes(id));
-    const twin = all.find(([other, run]) => other !== id && run.job === job && `${run.flow}${flow}`.includes('backfill') && !`${run.flow}${flow}`.includes('2'));
-    const earlier = isOrdered ? all.filter(([, run]) => run.job === job && (run.rank ?? rank) < rank).map(([other]) => other) : [];
+    const twin = all.find(
+      ([other, run]) =>
+        other !== id &&
+        run.job === job &&
+        `${run.flow}${flow}`.includes('backfill') &&
+        !`${run.flow}${flow}`.includes('2'),
+    );
+    const earlier = isOrdered
+      ? all.filter(([, run]) => run.job === job && (run.rank ?? rank) < rank).map(([other]) => other)
+      : [];
     return `${id} ${state} ${parents} ${isSettled} ${earlier.sort()} ${state !== 'succeeded' && (twin?.[1].rank ?? since) < since}`;
   });
   for (const [key, pool] of Object.entries(pools))
     if (pool.runs.length > 0 || pool.blocked) facts.push(`${key} ${pool.runs} ${pool.blocked?.cycle}`);
-  const steps = flows.map((flow) => [flow.id, flow.day, flow.follows, flow.isRetried, flow.isCancelled, Object.values(flow.steps).map((step) => step.continuedIn ?? step.state)]);
+  const steps = flows.map((flow) => [
+    flow.id,
+    flow.day,
+    flow.follows,
+    flow.isRetried,
+    flow.isCancelled,
+    Object.values(flow.steps).map((step) => step.continuedIn ?? step.state),
+  ]);
   return [day, paused, interventions, failedDays, steps, facts.sort()].join(';');
 }
 
 /** Yields the events of one ordering, each with the position after it. */
-export function* randomOrdering(graph: Graph, random: Random, interventions: number): Iterable<readonly [Event, Position]> {
+export function* randomOrdering(
+  graph: Graph,
+  random: Random,
+  interventions: number,
+): Iterable<readonly [Event, Position]> {
   for (let position = firstPosition(graph, interventions); ; ) {
     const events = possibleEvents(graph, position);
     if (events.length === 0) return;
-    const intervenes = events.every(isIntervention) || (position.interventions > 0 && chance(random, interventions / 10));
+    const intervenes =
+      events.every(isIntervention) || (position.interventions > 0 && chance(random, interventions / 10));
     // Most failures would otherwise be those of roots.
     const mayFail = chance(random, 0.4);
-    const event = pick(random, events.filter((one) => isIntervention(one) === intervenes && (mayFail || one.type !== 'failed')));
+    const event = pick(
+      random,
+      events.filter((one) => isIntervention(one) === intervenes && (mayFail || one.type !== 'failed')),
+    );
     position = positionAfter(graph, position, event);
     yield [event, position];
   }

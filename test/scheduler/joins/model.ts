@@ -97,7 +97,13 @@ export class Model {
     const earlier = Object.values(this.world.runs).filter((run) => run.job === job && run.flow === flow.id);
     for (const run of earlier) run.isSettled = true;
     const run = `${job}@${flow.id}${"'".repeat(earlier.length)}`;
-    this.world.runs[run] = { job, flow: flow.id, parents: parents.toSorted(), state: 'active', since: this.#ended(job) };
+    this.world.runs[run] = {
+      job,
+      flow: flow.id,
+      parents: parents.toSorted(),
+      state: 'active',
+      since: this.#ended(job),
+    };
     flow.steps[job] = { state: 'active', run, parents };
   }
 
@@ -161,7 +167,8 @@ export class Model {
       const isPlain = this.flow(run.flow).kind === 'scheduled' && !id.endsWith("'") && run.parents.length > 0;
       return run.state === 'succeeded' && !(isPlain && new Set(rootsOf(run)).size === 1);
     });
-    const isRepaired = (run: Run): boolean => successes.some(([, other]) => workOf(other) === workOf(run) && (other.rank ?? 0) >= run.since);
+    const isRepaired = (run: Run): boolean =>
+      successes.some(([, other]) => workOf(other) === workOf(run) && (other.rank ?? 0) >= run.since);
     return runs.filter(([, run]) => run.state === 'failed' && !run.isSettled && !isRepaired(run)).map(([id]) => id);
   }
 
@@ -292,7 +299,8 @@ export class Model {
     Object.entries(this.world.pools).flatMap(([key, pool]) => (key.startsWith(`${job} `) ? pool : []));
   #isNewer = (one: string, other: string): boolean =>
     this.world.flows.indexOf(this.flow(one)) > this.world.flows.indexOf(this.flow(other));
-  #ended = (job: string): number => Object.values(this.world.runs).filter((run) => run.job === job && run.rank !== undefined).length;
+  #ended = (job: string): number =>
+    Object.values(this.world.runs).filter((run) => run.job === job && run.rank !== undefined).length;
   #parents = (job: string): readonly string[] => this.graph.parents[job] ?? [];
   #run = (id: string): Run => this.world.runs[id] as Run;
 }

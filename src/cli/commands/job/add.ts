@@ -83,7 +83,12 @@ function copyWarnings(source: JsonMap, copy: JsonMap, isPaused: boolean, where: 
   return warnings;
 }
 
-async function create(session: Session, wanted: JsonMap, server: ServerDefaults, flags: EditFlags): Promise<{ readonly paused?: unknown }> {
+async function create(
+  session: Session,
+  wanted: JsonMap,
+  server: ServerDefaults,
+  flags: EditFlags,
+): Promise<{ readonly paused?: unknown }> {
   const { document, warnings } = forServer(wanted, server);
   const { name } = document;
   const query = flags['runOnCreate'] === true ? { runoncreate: 'true' } : {};
