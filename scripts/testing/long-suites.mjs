@@ -178,6 +178,10 @@ const EXTENDED = {
     items: FILES.filter(isSized).map((file) => test(file, { size: 'long' })),
     debian: SYSTEM_TOOLS,
   },
+  joins: {
+    about: 'all orderings of two cycles and one intervention, against the model of joins',
+    items: [program('orderings', 'node dist/test/scheduler/joins/all-orderings.js')],
+  },
   'more-seeds': {
     about: '260 more simulated clusters, and random chaos seeds',
     items: [...seeds(2041, 260), chaos('long chaos', '--minutes 5'), chaos('chaos series', '--series 15')],

@@ -1,4 +1,5 @@
 /** Takes the model and the state machine through all orderings, or through a random one. */
+import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import type { Random } from '../../../src/base/random.ts';
 import { pick } from '../../helpers/seed.ts';
@@ -11,8 +12,9 @@ import {
   type Position,
   positionAfter,
   possibleEvents,
+  textOf,
 } from './orderings.ts';
-import type { Replay } from './replay.ts';
+import { type Replay, seenInModel } from './replay.ts';
 
 /** Called after each event. Returns whether to continue the ordering. */
 export type Visit = (events: readonly Event[], position: Position) => boolean;
@@ -90,4 +92,11 @@ export function* randomOrdering(
     position = positionAfter(graph, position, event);
     yield [event, position];
   }
+}
+
+export function compare(graph: Graph, replay: Replay, events: readonly Event[], { world }: Position): true {
+  const [actual, expected] = [replay.seen(), seenInModel(graph, world)];
+  if (JSON.stringify(actual) !== JSON.stringify(expected))
+    assert.fail(`after ${textOf(events)}\nactual:   ${JSON.stringify(actual)}\nexpected: ${JSON.stringify(expected)}`);
+  return true;
 }
