@@ -21,7 +21,7 @@ jobs:
           - suites: deploy
           - suites: systemd kubernetes
           - suites: full-length
-          - suites: more-seeds
+          - suites: more-seeds joins
           - suites: planted
     runs-on: ubuntu-24.04
     timeout-minutes: 360

@@ -92,6 +92,20 @@ for (const [name, graph, story, before, now] of [
     'd@m b@m,c@a1',
     'd@m b@m,c@a2',
   ],
+  [
+    "a manual run waits for today's sibling after an upstream failure",
+    LONGER,
+    'day, a@a1, c@a1, failed g@a1, day, a@a2, failed g@a2, manual g@m, g@m, b@m, c@a2',
+    'd@m b@m,c@a1',
+    'd@m b@m,c@a2',
+  ],
+  [
+    "a manual run waits for today's sibling after a cancellation",
+    DIAMOND,
+    'day, a@a1, c@a1, failed b@a1, day, a@a2, cancelled b@a2, manual b@m, b@m, c@a2',
+    'd@m b@m,c@a1',
+    'd@m b@m,c@a2',
+  ],
 ] as const)
   test(`${name}, from level ${LEVEL}`, () => {
     assert.deepEqual([joinsAfter(graph, story, -1), joinsAfter(graph, story, 0)], [before, now]);
@@ -102,13 +116,17 @@ for (const [graph, story, expected] of [
   [DIAMOND, 'day, a@a1, failed b@a1, c@a1, manual b@m, b@m, manual b@n, b@n', 'd@m b@m,c@a1'],
   [DIAMOND, 'day, a@a1, failed b@a1, c@a1, retry @a1, b@a1, manual b@m, b@m', "d@a1 b@a1',c@a1"],
   [LONGER, `${EARLY}, failed g@a1, retry @a1, c@a1, g@a1, b@a1`, 'd@a1 b@a1,c@a1'],
+  [THIRD, 'day, a@a1, g@a1, b@a1, c@a1, manual a@m, cancel @m, x@x1', 'd@x1 b@a1,c@a1,x@x1'],
+  [THIRD, 'day, a@a1, g@a1, b@a1, c@a1, manual a@m, failed a@m, x@x1', 'd@x1 b@a1,c@a1,x@x1'],
+  [THIRD, 'day, a@a1, g@a1, failed b@a1, c@a1, day, a@a2, g@a2, b@a2, c@a2, x@x1', 'd@x1 b@a2,c@a2,x@x1'],
+  [THIRD, `${EARLY}, failed g@a1, c@a1, x@x1`, ''],
   [ROOTS, 'day, x@x1, y@y1', 'd@y1 x@x1,y@y1'],
   [THIRD, 'day, a@a1, x@x1, g@a1, failed b@a1, c@a1, manual b@m, b@m', 'd@m b@m,c@a1,x@x1'],
   [SPLIT, 'day, x@x1, y@y1, c@x1, manual b@m, b@m, b@y1, manual b@n, b@n', 'd@y1 b@y1,c@x1'],
   [SPLIT, 'day, x@x1, y@y1, c@x1, failed b@y1, manual b@m, b@m', 'd@m b@m,c@x1'],
   [SPLIT, 'day, x@x1, y@y1, failed c@x1, b@y1, retry @x1, c@x1, manual c@m, c@m', "d@x1 b@y1,c@x1'"],
 ] as const)
-  test(`a join runs once wherever the level rises in: ${story}`, { slow: true }, () => {
+  test(`a join has the same runs wherever the level rises in: ${story}`, { slow: true }, () => {
     for (const at of story.split(', ').keys())
       assert.equal(joinsAfter(graph, story, at), expected, `before event ${at}`);
   });

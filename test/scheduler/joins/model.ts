@@ -29,6 +29,7 @@ interface Step {
   parents?: readonly string[] | undefined;
   continuedIn?: string;
   completedIn?: string;
+  isSeen?: boolean;
 }
 
 /** A workflow run. */
@@ -111,16 +112,19 @@ export class Model {
   end(flow: Flow, job: string, state: string): void {
     const step = Object.assign(flow.steps[job] as Step, { state });
     if (step.run) Object.assign(this.#run(step.run), { state, rank: this.#ended(job) });
-    // Rule 4.
-    for (const [join, parents] of Object.entries(this.graph.parents)) {
-      const cycle = parents.length > 1 && parents.includes(job) && this.#cycleOf(flow, join);
-      const pool = this.#pool(flow, join);
+  }
+
+  /** Rule 4, for the parents that have just ended. */
+  #closeOlder(flow: Flow, join: string): void {
+    for (const job of this.#parents(join)) {
+      const step = flow.steps[job];
+      if (!step || isOpen(step) || step.isSeen || step.state === 'continued') continue;
+      step.isSeen = true;
+      const [cycle, pool] = [this.#cycleOf(flow, join), this.#pool(flow, join)];
       if (!cycle || !pool.blocked || !this.#isNewer(cycle.id, pool.blocked.cycle)) continue;
-      if (
-        state === 'failed' ||
-        (state === 'succeeded' && this.#offered(pool).some((run) => this.#run(run).job === job))
-      )
-        this.#close(pool);
+      const isUnderWay = this.#parents(join).some((name) => isOpen(this.#home(cycle, name).steps[name] as Step));
+      const isReplacing = this.#offered(pool).some((run) => this.#run(run).job === job);
+      if (step.state === 'succeeded' ? isReplacing : step.state === 'failed' || isUnderWay) this.#close(pool);
     }
   }
 
@@ -150,6 +154,7 @@ export class Model {
     for (const [job, names] of Object.entries(this.graph.parents))
       for (const flow of this.world.flows) {
         const [step, reached] = [flow.steps[job], names.flatMap((name) => flow.steps[name] ?? [])];
+        if (names.length > 1) this.#closeOlder(flow, job);
         if (step?.state === 'undecided' && !reached.some(isOpen)) this.#decide(flow, job, step, reached);
       }
   }

@@ -1,11 +1,26 @@
 /** Compares the state machine with the model of joins on a seeded sample. `all-orderings.ts` has the whole. */
+import assert from 'node:assert/strict';
 import { testRandom } from '../../helpers/seed.ts';
 import { casesBySize } from '../../helpers/size.ts';
 import { test } from '../../helpers/slow.ts';
 import { checkState } from '../invariants.ts';
 import { compare, randomOrdering } from './explore.ts';
-import { type Event, GRAPHS } from './orderings.ts';
-import { Replay } from './replay.ts';
+import type { Graph } from './model.ts';
+import { type Event, GRAPHS, textOf } from './orderings.ts';
+import { Replay, type Seen } from './replay.ts';
+
+/** What must hold whatever the model says. */
+function checkProperties({ parents }: Graph, { runs, steps }: Seen, events: readonly Event[]): void {
+  if (events.some(({ type }) => ['retry', 'retry-run', 'mark', 'pause'].includes(type))) return;
+  const joins = runs.filter((run) => run.startsWith('d@'));
+  const used = joins.flatMap((run) => run.split(/[ ,]/).slice(1));
+  assert.equal(new Set(used).size, used.length, `a run feeds two joins after ${textOf(events)}`);
+  for (const flow of new Set(events.map((event) => event.flow))) {
+    const own = parents['d']?.map((job) => `${job}@${flow}`) ?? [];
+    if (own.every((run) => steps.includes(`${run} succeeded `)))
+      assert.ok(joins.includes(`d@${flow} ${own}`), `${flow} has no join after ${textOf(events)}`);
+  }
+}
 
 for (const [name, graph] of Object.entries(GRAPHS)) {
   test(`sampled orderings with one or two interventions agree with the model for ${name}`, { slow: true }, () => {
@@ -18,6 +33,7 @@ for (const [name, graph] of Object.entries(GRAPHS)) {
         replay.apply(event);
         compare(graph, replay, events, position);
       }
+      checkProperties(graph, replay.seen(), events);
       checkState(replay.machine);
     }
   });

@@ -145,7 +145,11 @@ export function workOfStep(source: IndexSource, workflow: WorkflowRow, step: Ste
   const run = step.run === undefined ? undefined : findRun(source, step.run);
   if (run !== undefined) return workOfRun(source, run);
   const units = unitsOfStep(source, workflow, step);
-  const join = unitOfJoin(source, { workflow: { ...workflow, ...branchOf(step) }, parents: startingParentsOf(step) });
+  const join = unitOfJoin(source, {
+    job: step.job,
+    workflow: { ...workflow, ...branchOf(step) },
+    parents: startingParentsOf(step),
+  });
   return (
     [...(join === undefined ? [] : [join]), ...units].flatMap(
       (unit) => claimOf(source, step.uid, unit, workflow.createdMs, join) ?? [],
@@ -183,7 +187,10 @@ function otherRepairOf(source: IndexSource, run: RunRow): Work | undefined {
   const [unit] = units;
   if (unit === undefined) return undefined;
   // An earlier success does not count: the rerun was requested in spite of it.
-  const [claim] = units.flatMap((one) => claimOf(source, uid, one, run.createdMs, unit) ?? []);
+  // A join that failed below level 15 is listed under only one of its roots.
+  const [claim] = [...new Set([...units, unitOfJoin(source, run) ?? unit])].flatMap(
+    (one) => claimOf(source, uid, one, run.createdMs, unit) ?? [],
+  );
   const origins = claim || !run.workflow ? [] : originsOf(source, run.workflow.id, run.parents);
   const [rootUnit = unit] = unit.split('+');
   if (claim !== undefined || (rootUnit === unit && origins.length === 0) || run.workflow === undefined) return claim;

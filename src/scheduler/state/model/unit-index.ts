@@ -12,7 +12,7 @@ import type { WorkState } from '../../../jobs/runs/work-state.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import { asVariables, defaultInputs } from '../../../jobs/values/inputs.ts';
 import { hasFeature } from './feature-level.ts';
-import { keys } from './row-keys.ts';
+import { type KeyOfKind, keys } from './row-keys.ts';
 import type { MetaRow } from './rows.ts';
 import { findRun } from './run-lookup.ts';
 import { hasEnded, isWithdrawn, type Run, type RunRow } from './run-row.ts';
@@ -27,6 +27,7 @@ export type Variant = { readonly [Field in 'change' | 'options']?: Run[Field] | 
 /** `passed`: another run has taken over its work. */
 type ListedState = WorkState | 'passed';
 
+const ANCESTORS_MAX = 50;
 const JOIN = '&';
 const NONE: readonly string[] = [];
 /** Each retry of a workflow run adds a trigger. */
@@ -97,13 +98,32 @@ export function unitOfRun(source: IndexSource, run: Run): string | undefined {
 /** A step that descends from several workflow runs has `<earliest time>&.<hash of their roots and units>`. */
 export function unitOfJoin(
   source: IndexSource,
-  { workflow, parents }: Pick<Run, 'workflow' | 'parents'>,
+  { job, workflow, parents }: Pick<Run, 'job' | 'workflow' | 'parents'>,
 ): string | undefined {
   const origins = workflow === undefined ? [] : originsOf(source, workflow.id, parents);
   const times = origins.flatMap(({ unit }) => (unit === undefined ? [] : timeOfUnit(unit)));
-  if (times.length === 0) return undefined;
+  if (workflow === undefined || times.length === 0) return undefined;
   const roots = Object.fromEntries(origins.map((origin) => [workOfOrigin(origin), true]));
-  return withHash(`${Math.min(...times)}${JOIN}`, { roots, branch: workflow?.branch });
+  return withHash(`${Math.min(...times)}${JOIN}`, {
+    roots,
+    branch: workflow.branch,
+    triggers: triggersAbove(source, keys.step(workflow.id, job, workflow.branch)),
+  });
+}
+
+/** With `after_any`, the same roots cause different work. Returns the parent that started each such job below the join. */
+function triggersAbove(source: IndexSource, key: KeyOfKind<'step'>): Readonly<Record<string, true>> {
+  const triggers: Record<string, true> = {};
+  const steps = new Set([key]);
+  for (const one of steps) {
+    const { job, after = [], parents = [] } = source.get(one) ?? {};
+    for (const parent of parents) {
+      if (parents.length < after.length) triggers[`${parent.job} ${job}`] = true;
+      if (parent.via && parent.workflow && steps.size < ANCESTORS_MAX)
+        steps.add(keys.step(parent.workflow, parent.job, parent.branch));
+    }
+  }
+  return triggers;
 }
 
 /** Equal for two workflow runs if one repeats the other. */

@@ -11,13 +11,14 @@ import {
   cycleOf,
   isInCycle,
   isNewer,
+  isUnderWay,
   isWhole,
   mayStandIn,
   noteOnJoin,
   outcomeOfCycle,
 } from '../workflows/cycles.ts';
 import { endWaitingStep } from '../workflows/end-steps.ts';
-import { parentRunOf } from '../workflows/join.ts';
+import { hasEndedHere, parentRunOf } from '../workflows/join.ts';
 import { adoptSlot } from '../workflows/legacy-slots.ts';
 import { blockedCycleIn, matchableRuns, runsInSlot, slotOf, storeSlot, withParentRuns } from '../workflows/matching.ts';
 import { type Step, workflowRow } from '../workflows/steps.ts';
@@ -43,9 +44,13 @@ export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycl
   const slot = openSlot(applying, child, parents[0]?.workflow ?? id);
   const before = blockedCycleIn(state, uid, slot);
   const hasRuns = runsInSlot(state, uid, slot).some((run) => isInCycle(before, run));
+  const siblings = runsInSlot(state, uid, slot).filter((run) => cycle.jobs.includes(run.job));
+  const isOtherComplete =
+    siblings.length === cycle.jobs.length && new Set(siblings.map((run) => run.workflow)).size === 1;
   const isUnneeded = counts.failed + counts.cancelled + counts.skipped === 0;
   // A cycle in which no parent has a result displaces no other.
-  if (parents.length === 0 && !hasFailure && before?.id !== cycle.id && (hasRuns || isUnneeded)) return;
+  if (parents.length === 0 && !hasFailure && before?.id !== cycle.id && (hasRuns || isOtherComplete || isUnneeded))
+    return;
   if (before !== null && hasRuns && isNewer(state, before.id, cycle.id)) return;
   // Nor does a failed attempt to complete it.
   if (before === null || !hasRuns || before.jobs.every((name) => cycle.jobs.includes(name))) {
@@ -77,13 +82,16 @@ export function cancelStep(applying: ApplyContext, deciding: Deciding): void {
 export function closeOlderCycle(applying: ApplyContext, id: string, child: JobRow, parent: StepRow): void {
   const { state } = applying;
   const { uid, job } = child;
-  if (!hasCycles(state, job, parent) || parentRunOf(id, parent, 'ended') === undefined) return;
+  if (!hasCycles(state, job, parent) || !hasEndedHere(parent)) return;
   const slot = openSlot(applying, child, id);
   const blocked = blockedCycleIn(state, uid, slot);
   if (blocked === null) return;
-  const isReplacing = runsInSlot(state, uid, slot).some((run) => run.job === parent.job && isInCycle(blocked, run));
-  const cycle = isReplacing || parentRunOf(id, parent, 'failed') ? cycleOf(applying, id, job) : undefined;
-  if (cycle && isWhole(cycle, job) && isNewer(state, cycle.id, blocked.id)) closeCycle(applying, child, slot);
+  const cycle = cycleOf(applying, id, job);
+  if (cycle === undefined || !isWhole(cycle, job) || !isNewer(state, cycle.id, blocked.id)) return;
+  const isOutdated = parentRunOf(id, parent, 'succeeded')
+    ? runsInSlot(state, uid, slot).some((run) => run.job === parent.job && isInCycle(blocked, run))
+    : parentRunOf(id, parent, 'failed') !== undefined || isUnderWay(state, cycle);
+  if (isOutdated) closeCycle(applying, child, slot);
 }
 
 function hasCycles(state: State, job: Job, { branch }: Step): boolean {

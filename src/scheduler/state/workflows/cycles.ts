@@ -62,6 +62,15 @@ export function isNewer(source: Rows, id: string, other: string): boolean {
   return isSameRoot ? id > other : createdMs(id) > createdMs(other);
 }
 
+/** Whether one of the cycle's parents may still get a result. */
+export function isUnderWay(state: State, cycle: Cycle): boolean {
+  return cycle.jobs.some((name) => {
+    const home = homeOf(state, cycle.id, name);
+    const [row, step] = [findWorkflow(state, home), stepRow(state, home, name)];
+    return row && !row.isCancelled && row.counts.active + row.matching > 0 && (!step || isUnfinished(step));
+  });
+}
+
 export interface BlockedRuns {
   /** They ended as required, in workflow runs that were not cancelled. */
   readonly parents: readonly ParentRunEnd[];

@@ -4,7 +4,8 @@ import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import type { Slot } from '../model/workflow-rows.ts';
-import { cycleOf, noteOnJoin, outcomeOfCycle } from './cycles.ts';
+import { cycleOf, isInCycle, mayStandIn, noteOnJoin, outcomeOfCycle } from './cycles.ts';
+import { endWaitingStep } from './end-steps.ts';
 import { blockedCycleIn, MATCH_TIMEOUT_MS, runsInSlot, storeSlot } from './matching.ts';
 import { stepRow } from './steps.ts';
 
@@ -29,7 +30,14 @@ export function adoptSlot(applying: ApplyContext, child: JobRow, slot: Slot): vo
     const runs = runsInSlot(state, uid, slot);
     if (outcomeOfCycle(state, cycle, job) !== undefined) {
       for (const workflow of cycle.workflows) noteOnJoin(state, workflow, job.name, { blockedIn: slot });
-      return storeSlot(applying, child, slot, runs, cycle);
+      const kept = runs.filter((run) => isInCycle(cycle, run) || mayStandIn(state, cycle, run));
+      for (const { workflow } of runs) {
+        if (workflow === undefined || kept.some((run) => run.workflow === workflow)) continue;
+        const stale = stepRow(state, workflow, job.name);
+        if (stale?.match === slot)
+          endWaitingStep(applying, workflow, stale, { state: 'skipped', reason: 'superseded' });
+      }
+      return storeSlot(applying, child, slot, kept, cycle);
     }
     if (cycle.workflows.length > 1)
       storeSlot(
