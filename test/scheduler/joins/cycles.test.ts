@@ -106,6 +106,13 @@ for (const [name, graph, story, before, now] of [
     'd@m b@m,c@a1',
     'd@m b@m,c@a2',
   ],
+  [
+    'an earlier manual run does not stand in after the root has failed',
+    DIAMOND,
+    'manual b@m, b@m, day, failed a@a1, manual c@n, c@n',
+    'd@n b@m,c@n',
+    '',
+  ],
 ] as const)
   test(`${name}, from level ${LEVEL}`, () => {
     assert.deepEqual([joinsAfter(graph, story, -1), joinsAfter(graph, story, 0)], [before, now]);
@@ -120,6 +127,7 @@ for (const [graph, story, expected] of [
   [THIRD, 'day, a@a1, g@a1, b@a1, c@a1, manual a@m, failed a@m, x@x1', 'd@x1 b@a1,c@a1,x@x1'],
   [THIRD, 'day, a@a1, g@a1, failed b@a1, c@a1, day, a@a2, g@a2, b@a2, c@a2, x@x1', 'd@x1 b@a2,c@a2,x@x1'],
   [THIRD, `${EARLY}, failed g@a1, c@a1, x@x1`, ''],
+  [DIAMOND, 'day, a@a1, failed b@a1, day, manual b@m, failed a@a2, b@m, c@a1', 'd@m b@m,c@a1'],
   [ROOTS, 'day, x@x1, y@y1', 'd@y1 x@x1,y@y1'],
   [THIRD, 'day, a@a1, x@x1, g@a1, failed b@a1, c@a1, manual b@m, b@m', 'd@m b@m,c@a1,x@x1'],
   [SPLIT, 'day, x@x1, y@y1, c@x1, manual b@m, b@m, b@y1, manual b@n, b@n', 'd@y1 b@y1,c@x1'],

@@ -190,11 +190,14 @@ export class Model {
     if (this.#parents(job).length === 1) return;
     if (this.#cycleOf(flow, job)) return this.#joinCycle(flow, job);
     const [pool, { state, run = '' }] = [this.#pool(flow, job), here[0] as Step];
+    const others = pool.runs.filter((other) => this.#offered(pool).includes(other) || this.#mayStandIn(other, pool));
     // Exception: outside a cycle, only a failure withdraws an earlier success.
-    if (state !== 'succeeded' && state !== 'failed') return;
-    if (state === 'succeeded' && !this.#mayStandIn(run, pool)) return void Object.assign(step, { state: 'skipped' });
+    if (state !== 'succeeded' && state !== 'failed') return this.#fill(pool, job, others);
+    const rootOf = ({ steps }: Flow) => Object.keys(steps)[0];
+    const hasOthers = others.some((other) => rootOf(this.flow(this.#run(other).flow)) !== rootOf(flow));
+    if (state === 'succeeded' && hasOthers && !this.#mayStandIn(run, pool)) step.state = 'skipped';
     // Exception: manual runs of both parents are paired like independent roots.
-    this.#fill(pool, job, [...pool.runs.filter((other) => this.#run(other).job !== this.#run(run).job), ...own]);
+    else this.#fill(pool, job, [...others.filter((other) => this.#run(other).job !== this.#run(run).job), ...own]);
   }
 
   #joinCycle(flow: Flow, job: string): void {
@@ -215,6 +218,7 @@ export class Model {
     if (pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id) && this.#offered(pool).length > 0) return;
     this.#close(pool);
     pool.blocked = { cycle: cycle.id, flows: homes.map(({ id }) => id) };
+    if (isEmpty) return;
     const manual = flow.isCancelled && runs.length > 0 ? [] : pool.runs.filter((run) => this.#mayStandIn(run, pool));
     // Exception: of two successes of a parent the newer counts, even if it is a manual run.
     const all = [...runs, ...manual].map((id) => ({ id, rank: 0, ...this.#run(id) }));

@@ -49,8 +49,8 @@ export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycl
     siblings.length === cycle.jobs.length && new Set(siblings.map((run) => run.workflow)).size === 1;
   const isUnneeded = counts.failed + counts.cancelled + counts.skipped === 0;
   // A cycle in which no parent has a result displaces no other.
-  if (parents.length === 0 && !hasFailure && before?.id !== cycle.id && (hasRuns || isOtherComplete || isUnneeded))
-    return;
+  const isEmpty = parents.length === 0 && !hasFailure && before?.id !== cycle.id;
+  if (isEmpty && (hasRuns || isOtherComplete || isUnneeded)) return;
   if (before !== null && hasRuns && isNewer(state, before.id, cycle.id)) return;
   // Nor does a failed attempt to complete it.
   if (before === null || !hasRuns || before.jobs.every((name) => cycle.jobs.includes(name))) {
@@ -58,6 +58,8 @@ export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycl
     storeSlot(applying, child, slot, runsInSlot(state, uid, slot), cycle);
     for (const workflow of cycle.workflows) noteOnJoin(state, workflow, job.name, { blockedIn: slot });
   }
+  // Waiting manual runs may still complete an older cycle.
+  if (isEmpty) return;
   const others = matchableRuns(state, id, runsInSlot(state, uid, slot), parents).filter((run) =>
     mayStandIn(state, cycle, run),
   );

@@ -9,7 +9,7 @@ import type { ParentRunEnd } from '../model/status-row.ts';
 import { isOutdated } from '../model/workflow-branches.ts';
 import type { Slot } from '../model/workflow-rows.ts';
 import { viaOf } from '../model/workflow-views.ts';
-import { closeCycle, cycleOf, isNewer, mayStandIn } from '../workflows/cycles.ts';
+import { closeCycle, cycleOf, isInCycle, isNewer, mayStandIn } from '../workflows/cycles.ts';
 import { type Join, mayReach, NOT_NEEDED } from '../workflows/join.ts';
 import { spansUpgrade } from '../workflows/legacy-slots.ts';
 import {
@@ -66,10 +66,13 @@ function matchOutsideCycle(applying: ApplyContext, deciding: Deciding, join: Dec
     const isSameRoot = blocked.workflows.some((other) => partsOfRun(other)[0] === partsOfRun(id)[0]);
     const isReplaced = blocked.jobs.every((name) => join.parents.some(({ job }) => job === name));
     if (isSameRoot || isReplaced) closeCycle(applying, child, slot);
-    else if (!join.parents.every((run) => mayStandIn(state, blocked, run)))
-      return blockStep(applying, deciding, SUPERSEDED);
   }
-  arrive(applying, deciding, join, slot, matchableRuns(state, id, runsInSlot(state, child.uid, slot), join.parents));
+  const cycle = blockedCycleIn(state, child.uid, slot);
+  const isCurrent = (run: ParentRunEnd): boolean => isInCycle(cycle, run) || mayStandIn(state, cycle, run);
+  const others = matchableRuns(state, id, runsInSlot(state, child.uid, slot), join.parents).filter(isCurrent);
+  // A run from before the blocked cycle can only wait for an older one.
+  if (others.length > 0 && !join.parents.every(isCurrent)) return blockStep(applying, deciding, SUPERSEDED);
+  arrive(applying, deciding, join, slot, others);
 }
 
 /** Adds the step's parent runs to the `candidates` of a slot, and returns whether that has started the job. */
