@@ -91,6 +91,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'list-order',
   'logical-recovery',
   'new-errors',
+  'join-cycles',
   'omitted-inputs',
   'omitted-results',
   'ordered-delivery',
