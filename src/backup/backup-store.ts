@@ -5,9 +5,20 @@ export interface BackupStore {
   readonly place: string;
   list(prefix: string): Promise<readonly StoredFile[]>;
   /** Stores a file, which becomes visible only once it is complete. Returns its size. */
-  put(name: string, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<number>;
-  read(name: string): AsyncIterable<Uint8Array>;
+  put(name: string, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal, options?: PutOptions): Promise<number>;
+  read(name: string, chunkBytes?: number): AsyncIterable<Uint8Array>;
   remove(name: string): Promise<void>;
+}
+
+export interface PutOptions {
+  /** Throws `NameTakenError` instead of replacing a file. */
+  readonly isExclusive?: boolean;
+}
+
+export class NameTakenError extends Error {
+  constructor(name: string) {
+    super(`another writer has stored ${name}`);
+  }
 }
 
 export interface StoredFile {

@@ -9,7 +9,8 @@
 import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Log, SeriesSets } from '../base/telemetry.ts';
-import { type BackupStore, backupName, readBackupName, type StoredFile } from './backup-store.ts';
+import { type BackupStore, backupName, NameTakenError } from './backup-store.ts';
+import type { BackupCatalog, StoredBackup } from './catalog.ts';
 import { verifyStored } from './verify-stored.ts';
 
 export interface ScheduleOptions {
@@ -18,9 +19,10 @@ export interface ScheduleOptions {
   readonly everyMs: number;
   readonly keep: number;
   readonly store: BackupStore;
+  readonly catalog: BackupCatalog;
   readonly take: () => Promise<AsyncIterable<Uint8Array>>;
   readonly isLeader: () => boolean;
-  /** Whether the cluster ever had jobs. A new cluster awaiting a restore must not rotate out the old backups. */
+  /** Whether the cluster ever had jobs. A new cluster awaiting a restore has nothing to back up. */
   readonly hadJobs: () => boolean;
   readonly clock: Clock;
   readonly log: Log;
@@ -37,10 +39,8 @@ const RETRY_MS = 5 * 60_000;
 const BACKUP_TIMEOUT_MS = 6 * 3_600_000;
 /** A new leader reads at most this many backups to find one that passes verification. */
 const SEARCHED_MAX = 3;
-
-interface StoredBackup extends StoredFile {
-  readonly atMs: number;
-}
+/** Another cluster can choose the same file name. That is a failure only after this many attempts in a row. */
+const COLLISIONS_MAX = 3;
 
 /** Starts the schedule. Returns a function that stops it and aborts any running backup. */
 export function startBackupSchedule(options: ScheduleOptions): () => void {
@@ -71,6 +71,7 @@ export class BackupSchedule {
   /** When the next missing backup is or was due; null if not computed. */
   #dueMs: number | null = null;
   #retryAtMs = 0;
+  #collisions = 0;
   #hasNotified = false;
   #isWorking = false;
 
@@ -131,11 +132,15 @@ export class BackupSchedule {
     const backup = backups.find(({ atMs }) => atMs >= nowMs - (nowMs % everyMs)) ?? (await this.#take(nowMs, signal));
     await this.#verify(backup, signal);
     const { name, bytes } = backup;
+    const stored = await this.#list();
+    // An older version, or a store without conditional writes, lets another cluster replace the file.
+    if (!stored.some((own) => own.name === name)) throw new NameTakenError(name);
+    this.#collisions = 0;
     this.#newest = backup;
     this.#dueMs = null;
     this.#hasNotified = false;
     log.info(`backup ${name} is in ${store.place}`, { bytes, ms: clock.now() - nowMs });
-    await this.#removeOld().catch((error: unknown) =>
+    await this.#removeOld(stored).catch((error: unknown) =>
       log.warn(`old backups in ${store.place} could not be removed: ${messageOf(error)}`),
     );
   }
@@ -150,6 +155,10 @@ export class BackupSchedule {
 
   #fail(error: unknown): void {
     if (this.#signal.aborted) return;
+    if (error instanceof NameTakenError) {
+      this.#collisions += 1;
+      if (this.#collisions < COLLISIONS_MAX) return;
+    }
     const { store, cluster, clock, log, notify } = this.#options;
     this.#retryAtMs = clock.now() + RETRY_MS;
     const text = `The backup of cluster ${cluster} to ${store.place} failed: ${messageOf(error)}`;
@@ -160,9 +169,11 @@ export class BackupSchedule {
   }
 
   async #take(atMs: number, signal: AbortSignal): Promise<StoredBackup> {
-    const { cluster, store, take } = this.#options;
+    const { cluster, store, catalog, take } = this.#options;
     const name = backupName(cluster, atMs);
-    return { name, atMs, bytes: await store.put(name, await take(), signal) };
+    const bytes = await store.put(name, await take(), signal, { isExclusive: true });
+    catalog.noteWritten(name);
+    return { name, atMs, bytes };
   }
 
   async #verify({ name }: StoredBackup, signal: AbortSignal): Promise<void> {
@@ -174,22 +185,15 @@ export class BackupSchedule {
       throw new Error(`${name} did not pass verification, so older backups are kept: ${problem.message}`);
   }
 
-  async #removeOld(): Promise<void> {
+  async #removeOld(backups: readonly StoredBackup[]): Promise<void> {
     const { keep, store } = this.#options;
-    for (const { name } of (await this.#list()).slice(keep)) await store.remove(name);
+    for (const { name } of backups.slice(keep)) await store.remove(name);
   }
 
   /** Lists this cluster's backups, newest first. Ignores those dated in the future by a skewed clock. */
   async #list(): Promise<readonly StoredBackup[]> {
-    const { cluster, store, clock } = this.#options;
-    const files = await store.list(`carillon-${cluster}-`);
-    const nowMs = clock.now();
-    return files
-      .flatMap(({ name, bytes }) => {
-        const made = readBackupName(name);
-        return made?.cluster !== cluster || made.atMs > nowMs ? [] : [{ name, bytes, atMs: made.atMs }];
-      })
-      .sort((left, right) => right.atMs - left.atMs);
+    const { catalog, clock } = this.#options;
+    return (await catalog.list()).own.filter(({ atMs }) => atMs <= clock.now());
   }
 
   /** Only the leader exports these metrics, so that each series appears once. */

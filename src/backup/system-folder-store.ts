@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { createReadStream, rmSync } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { syncDirectory } from '../store/system-sync.ts';
-import type { BackupStore, StoredFile } from './backup-store.ts';
+import { type BackupStore, NameTakenError, type PutOptions, type StoredFile } from './backup-store.ts';
 
 /** A partial file this old was left by a killed process, and is deleted. */
 const ABANDONED_AFTER_MS = 24 * 3_600_000;
@@ -25,10 +25,10 @@ export function openFolderStore(path: string): BackupStore {
   return {
     place: folder,
     list,
-    async put(name, bytes, signal) {
+    async put(name, bytes, signal, options) {
       await mkdir(folder, { recursive: true, mode: 0o700 });
       await removeAbandoned(folder);
-      return writeFileAtomically(join(folder, name), async (write) => {
+      const fill = async (write: (chunk: Uint8Array) => Promise<void>): Promise<number> => {
         let written = 0;
         for await (const chunk of bytes) {
           signal.throwIfAborted();
@@ -36,9 +36,10 @@ export function openFolderStore(path: string): BackupStore {
           written += chunk.length;
         }
         return written;
-      });
+      };
+      return writeFileAtomically(join(folder, name), fill, options);
     },
-    read: (name) => createReadStream(join(folder, name)),
+    read: (name, chunkBytes) => createReadStream(join(folder, name), { highWaterMark: chunkBytes }),
     remove: (name) => rm(join(folder, name), { force: true }),
   };
 }
@@ -70,6 +71,7 @@ const PARTIAL_SUFFIX = '.part';
 export async function writeFileAtomically<Result>(
   path: string,
   fill: (write: (bytes: Uint8Array) => Promise<void>) => Promise<Result>,
+  { isExclusive = false }: PutOptions = {},
 ): Promise<Result> {
   const part = join(dirname(path), `.${basename(path)}-${randomBytes(4).toString('hex')}${PARTIAL_SUFFIX}`);
   const file = await open(part, 'wx', 0o600);
@@ -79,7 +81,7 @@ export async function writeFileAtomically<Result>(
     const result = await fill(async (bytes) => void (await file.writeFile(bytes)));
     await file.sync();
     await file.close();
-    await rename(part, path);
+    await (isExclusive ? renameExclusively : rename)(part, path);
     await syncDirectory(dirname(path));
     return result;
   } catch (error) {
@@ -89,4 +91,17 @@ export async function writeFileAtomically<Result>(
   } finally {
     process.off('exit', drop);
   }
+}
+
+async function renameExclusively(source: string, target: string): Promise<void> {
+  try {
+    await link(source, target);
+  } catch (error) {
+    const isTaken =
+      (error as NodeJS.ErrnoException).code === 'EEXIST' || (await stat(target).then(Boolean, () => false));
+    if (isTaken) throw new NameTakenError(basename(target));
+    // Some file systems have no hard links.
+    return rename(source, target);
+  }
+  await rm(source);
 }

@@ -4,6 +4,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import { CodedError, messageOf } from '../base/errors.ts';
 import { openRequest } from '../base/net/system-outbound-request.ts';
+import { NameTakenError } from './backup-store.ts';
 
 export interface S3Account {
   /** The bucket's URL, without a trailing slash. */
@@ -22,6 +23,8 @@ export interface S3Request {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
   readonly signal?: AbortSignal;
+  /** A conditional write, which throws `NameTakenError` if the object exists. */
+  readonly isExclusive?: boolean;
 }
 
 export interface S3Reply {
@@ -48,6 +51,11 @@ export async function requestS3(account: S3Account, request: S3Request): Promise
       // S3 can report a failed write in the body of a 200. A GET's body may contain anything, so it is not checked.
       const isDone = status < 300 && (request.method === 'GET' || !body.includes('<Error>'));
       if (isDone) return reply;
+      if (request.isExclusive === true) {
+        if (status === 412 || body.includes('ConditionalRequestConflict')) throw new NameTakenError(request.key);
+        // Some stores have no conditional writes.
+        if (status === 501 || status === 400) return requestS3(account, { ...request, isExclusive: false });
+      }
       const isTransient =
         status >= 500 ||
         status === 429 ||
@@ -97,7 +105,7 @@ async function send({ url: base, ...account }: S3Account, request: S3Request): P
     service: 's3',
     method,
     url: `${base}/${path}?${new URLSearchParams(query)}`,
-    headers: { ...request.headers, ...checksumsOf(method, body) },
+    headers: { ...request.headers, ...(request.isExclusive && { 'If-None-Match': '*' }), ...checksumsOf(method, body) },
   });
   const { url, headers } = await signer.sign();
   return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /** Stores and reads backups in S3 or a compatible object store. Large files use multipart uploads. */
 import { CodedError } from '../base/errors.ts';
-import type { BackupStore, StoredFile } from './backup-store.ts';
+import type { BackupStore, PutOptions, StoredFile } from './backup-store.ts';
 import { elementsOf, requestS3, type S3Account } from './system-s3-request.ts';
 
 /** Each part is buffered in memory. S3 allows 10,000 parts of at least 5 MiB. */
@@ -20,12 +20,17 @@ export function missingForS3(location: string, environment: NodeJS.ProcessEnv): 
 export function openS3Store(location: string, environment: NodeJS.ProcessEnv, partBytes = PART_BYTES): BackupStore {
   const { account, path } = parseS3Location(location, environment);
   const prefix = path === '' ? '' : `${path}/`;
-  const put = async (key: string, parts: AsyncIterator<Uint8Array>, signal: AbortSignal): Promise<number> => {
+  const put = async (
+    key: string,
+    parts: AsyncIterator<Uint8Array>,
+    signal: AbortSignal,
+    options?: PutOptions,
+  ): Promise<number> => {
     const first = await parts.next();
     const second = await parts.next();
     const body = first.done === true ? new Uint8Array(0) : first.value;
     if (second.done === true) {
-      await requestS3(account, { method: 'PUT', key, body, signal });
+      await requestS3(account, { method: 'PUT', key, body, signal, ...options });
       return body.length;
     }
     const begun = await requestS3(account, { method: 'POST', key, query: { uploads: '' }, signal });
@@ -44,7 +49,7 @@ export function openS3Store(location: string, environment: NodeJS.ProcessEnv, pa
         await send(next.value);
       const listed = etags.map((etag, at) => `<Part><PartNumber>${at + 1}</PartNumber><ETag>${etag}</ETag></Part>`);
       const whole = Buffer.from(`<CompleteMultipartUpload>${listed.join('')}</CompleteMultipartUpload>`);
-      await requestS3(account, { method: 'POST', key, query: { uploadId }, body: whole, signal });
+      await requestS3(account, { method: 'POST', key, query: { uploadId }, body: whole, signal, ...options });
       return bytes;
     } catch (error) {
       // Abort the upload, or its parts would remain and be billed.
@@ -69,16 +74,16 @@ export function openS3Store(location: string, environment: NodeJS.ProcessEnv, pa
       }
       return files;
     },
-    async put(name, bytes, signal) {
+    async put(name, bytes, signal, options) {
       const parts = inParts(bytes, partBytes);
       try {
-        return await put(`${prefix}${name}`, parts, signal);
+        return await put(`${prefix}${name}`, parts, signal, options);
       } finally {
         // Close the source, which otherwise keeps its state snapshot open.
         await parts.return(undefined);
       }
     },
-    read: (name) => readS3File(`${location.replace(/\/+$/, '')}/${name}`, environment),
+    read: (name, chunkBytes) => readS3File(`${location.replace(/\/+$/, '')}/${name}`, environment, chunkBytes),
     async remove(name) {
       await requestS3(account, { method: 'DELETE', key: `${prefix}${name}` });
     },

@@ -10,6 +10,7 @@ export const FEATURES = {
   'attention-notifications': [12, '`attention` notifications'],
   'backfill-repairs': [13, 'Backfills take inputs, can be resumed, and record steps that an overlap skipped'],
   backfills: [12, 'Backfills that the servers run'],
+  'backup-problems': [15, 'Cluster problems about `backup-dir` other than `failed-backup`'],
   'blocking-children': [13, 'A refused deletion identifies the dependent job in a field'],
   'bulk-actions': [13, 'Bulk actions on selected runs, and "run now" keeps the order of runs without a key'],
   'clock-jumps': [13, 'A forward clock jump does not age idempotency keys, and a clock reset corrects delays'],

@@ -8,7 +8,7 @@ export interface Identity {
   readonly nodeId: string;
   /** Null until the node belongs to a cluster. */
   readonly clusterUuid: string | null;
-  /** Agents only: the earlier uuids of a cluster that went through disaster recovery, newest first. */
+  /** The earlier uuids of a cluster that went through disaster recovery, newest first. */
   readonly formerUuids?: readonly string[];
   /**
    * The voters' node IDs, or null if unknown. A server keeps the list from when it joined, which includes the server

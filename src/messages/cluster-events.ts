@@ -22,6 +22,10 @@ export const PROBLEM_KINDS = {
   'token-expiry': { meaning: 'a token in use expires soon or has expired; revoking it ends the problem', afterMs: 0 },
   expiry: { meaning: "a join token, a calendar, or a server's certificate or credentials expire soon", afterMs: 0 },
   'stalled-clock': { meaning: 'cluster time is ahead of the clocks, so nothing becomes due', afterMs: 30_000 },
+  'foreign-backups': {
+    meaning: 'another cluster of the same name writes to `backup-dir`, or this one started empty next to its backups',
+    afterMs: 0,
+  },
   'failed-backup': { meaning: 'the latest scheduled backup has failed', afterMs: 0 },
   damage: { meaning: "the server's stored data is damaged; also reported if it has already healed", afterMs: 0 },
 } as const;

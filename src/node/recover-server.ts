@@ -14,7 +14,7 @@ import { CodedError } from '../base/errors.ts';
 import { offeredLevel } from '../base/offered-level.ts';
 import type { Log } from '../base/telemetry.ts';
 import { successorUuid } from '../cluster/discovery/announcement.ts';
-import { type Identity, readIdentity, saveIdentity } from '../cluster/identity.ts';
+import { FORMER_MAX, type Identity, readIdentity, saveIdentity } from '../cluster/identity.ts';
 import type { Zones } from '../jobs/schedule/time/zone.ts';
 import { ballotFileOn } from '../raft/log/ballot.ts';
 import { findStateSource, openLogStore, resetLogToState } from '../raft/log/log-open.ts';
@@ -103,11 +103,13 @@ export async function recoverServer(options: RecoveryOptions): Promise<Recovered
   const own = { nodeId: node, clusterUuid, formerUuids: [parentUuid], voters: [node], promise: null };
   const identity = await saveIdentity(disk, { ...found, ...own });
   if (store !== undefined) {
+    const formerClusters = [{ uuid: oldUuid, index: state.meta.appliedIndex }, ...(state.meta.formerClusters ?? [])];
     const term = store.hardState.term + 1;
     const level = offeredLevel({ knownLevel, heldLevel: options.heldLevel ?? (await readHeldLevel(disk)) });
     if (resetToMs !== undefined) await resetClock(disk, state, options.zones, resetToMs, log);
     const keepsRuns = resetToMs !== undefined && !isRestoring(state);
     beginRecovery(state, { backup: clusterUuid, term, level, version, nowMs, oldNode, node, keepsRuns });
+    state.meta = { ...state.meta, formerClusters: formerClusters.slice(0, FORMER_MAX) };
     await flush(state);
   }
   const point = stateMeta(storage);

@@ -10,13 +10,14 @@ import { levelOf } from '../base/features.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { NotificationSender } from '../messages/sender.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { NodeBackups } from './node-backups.ts';
 import { openServerSurvey, type SurveyMember } from './node-survey.ts';
 
 interface NodeProblemsOptions extends Pick<ProblemWatchOptions, 'reader'>, Pick<QuorumWatchOptions, 'self' | 'disk'> {
   readonly context: ApiContext;
   readonly sender: NotificationSender;
   readonly member: SurveyMember | undefined;
-  readonly hasBackups: boolean;
+  readonly backups: NodeBackups | undefined;
   readonly report: () => BriefReport;
   readonly log: Log;
 }
@@ -33,7 +34,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const { backend, clock, makeRequestId } = context;
   const level = levelOf('cluster-problems');
   const hasLevel = (): boolean => (reader.get(keys.meta)?.featureLevel ?? 0) >= level;
-  let backupFailure: string | null | undefined = options.hasBackups ? undefined : null;
+  let backupFailure: string | null | undefined = options.backups === undefined ? null : undefined;
   const report = async (): Promise<BriefReport> => ({ ...options.report(), quorum: quorum.standing });
   const survey = openServerSurvey(member, self.node, report, 'problems');
   const quorum = new QuorumWatch({
@@ -45,6 +46,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
     ...{ backend, reader, clock, makeRequestId, survey },
     servers: async () => (await clusterStatus(context)).servers,
     backupFailure: () => backupFailure,
+    foreignBackups: () => (options.backups === undefined ? null : options.backups.foreign),
   });
   return {
     onOutcome(failure) {

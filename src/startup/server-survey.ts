@@ -1,8 +1,6 @@
 /** A server's part in `carillon doctor`: it tests its disk and backup location on demand, and surveys the others. */
-import type { BackupReport, NodeReport, Outlook } from '../api/doctor/node-report.ts';
+import type { NodeReport, Outlook } from '../api/doctor/node-report.ts';
 import type { DoctorPort } from '../api/request.ts';
-import { readBackupName } from '../backup/backup-store.ts';
-import { openStore } from '../backup/system-backup-location.ts';
 import { messageOf } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -10,6 +8,7 @@ import { storedSubscriptions } from '../messages/routing.ts';
 import type { NotificationConfig } from '../messages/sender.ts';
 import type { DamageReport } from '../store/damage.ts';
 import { measureSyncMs } from '../store/system-sync-probe.ts';
+import type { BackupFindings, NodeBackups } from './node-backups.ts';
 import { basicReport, openServerSurvey, type SurveyMember } from './node-survey.ts';
 import { boundedProbe } from './outlook/bounded-probe.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
@@ -26,6 +25,7 @@ interface ServerSurveyOptions {
   readonly isLiteral: () => boolean;
   readonly outlook: () => Promise<Outlook>;
   readonly damage: () => readonly DamageReport[];
+  readonly backups: NodeBackups | undefined;
   readonly log: Log;
 }
 
@@ -46,20 +46,21 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
     PROBE_MS,
     PROBE_MS,
   );
-  const probeBackups = boundedProbe<BackupReport['ageMs']>(
-    () => newestBackupAge(settings).catch(logged('backup-dir cannot be read', 'unreadable')),
-    'timeout',
+  const probeBackups = boundedProbe<BackupFindings | undefined>(
+    async () => options.backups?.inspect().catch(logged('backup-dir cannot be read', { ageMs: 'unreadable' })),
+    { ageMs: 'timeout' },
     PROBE_MS,
   );
   const loadReceivers = boundedProbe(() => options.loadReceivers().catch(() => {}), undefined, PROBE_MS);
   const report = async (): Promise<NodeReport> => {
-    const [syncMs, ageMs, outlook] = await Promise.all([
+    const [syncMs, found, outlook] = await Promise.all([
       probeDisk(),
-      backupDir === '' ? null : probeBackups(),
+      probeBackups(),
       options.outlook(),
       loadReceivers(),
     ]);
-    const backups = ageMs === null ? null : { location: sha256Hex(backupDir.replace(/\/+$/, '')), everyMs, ageMs };
+    const backups =
+      found === undefined ? null : { location: sha256Hex(backupDir.replace(/\/+$/, '')), everyMs, ...found };
     const literalPayloads = options.isLiteral();
     const server = { requiresToken, literalPayloads, syncMs, backups, notifications: fingerprint(notifications()) };
     // Even a server without slots runs the output processors of jobs.
@@ -74,17 +75,6 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
     subscriptions: () => storedSubscriptions(notifications()),
     survey: openServerSurvey(member, nodeId, report),
   };
-}
-
-async function newestBackupAge({ backupDir, cluster }: ServerSettings): Promise<number | 'none'> {
-  const files = await openStore(backupDir).list(`carillon-${cluster}-`);
-  const nowMs = Date.now();
-  // The leader's clock may be slightly ahead.
-  const ages = files.flatMap(({ name }) => {
-    const taken = readBackupName(name);
-    return taken?.cluster === cluster && taken.atMs <= nowMs + 60_000 ? [Math.max(0, nowMs - taken.atMs)] : [];
-  });
-  return ages.length === 0 ? 'none' : ages.reduce((least, ageMs) => Math.min(least, ageMs));
 }
 
 function fingerprint({ rules, receivers, mail }: NotificationConfig): string | null {

@@ -21,12 +21,10 @@ import { sendTraces } from '../api/telemetry/otel-traces.ts';
 import { refreshDelayedRuns, refreshQueueMetrics } from '../api/telemetry/queue-metrics.ts';
 import { StateMetrics } from '../api/telemetry/state-metrics.ts';
 import { DeliveryRecorder } from '../api/webhooks/delivery-recorder.ts';
-import { type ScheduleOptions, startBackupSchedule } from '../backup/schedule.ts';
-import { packBackup } from '../backup/state-items.ts';
-import { openStore } from '../backup/system-backup-location.ts';
 import type { PromMetrics } from '../base/metrics/prom-metrics.ts';
 import { SystemClock } from '../base/system-clock.ts';
 import type { Log } from '../base/telemetry.ts';
+import { readIdentity } from '../cluster/identity.ts';
 import type { NatsEndpoint, NatsSteering } from '../cluster/nats/nats-endpoint.ts';
 import { openZones } from '../jobs/schedule/time/system-zones.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
@@ -36,7 +34,6 @@ import { type RunningNode, startNode } from '../node/node.ts';
 import type { NodeConfig, Platform } from '../node/platform.ts';
 import { ServerSide } from '../node/server-side.ts';
 import { readMeta } from '../scheduler/state/core/state.ts';
-import { keys } from '../scheduler/state/model/row-keys.ts';
 import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
 import { markFormat, repairPointer } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
@@ -46,6 +43,7 @@ import type { ConfigReloader } from './config-reload.ts';
 import type { Predecessor } from './frozen-node.ts';
 import { MainMetrics } from './main-metrics.ts';
 import { createAccess } from './node-access.ts';
+import { NodeBackups } from './node-backups.ts';
 import { createExecutors } from './node-executors.ts';
 import { startMessenger } from './node-notifications.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
@@ -55,7 +53,6 @@ import type { ServedCertificates } from './outlook/credential-expiries.ts';
 import { openOutlook } from './outlook/node-outlook.ts';
 import { phases } from './phases.ts';
 import { openDoctorPort } from './server-survey.ts';
-import type { BackupSettings } from './settings/backup.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 
 export interface ServingOptions {
@@ -162,6 +159,14 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   receivers.start(backend);
   const scraping = { ...rows, clock: node.system.clock, metrics };
   const stateMetrics = new StateMetrics({ ...scraping, jobsMax, hasDkronNames });
+  const backups =
+    settings.backupDir === ''
+      ? undefined
+      : new NodeBackups({
+          ...{ ...scraping, settings, backend, log: log.with({ node: settings.nodeName }) },
+          uuid: node.self.clusterUuid,
+          formerUuids: (await readIdentity(disk))?.formerUuids ?? [],
+        });
   const access = createAccess(options, backend, node.system.clock);
   const certificates = { http: renewal.certificate, cluster: options.issued ?? null };
   const outlook = openOutlook({
@@ -207,6 +212,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       log,
       member: options.member,
       outlook: outlook.report,
+      backups,
       damage: node.damage,
       nodeId: node.self.node,
       requiresToken: renewal.apiToken !== null,
@@ -264,26 +270,19 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
             environment: process.env,
           })
         : null;
-      const { isLeader, reader } = rows;
+      const { reader } = rows;
       const problems = watchProblems({
         ...{ context, reader, sender, disk, member: options.member, log: nodeLog },
         self: { node: node.self.node, name: settings.nodeName },
-        hasBackups: settings.backupDir !== '',
+        backups,
         report: () => ({ ...outlook.latest(), damage: node.damage() }),
       });
-      const endBackups = startBackups({
-        ...{ settings, backend, isLeader, metrics, log: nodeLog },
-        hadJobs: () => (reader.get(keys.meta)?.namesIndex ?? 0) > 0,
-        cluster: settings.cluster,
-        clock: node.system.clock,
-        notify: problems.notify,
-        onOutcome: problems.onOutcome,
-      });
+      const endBackups = backups?.start(problems);
       return async () => {
         attention.stop();
         problems.stop();
         endOutlook();
-        endBackups();
+        endBackups?.();
         await Promise.all([endLogWatch(), endPushing(), endTracing?.()]);
         await endFacts();
       };
@@ -296,17 +295,4 @@ function leaderRows({ consensus, progress }: RunningNode) {
   assert(consensus !== null, 'a node that serves clients must have the replicated state');
   const isLeader = () => progress()?.role === 'leader' && progress()?.isReady === true;
   return { reader: new DiskReader(consensus.reader), isLeader };
-}
-
-type BackupOptions = Omit<ScheduleOptions, 'everyMs' | 'keep' | 'store' | 'take'> & {
-  readonly settings: BackupSettings;
-  readonly backend: ServerBackend;
-};
-
-/** Starts the scheduled backups, which only the leader takes. Returns a stop function. */
-function startBackups({ settings, backend, ...options }: BackupOptions): () => void {
-  const { backupDir, backupEveryMs: everyMs, backupKeep: keep } = settings;
-  if (backupDir === '') return () => {};
-  const take = async () => packBackup(await backend.backup({ isJobsOnly: false, hasOutputs: false }));
-  return startBackupSchedule({ ...options, everyMs, keep, store: openStore(backupDir), take });
 }

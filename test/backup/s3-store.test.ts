@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
 import { after, beforeEach, describe } from 'node:test';
+import { NameTakenError } from '../../src/backup/backup-store.ts';
 import { missingForS3, openS3Store, readS3File } from '../../src/backup/system-s3-store.ts';
 import { startS3Server } from '../helpers/s3-server.ts';
 import { test } from '../helpers/slow.ts';
@@ -28,6 +29,18 @@ describe('the S3 backup store', () => {
     assert.equal(await text(store.read('a.gz')), 'hello');
     await store.remove('a.gz');
     assert.deepEqual(await store.list('a'), []);
+  });
+
+  test('an exclusive upload replaces no object, and also works on a store without conditional writes', async () => {
+    const store = openS3Store('s3://bucket', s3.variables, PART_BYTES);
+    const put = (...texts: string[]) => store.put('a.gz', chunks(...texts), signal, { isExclusive: true });
+    s3.failures.push([501, 'NotImplemented']);
+    await put('first');
+
+    await assert.rejects(put('second'), NameTakenError);
+    await assert.rejects(put('x'.repeat(PART_BYTES), 'in parts'), NameTakenError);
+
+    assert.deepEqual([await text(store.read('a.gz')), s3.parts.size], ['first', 0]);
   });
 
   test('the S3 store uploads a large file in parts, and retries after a transient failure', {

@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { describe, test } from 'node:test';
 import type { BackupHead, BackupItem, BackupRow } from '../../src/backup/backup-format.ts';
 import type { BackupStore } from '../../src/backup/backup-store.ts';
+import { BackupCatalog } from '../../src/backup/catalog.ts';
 import { BackupSchedule } from '../../src/backup/schedule.ts';
 import { packBackup } from '../../src/backup/state-items.ts';
 import { type Sample, silentLog } from '../../src/base/telemetry.ts';
@@ -107,7 +108,7 @@ describe('scheduled backups', () => {
     assert.equal(metric('carillon_backup_late_seconds'), 0);
   });
 
-  test("a new cluster takes no scheduled backups until it has a job, so that the previous cluster's backups are not pruned", async () => {
+  test('a new cluster takes no scheduled backups until it has a job', async () => {
     const { clock, files, poll, putJob } = setup(Date.UTC(2026, 0, 5), { keep: 1, hadJobs: false });
     files.set('carillon-dev-20260104T000000Z.jsonl.gz', 1);
 
@@ -225,7 +226,8 @@ describe('scheduled backups', () => {
     await restarted.poll();
 
     assert.deepEqual([notifications.length, metric('carillon_backup_age_seconds')], [2, 25 * 3_600]);
-    assert.deepEqual([...files.keys()], [OLDER, NEWER]);
+    // The unreadable file might be another cluster's, so it does not prevent a new backup.
+    assert.deepEqual([...files.keys()], [OLDER, NEWER, 'carillon-dev-20260105T010000Z.jsonl.gz']);
   });
 });
 
@@ -267,6 +269,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false }
       {
         ...{ cluster: 'dev', everyMs: 6 * HOUR_MS, keep },
         ...{ store, clock, log: silentLog },
+        catalog: new BackupCatalog(store, { ...HEAD, formerClusters: () => [] }),
         take: async () =>
           (async function* () {
             yield BACKUP;

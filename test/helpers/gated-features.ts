@@ -74,6 +74,7 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
 export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'blocking-children',
   'clock-jumps',
+  'backup-problems',
   'cluster-problems',
   'event-headers',
   'exception-groups',

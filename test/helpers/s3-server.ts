@@ -50,6 +50,7 @@ export async function startS3Server(): Promise<S3Server> {
     if (failure !== undefined) return [failure[0], errorText(failure[1], failure[2])];
     const errorCode = validateRequest(request, url, body);
     if (errorCode !== undefined) return [403, errorText(errorCode)];
+    if (request.headers['if-none-match'] === '*' && objects.has(key)) return [412, errorText('PreconditionFailed')];
     const uploadId = query.get('uploadId') ?? '';
     const upload = parts.get(uploadId);
     if (method === 'GET')

@@ -1,4 +1,5 @@
 /** Splits the findings of `carillon doctor` and the health checks into single problems. It has no thresholds of its own. */
+import type { ForeignBackups } from '../../backup/foreign-backups.ts';
 import type { ProblemKind, ProblemName } from '../../messages/cluster-events.ts';
 import { type ClusterShortage, shortageText } from '../../scheduler/state/model/meta-fields.ts';
 import type { ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
@@ -31,6 +32,8 @@ export interface WatchedFacts {
   readonly loggedAheadMs: number;
   /** Null if the latest scheduled backup is good or none is scheduled; undefined until this leader knows. */
   readonly backupFailure: string | null | undefined;
+  /** Undefined until this leader knows. */
+  readonly foreignBackups: ForeignBackups | null | undefined;
   /** Servers forget the use of a token when they restart, so their reports cannot end its problem. */
   readonly mayBeInUse: (token: string) => boolean;
 }
@@ -49,7 +52,13 @@ export function findProblems(facts: WatchedFacts): readonly Finding[] {
   );
 }
 
-function* clusterFindings({ servers, shortage, loggedAheadMs, backupFailure }: WatchedFacts): Generator<Finding> {
+function* clusterFindings({
+  servers,
+  shortage,
+  loggedAheadMs,
+  backupFailure,
+  foreignBackups,
+}: WatchedFacts): Generator<Finding> {
   if (shortage !== undefined) {
     const text = `disk space is low, so new jobs and runs are refused with 507 (free: ${shortageText(shortage)})`;
     yield { kind: 'storage-low', subject: '', text, advice: SPACE_ADVICE };
@@ -57,6 +66,8 @@ function* clusterFindings({ servers, shortage, loggedAheadMs, backupFailure }: W
   const clocks = servers.flatMap(({ reply }) => reply ?? []);
   for (const { detail, advice } of checkTimeAhead(loggedAheadMs, clocks))
     yield { kind: 'stalled-clock', subject: '', text: detail, advice: advice ?? '' };
+  if (foreignBackups?.isProblem === true)
+    yield { kind: 'foreign-backups', subject: '', text: foreignBackups.text, advice: foreignBackups.advice };
   if (typeof backupFailure === 'string')
     yield {
       kind: 'failed-backup',
@@ -103,6 +114,7 @@ export function isGone({ kind, subject }: ProblemName, facts: WatchedFacts): boo
     'token-expiry': () => !facts.mayBeInUse(subject),
     expiry: () => facts.servers.every(({ reply }) => reply?.report.expiring !== undefined),
     'stalled-clock': () => true,
+    'foreign-backups': () => facts.foreignBackups !== undefined,
     'failed-backup': () => facts.backupFailure === null,
     damage: () => own.every(({ reply }) => reply !== undefined),
   };

@@ -26,6 +26,7 @@ export interface ProblemWatchOptions {
   readonly servers: () => Promise<readonly Pick<Cluster['servers'][number], 'name' | 'node' | 'alive'>[]>;
   /** Collects `BriefReport`s, including this server's. */
   readonly survey: Survey;
+  readonly foreignBackups: () => WatchedFacts['foreignBackups'];
   readonly backupFailure: () => WatchedFacts['backupFailure'];
 }
 
@@ -79,7 +80,8 @@ export class ProblemWatch {
     const { reader, clock, survey, backupFailure } = this.#options;
     const servers = await this.#options.servers();
     const replies = await survey(servers.filter(({ alive }) => alive !== false).map(({ node }) => node));
-    const { shortage, loggedMs = 0 } = reader.get(keys.meta) ?? {};
+    const meta = reader.get(keys.meta);
+    const { shortage, loggedMs = 0 } = meta ?? {};
     return {
       servers: servers.map(({ name, node, alive }) => {
         const reply = replies.get(node);
@@ -87,6 +89,8 @@ export class ProblemWatch {
       }),
       shortage,
       loggedAheadMs: loggedMs - clock.now(),
+      // An older leader fails on an episode whose kind it does not know.
+      foreignBackups: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.foreignBackups() : null,
       backupFailure: backupFailure(),
       mayBeInUse: (token) => mayBeInUse(reader, token, clock.now()),
     };

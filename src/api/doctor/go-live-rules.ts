@@ -122,6 +122,8 @@ function checkBackups(facts: Facts): readonly Result[] {
       "The leader's log has the cause, unless the first backup is still running.",
     );
   };
+  const reported = scheduled.flatMap(({ foreign }) => foreign ?? []);
+  const foreign = reported.find(({ isProblem }) => isProblem) ?? reported[0];
   const problems = [
     ...about(
       servers.filter(({ backups }) => backups === null),
@@ -139,7 +141,9 @@ function checkBackups(facts: Facts): readonly Result[] {
         'Check that it is reachable, and run carillon doctor again.',
       ),
     ),
-    ...about(lacking, describeLack),
+    // The advice to create a job would prevent a restore.
+    ...(foreign?.isProblem === true && !facts.hasJobs ? [] : about(lacking, describeLack)),
+    ...(foreign === undefined ? [] : [(foreign.isProblem ? failed : warning)(foreign.text, foreign.advice)]),
     ...silentServers(facts),
   ];
   const ageMs = Math.max(0, ...recent.map((server) => Number(server.ageMs)));

@@ -1,5 +1,6 @@
 /** A node's report for `carillon doctor`. Other versions read it, so new fields must be optional. */
 
+import type { ForeignBackups } from '../../backup/foreign-backups.ts';
 import type { DamageReport } from '../../store/damage.ts';
 import type { DueExpiry } from '../expiry/expiry.ts';
 
@@ -46,8 +47,9 @@ export interface BackupReport {
   /** A hash of `backup-dir`. */
   readonly location: string;
   readonly everyMs: number;
-  /** The age of the newest backup that this server sees there, or why there is no such age. */
+  /** The age of the cluster's newest backup that this server sees there, or why there is no such age. */
   readonly ageMs: number | 'none' | 'unreadable' | 'timeout';
+  readonly foreign?: ForeignBackups;
 }
 
 /** Returns undefined for an invalid report. Agents are not trusted, and without a cluster key anyone on NATS can send one. */
@@ -63,12 +65,14 @@ export function readNodeReport(value: unknown, isServer: boolean): NodeReport | 
 
 function isServerReport(value: unknown): boolean {
   const { requiresToken, syncMs, notifications, backups } = fieldsOf(value);
-  const { location, everyMs, ageMs } = fieldsOf(backups);
+  const { location, everyMs, ageMs, foreign } = fieldsOf(backups);
+  const { text, advice } = fieldsOf(foreign);
   const isAge = Number.isFinite(ageMs) || ageMs === 'none' || ageMs === 'unreadable' || ageMs === 'timeout';
   return (
     typeof requiresToken === 'boolean' &&
     (syncMs === null || Number.isFinite(syncMs)) &&
     (notifications === null || typeof notifications === 'string') &&
+    (foreign === undefined || (typeof text === 'string' && typeof advice === 'string')) &&
     (backups === null || (typeof location === 'string' && Number.isFinite(everyMs) && isAge))
   );
 }

@@ -1,7 +1,7 @@
 /** The leader's watch, with the real state machine and scripted reports. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BriefReport } from '../../../src/api/cluster-problems/find-problems.ts';
+import type { BriefReport, WatchedFacts } from '../../../src/api/cluster-problems/find-problems.ts';
 import { ProblemWatch } from '../../../src/api/cluster-problems/problem-watch.ts';
 import { ROUND_MS } from '../../../src/api/cluster-problems/start-watches.ts';
 import { problemKey } from '../../../src/messages/cluster-events.ts';
@@ -16,6 +16,7 @@ class World {
   readonly machine = new Machine();
   readonly servers = new Map<string, BriefReport | 'down' | 'silent'>(NAMES.map((name) => [name, HEALTHY]));
   backupFailure: string | null | undefined = null;
+  foreignBackups: WatchedFacts['foreignBackups'] = null;
   submissions = 0;
   #watch = this.#newWatch();
   #seen = 0;
@@ -67,6 +68,7 @@ class World {
             typeof report === 'string' ? [] : [[node, { report, aheadMs: 0, errorMs: 0 }]],
           ),
         ),
+      foreignBackups: () => this.foreignBackups,
       backupFailure: () => this.backupFailure,
     });
   }
@@ -84,6 +86,22 @@ test('a dead server and its return are each reported once, across failovers and 
 
   assert.deepEqual(await world.pass(300), ['-server-down s2']);
   assert.equal(world.submissions, 2);
+});
+
+test("another cluster's backups are a problem from level 15, until they are only leftovers", async () => {
+  const world = new World();
+  const { state } = world.machine;
+  world.foreignBackups = { isProblem: true, text: 'another writer', advice: '' };
+
+  state.meta = { ...state.meta, featureLevel: 14 };
+  assert.deepEqual(await world.pass(60), []);
+  state.meta = { ...state.meta, featureLevel: 15 };
+  assert.deepEqual(await world.pass(60), ['+foreign-backups']);
+  world.foreignBackups = undefined;
+  assert.deepEqual(await world.pass(60), []);
+  world.foreignBackups = { isProblem: false, text: 'leftovers', advice: '' };
+
+  assert.deepEqual(await world.pass(60), ['-foreign-backups']);
 });
 
 test('rolling restarts are not reported', async () => {

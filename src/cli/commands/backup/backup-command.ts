@@ -5,6 +5,7 @@ import { Command } from 'commander';
 import { BackupContents, readBackupFile } from '../../../backup/backup-file.ts';
 import type { BackupItem } from '../../../backup/backup-format.ts';
 import { readBackupName } from '../../../backup/backup-store.ts';
+import { readStoredHead } from '../../../backup/catalog.ts';
 import { readBackup } from '../../../backup/read-backup.ts';
 import { canCheckRows, RestoreCheck } from '../../../backup/restorable.ts';
 import { openStore } from '../../../backup/system-backup-location.ts';
@@ -23,7 +24,7 @@ import {
   sessionAction,
 } from '../common/session.ts';
 import { printOut } from '../common/terminal.ts';
-import { contentsJson, contentsText, jobsText, listText, Progress } from './backup-text.ts';
+import { contentsJson, contentsText, jobsText, type ListedBackup, listText, Progress } from './backup-text.ts';
 
 interface BackupFlags extends ClientFlags {
   readonly jobsOnly?: boolean;
@@ -205,12 +206,15 @@ function listCommand(): Command {
   return offlineAction(list, async (place) => {
     if (!isS3(place) && !existsSync(place)) throw new CodedError('invalid', `${place}: there is no such directory`);
     const store = openStore(place);
-    const found = (await store.list('carillon-')).flatMap(({ name, bytes }) => {
+    const found: ListedBackup[] = [];
+    for (const { name, bytes } of await store.list('carillon-')) {
       const made = readBackupName(name);
-      return made === undefined ? [] : [{ ...made, bytes, file: `${store.place.replace(/\/*$/, '')}/${name}` }];
-    });
+      if (made === undefined) continue;
+      const uuid = (await readStoredHead(store, name))?.uuid ?? null;
+      found.push({ ...made, bytes, file: `${store.place.replace(/\/*$/, '')}/${name}`, uuid });
+    }
     found.sort((left, right) => right.atMs - left.atMs);
-    const json = found.map(({ atMs, ...rest }) => ({ ...rest, time: writeInstant(atMs) }));
+    const json = found.map(({ atMs, uuid, ...rest }) => ({ ...rest, time: writeInstant(atMs), cluster_uuid: uuid }));
     return { json, text: listText(found, store.place) };
   });
 }

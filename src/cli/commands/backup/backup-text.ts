@@ -44,17 +44,27 @@ export function jobsText({ jobs }: BackupContents): string {
   return `\n${table(['NAME', 'SCHEDULE', 'ZONE', ''], rows, 'no jobs')}`;
 }
 
-export function listText(
-  found: readonly { readonly file: string; readonly cluster: string; readonly atMs: number; readonly bytes: number }[],
-  place: string,
-): string {
-  const rows = found.map(({ file, cluster, atMs, bytes }) => [
+export interface ListedBackup {
+  readonly file: string;
+  readonly cluster: string;
+  /** Null if the file cannot be read. */
+  readonly uuid: string | null;
+  readonly atMs: number;
+  readonly bytes: number;
+}
+
+/** Shows UUIDs if names alone do not tell the clusters apart. */
+export function listText(found: readonly ListedBackup[], place: string): string {
+  const uuids = new Map(found.map(({ cluster, uuid }) => [cluster, uuid]));
+  const showsUuids = found.some(({ cluster, uuid }) => uuids.get(cluster) !== uuid);
+  const rows = found.map(({ file, cluster, uuid, atMs, bytes }) => [
     cluster,
+    ...(showsUuids ? [uuid ?? 'unreadable'] : []),
     relativeTime(writeInstant(atMs), Date.now()),
     megabytes(bytes),
     file,
   ]);
-  return table(['CLUSTER', 'MADE', 'SIZE', 'FILE'], rows, `no backups in ${place}`);
+  return table(['CLUSTER', ...(showsUuids ? ['UUID'] : []), 'MADE', 'SIZE', 'FILE'], rows, `no backups in ${place}`);
 }
 
 export function contentsJson(contents: BackupContents, more: object = {}): object {

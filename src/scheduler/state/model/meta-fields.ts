@@ -25,6 +25,12 @@ export function isPartial({ restoring }: { readonly restoring?: Restoring }): bo
 export const PARTIAL_BACKUP_MESSAGE =
   'the backup was made while another one was being restored, and lacks rows: restore that other one';
 
+/** A cluster whose state a recovery or clock reset took over, up to the entry `index`. */
+export interface FormerCluster {
+  readonly uuid: string;
+  readonly index: number;
+}
+
 export interface Restored {
   readonly backup: string;
   /** When the restore finished. Scheduled times up to here have an unknown outcome unless the backup records one. */

@@ -19,7 +19,7 @@ import type { NotificationSubscription } from '../../../messages/subscriptions.t
 import type { AgentCounts } from './agent-rows.ts';
 import type { AuditCounts, ChangeStamp } from './audit-rows.ts';
 import type { ClusterLevel } from './feature-level.ts';
-import type { ClockJump, ClusterShortage, Restored, Restoring, TimeGap } from './meta-fields.ts';
+import type { ClockJump, ClusterShortage, FormerCluster, Restored, Restoring, TimeGap } from './meta-fields.ts';
 import type { MessageCounts } from './notification-rows.ts';
 import type { RecordCounts } from './record-rows.ts';
 import type { ClusterSettings } from './settings.ts';
@@ -97,6 +97,8 @@ export interface MetaRow extends ClusterLevel {
   readonly restoring?: Restoring;
   /** The last finished restore. */
   readonly restored?: Restored;
+  /** Newest first. This cluster inherits their backups. */
+  readonly formerClusters?: readonly FormerCluster[];
 }
 
 /** `name/<escaped name>`: maps a job name to its uid. */

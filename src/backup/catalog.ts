@@ -1,0 +1,95 @@
+/**
+ * Finds out which scheduled backups belong to this cluster. File names contain only the cluster's name, which a restored or
+ * emptied cluster shares, so the UUID in each file's head decides.
+ */
+import type { FormerCluster } from '../scheduler/state/model/meta-fields.ts';
+import type { BackupHead } from './backup-format.ts';
+import { type BackupStore, readBackupName, type StoredFile } from './backup-store.ts';
+import { readBackup } from './read-backup.ts';
+
+export interface BackupOwner {
+  readonly cluster: string;
+  readonly uuid: string;
+  /** Newest first. */
+  readonly formerClusters: () => readonly FormerCluster[];
+}
+
+export interface StoredBackup extends StoredFile {
+  readonly atMs: number;
+  /** Undefined if it cannot be read. */
+  readonly head?: BackupHead | undefined;
+}
+
+/** The backups under the cluster's name, newest first. */
+export interface BackupListing {
+  readonly own: readonly StoredBackup[];
+  /** Includes files whose owner is unknown. */
+  readonly others: readonly StoredBackup[];
+}
+
+const HEAD_CHUNK_BYTES = 16 * 1024;
+
+export class BackupCatalog {
+  readonly #store: BackupStore;
+  readonly #owner: BackupOwner;
+  /** The latest listing by name, so that each head is read once. */
+  #known = new Map<string, StoredBackup>();
+  #written = '';
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(store: BackupStore, owner: BackupOwner) {
+    this.#store = store;
+    this.#owner = owner;
+  }
+
+  /** Listings never overlap: a stalled file system would block one thread for each. */
+  list(): Promise<BackupListing> {
+    const listing = this.#turn.then(() => this.#list());
+    // The caller receives the error.
+    this.#turn = listing.catch(() => {});
+    return listing;
+  }
+
+  /** The file that this server wrote last is the cluster's own even if it cannot be read back. */
+  noteWritten(name: string): void {
+    this.#written = name;
+  }
+
+  async #list(): Promise<BackupListing> {
+    const { cluster } = this.#owner;
+    const backups: StoredBackup[] = [];
+    for (const { name, bytes } of await this.#store.list(`carillon-${cluster}-`)) {
+      const taken = readBackupName(name);
+      if (taken?.cluster !== cluster) continue;
+      const known = this.#known.get(name);
+      const head = (known?.bytes === bytes ? known.head : undefined) ?? (await readStoredHead(this.#store, name));
+      backups.push({ name, bytes, atMs: taken.atMs, head });
+    }
+    this.#known = new Map(backups.map((backup) => [backup.name, backup]));
+    backups.sort((left, right) => right.atMs - left.atMs);
+    const uuids = this.#ownUuids(backups);
+    const isOwn = ({ name, head }: StoredBackup): boolean =>
+      head === undefined ? name === this.#written : uuids.includes(head.uuid);
+    return { own: backups.filter(isOwn), others: backups.filter((backup) => !isOwn(backup)) };
+  }
+
+  /** A former cluster with a backup of a later entry keeps its backups: a copy was recovered, and the original continued. */
+  #ownUuids(backups: readonly StoredBackup[]): readonly string[] {
+    const formers = this.#owner.formerClusters();
+    const continued = formers.findIndex(({ uuid, index }) =>
+      backups.some(({ head }) => head?.uuid === uuid && head.index > index),
+    );
+    return [this.#owner, ...(continued < 0 ? formers : formers.slice(0, continued))].map(({ uuid }) => uuid);
+  }
+}
+
+/** Reads only the start of the file. Returns undefined if that fails. */
+export async function readStoredHead(store: BackupStore, name: string): Promise<BackupHead | undefined> {
+  try {
+    for await (const [first] of readBackup(store.read(name, HEAD_CHUNK_BYTES)))
+      return first?.type === 'head' ? first.head : undefined;
+  } catch {
+    // Callers report the file as having an unknown owner, and `backup show` gives the reason.
+  }
+  return undefined;
+}

@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { type TestContext, test } from 'node:test';
+import { backupName } from '../../src/backup/backup-store.ts';
+import { BackupCatalog, readStoredHead } from '../../src/backup/catalog.ts';
+import { judgeForeignBackups, type OwnHistory } from '../../src/backup/foreign-backups.ts';
+import { BackupSchedule } from '../../src/backup/schedule.ts';
+import { packBackup } from '../../src/backup/state-items.ts';
+import { openFolderStore } from '../../src/backup/system-folder-store.ts';
+import { silentLog } from '../../src/base/telemetry.ts';
+import { DAY_MS, HOUR_MS } from '../../src/base/time-units.ts';
+import type { FormerCluster } from '../../src/scheduler/state/model/meta-fields.ts';
+import { VirtualClock } from '../base/virtual-clock.ts';
+
+const INDEX = 7;
+
+test('clusters of the same name neither count, overwrite nor delete the backups of each other', async (t) => {
+  const { clock, start, owners } = await setup(t);
+  const [live, trial] = [start('live'), start('trial')];
+
+  for (let round = 0; round < 3; round += 1) {
+    await trial.poll();
+    await live.poll();
+    clock.advance(5_000);
+    await live.poll();
+
+    assert.deepEqual(await owners(), ['trial', 'live']);
+    clock.advance(HOUR_MS);
+  }
+});
+
+test('a recovered cluster inherits backups, unless the old cluster continued beyond the recovered entry', async (t) => {
+  const { clock, start, owners } = await setup(t);
+  await start('old').poll();
+
+  clock.advance(HOUR_MS);
+  await start('copy', [{ uuid: 'old', index: INDEX - 1 }]).poll();
+  assert.deepEqual(await owners(), ['old', 'copy']);
+  clock.advance(HOUR_MS);
+  await start('heir', [{ uuid: 'old', index: INDEX }]).poll();
+
+  assert.deepEqual(await owners(), ['copy', 'heir']);
+});
+
+test('a file with an unknown owner is kept, and reported as a leftover', async (t) => {
+  const { clock, folder, start, owners } = await setup(t);
+  await writeFile(join(folder, backupName('dev', clock.now())), 'damaged');
+  clock.advance(5_000);
+  const live = start('live');
+
+  await live.poll();
+
+  assert.deepEqual(await owners(), [undefined, 'live']);
+  assert.match(await live.judge({ startedEmpty: true }), /^warning: .*1 backup .*\(unreadable\)/);
+});
+
+test('another writer and an empty start are problems for a limited time, and not after a restore', async (t) => {
+  const { clock, start } = await setup(t);
+  const live = start('live');
+  await live.poll();
+  assert.equal(await live.judge(), 'none');
+  clock.advance(5_000);
+  const empty = start('empty');
+  await empty.poll();
+  clock.advance(5_000);
+
+  assert.match(await live.judge(), /^problem: another cluster .*\(empty\) is writing/);
+  assert.match(await start('live').judge(), /is writing/, 'after a restart');
+  assert.match(await empty.judge({ startedEmpty: true }), /^problem: this cluster started empty.*\(live\)/);
+  for (const cluster of [live, empty])
+    assert.match(await cluster.judge({ startedEmpty: true, restoredMs: clock.now() }), /^warning/);
+  clock.advance(2 * HOUR_MS);
+  assert.match(await live.judge(), /^warning/);
+  clock.advance(DAY_MS);
+  assert.match(await empty.judge({ startedEmpty: true }), /^warning/);
+});
+
+async function setup(t: TestContext) {
+  const folder = await mkdtemp(join(tmpdir(), 'carillon-catalog-'));
+  t.after(() => rm(folder, { recursive: true }));
+  const [clock, store] = [new VirtualClock(Date.UTC(2026, 0, 5)), openFolderStore(folder)];
+  const start = (uuid: string, formers: readonly FormerCluster[] = []) => {
+    const head = { format: 1, dataFormat: 2, cluster: 'dev', uuid, index: INDEX, featureLevel: 12, rowHash: 0 };
+    const catalog = new BackupCatalog(store, { ...head, formerClusters: () => formers });
+    const history = { everyMs: HOUR_MS, startedMs: clock.now(), startedEmpty: false, restoredMs: undefined };
+    const schedule = new BackupSchedule(
+      {
+        ...{ cluster: 'dev', everyMs: HOUR_MS, keep: 1, store, catalog, clock, log: silentLog },
+        ...{ isLeader: () => true, hadJobs: () => true, metrics: { replace: () => {} }, notify: assert.fail },
+        take: async () => packBackup(Readable.from([[{ type: 'head', head }]])),
+      },
+      new AbortController().signal,
+    );
+    const judge = async (changes: Partial<OwnHistory> = {}): Promise<string> => {
+      const found = judgeForeignBackups(await catalog.list(), { ...history, nowMs: clock.now(), ...changes });
+      return found === null ? 'none' : `${found.isProblem ? 'problem' : 'warning'}: ${found.text}`;
+    };
+    return { poll: () => schedule.poll(), judge };
+  };
+  const owners = async () =>
+    Promise.all((await readdir(folder)).sort().map(async (name) => (await readStoredHead(store, name))?.uuid));
+  return { clock, folder, start, owners };
+}
