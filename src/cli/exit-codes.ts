@@ -13,6 +13,8 @@ export function exitOnUsageError({ exitCode }: { readonly exitCode: number }): n
 export const JOB_FAILED = 1;
 export const PLAN_HAS_CHANGES = 1;
 export const STATE_INCONSISTENT = 1;
+export const DRILL_FAILED = 1;
+export const DRILL_INCOMPLETE = 2;
 export const JOB_TIMED_OUT = 124;
 export const JOB_CANCELLED = 130;
 /** 128 + SIGINT, as shells report it. */
@@ -84,9 +86,9 @@ export const OTHER_EXITS = {
     {
       code: 1,
       meaning:
-        'a run failed without an exit code; a workflow run failed or is incomplete; `carillon plan`: the files would change jobs; `carillon health`: the node is unhealthy; `carillon doctor`: a check failed; `carillon backup show --verify`: the state is inconsistent; `carillon notification add` and `test`: a receiver was not reached, or none is configured',
+        'a run failed without an exit code; a workflow run failed or is incomplete; `carillon plan`: the files would change jobs; `carillon health`: the node is unhealthy; `carillon doctor` and `drill`: a check failed; `carillon backup show --verify`: the state is inconsistent; `carillon notification add` and `test`: a receiver was not reached, or none is configured',
     },
-    { code: 2, meaning: '`carillon doctor`: no check failed, but some could not be made' },
+    { code: 2, meaning: '`carillon doctor` and `drill`: no check failed, but some could not be made' },
     { code: JOB_TIMED_OUT, meaning: "the run exceeded the job's timeout" },
     {
       code: CLIENT_FAILED,

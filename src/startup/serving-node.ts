@@ -44,7 +44,7 @@ import type { Predecessor } from './frozen-node.ts';
 import { MainMetrics } from './main-metrics.ts';
 import { createAccess } from './node-access.ts';
 import { NodeBackups } from './node-backups.ts';
-import { createExecutors } from './node-executors.ts';
+import { createExecutors, type NodeExecutors } from './node-executors.ts';
 import { startMessenger } from './node-notifications.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
 import { watchProblems } from './node-problems.ts';
@@ -64,6 +64,8 @@ export interface ServingOptions {
   readonly renewal: ConfigReloader;
   readonly onStopProcess: StopProcess;
   readonly predecessor: Predecessor | undefined;
+  /** Default: those that the settings describe. */
+  readonly executors?: NodeExecutors;
   readonly disk: Disk;
   readonly directory: string;
   /** Null for a single-node cluster. */
@@ -119,7 +121,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const zones = openZones();
   const { sender, receivers, messenger, close: closeMessenger } = startMessenger({ ...options, ...config, zones });
   const { executors, executorsHere, programs } =
-    predecessor?.executors ?? createExecutors(settings, version, log, directory);
+    options.executors ?? predecessor?.executors ?? createExecutors(settings, version, log, directory);
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' }, log);
   const mainText = () => mainMetrics.text();
   const started = await startNode(

@@ -23,6 +23,7 @@ const COMMANDS: Readonly<Record<string, (typed?: string) => Promise<Command>>> =
   import: async () => (await import('./import/import-commands.ts')).importCommands(),
   audit: async () => (await import('./audit-command.ts')).auditCommand(),
   restore: async () => (await import('./backup/restore-command.ts')).restoreCommand(),
+  drill: async () => (await import('./backup/drill-command.ts')).drillCommand(),
   token: async () => (await import('./token-commands.ts')).tokenCommands(),
   'join-token': async () => (await import('./cluster/join-tokens.ts')).joinTokenCommands(),
   login: async () => (await import('./login/login-commands.ts')).loginCommand(),

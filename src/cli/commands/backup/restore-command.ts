@@ -55,7 +55,7 @@ export function restoreCommand(): Command {
   return restore;
 }
 
-async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: Backup): Promise<void> {
+export async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: Backup): Promise<void> {
   const { isJson, note, print, retryPolicy } = session;
   const backup = end.sha256;
   const ask: Ask = retrying(session.ask, retryPolicy);

@@ -15,6 +15,8 @@ import { table } from '../common/output.ts';
 export interface StateReport {
   readonly json: object;
   readonly text: string;
+  /** The end of `text`, without the sizes. */
+  readonly verdict: string;
   readonly hasViolations: boolean;
 }
 
@@ -38,7 +40,7 @@ export async function verifyState(
   try {
     const found = await verifyBackup(items, { openStorage, jobsMax: listsAllJobs ? Infinity : JOBS_SHOWN });
     const text = `\n${usageText(found)}\n${verdictText(found)}`;
-    return { json: reportJson(found), text, hasViolations: found.violationCount > 0 };
+    return { json: reportJson(found), text, verdict: verdictText(found), hasViolations: found.violationCount > 0 };
   } finally {
     await Promise.allSettled(storages.map((storage) => storage.close()));
     process.off('exit', remove);
