@@ -30,7 +30,8 @@ export interface BackupScope {
 export interface StateSource extends BackupScope, Pick<BackupHead, 'uuid' | 'version'> {
   /** The snapshot is always closed, even on failure. */
   readonly takeSnapshot: (starts: readonly string[]) => StorageSnapshot;
-  readonly clock: Clock;
+  /** Null turns the throttle off. */
+  readonly clock: Clock | null;
   /** Returns undefined if no server has the output. */
   readonly readOutput: (execution: string) => Promise<Uint8Array | undefined>;
 }
@@ -48,7 +49,7 @@ const BYTES_PER_MS = 16 * 1024;
 
 export async function* stateItems(source: StateSource): AsyncGenerator<readonly BackupItem[]> {
   const { isJobsOnly, hasOutputs } = source;
-  const throttle = new Throttle(source.clock);
+  const throttle = source.clock && new Throttle(source.clock);
   const prefixes = isJobsOnly ? JOBS_ONLY : ALL_ROWS;
   const snapshot = source.takeSnapshot([...prefixes, ...WITH_ATTEMPTS]);
   try {
@@ -63,7 +64,7 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
           type: 'row',
           row: { key, value: key === keys.meta ? metaForBackup(value) : textOf(value) },
         }));
-        await throttle.rest(rows.reduce((bytes, { value }) => bytes + value.length, 0));
+        await throttle?.rest(rows.reduce((bytes, { value }) => bytes + value.length, 0));
       }
     }
     const damage = isJobsOnly ? null : sum.damage(head.index);
@@ -76,7 +77,7 @@ export async function* stateItems(source: StateSource): AsyncGenerator<readonly 
       for await (const rows of pagesOf(snapshot, prefix)) {
         for await (const outputs of readOutputs(source, rows)) {
           yield outputs.map((output) => ({ type: 'output', output }));
-          await throttle.rest(outputs.reduce((bytes, output) => bytes + (output.bytes?.length ?? 0), 0));
+          await throttle?.rest(outputs.reduce((bytes, output) => bytes + (output.bytes?.length ?? 0), 0));
         }
       }
   } finally {

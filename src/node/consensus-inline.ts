@@ -18,6 +18,7 @@ export async function startInlineConsensus(
     state,
     calls,
     damage,
+    raft: consensus.raft,
     scheduler,
     stateActor,
     reader: () => state.storage,

@@ -82,6 +82,7 @@ export function consensusThread(options: {
         stateActor: thread.link.ref('state'),
         calls: thread.link.ref('calls'),
         damage,
+        raft: thread.link.ref('raft'),
         scheduler: thread.link.ref('scheduler'),
         reader: reader.storage,
         follow: (progress) => reader.follow(progress.storageName),

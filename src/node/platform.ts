@@ -106,7 +106,7 @@ export interface Platform {
 }
 
 /** A handle on the consensus side (Raft, the state machine and the scheduler), on whichever thread it runs. */
-export interface ConsensusHandle extends Pick<Consensus, 'calls' | 'damage' | 'scheduler' | 'stateActor'> {
+export interface ConsensusHandle extends Pick<Consensus, 'calls' | 'damage' | 'raft' | 'scheduler' | 'stateActor'> {
   /** The consensus side itself, or null if it runs on another thread. */
   readonly here: Consensus | null;
   readonly state: State | null;

@@ -10,6 +10,7 @@ import type { Actor, ActorContext, Reply } from '../actors/actor.ts';
 import { CodedError, unreachable } from '../base/errors.ts';
 import { type RaftActorOptions, RaftDriver, type RaftMessage } from './actor/driver.ts';
 import { LeaderHint } from './actor/leader-hint.ts';
+import { exportLog } from './actor/log-export.ts';
 import { PeerChannel } from './actor/peer-channel.ts';
 import { PendingProposals, PendingReads, PendingTransfers } from './actor/pending-requests.ts';
 import { StatusReporter, statusOf } from './actor/status-reporter.ts';
@@ -86,6 +87,10 @@ class RaftActor extends RaftDriver implements Actor<RaftMessage, RaftAnswer> {
         return this.#compaction.consider(message.index);
       case 'status':
         return reply(statusOf(this.raft.state));
+      case 'export':
+        return exportLog(this.options.logStore, { ...message, appliedIndex: this.raft.state.log.applied }, reply);
+      case 'retain':
+        return this.#compaction.retain(message.after);
       case 'attended':
         return this.#peers.attend(message.isAttended);
       case 'unreachable':

@@ -148,6 +148,11 @@ export class LogStore implements StableLog {
     this.#write(batch, done, show, isBallotChanged);
   }
 
+  /** Returns `low` and the first indexes of the following records, for parallel calls of `read`. */
+  recordStarts(low: number, countMax: number, bytesMax: number): readonly number[] {
+    return this.#records.starts(low, countMax, bytesMax);
+  }
+
   /** Reads up to `bytesMax` from the record holding `low`: at least one entry, or none if `low` is compacted. */
   read(
     low: number,

@@ -145,6 +145,18 @@ export class LogRecords {
     return record && { first: record.first, end: this.#records[position + 1]?.first };
   }
 
+  /** Returns nothing if `low` is compacted. The last record may exceed `bytesMax`. */
+  starts(low: number, countMax: number, bytesMax: number): number[] {
+    const starts: number[] = [];
+    for (let position = this.#lastAtMost(low), bytes = 0; starts.length < countMax && bytes < bytesMax; position += 1) {
+      const record = this.#records[position];
+      if (record === undefined) break;
+      starts.push(Math.max(low, record.first));
+      bytes += record.bytes;
+    }
+    return starts;
+  }
+
   /** Appends entries, overwriting any from their first index on. */
   put(chainBefore: number, entries: readonly LogEntry[]): Write[] {
     const kept = this.#lastAtMost((entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1) + 1;

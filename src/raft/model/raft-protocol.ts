@@ -46,7 +46,7 @@ export type ConfigurationChange =
   /** Removes a voter or a learner. A leader that removes itself steps down once the change is committed. */
   | { readonly type: 'remove'; readonly node: string };
 
-/** Use `ask` for `propose`, `configure`, `read`, `status` and `transfer`, and `send` for the others. */
+/** Use `ask` for `propose`, `configure`, `read`, `status`, `export` and `transfer`, and `send` for the others. */
 export type RaftRequest =
   | {
       readonly type: 'propose';
@@ -64,6 +64,10 @@ export type RaftRequest =
   | { readonly type: 'stored'; readonly index: number }
   | { readonly type: 'applied'; readonly index: number }
   | { readonly type: 'status' }
+  /** Reads some of the applied entries after an index, for continuous backup. */
+  | { readonly type: 'export'; readonly after: number }
+  /** Spares the entries after an index from compaction, while the log is small and the disk has space. */
+  | { readonly type: 'retain'; readonly after: number }
   /** Whether clients are waiting on this server, so that it must learn of each commit at once. Initially true. */
   | { readonly type: 'attended'; readonly isAttended: boolean }
   /** The transport's hint that `node` is unreachable. It can speed up an election but never affects safety. */
@@ -102,6 +106,22 @@ export type ReadAnswer =
       readonly leader: string | null;
     }
   | { readonly type: 'read-refused'; readonly code: Extract<ErrorCode, 'no-leader' | 'overloaded'> };
+
+export type ExportAnswer =
+  | {
+      readonly type: 'exported';
+      /** The entries up to `index`, as in `log-record.ts`; null if there are none. */
+      readonly block: Uint8Array | null;
+      readonly chainBefore: number;
+      readonly index: number;
+      /** The last entry that is both applied and durable here. */
+      readonly endIndex: number;
+      readonly appliedIndex: number;
+    }
+  /** The entry at `after` is applied, but not yet durable here. */
+  | { readonly type: 'export-pending' }
+  /** The entries are compacted or unreadable, or `after` is beyond `appliedIndex`. */
+  | { readonly type: 'not-exported'; readonly appliedIndex: number };
 
 export interface TransferAnswer {
   readonly type: 'transferred';
@@ -144,7 +164,7 @@ export interface PeerStatus {
   readonly isWounded: boolean;
 }
 
-export type RaftAnswer = ProposeAnswer | RaftStatus | TransferAnswer | ConfigureAnswer | ReadAnswer;
+export type RaftAnswer = ProposeAnswer | RaftStatus | TransferAnswer | ConfigureAnswer | ReadAnswer | ExportAnswer;
 
 /** This server's role and leader, and anything that keeps it from taking part. */
 export interface RoleStatus {

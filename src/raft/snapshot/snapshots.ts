@@ -108,6 +108,8 @@ export class Compaction {
   #checkedIndex = 0;
   /** Entries up to here are dropped even if they are among the newest, because they are too large to keep. */
   #excessIndex = 0;
+  /** Continuous backup may still need the entries after this index. */
+  #retainedAfter = Number.POSITIVE_INFINITY;
 
   constructor(driver: RaftDriver, snapshots: Pick<Snapshots, 'lowestIndexNeeded'>) {
     this.#driver = driver;
@@ -128,13 +130,17 @@ export class Compaction {
     if (this.#excessIndex > logStore.base.index) this.consider(this.#storedIndex);
   }
 
+  retain(after: number): void {
+    this.#retainedAfter = after;
+  }
+
   /** Call when the state is durable up to `index`. Compacts if none is running and enough would be dropped. */
   consider(index: number): void {
     this.#storedIndex = index;
     if (this.#isRunning) return;
     const { logStore } = this.#driver.options;
     const { base } = logStore;
-    const byCount = this.#targetFor(index);
+    const byCount = Math.min(this.#targetFor(index), this.#retainedLimit());
     const target = byCount - base.index >= Math.max(1, this.#keepEntries / 8) ? byCount : this.#targetBySize();
     if (target <= base.index) return;
     this.#isRunning = true;
@@ -151,10 +157,16 @@ export class Compaction {
     const { logStore, isDiskLow } = this.#driver.options;
     if (this.#excessIndex <= logStore.base.index) return 0;
     const { log, progress } = this.#driver.raft.state;
-    let target = Math.min(this.#excessIndex, log.applied);
+    let target = Math.min(this.#excessIndex, log.applied, this.#retainedLimit());
     for (const { match, isRecentlyActive, wasRecentlyActive } of progress.values())
       if (isRecentlyActive || wasRecentlyActive || isDiskLow?.() !== true) target = Math.min(target, match);
     return target;
+  }
+
+  /** An unreachable backup store must not fill the disk: beyond the limits, its archive gets a gap instead. */
+  #retainedLimit(): number {
+    const { logStore, isDiskLow, logBytesMax = LOG_BYTES_MAX } = this.#driver.options;
+    return logStore.bytes > logBytesMax / 2 || isDiskLow?.() === true ? Number.POSITIVE_INFINITY : this.#retainedAfter;
   }
 
   #targetFor(storedIndex: number): number {

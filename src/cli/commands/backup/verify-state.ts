@@ -46,7 +46,7 @@ export async function verifyState(
   }
 }
 
-function createDirectory(): string {
+export function createDirectory(): string {
   try {
     return mkdtempSync(join(tmpdir(), 'carillon-verify-'));
   } catch (cause) {

@@ -1,0 +1,194 @@
+/**
+ * Continuous backup. Every server keeps its recent log, and the leader runs three tasks that never wait for each other:
+ *
+ *   ship    every 3 s: upload the new entries, if any
+ *   base    after a gap, or when a replay would take too long: take a base backup
+ *   review  every minute: check that the files are still there, and apply the retention
+ *
+ * Nothing else waits for these tasks. Unshipped entries stay in the Raft log, up to its own limit.
+ */
+import { pauseOn, type Timer } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { SeriesSets } from '../../base/telemetry.ts';
+import { type BaseOptions, storeBase } from './base-backup.ts';
+import { applyRetention, type RetentionOptions } from './retention.ts';
+import { openShipper, type Shipper, type ShipperOptions } from './shipper.ts';
+
+export interface ArchiverOptions extends ShipperOptions, BaseOptions, RetentionOptions {
+  /** This server's term while it leads a cluster that has something to back up; otherwise null. */
+  readonly leadingTerm: () => number | null;
+  readonly appliedIndex: () => number;
+  /** Asks the Raft log to keep the entries after this index. */
+  readonly retainLog: (after: number) => void;
+  readonly metrics: SeriesSets;
+}
+
+const TICK_MS = 1_000;
+const SHIP_MS = 3_000;
+const REVIEW_MS = 60_000;
+const BASE_RETRY_MS = { first: 5_000, max: 300_000 } as const;
+const STOP_MS = 2_000;
+/** Followers keep the log of this many ticks, so that a failover leaves no gap. */
+const RETAINED_TICKS = 30;
+/** A longer lag is a cluster problem. */
+export const LAG_MS_MAX = 60_000;
+/** Half of the ten minutes that a replay may take. */
+export const REPLAY_MS_MAX = 300_000;
+
+type Task = 'ship' | 'base' | 'review';
+
+interface Leadership {
+  readonly term: number;
+  readonly ending: AbortController;
+  readonly startedMs: number;
+  readonly dueMs: Record<Task, number>;
+  readonly failures: Map<Task, string>;
+  shipper?: Shipper;
+  /** Everything applied before this monotonic time can be restored. */
+  safeMs?: number;
+  baseRetryMs: number;
+}
+
+export class Archiver {
+  readonly #options: ArchiverOptions;
+  readonly #startedMs: number;
+  readonly #recentIndexes: number[] = [0];
+  /** Outlasts a leadership, so that a hanging store never holds more than one call of each task. */
+  readonly #running = new Map<Task, Promise<void>>();
+  #leadership: Leadership | undefined;
+  #timer: Timer | undefined;
+
+  constructor(options: ArchiverOptions) {
+    this.#options = options;
+    this.#startedMs = options.clock.now();
+  }
+
+  start(): void {
+    this.#timer = this.#options.clock.after(TICK_MS, () => this.start(), TICK_MS / 10);
+    void this.tick();
+  }
+
+  /** Ships the last entries, unless the store is slow. */
+  async stop(): Promise<void> {
+    this.#timer?.cancel();
+    const leadership = this.#leadership;
+    if (leadership === undefined) return;
+    const shipRest = async (): Promise<void> => {
+      await this.#running.get('ship');
+      leadership.dueMs.ship = 0;
+      await this.#run(leadership, 'ship', () => this.#ship(leadership));
+    };
+    await Promise.race([shipRest(), pauseOn(this.#options.clock, STOP_MS)]);
+    leadership.ending.abort();
+  }
+
+  /** Why the archive is behind; null if it is not, and undefined until this leader knows. */
+  get problem(): string | null | undefined {
+    const leadership = this.#leadership;
+    if (leadership === undefined) return undefined;
+    const { failures, shipper, safeMs } = leadership;
+    if (this.#lagMs(leadership) <= LAG_MS_MAX) return safeMs === undefined ? undefined : null;
+    const slow = shipper?.hasBase === false ? 'a base backup is not yet complete' : 'the store is slow';
+    const why = failures.get('ship') ?? failures.get('base') ?? slow;
+    return `continuous backup to ${this.#options.store.place} is more than a minute behind: ${why}`;
+  }
+
+  /** Starts the tasks that are due, and resolves when those have ended. Never rejects. */
+  async tick(): Promise<void> {
+    const { retainLog, appliedIndex, metrics } = this.#options;
+    const leadership = this.#followLeadership();
+    if (this.#recentIndexes.push(appliedIndex()) > RETAINED_TICKS) this.#recentIndexes.shift();
+    retainLog(leadership?.shipper?.index ?? this.#recentIndexes[0] ?? 0);
+    const lag = leadership === undefined ? [] : [{ labels: {}, value: this.#lagMs(leadership) / 1_000 }];
+    metrics.replace('carillon_backup_lag_seconds', lag);
+    if (leadership === undefined) return;
+    const tasks = [this.#run(leadership, 'ship', () => this.#ship(leadership))];
+    const { shipper, failures } = leadership;
+    if (shipper !== undefined && !failures.has('ship')) {
+      if (!shipper.hasBase || shipper.replayMs > REPLAY_MS_MAX)
+        tasks.push(this.#run(leadership, 'base', () => this.#takeBase(leadership, shipper)));
+      tasks.push(this.#run(leadership, 'review', () => this.#review(leadership, shipper)));
+    }
+    await Promise.all(tasks);
+  }
+
+  #followLeadership(): Leadership | undefined {
+    const term = this.#options.leadingTerm();
+    if (term === this.#leadership?.term) return this.#leadership;
+    this.#leadership?.ending.abort();
+    const startedMs = this.#options.clock.monotonic();
+    const dueMs = { ship: 0, base: 0, review: startedMs + REVIEW_MS };
+    this.#leadership =
+      term === null
+        ? undefined
+        : { term, startedMs, dueMs, ending: new AbortController(), failures: new Map(), baseRetryMs: BASE_RETRY_MS.first };
+    return this.#leadership;
+  }
+
+  #lagMs({ safeMs, startedMs }: Leadership): number {
+    return this.#options.clock.monotonic() - (safeMs ?? startedMs);
+  }
+
+  async #run({ dueMs, failures, ending }: Leadership, task: Task, work: () => Promise<void>): Promise<void> {
+    const { clock, log, store } = this.#options;
+    if (this.#running.has(task) || clock.monotonic() < dueMs[task]) return;
+    const what = `continuous backup to ${store.place}: ${TASK_NAMES[task]}`;
+    const running = work()
+      .then(() => {
+        if (failures.delete(task)) log.info(`${what} works again`);
+      })
+      .catch((error: unknown) => {
+        if (!failures.has(task) && !ending.signal.aborted) log.error(`${what} failed and will be retried: ${messageOf(error)}`);
+        failures.set(task, messageOf(error));
+      })
+      .finally(() => this.#running.delete(task));
+    this.#running.set(task, running);
+    await running;
+  }
+
+  async #ship(leadership: Leadership): Promise<void> {
+    const { clock } = this.#options;
+    const { signal } = leadership.ending;
+    leadership.dueMs.ship = clock.monotonic() + SHIP_MS - TICK_MS / 2;
+    leadership.shipper ??= await openShipper(this.#options, this.#startedMs);
+    const { shipper } = leadership;
+    while (!signal.aborted) {
+      const [startedMs, index] = [clock.monotonic(), shipper.index];
+      const isComplete = await shipper.ship(signal);
+      if (isComplete && shipper.hasBase) leadership.safeMs = startedMs;
+      if (isComplete || shipper.index === index) return;
+    }
+  }
+
+  async #takeBase(leadership: Leadership, shipper: Shipper): Promise<void> {
+    const { clock, log } = this.#options;
+    const { replayMs } = shipper;
+    try {
+      const index = await storeBase(this.#options, shipper.timeline.baseStore, leadership.ending.signal);
+      shipper.baseIndex = Math.max(shipper.baseIndex, index);
+      shipper.replayMs -= replayMs;
+      leadership.baseRetryMs = BASE_RETRY_MS.first;
+      log.info(`a base backup is in ${shipper.timeline.baseStore.place}`, { index });
+    } catch (error) {
+      leadership.dueMs.base = clock.monotonic() + leadership.baseRetryMs;
+      leadership.baseRetryMs = Math.min(BASE_RETRY_MS.max, 2 * leadership.baseRetryMs);
+      throw error;
+    }
+  }
+
+  async #review({ dueMs, ending }: Leadership, shipper: Shipper): Promise<void> {
+    dueMs.review = this.#options.clock.monotonic() + REVIEW_MS;
+    const { baseIndex, timeline } = shipper;
+    const scheduled = await this.#options.scheduled();
+    const bases = await timeline.bases(scheduled);
+    if (shipper.baseIndex === baseIndex) shipper.baseIndex = bases.at(-1)?.index ?? -1;
+    await shipper.checkUploads();
+    await applyRetention(this.#options, { timeline, bases, scheduled }, ending.signal);
+  }
+}
+
+const TASK_NAMES: Readonly<Record<Task, string>> = {
+  ship: 'shipping the log',
+  base: 'taking a base backup',
+  review: 'checking and removing old files',
+};

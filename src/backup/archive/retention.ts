@@ -1,0 +1,62 @@
+/** Removes the part of the archive that precedes the oldest scheduled backup. */
+import type { Clock } from '../../base/clock.ts';
+import type { TreeStore } from '../backup-store.ts';
+import { readSpan } from './span.ts';
+import { type Base, listTimelines, type ScheduledBackup, type Timeline } from './timeline.ts';
+
+export interface RetentionOptions {
+  readonly store: TreeStore;
+  /** Shortens the retention; null if only the scheduled backups limit it. */
+  readonly keepMs: number | null;
+  /** The clusters from which this one was recovered. */
+  readonly formerUuids: () => readonly string[];
+  readonly clock: Clock;
+}
+
+interface Contents {
+  readonly timeline: Timeline;
+  readonly bases: readonly Base[];
+  readonly scheduled: readonly ScheduledBackup[];
+}
+
+export async function applyRetention(
+  { store, keepMs, formerUuids, clock }: RetentionOptions,
+  { timeline, bases, scheduled }: Contents,
+  signal: AbortSignal,
+): Promise<void> {
+  const lineage = [timeline.name.uuid, ...formerUuids()];
+  // A backup that cannot be read just now may be the oldest.
+  const times = scheduled.flatMap(({ head, atMs }) => (head === undefined ? atMs - 1 : lineage.includes(head.uuid) ? head.loggedMs : []));
+  const oldestMs = times.length === 0 ? 0 : Math.min(...times);
+  const fromMs = Math.max(oldestMs, clock.now() - (keepMs ?? Infinity));
+  const floor = bases.findLast(({ loggedMs }) => loggedMs <= fromMs);
+  if (floor === undefined) return;
+  await removeBefore(timeline, bases, floor.index, signal);
+  for (const former of await listTimelines(store)) {
+    if (former.id === timeline.id || !lineage.includes(former.name.uuid)) continue;
+    // A predecessor that is still running has scheduled backups of its own.
+    const formerBases = await former.bases(scheduled);
+    if (formerBases.some(({ isScheduled }) => isScheduled)) continue;
+    const { lastMs = 0 } = (await readSpan(former, scheduled)) ?? {};
+    // After a clock reset, the former timeline ends in the future.
+    if (lastMs >= fromMs && lastMs <= clock.now() + SKEW_MS_MAX) continue;
+    await removeBefore(former, formerBases, Infinity, signal);
+    for (const folder of [former.baseStore, former.logStore, former.store]) await folder.removeFolder();
+  }
+}
+
+const SKEW_MS_MAX = 60_000;
+
+/** Removes what a replay from the base backup at `index` does not need. */
+async function removeBefore(timeline: Timeline, bases: readonly Base[], index: number, signal: AbortSignal): Promise<void> {
+  for (const base of bases) if (!base.isScheduled && base.index < index) await base.store.remove(base.name);
+  const folders = await timeline.folders();
+  for (const folder of folders.filter((first) => first <= index)) {
+    for (const { store, name, last } of await timeline.segments(folder)) {
+      signal.throwIfAborted();
+      if (last <= index) await store.remove(name);
+    }
+    // An upload may be about to use the newest folder.
+    if (folder !== folders.at(-1) || index === Infinity) await timeline.folder(folder).removeFolder();
+  }
+}

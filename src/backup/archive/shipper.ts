@@ -1,0 +1,140 @@
+/** Appends the committed log to a timeline, for one period of leadership. It buffers at most one segment. */
+import { Readable } from 'node:stream';
+import type { Log } from '../../base/telemetry.ts';
+import type { ExportAnswer } from '../../raft/model/raft-protocol.ts';
+import type { TreeStore } from '../backup-store.ts';
+import { estimateReplayMs, packSegment, SEGMENT_BYTES } from './segment.ts';
+import { download, listTimelines, type ScheduledBackup, segmentName, Timeline } from './timeline.ts';
+
+export interface ShipperOptions {
+  readonly cluster: string;
+  readonly uuid: string;
+  readonly store: TreeStore;
+  /** The scheduled backups in `store` under this cluster's name, whichever cluster took them. */
+  readonly scheduled: () => Promise<readonly ScheduledBackup[]>;
+  readonly exportLog: (after: number) => Promise<ExportAnswer>;
+  /** Resolves once this server has applied everything that any leader has committed. */
+  readonly catchUp: () => Promise<unknown>;
+  readonly log: Log;
+}
+
+interface Upload {
+  readonly last: number;
+  readonly bytes: Uint8Array;
+  readonly replayMs: number;
+}
+
+const SEGMENTS_PER_FOLDER = 1_000;
+
+/** Continues where the archive ends. `startedMs` is when this server started. */
+export async function openShipper(options: ShipperOptions, startedMs: number): Promise<Shipper> {
+  const { store, cluster, uuid, log } = options;
+  const timeline =
+    (await listTimelines(store)).findLast(({ name }) => name.uuid === uuid) ?? new Timeline(store, { cluster, uuid });
+  const [file] = await timeline.lastSegments();
+  const segment = file && (await timeline.unpack(file, await download(file)));
+  const baseIndex = (await timeline.bases(await options.scheduled())).at(-1)?.index ?? -1;
+  // Otherwise a deposed leader would take its successor's segments for another history.
+  await options.catchUp();
+  const index = file?.last ?? baseIndex;
+  const own = await options.exportLog(index);
+  if (own.type === 'export-pending') throw new Error("this server's log is not yet on disk");
+  const isOther = own.type === 'exported' && segment !== undefined && own.chainBefore !== segment.entries.at(-1)?.chain;
+  if (isOther || Math.max(index, baseIndex) > own.appliedIndex) {
+    const fromMs = Math.max(startedMs - (startedMs % 1_000), (timeline.name.fromMs ?? 0) + 1);
+    const branch = new Timeline(store, { cluster, uuid, fromMs });
+    log.warn(`the archive has entries that this cluster lacks, as after a start from an old copy of its data: starting timeline ${branch.id}`);
+    return new Shipper(options, branch, own.appliedIndex);
+  }
+  const shipper = new Shipper(options, timeline, index < 0 ? own.appliedIndex : index);
+  shipper.baseIndex = baseIndex;
+  shipper.unbrokenAfter = segment?.unbrokenAfter ?? shipper.index;
+  shipper.replayMs = segment?.replayMs ?? 0;
+  return shipper;
+}
+
+export class Shipper {
+  readonly timeline: Timeline;
+  /** The next segment starts after this entry. */
+  index: number;
+  /** The index of the newest base backup; -1 if there is none. */
+  baseIndex = -1;
+  /** This and `replayMs` are as in `SegmentHead`. */
+  unbrokenAfter: number;
+  replayMs = 0;
+  readonly #options: ShipperOptions;
+  #folder: { readonly first: number; count: number } | undefined;
+  /** The last index of each segment that `checkUploads` has yet to find, by folder. */
+  readonly #unchecked = new Map<number, number[]>();
+  #upload: Upload | undefined;
+
+  constructor(options: ShipperOptions, timeline: Timeline, index: number) {
+    this.#options = options;
+    this.timeline = timeline;
+    this.index = index;
+    this.unbrokenAfter = index;
+  }
+
+  /** Whether a replay can reach the last uploaded entry. */
+  get hasBase(): boolean {
+    return this.baseIndex >= this.unbrokenAfter;
+  }
+
+  /** Uploads at most one segment. Returns true if that includes everything applied before the call. */
+  async ship(signal: AbortSignal): Promise<boolean> {
+    const isComplete = this.#upload === undefined && (await this.#collect());
+    if (this.#upload === undefined) return isComplete;
+    const { last, bytes, replayMs } = this.#upload;
+    const first = this.index + 1;
+    if (this.#folder === undefined || this.#folder.count >= SEGMENTS_PER_FOLDER) this.#folder = { first, count: 0 };
+    const folder = this.#folder;
+    await this.timeline.folder(folder.first).put(segmentName(first, last), Readable.from([bytes]), signal);
+    folder.count += 1;
+    this.#unchecked.set(folder.first, [...(this.#unchecked.get(folder.first) ?? []), last]);
+    this.#upload = undefined;
+    this.index = last;
+    this.replayMs += replayMs;
+    return isComplete;
+  }
+
+  /** Finds recent segments that have vanished, as when a volume was unmounted for a while. */
+  async checkUploads(): Promise<void> {
+    for (const [folder, uploaded] of [...this.#unchecked]) {
+      const stored = new Set((await this.timeline.segments(folder)).map(({ last }) => last));
+      const lost = uploaded.findLast((last) => last > this.baseIndex && !stored.has(last));
+      if (lost !== undefined) this.#recordGap(lost, 'a segment has vanished from the archive');
+      const later = this.#unchecked.get(folder)?.slice(uploaded.length) ?? [];
+      if (later.length > 0) this.#unchecked.set(folder, later);
+      else this.#unchecked.delete(folder);
+    }
+  }
+
+  async #collect(): Promise<boolean> {
+    const blocks: Uint8Array[] = [];
+    let [last, target, bytes] = [this.index, Infinity, 0];
+    while (last < target && bytes < SEGMENT_BYTES) {
+      const answer = await this.#options.exportLog(last);
+      if (answer.type === 'not-exported' && blocks.length === 0) {
+        this.#recordGap(answer.appliedIndex, `the log no longer has entry ${last + 1}, which the archive lacks`);
+        this.index = answer.appliedIndex;
+      }
+      if (answer.type !== 'exported') break;
+      target = Math.min(target, answer.endIndex);
+      if (answer.block === null) break;
+      blocks.push(answer.block);
+      bytes += answer.block.length;
+      last = answer.index;
+    }
+    if (blocks.length > 0) {
+      const replayMs = estimateReplayMs({ entries: last - this.index, bytes });
+      const head = { unbrokenAfter: this.unbrokenAfter, replayMs: this.replayMs + replayMs };
+      this.#upload = { last, replayMs, bytes: await packSegment(head, blocks) };
+    }
+    return last >= target;
+  }
+
+  #recordGap(index: number, why: string): void {
+    if (this.hasBase) this.#options.log.warn(`continuous backup needs a new base backup: ${why}`);
+    this.unbrokenAfter = Math.max(this.unbrokenAfter, index);
+  }
+}

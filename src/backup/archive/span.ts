@@ -1,0 +1,70 @@
+/** Finds the period that each timeline covers, and selects the timeline that a user means. */
+import { CodedError } from '../../base/errors.ts';
+import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { decodeCommand } from '../../scheduler/state/model/command.ts';
+import { type Base, download, listTimelines, type ScheduledBackup, type SegmentFile, type Timeline } from './timeline.ts';
+
+export interface Span {
+  readonly timeline: Timeline;
+  /** Oldest first, and never empty. */
+  readonly bases: readonly Base[];
+  readonly firstMs: number;
+  /** The latest time in the last segment or base backup. */
+  readonly lastMs: number;
+  readonly lastIndex: number;
+}
+
+export interface TimelineChoice {
+  /** A timeline's ID, a prefix of it, or a cluster name. */
+  readonly timeline?: string | undefined;
+  /** Without `timeline`, selects the current timeline of this cluster. */
+  readonly clusterUuid?: string | undefined;
+  readonly untilMs?: number;
+}
+
+/** Returns undefined if the timeline has no base backup. */
+export async function readSpan(timeline: Timeline, scheduled: readonly ScheduledBackup[]): Promise<Span | undefined> {
+  const bases = await timeline.bases(scheduled);
+  const [oldest, newest] = [bases[0], bases.at(-1)];
+  if (oldest === undefined || newest === undefined) return undefined;
+  const files = await timeline.lastSegments();
+  const lastIndex = Math.max(newest.index, files[0]?.last ?? 0);
+  const lastMs = Math.max(newest.loggedMs, await lastLoggedMs(timeline, files));
+  return { timeline, bases, firstMs: oldest.loggedMs, lastMs, lastIndex };
+}
+
+/** The last segments may be damaged, or have only the empty entries of new leaders. */
+const SEARCHED_MAX = 5;
+
+async function lastLoggedMs(timeline: Timeline, files: readonly SegmentFile[]): Promise<number> {
+  for (const file of files.slice(0, SEARCHED_MAX)) {
+    // A replay that needs the file reports the failure.
+    const segment = await timeline.unpack(file, await download(file).catch(() => new Uint8Array()));
+    const entry = segment?.entries.findLast(({ kind }) => kind === 'command');
+    if (entry !== undefined) return decodeCommand(entry.data).nowMs;
+  }
+  return 0;
+}
+
+/** Throws `invalid`, with a list of the timelines, unless exactly one can be meant. */
+export function chooseSpan(spans: readonly Span[], { timeline: wanted, clusterUuid, untilMs = Infinity }: TimelineChoice): Span {
+  const hasStarted = ({ firstMs }: Span): boolean => firstMs <= untilMs;
+  const exact = spans.findLast((span) =>
+    wanted === undefined ? span.timeline.name.uuid === clusterUuid && hasStarted(span) : span.timeline.id === wanted,
+  );
+  if (exact !== undefined) return exact;
+  const matching = spans.filter(({ timeline: { id, name } }) => id.startsWith(wanted ?? '') || name.cluster === wanted);
+  // A timeline that ends earlier may belong to an idle cluster, so it can still be meant.
+  const [chosen, other] = matching.length === 1 ? matching : matching.filter(hasStarted);
+  if (chosen !== undefined && other === undefined) return chosen;
+  const problem =
+    other !== undefined
+      ? 'the archive has several timelines: choose one with --timeline'
+      : `no timeline ${matching.length === 0 ? `matches '${wanted}'` : `reaches back to ${writeInstant(untilMs)}`}`;
+  const lines = spans.toSorted((left, right) => left.firstMs - right.firstMs).map(spanText);
+  throw new CodedError('invalid', [problem, ...lines].join('\n  '));
+}
+
+export function spanText({ timeline: { id, name }, firstMs, lastMs }: Span): string {
+  return `${id}  cluster ${name.cluster}, from ${writeInstant(firstMs)} to ${writeInstant(lastMs)}`;
+}

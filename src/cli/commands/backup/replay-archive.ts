@@ -1,0 +1,107 @@
+/** Replays a continuous backup in a temporary directory, and reports its progress. */
+import { rmSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { type BeforeDeletion, mayDelete, replayBeforeDeletion } from '../../../backup/archive/before-deletion.ts';
+import { packReplayed, type ReplayOptions, type ReplayTarget, replay } from '../../../backup/archive/replay.ts';
+import { chooseSpan, readSpans, type Span } from '../../../backup/archive/span.ts';
+import { backupName, type TreeStore } from '../../../backup/backup-store.ts';
+import { CodedError } from '../../../base/errors.ts';
+import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
+import { parseInstant } from '../../../jobs/schedule/time/instant.ts';
+import { keys } from '../../../scheduler/state/model/row-keys.ts';
+import { openLevelStorage } from '../../../store/level-storage.ts';
+import type { Storage } from '../../../store/storage.ts';
+import { exitOnSignals } from '../../exit-codes.ts';
+import { formatTime } from '../common/output.ts';
+import type { Session } from '../common/session.ts';
+import type { ArchiveRequest, BackupArgument } from './backup-argument.ts';
+import { createDirectory } from './verify-state.ts';
+
+const PROGRESS_EVERY_MS = 5_000;
+/** By then, a deletion from just before the command has been shipped. */
+const SHIPPED_WITHIN_MS = 6_000;
+
+export async function replayArchive(
+  store: TreeStore,
+  request: ArchiveRequest,
+  { note, warn }: Pick<Session, 'note' | 'warn'>,
+): Promise<BackupArgument> {
+  const target = readTarget(request.asOf);
+  const findSpan = async (): Promise<Span> => {
+    const spans = await readSpans(store);
+    if (spans.length === 0) throw new CodedError('invalid', `the archive in ${store.place} has no base backup`);
+    return chooseSpan(spans, { ...request, ...target });
+  };
+  const directory = createDirectory();
+  exitOnSignals();
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+  let storage: Storage | undefined;
+  const discard = async (): Promise<void> => {
+    await storage?.close();
+    storage = undefined;
+    await rm(join(directory, 'state'), { recursive: true, force: true });
+  };
+  let reportedMs = performance.now();
+  const options: ReplayOptions = {
+    warn,
+    async openStorage() {
+      await discard();
+      storage = await openLevelStorage(join(directory, 'state'));
+      return storage;
+    },
+    onProgress(text) {
+      if (performance.now() - reportedMs < PROGRESS_EVERY_MS) return;
+      reportedMs = performance.now();
+      note(text);
+    },
+  };
+  try {
+    const replayed = await replayRequest(findSpan, target, request, options);
+    const { cluster, appliedIndex, loggedMs } = replayed.state.meta;
+    const file = join(directory, backupName(cluster, loggedMs));
+    await writeFile(file, packReplayed(replayed, options), { mode: 0o600 });
+    note(`replayed the archive of cluster ${cluster} to ${formatTime(loggedMs)} (--as-of entry:${appliedIndex})`);
+    return { file, isReplayed: true, reachesDeletion: replayed.reachesDeletion };
+  } finally {
+    await discard();
+  }
+}
+
+async function replayRequest(
+  findSpan: () => Promise<Span>,
+  target: ReplayTarget,
+  { beforeDeletionOf: job, asOf }: ArchiveRequest,
+  options: ReplayOptions,
+): Promise<BeforeDeletion> {
+  const shippedMs = performance.now() + SHIPPED_WITHIN_MS;
+  const span = await findSpan();
+  if ((target.untilMs ?? 0) > span.lastMs)
+    options.warn(`the archive ends earlier, at ${formatTime(span.lastMs)}: the cluster was idle, or later changes are missing`);
+  if (job === undefined) return { ...(await replay(span, target, options)), reachesDeletion: false };
+  let found = await replayBeforeDeletion(span, target, job, options);
+  if (found?.reachesDeletion !== true && asOf === undefined) {
+    await pause(Math.max(0, shippedMs - performance.now()));
+    const later = await findSpan();
+    if (await mayDelete(later, job.name, [span.lastIndex, later.lastIndex], options))
+      found = await replayBeforeDeletion(later, target, job, options);
+  }
+  if (found !== undefined) return found;
+  const latest = job.liveUid === undefined ? undefined : await replay(span, target, options);
+  if (latest?.state.has(keys.name(job.name))) return { ...latest, reachesDeletion: false };
+  throw new CodedError('not-found', `timeline ${span.timeline.id} of the archive has no job '${job.name}'`);
+}
+
+function readTarget(asOf: string | undefined): ReplayTarget {
+  if (asOf === undefined) return {};
+  const index = /^entry:(\d{1,15})$/.exec(asOf)?.[1];
+  if (index !== undefined) return { untilIndex: Number(index) };
+  const agoMs = parseDuration(asOf);
+  const untilMs = agoMs === undefined ? parseInstant(asOf) : Date.now() - agoMs;
+  if (untilMs !== undefined) return { untilMs };
+  throw new CodedError(
+    'invalid',
+    `--as-of ${asOf}: use a time with an offset, such as 2026-12-24T18:00:00Z, a duration such as 10m, or entry:INDEX`,
+  );
+}
