@@ -57,6 +57,8 @@ export interface ApiContext {
   readonly messages: NotificationPort;
   /** Without it, `carillon doctor` has no reports from nodes. */
   readonly doctor?: DoctorPort;
+  /** The path or URL of `backup-dir`, if continuous backup is on. */
+  readonly archiveLocation?: string;
   /** Covers all jobs, whatever the caller's scope. */
   readonly diskUsage: () => Promise<DiskUsage>;
   /** The worker registry, or null if this server has none. */

@@ -25,6 +25,7 @@ export const FEATURES = {
   'job-defaults': [14, 'Jobs and clusters store their set of `defaults`, and `expectCode` accepts `2xx`'],
   'list-order': [13, 'No run overtakes an earlier run of its list that was refused for backpressure'],
   'held-responses': [13, 'An idempotency key holds until all its runs have ended, and survives a restore'],
+  'kept-backlog': [15, '`restore --keep-waiting`'],
   'kept-decisions': [13, 'An approval of a busy job stays open, and a retry keeps rejections'],
   'kept-intervals': [14, '`keep_next`, with which a restore of jobs keeps the times of `@every`'],
   'late-eviction': [13, 'Only an accepted payload evicts others, evictions are counted, and unused uploads are freed'],

@@ -51,7 +51,7 @@ export async function loadSettings<Read extends NodeSettings>(
     warnings: joinWarnings = [],
     ...token
   } = node === 'agent' ? await readJoinSettings(settings) : {};
-  const all = [...faults, ...ofFiles, ...ofJoin, ...checkS3Credentials(settings)];
+  const all = [...faults, ...ofFiles, ...ofJoin, ...checkS3Credentials(settings), ...checkArchive(settings)];
   if (all.length > 0) throw settingsError(all);
   const { post, faults: ofMessages, warnings } = await loadNotificationSettings(settings as Read);
   if (ofMessages.length > 0) throw settingsError(ofMessages);
@@ -93,6 +93,12 @@ async function loadSsoFile(
   }
   if (faults.length > 0) throw settingsError(faults);
   return { sso, warnings };
+}
+
+function checkArchive({ backupDir, backupContinuous }: Partial<NodeSettings>): readonly ValidationError[] {
+  if (backupContinuous !== true || backupDir !== '') return [];
+  const allowed = 'a directory, or s3://BUCKET/PREFIX';
+  return [{ field: 'backup-dir', value: undefined, allowed, message: 'is required with backup-continuous' }];
 }
 
 /** S3 credentials come from the standard AWS environment variables, not from settings. */

@@ -76,6 +76,8 @@ async function applyRestoreStep(context: ApiContext, request: ApiRequest): Promi
   const step = readStep(parseBody(request.body));
   // For a level that this build does not know, the state machine's refusal gives the required version.
   if (step.step === 'begin' && step.level <= KNOWN_LEVEL) await requireFeatureLevel(context, 'this backup', step.level);
+  if (step.step === 'begin' && step.keepsWaiting)
+    await requireFeatureLevel(context, 'keep_waiting', levelOf('kept-backlog'));
   if (step.step === 'part') await requireFeatureLevel(context, 'rows in parts', levelOf('row-parts'));
   const result = await submit(context, request, { type: 'restore', ...step }, { body: sha256Hex(request.body) });
   const { after, rows, isDone } = expectResult(result, 'restore').progress;
@@ -83,7 +85,7 @@ async function applyRestoreStep(context: ApiContext, request: ApiRequest): Promi
 }
 
 function readStep(value: Json): RestoreStep {
-  const fields = isJsonMap(value) ? value : {};
+  const fields: JsonMap = isJsonMap(value) ? value : {};
   const { backup, step, level, version, rows } = fields as Readonly<Record<string, Json | undefined>>;
   if (typeof backup !== 'string' || backup === '' || backup.length > NAME_MAX)
     throw invalidField('backup', backup, `the checksum of the file, at most ${NAME_MAX} characters`, 'is missing');
@@ -93,7 +95,16 @@ function readStep(value: Json): RestoreStep {
   if (step !== 'begin') throw invalidField('step', step, 'begin, rows, part or end', 'is not a restore step');
   if (typeof level !== 'number')
     throw invalidField('level', level, 'the feature level of the backup', 'is not a number');
-  return { backup, step, level, version: typeof version === 'string' ? version.slice(0, NAME_MAX) : '' };
+  const keepsWaiting = fields['keep_waiting'] ?? false;
+  if (typeof keepsWaiting !== 'boolean')
+    throw invalidField('keep_waiting', keepsWaiting, 'true or false', 'is not a boolean');
+  return {
+    backup,
+    step,
+    level,
+    ...(keepsWaiting && { keepsWaiting }),
+    version: typeof version === 'string' ? version.slice(0, NAME_MAX) : '',
+  };
 }
 
 const NAME_MAX = 128;

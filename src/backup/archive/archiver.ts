@@ -121,7 +121,14 @@ export class Archiver {
     this.#leadership =
       term === null
         ? undefined
-        : { term, startedMs, dueMs, ending: new AbortController(), failures: new Map(), baseRetryMs: BASE_RETRY_MS.first };
+        : {
+            term,
+            startedMs,
+            dueMs,
+            ending: new AbortController(),
+            failures: new Map(),
+            baseRetryMs: BASE_RETRY_MS.first,
+          };
     return this.#leadership;
   }
 
@@ -138,7 +145,8 @@ export class Archiver {
         if (failures.delete(task)) log.info(`${what} works again`);
       })
       .catch((error: unknown) => {
-        if (!failures.has(task) && !ending.signal.aborted) log.error(`${what} failed and will be retried: ${messageOf(error)}`);
+        if (!failures.has(task) && !ending.signal.aborted)
+          log.error(`${what} failed and will be retried: ${messageOf(error)}`);
         failures.set(task, messageOf(error));
       })
       .finally(() => this.#running.delete(task));
@@ -180,7 +188,7 @@ export class Archiver {
     dueMs.review = this.#options.clock.monotonic() + REVIEW_MS;
     const { baseIndex, timeline } = shipper;
     const scheduled = await this.#options.scheduled();
-    const bases = await timeline.bases(scheduled);
+    const bases = await timeline.bases(scheduled.own);
     if (shipper.baseIndex === baseIndex) shipper.baseIndex = bases.at(-1)?.index ?? -1;
     await shipper.checkUploads();
     await applyRetention(this.#options, { timeline, bases, scheduled }, ending.signal);

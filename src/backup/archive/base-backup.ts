@@ -15,7 +15,11 @@ export interface BaseOptions {
 const STALL_MS_MAX = 300_000;
 
 /** Returns the backup's index. */
-export async function storeBase({ take, clock }: BaseOptions, store: BackupStore, signal: AbortSignal): Promise<number> {
+export async function storeBase(
+  { take, clock }: BaseOptions,
+  store: BackupStore,
+  signal: AbortSignal,
+): Promise<number> {
   const items = await take();
   const [first]: readonly BackupItem[] = (await items.next()).value ?? [];
   if (first?.type !== 'head') throw new Error('a backup must start with its head');

@@ -13,7 +13,8 @@ const PREFETCH = 8;
 export async function* readLog(timeline: Timeline, after: number, until: number): AsyncGenerator<readonly LogEntry[]> {
   const finder = new SegmentFinder(timeline, await timeline.folders());
   let downloads = new Map<SegmentFile, Promise<Uint8Array | string>>();
-  const fetch = (file: SegmentFile): Promise<Uint8Array | string> => downloads.get(file) ?? download(file).catch(messageOf);
+  const fetch = (file: SegmentFile): Promise<Uint8Array | string> =>
+    downloads.get(file) ?? download(file).catch(messageOf);
   let chain: number | undefined;
   const read = async (file: SegmentFile, next: number): Promise<readonly LogEntry[] | string> => {
     const bytes = await fetch(file);
@@ -39,7 +40,9 @@ export async function* readLog(timeline: Timeline, after: number, until: number)
     }
     if (entries.length === 0) {
       const last = Math.min(until + 1, files[0]?.first ?? Infinity, finder.folderAfter(next)) - 1;
-      throw new BrokenLog(problem ?? `the segment with entries ${next} to ${last} is missing from ${timeline.logStore.place}`);
+      throw new BrokenLog(
+        problem ?? `the segment with entries ${next} to ${last} is missing from ${timeline.logStore.place}`,
+      );
     }
     yield entries;
     chain = entries.at(-1)?.chain;
@@ -61,7 +64,8 @@ class SegmentFinder {
   async from(index: number): Promise<readonly SegmentFile[]> {
     const reached = this.#unlisted.filter((first) => first <= index);
     this.#unlisted = this.#unlisted.slice(reached.length);
-    for (const folder of reached.slice(-OVERLAPPING_FOLDERS)) this.#files.push(...(await this.#timeline.segments(folder)));
+    for (const folder of reached.slice(-OVERLAPPING_FOLDERS))
+      this.#files.push(...(await this.#timeline.segments(folder)));
     this.#files = this.#files.filter(({ last }) => last >= index).sort((left, right) => left.first - right.first);
     return this.#files;
   }

@@ -45,7 +45,8 @@ const BASES_MAX = 3;
 
 /** Throws `invalid` if the target cannot be reached, with the nearest times that can. */
 export async function replay(span: Span, target: ReplayTarget, options: ReplayOptions): Promise<Replayed> {
-  if ((target.untilIndex ?? 0) > span.lastIndex) throw new CodedError('invalid', `the archive ends at entry ${span.lastIndex}`);
+  if ((target.untilIndex ?? 0) > span.lastIndex)
+    throw new CodedError('invalid', `the archive ends at entry ${span.lastIndex}`);
   const replayed = await replayAvailable(span, target, options);
   const { loggedMs, appliedIndex } = replayed.state.meta;
   if (replayed.problem === undefined || loggedMs === target.untilMs) return replayed;
@@ -66,7 +67,9 @@ export async function replayAvailable(span: Span, target: ReplayTarget, options:
   const flush = (): Promise<void> => {
     [entries, bytes] = [0, 0];
     const { appliedIndex, loggedMs } = state.meta;
-    options.onProgress(`replayed ${appliedIndex - base.index} of ${lastIndex - base.index} entries, to ${writeInstant(loggedMs)}`);
+    options.onProgress(
+      `replayed ${appliedIndex - base.index} of ${lastIndex - base.index} entries, to ${writeInstant(loggedMs)}`,
+    );
     return promisify(state.flush.bind(state))();
   };
   try {
@@ -79,7 +82,8 @@ export async function replayAvailable(span: Span, target: ReplayTarget, options:
         options.onEvents?.(entry.index, events);
         entries += 1;
         bytes += entry.data.length;
-        if (state.unflushed >= UNFLUSHED_MAX.rows || entries >= UNFLUSHED_MAX.entries || bytes >= UNFLUSHED_MAX.bytes) await flush();
+        if (state.unflushed >= UNFLUSHED_MAX.rows || entries >= UNFLUSHED_MAX.entries || bytes >= UNFLUSHED_MAX.bytes)
+          await flush();
       }
     return { state, base };
   } catch (error) {
@@ -91,10 +95,16 @@ export async function replayAvailable(span: Span, target: ReplayTarget, options:
 }
 
 /** The base backups at or before the target, oldest first. Throws `invalid` if there is none. */
-export function basesFor({ bases, firstMs }: Span, { untilMs = Infinity, untilIndex = Infinity }: ReplayTarget): readonly Base[] {
+export function basesFor(
+  { bases, firstMs }: Span,
+  { untilMs = Infinity, untilIndex = Infinity }: ReplayTarget,
+): readonly Base[] {
   const earlier = bases.filter(({ index, loggedMs }) => index <= untilIndex && loggedMs <= untilMs);
   if (earlier.length > 0) return earlier;
-  throw new CodedError('invalid', `the archive reaches back only to ${writeInstant(firstMs)} (entry ${bases[0]?.index})`);
+  throw new CodedError(
+    'invalid',
+    `the archive reaches back only to ${writeInstant(firstMs)} (entry ${bases[0]?.index})`,
+  );
 }
 
 async function loadNewest(span: Span, target: ReplayTarget, options: ReplayOptions): Promise<Replayed> {
@@ -107,7 +117,8 @@ async function loadNewest(span: Span, target: ReplayTarget, options: ReplayOptio
       const base = await loadRows(items, storage, ({ key, problem: why }) => {
         throw new Error(`the row ${JSON.stringify(key)} ${why}`);
       });
-      if (base.uuid !== span.timeline.name.uuid || base.index !== file.index) throw new Error('it does not match its name');
+      if (base.uuid !== span.timeline.name.uuid || base.index !== file.index)
+        throw new Error('it does not match its name');
       await putRows(storage, [{ key: HASH_KEY, value: Buffer.from(String(base.rowHash)) }]);
       return { state: new State(storage), base };
     } catch (error) {
@@ -118,7 +129,10 @@ async function loadNewest(span: Span, target: ReplayTarget, options: ReplayOptio
 }
 
 /** Returns the state as an ordinary backup file. */
-export function packReplayed({ state, base }: Replayed, options: Pick<ReplayOptions, 'onProgress'>): AsyncIterable<Uint8Array> {
+export function packReplayed(
+  { state, base }: Replayed,
+  options: Pick<ReplayOptions, 'onProgress'>,
+): AsyncIterable<Uint8Array> {
   const { featureLevel, featureVersion = base.version } = state.meta;
   const items = stateItems({
     ...{ isJobsOnly: false, hasOutputs: false, uuid: base.uuid, clock: null },

@@ -1,8 +1,9 @@
 /** Removes the part of the archive that precedes the oldest scheduled backup. */
 import type { Clock } from '../../base/clock.ts';
 import type { TreeStore } from '../backup-store.ts';
+import type { BackupListing } from '../catalog.ts';
 import { readSpan } from './span.ts';
-import { type Base, listTimelines, type ScheduledBackup, type Timeline } from './timeline.ts';
+import { type Base, listTimelines, type Timeline } from './timeline.ts';
 
 export interface RetentionOptions {
   readonly store: TreeStore;
@@ -16,7 +17,7 @@ export interface RetentionOptions {
 interface Contents {
   readonly timeline: Timeline;
   readonly bases: readonly Base[];
-  readonly scheduled: readonly ScheduledBackup[];
+  readonly scheduled: BackupListing;
 }
 
 export async function applyRetention(
@@ -25,8 +26,7 @@ export async function applyRetention(
   signal: AbortSignal,
 ): Promise<void> {
   const lineage = [timeline.name.uuid, ...formerUuids()];
-  // A backup that cannot be read just now may be the oldest.
-  const times = scheduled.flatMap(({ head, atMs }) => (head === undefined ? atMs - 1 : lineage.includes(head.uuid) ? head.loggedMs : []));
+  const times = scheduled.own.map(({ head }) => head?.loggedMs ?? 0);
   const oldestMs = times.length === 0 ? 0 : Math.min(...times);
   const fromMs = Math.max(oldestMs, clock.now() - (keepMs ?? Infinity));
   const floor = bases.findLast(({ loggedMs }) => loggedMs <= fromMs);
@@ -35,9 +35,9 @@ export async function applyRetention(
   for (const former of await listTimelines(store)) {
     if (former.id === timeline.id || !lineage.includes(former.name.uuid)) continue;
     // A predecessor that is still running has scheduled backups of its own.
-    const formerBases = await former.bases(scheduled);
+    const formerBases = await former.bases([...scheduled.own, ...scheduled.others]);
     if (formerBases.some(({ isScheduled }) => isScheduled)) continue;
-    const { lastMs = 0 } = (await readSpan(former, scheduled)) ?? {};
+    const { lastMs = 0 } = (await readSpan(former, [])) ?? {};
     // After a clock reset, the former timeline ends in the future.
     if (lastMs >= fromMs && lastMs <= clock.now() + SKEW_MS_MAX) continue;
     await removeBefore(former, formerBases, Infinity, signal);
@@ -48,7 +48,12 @@ export async function applyRetention(
 const SKEW_MS_MAX = 60_000;
 
 /** Removes what a replay from the base backup at `index` does not need. */
-async function removeBefore(timeline: Timeline, bases: readonly Base[], index: number, signal: AbortSignal): Promise<void> {
+async function removeBefore(
+  timeline: Timeline,
+  bases: readonly Base[],
+  index: number,
+  signal: AbortSignal,
+): Promise<void> {
   for (const base of bases) if (!base.isScheduled && base.index < index) await base.store.remove(base.name);
   const folders = await timeline.folders();
   for (const folder of folders.filter((first) => first <= index)) {

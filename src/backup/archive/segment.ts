@@ -40,7 +40,8 @@ export async function unpackSegment(file: Uint8Array, uuid: string): Promise<Seg
   } catch {
     return undefined;
   }
-  if (head.format > FORMAT) throw new CodedError('invalid', `the archive has format ${head.format}: use a newer carillon`);
+  if (head.format > FORMAT)
+    throw new CodedError('invalid', `the archive has format ${head.format}: use a newer carillon`);
   const entries: LogEntry[] = [];
   let chainBefore: number | undefined;
   for (let offset = bytes.indexOf('\n') + 1; offset < bytes.length; ) {

@@ -3,15 +3,15 @@ import { Readable } from 'node:stream';
 import type { Log } from '../../base/telemetry.ts';
 import type { ExportAnswer } from '../../raft/model/raft-protocol.ts';
 import type { TreeStore } from '../backup-store.ts';
+import type { BackupListing } from '../catalog.ts';
 import { estimateReplayMs, packSegment, SEGMENT_BYTES } from './segment.ts';
-import { download, listTimelines, type ScheduledBackup, segmentName, Timeline } from './timeline.ts';
+import { download, listTimelines, segmentName, Timeline } from './timeline.ts';
 
 export interface ShipperOptions {
   readonly cluster: string;
   readonly uuid: string;
   readonly store: TreeStore;
-  /** The scheduled backups in `store` under this cluster's name, whichever cluster took them. */
-  readonly scheduled: () => Promise<readonly ScheduledBackup[]>;
+  readonly scheduled: () => Promise<BackupListing>;
   readonly exportLog: (after: number) => Promise<ExportAnswer>;
   /** Resolves once this server has applied everything that any leader has committed. */
   readonly catchUp: () => Promise<unknown>;
@@ -33,7 +33,7 @@ export async function openShipper(options: ShipperOptions, startedMs: number): P
     (await listTimelines(store)).findLast(({ name }) => name.uuid === uuid) ?? new Timeline(store, { cluster, uuid });
   const [file] = await timeline.lastSegments();
   const segment = file && (await timeline.unpack(file, await download(file)));
-  const baseIndex = (await timeline.bases(await options.scheduled())).at(-1)?.index ?? -1;
+  const baseIndex = (await timeline.bases((await options.scheduled()).own)).at(-1)?.index ?? -1;
   // Otherwise a deposed leader would take its successor's segments for another history.
   await options.catchUp();
   const index = file?.last ?? baseIndex;
@@ -43,7 +43,9 @@ export async function openShipper(options: ShipperOptions, startedMs: number): P
   if (isOther || Math.max(index, baseIndex) > own.appliedIndex) {
     const fromMs = Math.max(startedMs - (startedMs % 1_000), (timeline.name.fromMs ?? 0) + 1);
     const branch = new Timeline(store, { cluster, uuid, fromMs });
-    log.warn(`the archive has entries that this cluster lacks, as after a start from an old copy of its data: starting timeline ${branch.id}`);
+    log.warn(
+      `the archive has entries that this cluster lacks, as after a start from an old copy of its data: starting timeline ${branch.id}`,
+    );
     return new Shipper(options, branch, own.appliedIndex);
   }
   const shipper = new Shipper(options, timeline, index < 0 ? own.appliedIndex : index);

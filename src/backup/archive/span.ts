@@ -2,7 +2,9 @@
 import { CodedError } from '../../base/errors.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { decodeCommand } from '../../scheduler/state/model/command.ts';
-import { type Base, download, listTimelines, type ScheduledBackup, type SegmentFile, type Timeline } from './timeline.ts';
+import { readBackupName, type TreeStore } from '../backup-store.ts';
+import { readStoredHead, type StoredBackup } from '../catalog.ts';
+import { type Base, download, listTimelines, type SegmentFile, type Timeline } from './timeline.ts';
 
 export interface Span {
   readonly timeline: Timeline;
@@ -22,8 +24,19 @@ export interface TimelineChoice {
   readonly untilMs?: number;
 }
 
+export async function readSpans(store: TreeStore): Promise<readonly Span[]> {
+  const timelines = await listTimelines(store);
+  const scheduled: StoredBackup[] = [];
+  for (const file of timelines.length === 0 ? [] : await store.list('carillon-')) {
+    const taken = readBackupName(file.name);
+    if (taken !== undefined) scheduled.push({ ...file, ...taken, head: await readStoredHead(store, file.name) });
+  }
+  const spans = await Promise.all(timelines.map((timeline) => readSpan(timeline, scheduled)));
+  return spans.filter((span) => span !== undefined);
+}
+
 /** Returns undefined if the timeline has no base backup. */
-export async function readSpan(timeline: Timeline, scheduled: readonly ScheduledBackup[]): Promise<Span | undefined> {
+export async function readSpan(timeline: Timeline, scheduled: readonly StoredBackup[]): Promise<Span | undefined> {
   const bases = await timeline.bases(scheduled);
   const [oldest, newest] = [bases[0], bases.at(-1)];
   if (oldest === undefined || newest === undefined) return undefined;
@@ -47,7 +60,10 @@ async function lastLoggedMs(timeline: Timeline, files: readonly SegmentFile[]): 
 }
 
 /** Throws `invalid`, with a list of the timelines, unless exactly one can be meant. */
-export function chooseSpan(spans: readonly Span[], { timeline: wanted, clusterUuid, untilMs = Infinity }: TimelineChoice): Span {
+export function chooseSpan(
+  spans: readonly Span[],
+  { timeline: wanted, clusterUuid, untilMs = Infinity }: TimelineChoice,
+): Span {
   const hasStarted = ({ firstMs }: Span): boolean => firstMs <= untilMs;
   const exact = spans.findLast((span) =>
     wanted === undefined ? span.timeline.name.uuid === clusterUuid && hasStarted(span) : span.timeline.id === wanted,

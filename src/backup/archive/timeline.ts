@@ -12,6 +12,7 @@
  */
 import type { BackupHead } from '../backup-format.ts';
 import type { BackupStore, TreeStore } from '../backup-store.ts';
+import type { StoredBackup } from '../catalog.ts';
 import { SEGMENT_BYTES_MAX, type Segment, unpackSegment } from './segment.ts';
 
 export interface TimelineName {
@@ -35,12 +36,6 @@ export interface SegmentFile extends ArchiveFile {
   readonly first: number;
   readonly last: number;
   readonly bytes: number;
-}
-
-export interface ScheduledBackup {
-  readonly name: string;
-  readonly atMs: number;
-  readonly head?: BackupHead | undefined;
 }
 
 const ARCHIVE = 'archive';
@@ -77,7 +72,7 @@ export class Timeline {
   }
 
   /** The backups from which a replay can start, oldest first. */
-  async bases(scheduled: readonly ScheduledBackup[]): Promise<readonly Base[]> {
+  async bases(scheduled: readonly StoredBackup[]): Promise<readonly Base[]> {
     const { uuid, fromMs = 0, untilMs = Infinity } = this.name;
     const bases: Base[] = [];
     for (const { name } of await this.baseStore.list('carillon-')) {
@@ -93,7 +88,10 @@ export class Timeline {
 
   /** The first index of each folder of segments, in order. */
   async folders(): Promise<readonly number[]> {
-    return (await this.logStore.folders()).filter((name) => /^\d+$/.test(name)).sort().map(Number);
+    return (await this.logStore.folders())
+      .filter((name) => /^\d+$/.test(name))
+      .sort()
+      .map(Number);
   }
 
   folder(first: number): TreeStore {

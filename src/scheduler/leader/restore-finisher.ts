@@ -1,6 +1,7 @@
 /**
  * Finishes a restore by ending the backup's active runs, whose real outcome is unknown. Running attempts become lost
  * and waiting runs missed, both with the reason `restored`, and none is retried. Then the cluster resumes.
+ * With `keepsWaiting`, only the attempts end.
  */
 
 import { UNKNOWN_FINISH } from '../../jobs/execution.ts';
@@ -70,6 +71,10 @@ export class RestoreFinisher {
     let isOver = finishes.length === 0;
     while (finishes.length > 0) yield { type: 'finish', nowMs, finishes: finishes.splice(0, FINISHES_MAX) };
     if (!isOver) return;
+    if (state.meta.restoring?.keepsWaiting === true) {
+      yield { type: 'end-restore', nowMs };
+      return;
+    }
     const waits: WaitId[] = [];
     // A deleted job's waiting runs are removed together with its other rows.
     for (const uid of able('expire').filter((one) => jobRow(state, one) !== undefined))

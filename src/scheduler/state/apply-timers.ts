@@ -8,7 +8,7 @@ import type { State } from './core/state.ts';
 import { markDelayed } from './core/transitions.ts';
 import { onTriggerTimer } from './dependencies/trigger-lists.ts';
 import { COMMAND_ITEMS_MAX, type Command } from './model/command.ts';
-import { RESTORED } from './model/meta-fields.ts';
+import { missedUntilMs, RESTORED } from './model/meta-fields.ts';
 import { shiftOf } from './model/pending-jump.ts';
 import { keys } from './model/row-keys.ts';
 import { parseWaitId, partsOfTimer, timerEntry } from './model/run-index.ts';
@@ -80,7 +80,7 @@ function endDelay(applying: ApplyContext, id: string): void {
   if (run.line !== undefined && hasEarlierDelay(state, row.uid, timerEntry(id, beginsMs)))
     return void applying.events.push({ type: 'later', id, atMs: beginsMs });
   // The cluster that made the backup may have run it.
-  if (beginsMs <= (state.meta.restored?.untilMs ?? 0)) return endRun(applying, run, 'missed', RESTORED);
+  if (beginsMs <= missedUntilMs(state.meta)) return endRun(applying, run, 'missed', RESTORED);
   const due = run.line === undefined ? run : { ...run, linedUpMs: beginsMs };
   followAdmission(applying, row, due, admit(applying, row, due, { isAccepted: true }));
 }

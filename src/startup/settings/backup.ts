@@ -1,5 +1,5 @@
 import { isS3 } from '../../backup/system-s3-store.ts';
-import { forServers, type SettingDefinition, type SettingsOf } from './definition.ts';
+import { flag, forServers, type SettingDefinition, type SettingsOf } from './definition.ts';
 import { duration, integer } from './parsers.ts';
 
 export const BACKUP_SETTINGS = {
@@ -30,6 +30,18 @@ export const BACKUP_SETTINGS = {
     allowed: '1 to 10000',
     help: 'number of backups to keep; older ones are deleted',
     read: integer(1, 10_000),
+  },
+  'backup-continuous': flag('backupContinuous', forServers('false'), {
+    help: 'also ship the log to backup-dir every few seconds, for point-in-time recovery',
+  }),
+  'backup-log-keep': {
+    key: 'backupLogKeepMs',
+    placeholder: 'DURATION',
+    standards: forServers(''),
+    allowed: 'a duration such as 48h, 1m to 8760h',
+    help: 'shortens the retention of that log, which by default reaches back to the oldest scheduled backup',
+    read: duration(60_000, 8760 * 3_600_000),
+    none: null,
   },
 } as const satisfies Record<string, SettingDefinition>;
 

@@ -29,6 +29,10 @@ export const CLUSTER_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'How long the scheduled backup is overdue; 0 if it is on time.',
     "alert above an hour. The leader's log has the cause",
   ),
+  carillon_backup_lag_seconds: transientGauge(
+    'Time since the continuous backup was last complete, or since this leader took over.',
+    'reported by the leader, with `--backup-continuous`; normally below 5',
+  ),
 
   carillon_data_bytes: gauge(
     'Size of each part of the data directory.',

@@ -1,13 +1,13 @@
 /** `carillon backup`: downloads a backup of the running cluster, and inspects existing backups. */
 import { existsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { Command } from 'commander';
 import { BackupContents, readBackupFile } from '../../../backup/backup-file.ts';
 import type { BackupItem } from '../../../backup/backup-format.ts';
 import { readBackupName } from '../../../backup/backup-store.ts';
 import { readBackup } from '../../../backup/read-backup.ts';
 import { canCheckRows, RestoreCheck } from '../../../backup/restorable.ts';
-import { openStore } from '../../../backup/system-backup-location.ts';
+import { openStore, readBytes } from '../../../backup/system-backup-location.ts';
 import { writeFileAtomically } from '../../../backup/system-folder-store.ts';
 import { isS3 } from '../../../backup/system-s3-store.ts';
 import { CodedError } from '../../../base/errors.ts';
@@ -23,16 +23,18 @@ import {
   sessionAction,
 } from '../common/session.ts';
 import { printOut } from '../common/terminal.ts';
+import { type ArchiveFlags, addArchiveOptions, openBackupArgument } from './backup-argument.ts';
 import { contentsJson, contentsText, jobsText, listText, Progress } from './backup-text.ts';
 
-interface BackupFlags extends ClientFlags {
+interface BackupFlags extends ClientFlags, ArchiveFlags {
+  readonly from?: string;
   readonly jobsOnly?: boolean;
   readonly outputs?: boolean;
   readonly dataDir?: string;
   readonly force?: boolean;
 }
 
-interface ShowFlags {
+interface ShowFlags extends ArchiveFlags {
   readonly jobs?: boolean;
   readonly verify?: boolean;
   readonly json?: boolean;
@@ -54,12 +56,14 @@ export function backupCommand(): Command {
       'include the full output of runs; it can be read from the backup file, but a restore keeps only the last 4 KiB of each output',
     )
     .option('--data-dir <dir>', 'with --jobs-only: read the data directory of a stopped server whose state is damaged')
+    .option('--from <place>', 'replay the continuous backup in this --backup-dir instead of reading a running cluster')
     .option('--force', 'overwrite an existing file')
     .exitOverride(exitOnUsageError)
     .addHelpText(
       'after',
       '\nExamples:\n  carillon backup /backups/\n  carillon backup - | ssh store "cat > prod.jsonl.gz"',
     );
+  addArchiveOptions(backup);
   sessionAction<BackupFlags>(backup, (session, flags, file = '') =>
     takeBackup(session, flags, file, backup.parent?.version() ?? ''),
   );
@@ -69,6 +73,9 @@ export function backupCommand(): Command {
 }
 
 async function openBackup(session: Session, flags: BackupFlags, version: string): Promise<ClientFile> {
+  if (flags.from !== undefined) return replayedBackup(session, flags, flags.from);
+  if (flags.asOf !== undefined || flags.timeline !== undefined)
+    throw new CodedError('invalid', '--as-of and --timeline require --from');
   const fields = { jobs_only: flags.jobsOnly?.toString(), outputs: flags.outputs?.toString() };
   if (flags.dataDir === undefined)
     return session.client.download({ operation: 'backup', query: definedFields(fields) });
@@ -76,6 +83,17 @@ async function openBackup(session: Session, flags: BackupFlags, version: string)
     throw new CodedError('invalid', '--data-dir requires --jobs-only, and cannot be used with --outputs');
   const { directoryBackup } = await import('./directory-backup.ts');
   return directoryBackup(flags.dataDir, version, (text) => session.warn(text));
+}
+
+async function replayedBackup(session: Session, flags: BackupFlags, place: string): Promise<ClientFile> {
+  if (flags.jobsOnly || flags.outputs || flags.dataDir !== undefined)
+    throw new CodedError('invalid', '--from cannot be used with --jobs-only, --outputs or --data-dir');
+  const { file, isReplayed } = await openBackupArgument(place, flags, session);
+  if (!isReplayed) throw new CodedError('invalid', `${place} has no continuous backup`);
+  return {
+    bytes: readBytes(file),
+    header: (name) => (name === 'Content-Disposition' ? `filename="${basename(file)}"` : undefined),
+  };
 }
 
 async function takeBackup(session: Session, flags: BackupFlags, target: string, version: string): Promise<number> {
@@ -169,13 +187,17 @@ function suggestedName({ header }: ClientFile): string {
 function showCommand(): Command {
   const show = new Command('show')
     .description('check that a backup is intact and can be restored, and summarize its contents')
-    .argument('<file>', 'backup file, s3://BUCKET/KEY, or - for standard input')
+    .argument(
+      '<file>',
+      'backup file, s3://BUCKET/KEY, the --backup-dir of a continuous backup, or - for standard input',
+    )
     .option('--jobs', 'also list its jobs')
     .option(
       '--verify',
       'also check indexes, counters and references between rows, and show sizes by kind and job; exits with 1 on a violation',
     );
-  return offlineAction(show, async (file, flags: ShowFlags) => {
+  return offlineAction(addArchiveOptions(show), async (argument, flags: ShowFlags) => {
+    const { file } = await openBackupArgument(argument, flags, createReporter(flags.json === true));
     const contents = new BackupContents({ listsJobs: flags.jobs === true });
     const check = new RestoreCheck();
     async function* read(): AsyncGenerator<readonly BackupItem[]> {

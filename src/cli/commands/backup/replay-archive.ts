@@ -78,7 +78,9 @@ async function replayRequest(
   const shippedMs = performance.now() + SHIPPED_WITHIN_MS;
   const span = await findSpan();
   if ((target.untilMs ?? 0) > span.lastMs)
-    options.warn(`the archive ends earlier, at ${formatTime(span.lastMs)}: the cluster was idle, or later changes are missing`);
+    options.warn(
+      `the archive ends earlier, at ${formatTime(span.lastMs)}: the cluster was idle, or later changes are missing`,
+    );
   if (job === undefined) return { ...(await replay(span, target, options)), reachesDeletion: false };
   let found = await replayBeforeDeletion(span, target, job, options);
   if (found?.reachesDeletion !== true && asOf === undefined) {

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { type Backup, type BackupRow, openBackup } from '../../../backup/backup-file.ts';
 import { isOpenAttempt, levelOfRows, restoreSteps } from '../../../backup/restorable.ts';
 import { CodedError } from '../../../base/errors.ts';
-import { levelOf } from '../../../base/features.ts';
+import { type Feature, levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { retrying } from '../../../client/retry.ts';
 import type { AnswerOf } from '../../../client/typed-call.ts';
@@ -12,8 +12,10 @@ import { exitOnUsageError } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
 import { answerOf, type ClientFlags, itemsOf, type Session, sessionAction } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
+import { type ArchiveFlags, addArchiveOptions, openBackupArgument } from './backup-argument.ts';
 
-interface RestoreFlags extends ClientFlags {
+interface RestoreFlags extends ClientFlags, ArchiveFlags {
+  readonly keepWaiting?: boolean;
   readonly jobsOnly?: boolean;
   readonly replace?: boolean;
   readonly schedules?: boolean;
@@ -29,7 +31,11 @@ export function restoreCommand(): Command {
   const restore = new Command('restore')
     .description('restore a backup into a new cluster, or only its jobs into any cluster')
     .exitOverride(exitOnUsageError)
-    .argument('<file>', 'backup file or s3://BUCKET/KEY')
+    .argument('<file>', 'backup file, s3://BUCKET/KEY, or the --backup-dir of a continuous backup')
+    .option(
+      '--keep-waiting',
+      'keep waiting and retrying runs in order, although some may have run since, and pause all jobs with --hold',
+    )
     .option('--jobs-only', 'restore only jobs with their calendars, limits and pauses; existing ones are kept')
     .option('--replace', 'with --jobs-only: overwrite existing jobs, calendars, limits and schedules')
     .option('--schedules', 'with --jobs-only: also restore queue schedules, which only a full backup contains')
@@ -37,10 +43,14 @@ export function restoreCommand(): Command {
       'after',
       '\nWith --schedules, schedules start now, without their history. Those removed since the backup return too.\n\nExamples:\n  carillon restore carillon.backup\n  carillon restore carillon.backup --jobs-only',
     );
-  sessionAction<RestoreFlags>(restore, async (session, { jobsOnly, replace, schedules }, file = '') => {
+  addArchiveOptions(restore);
+  sessionAction<RestoreFlags>(restore, async (session, flags, file = '') => {
+    const { jobsOnly, replace, schedules, keepWaiting = false } = flags;
+    if (keepWaiting && jobsOnly)
+      throw new CodedError('invalid', '--keep-waiting and --jobs-only cannot be used together');
     if ((replace || schedules) && jobsOnly !== true)
       throw new CodedError('invalid', `${replace ? '--replace' : '--schedules'} can only be used with --jobs-only`);
-    const backup = await openBackup(file);
+    const backup = await openBackup((await openBackupArgument(file, flags, session)).file);
     if (jobsOnly === true) {
       const { restoreJobs } = await import('./restore-jobs.ts');
       return restoreJobs(session, backup, { isReplacing: replace === true, hasSchedules: schedules === true });
@@ -49,13 +59,17 @@ export function restoreCommand(): Command {
       throw new CodedError('invalid', `${file} contains only jobs: restore them with --jobs-only`);
     // Check first: once a restore has begun, the cluster refuses other writes.
     backup.assertRestorable();
-    await restoreAll(session, backup);
+    await restoreAll(session, backup, keepWaiting);
     return 0;
   });
   return restore;
 }
 
-async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: Backup): Promise<void> {
+async function restoreAll(
+  session: Session,
+  { head, end, rows, hasLargeRows }: Backup,
+  keepsWaiting: boolean,
+): Promise<void> {
   const { isJson, note, print, retryPolicy } = session;
   const backup = end.sha256;
   const ask: Ask = retrying(session.ask, retryPolicy);
@@ -63,9 +77,19 @@ async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: B
     const reply = await ask({ operation: 'restore', body: JSON.stringify({ backup, ...step }) });
     return answerOf(reply);
   };
-  if (hasLargeRows) await whenFormed(() => requireRowParts(ask));
+  if (hasLargeRows)
+    await whenFormed(() =>
+      requireFeature(ask, 'row-parts', 'the backup has rows that are too large for these servers'),
+    );
+  if (keepsWaiting)
+    await whenFormed(() => requireFeature(ask, 'kept-backlog', 'these servers do not support --keep-waiting'));
   const startedMs = performance.now();
-  const begin = { step: 'begin', level: levelOfRows(head), version: head.version };
+  const begin = {
+    step: 'begin',
+    level: levelOfRows(head),
+    version: head.version,
+    ...(keepsWaiting && { keep_waiting: true }),
+  };
   let progress = await whenFormed(() => send(begin));
   if (progress.rows > 0) note(`resuming: the cluster has ${pluralize(progress.rows, 'row')} already`);
   const counts = { jobs: 0, runs: 0, open: 0 };
@@ -93,6 +117,10 @@ async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: B
   for (progress = await send({ step: 'end' }); !progress.done; progress = await send({ step: 'end' }))
     await new Promise((resolve) => setTimeout(resolve, ENDING_POLL_MS));
   if (hasAgents) session.warn(AGENTS_RETURN);
+  if (keepsWaiting)
+    session.warn(
+      `waiting and retrying runs are kept, and some may have run after ${formatTime(head.loggedMs)}. All jobs are paused, and skip their scheduled times, until: carillon job resume --all${session.where}`,
+    );
   if (unsent > 0)
     session.warn(`dropped ${pluralize(unsent, 'notification')} that had not been delivered at the time of the backup`);
   if (isJson) return print(`${JSON.stringify({ rows: end.rows, ...counts })}\n`);
@@ -102,18 +130,18 @@ async function restoreAll(session: Session, { head, end, rows, hasLargeRows }: B
     print(`active at the time of the backup: ${pluralize(counts.open, 'attempt')}, marked lost and not retried\n`);
   print('runs scheduled since the backup are recorded as missed (restored)\n');
   if (counts.runs > 0) {
-    note('runs that were waiting are missed too: carillon queue list shows the failures to retry');
+    if (!keepsWaiting) note('runs that were waiting are missed too: carillon queue list shows the failures to retry');
     note('delayed runs that are not due yet will run, even if they were cancelled or started early after the backup');
   }
   await warnUndecryptableSecrets(session);
 }
 
-/** Older servers would reject a part only after the restore has begun. */
-async function requireRowParts(ask: Ask): Promise<void> {
+/** Older servers would reject a part only after the restore has begun, and ignore an unknown field. */
+async function requireFeature(ask: Ask, feature: Feature, problem: string): Promise<void> {
   const { feature_level: level, level_issues: issues } = answerOf(await ask({ operation: 'cluster' }));
-  if (level >= levelOf('row-parts')) return;
+  if (level >= levelOf(feature)) return;
   const why = issues?.join('; ') ?? 'upgrade all of them first';
-  throw new CodedError('conflict', `the backup has rows that are too large for these servers: ${why}`, {
+  throw new CodedError('conflict', `${problem}: ${why}`, {
     reason: 'upgrade-pending',
   });
 }

@@ -130,8 +130,14 @@ export function restore(applying: ApplyContext, command: RestoreStep): Applied {
       const isNew = restoring?.backup !== backup;
       const refusal = isNew ? refusalOf(state, command) : undefined;
       if (refusal !== undefined) return refused('conflict', refusal);
+      const keepsWaiting = command.keepsWaiting === true && hasFeature(state, 'kept-backlog');
+      if (!isNew && keepsWaiting !== (restoring.keepsWaiting === true))
+        return refused(
+          'conflict',
+          `this restore started ${keepsWaiting ? 'without' : 'with'} --keep-waiting: resume it the same way, or use a new cluster`,
+        );
       dropParts(state);
-      if (isNew) startRestore(state, backup, command.level);
+      if (isNew) startRestore(state, backup, command.level, keepsWaiting);
       break;
     }
     case 'rows':
@@ -179,7 +185,7 @@ function isOfPartialState([key, written]: RestoredRow): boolean {
   return key === keys.meta && isPartial(readRow<MetaRow>(written));
 }
 
-function startRestore(state: State, backup: string, level: number): void {
+function startRestore(state: State, backup: string, level: number, keepsWaiting: boolean): void {
   const { audit, ...meta } = state.meta;
   // Delete this cluster's audit rows, because the backup's use the same keys.
   for (const list of AUDIT_LISTS) {
@@ -188,7 +194,13 @@ function startRestore(state: State, backup: string, level: number): void {
   }
   state.meta = {
     ...meta,
-    restoring: { backup, after: '', rows: 0, ...(level < FORMAT_2_LEVEL && { isFormat1: true }) },
+    restoring: {
+      backup,
+      after: '',
+      rows: 0,
+      ...(level < FORMAT_2_LEVEL && { isFormat1: true }),
+      ...(keepsWaiting && { keepsWaiting }),
+    },
   };
 }
 
@@ -262,9 +274,18 @@ export function endRestore({ state, index, loggedMs, events }: ApplyContext): vo
       ? {}
       : { calendarsChanged: nextCalendarVersion(meta, loggedMs) };
   const subjects = meta.subjectsIndex === undefined ? {} : { subjectsIndex: index };
-  const restored = { backup: restoring.backup, untilMs: loggedMs };
+  const { backup, keepsWaiting } = restoring;
+  const restored = { backup, untilMs: loggedMs, ...(keepsWaiting && { keepsWaiting }) };
   state.meta = { ...meta, ...calendars, ...subjects, namesIndex: index, restored };
+  if (keepsWaiting === true) holdAllJobs(state, loggedMs);
   events.push({ type: 'restored' });
+}
+
+/** Replaces any pause of all jobs that the backup has. */
+function holdAllJobs(state: State, sinceMs: number): void {
+  const reason = 'restored with --keep-waiting: some waiting runs may have run already';
+  const hold = { label: null, sinceMs, untilMs: null, reason, isHolding: true };
+  state.meta = { ...state.meta, pauses: [...state.pauses.filter(({ label }) => label !== null), hold] };
 }
 
 export interface Recovery {
@@ -301,7 +322,7 @@ export function beginRecovery(
     appliedTerm: term,
     indexOffset: offsetForNow({ ...meta, indexOffset: (meta.indexOffset ?? 0) + INDEX_GAP }, nowMs),
     ...(keepsRuns === true
-      ? { restored: { backup, untilMs: meta.restored?.untilMs ?? 0 } }
+      ? { restored: { ...meta.restored, backup, untilMs: meta.restored?.untilMs ?? 0 } }
       : { restoring: { backup, after: '', rows: 0, isComplete: true } }),
   };
 }

@@ -13,6 +13,8 @@ export interface Restoring {
   readonly isFormat1?: true;
   /** The row that is arriving in parts, and how many of them are staged. */
   readonly parts?: { readonly key: string; readonly count: number };
+  /** Waiting, retrying and overdue runs are held instead of ended. From feature level 15. */
+  readonly keepsWaiting?: true;
   /** All rows have arrived, and the leader is ending the backup's active runs. */
   readonly isComplete?: true;
 }
@@ -29,6 +31,12 @@ export interface Restored {
   readonly backup: string;
   /** When the restore finished. Scheduled times up to here have an unknown outcome unless the backup records one. */
   readonly untilMs: number;
+  readonly keepsWaiting?: true;
+}
+
+/** A restored run that was due by this time is missed, because the cluster that made the backup may have run it. */
+export function missedUntilMs({ restored }: { readonly restored?: Restored }): number {
+  return restored === undefined || restored.keepsWaiting === true ? 0 : restored.untilMs;
 }
 
 /** A range that cluster time has skipped. */
@@ -45,7 +53,7 @@ export const RESTORED = 'restored';
 
 /** `backup` is the same for all steps of one restore. */
 export type RestoreStep = { readonly backup: string } & (
-  | { readonly step: 'begin'; readonly level: number; readonly version: string }
+  | { readonly step: 'begin'; readonly level: number; readonly version: string; readonly keepsWaiting?: true }
   | { readonly step: 'rows'; readonly rows: readonly RestoredRow[] }
   | ({ readonly step: 'part' } & RowPart)
   | { readonly step: 'end' }

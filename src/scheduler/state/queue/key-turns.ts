@@ -14,6 +14,7 @@ import { type ApplyContext, jobRow, runRow } from '../core/apply-context.ts';
 import { addTimer, removeTimer } from '../core/timers.ts';
 import { markDelayed } from '../core/transitions.ts';
 import type { SerialQueueRow } from '../model/queue-rows.ts';
+import { missedUntilMs } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import { behindEntry, behindPrefix, firstIn, headsOf, idsIn, SECTION } from '../model/run-index.ts';
@@ -171,7 +172,7 @@ function giveTurns(applying: ApplyContext, before: KeyQueue): void {
 
 function giveTurn(applying: ApplyContext, queue: KeyQueue, run: RunRow, recheckFromMs?: number): KeyQueue {
   const { state, loggedMs } = applying;
-  const restoredMs = state.meta.restored?.untilMs ?? 0;
+  const restoredMs = missedUntilMs(state.meta);
   if (run.wait !== undefined) {
     const { isBehind: _isBehind, ...wait } = run.wait;
     setWait(applying, queue.job, run, withRecheck(applying, queue.job, run, wait, recheckFromMs));
