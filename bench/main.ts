@@ -52,6 +52,7 @@ import { runAndWait } from './run-and-wait.ts';
 import type { Scale } from './scale.ts';
 import { outage } from './schedules/outage.ts';
 import { DUE_AT_ONCE_TARGET, SCHEDULE_LOADS, SCHEDULE_TARGETS, schedules } from './schedules/schedules.ts';
+import { ARCHIVE_TARGETS, archive } from './archive.ts';
 import { SCRUB_TARGETS, scrub } from './scrub.ts';
 import { SEARCH_TARGETS, search } from './search.ts';
 import { measureWakeUp } from './wake-up.ts';
@@ -74,6 +75,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['outage', outage],
   ['search', search],
   ['scrub', scrub],
+  ['archive', archive],
   ['format-switch', formatSwitch],
   ['burst', burst],
   ['herd', herd],
@@ -157,6 +159,7 @@ const targets = [
   DUE_AT_ONCE_TARGET,
   ...SEARCH_TARGETS,
   ...SCRUB_TARGETS,
+  ...ARCHIVE_TARGETS,
   ...SOAK_TARGETS,
   ...WORKFLOW_TARGETS,
   ...ENCRYPTION_TARGETS,

@@ -131,6 +131,7 @@ const EXTENDED = {
     about: 'Kafka, RabbitMQ, email, S3, traces and alerts against real servers',
     items: testsOf('brokers'),
     debian: ['default-jre-headless', 'exim4-daemon-light', 'maven', 'python3-pip', 'rabbitmq-server'],
+    conda: { minio: 'minio-server' },
   },
   keycloak: {
     about: "the manual's single sign-on example against a real Keycloak",

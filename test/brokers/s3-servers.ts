@@ -12,7 +12,7 @@ import { type BrokerProcess, startBroker } from './broker.ts';
 
 export interface RealS3 extends BrokerProcess {
   /** The environment variables for a Carillon server. */
-  readonly variables: NodeJS.ProcessEnv;
+  readonly variables: Readonly<Record<string, string>>;
 }
 
 const VERSITY = 'github.com/versity/versitygw/cmd/versitygw@v1.8.0';
@@ -65,6 +65,26 @@ export async function startMoto(): Promise<RealS3> {
   return { ...server, variables: variablesFor(port) };
 }
 
+/** Needs `minio` on the PATH, from conda-forge's `minio-server`. */
+export async function startMinio(bucket: string): Promise<RealS3> {
+  const [directory, port] = [await temporaryDirectory(), await freePort()];
+  await mkdir(join(directory, 'data', bucket), { recursive: true });
+  const server = await startBroker({
+    program: 'minio',
+    args: ['server', '--address', `127.0.0.1:${port}`, join(directory, 'data')],
+    environment: {
+      HOME: directory,
+      MINIO_ROOT_USER: S3_VARIABLES.AWS_ACCESS_KEY_ID,
+      MINIO_ROOT_PASSWORD: S3_VARIABLES.AWS_SECRET_ACCESS_KEY,
+      MINIO_REGION: S3_VARIABLES.AWS_REGION,
+      MINIO_BROWSER: 'off',
+      MINIO_UPDATE: 'off',
+    },
+    ready: /API: http/,
+  });
+  return { ...server, variables: variablesFor(port) };
+}
+
 const run = promisify(execFile);
 
 function cacheOf(name: string): string {
@@ -79,6 +99,6 @@ async function build(cache: string, fill: (staging: string) => Promise<unknown>)
   await rename(staging, cache);
 }
 
-function variablesFor(port: number): NodeJS.ProcessEnv {
+function variablesFor(port: number): RealS3['variables'] {
   return { ...S3_VARIABLES, AWS_ENDPOINT_URL: `http://127.0.0.1:${port}` };
 }

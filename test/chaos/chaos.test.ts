@@ -32,6 +32,7 @@ test('accepted work survives faults, limits, slips and restores, through every i
   t.diagnostic(JSON.stringify(report.coverage['checked']));
   assert.equal(report.coverage['checked']?.['restores'], 2);
   assert.equal(report.coverage['checked']?.['verified-backups'], 3);
+  assert.ok((report.coverage['checked']?.['replayed-hashes'] ?? 0) >= 2);
   for (const fault of FAULTS) {
     await t.test(`the fault ${fault} was injected`, { skip: report.leftOut[fault] }, () => {
       assert.ok(report.faults.some(({ kind, target }) => kind === fault && target !== null));

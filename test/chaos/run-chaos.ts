@@ -24,6 +24,7 @@ import { FAULT_KINDS, planCluster, planFaults } from './faults/plan.ts';
 import type { ChaosOptions } from './options.ts';
 import type { ChaosReport } from './report.ts';
 import { ApprovalLoad } from './workload/approvals.ts';
+import { checkArchive } from './workload/archive.ts';
 import { type Backup, checkBackup, takeBackup, takeIdleBackup } from './workload/backups.ts';
 import type { Coverage } from './workload/coverage.ts';
 import { readFinalState, runRemainingWork } from './workload/drain.ts';
@@ -202,6 +203,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     state = await readFinalState(admin, teams, ledger);
     findings.push(...checkLedger(ledger, state), ...(await approvals.check()), ...(await repairs.check()));
     for (const application of applications) application.kill();
+    for await (const finding of checkArchive(world, backups)) findings.push(finding);
     await cluster.close();
     const hasFailed = (): boolean =>
       violations.length > 0 || findings.some((one) => expectedFailureOf(one) === undefined);

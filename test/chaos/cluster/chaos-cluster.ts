@@ -173,7 +173,8 @@ export class ChaosCluster {
       args,
       prefix: serverNetwork.prefix,
       url: `http://${serverNetwork.host}:${serverNetwork.port}`,
-      environment: number === servers ? this.#clockEnvironment() : {},
+      // Variables rather than flags, which a release without continuous backup would refuse.
+environment: { CARILLON_BACKUP_DIR: join(directory, 'backups'), CARILLON_BACKUP_CONTINUOUS: 'true', ...(number === servers && this.#clockEnvironment()) },
     });
   }
 

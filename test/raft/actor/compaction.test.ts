@@ -58,6 +58,21 @@ test('compaction keeps the entries that follow a snapshot being sent to a follow
   assert.deepEqual(targets, [500, 500, 892]);
 });
 
+test('compaction keeps unarchived entries, unless the log reaches half its size limit or the disk is low', () => {
+  const targetOf = (bytes: number, isDiskLow: boolean): number => {
+    let target = 0;
+    const logStore = { base: { index: 0 }, bytes, compact: (index: number) => (target = index) };
+    const options = { logStore, keepEntries: 8, logBytesMax: BYTES_MAX, isDiskLow: () => isDiskLow };
+    const driver = { options, raft: { state: { log: { applied: 900 }, progress: new Map() } }, whenDone: () => {} };
+    const compaction = new Compaction(driver as never, { lowestIndexNeeded: () => Number.POSITIVE_INFINITY });
+    compaction.retain(300);
+    compaction.consider(900);
+    return target;
+  };
+
+  assert.deepEqual([targetOf(500, false), targetOf(501, false), targetOf(1, true)], [300, 892, 892]);
+});
+
 /** Returns the compaction targets after 15 and 30 idle seconds, for a reopened log of 900 entries whose last 10 fit. */
 function idleTargets(followers: readonly Partial<Progress>[], isDiskLow = false): number[] {
   let target = 0;

@@ -33,6 +33,7 @@ const OUTAGE_MS_MAX = 3_000;
 const ROWS_PER_STEP = 100;
 /** The probability of sending a step's first row in parts, as if it were large. */
 const PARTS_SHARE = 0.1;
+const KEEP_WAITING_SHARE = 0.3;
 const STEP_MS = 30_000;
 const RESTORE_TIMEOUT_MS = 60_000;
 
@@ -83,7 +84,9 @@ async function restoreAfter(
   const firstLevel = Math.max(KNOWN_LEVEL, meta.featureLevel);
   const plan = { ...withoutFaults(lostWorld.plan), firstLevel, outageMsMax: OUTAGE_MS_MAX };
   const world = successorOf(lostWorld, { plan, outageMs: between(random, 1_000, 600_000) });
-  world.invariants.lost = lost;
+  const keepsWaiting = chance(random, KEEP_WAITING_SHARE);
+  // Kept runs may have run in the lost cluster.
+  world.invariants.lost = keepsWaiting ? { ...lost, runs: new Set() } : lost;
   for (const node of world.nodes) node.start();
   const workload = new Workload(world);
   const send = async (step: Step): Promise<boolean> => {
@@ -96,7 +99,7 @@ async function restoreAfter(
     world.startLater(leader, random);
     return isDone;
   };
-  await send({ step: 'begin', level: meta.featureLevel, version: '' });
+  await send({ step: 'begin', level: meta.featureLevel, version: '', ...(keepsWaiting && { keepsWaiting }) });
   for (let from = 0; from < rows.length; from += ROWS_PER_STEP) {
     const [key, written] = rows[from] as RestoredRow;
     const value = JSON.stringify(written);

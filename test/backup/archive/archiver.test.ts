@@ -1,0 +1,156 @@
+import assert from 'node:assert/strict';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { REPLAY_MS_MAX } from '../../../src/backup/archive/archiver.ts';
+import { readSpans } from '../../../src/backup/archive/span.ts';
+import { listTimelines } from '../../../src/backup/archive/timeline.ts';
+import { test } from '../../helpers/slow.ts';
+import { CLUSTER_UUID } from '../../sim/runtime/members.ts';
+import { ArchivedCluster } from './archived-cluster.ts';
+
+const SLOW = { slow: true };
+/** Enough for a review, and for the base backup that it asks for. */
+const REVIEW_TICKS = 23;
+
+test('an idle cluster uploads nothing, and has no lag', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.ship();
+
+  await archived.cluster.runFor(120_000);
+  await archived.tick(2 * REVIEW_TICKS);
+
+  assert.deepEqual([archived.files('base').length, archived.files('log').length], [1, 1]);
+  assert.deepEqual([archived.lagSeconds, archived.archiver.problem], [3, null]);
+});
+
+test('a new leader continues without a base backup, and its segments may overlap', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  const successor = archived.newArchiver();
+  await archived.ship();
+  await archived.tick(1, successor);
+  await archived.ship();
+
+  const last = await archived.enqueue();
+  await archived.tick(2, successor);
+
+  assert.deepEqual([archived.files('base').length, archived.files('log').length], [1, 3]);
+  assert.deepEqual(await archived.replayed(), last);
+  writeFileSync(archived.files('log')[1] ?? '', 'damaged');
+  assert.deepEqual(await archived.replayed(), last);
+});
+
+test('an outage of the store is reported, and the log on disk then fills it in', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  const before = await archived.ship();
+  const archive = join(archived.folder, 'archive');
+  renameSync(archive, `${archive}.away`);
+  writeFileSync(archive, '');
+  // More than the log caches, and than one segment holds.
+  for (let count = 0; count < 170; count += 1) await archived.ship('x'.repeat(60_000));
+  const last = await archived.enqueue();
+  assert.match(archived.archiver.problem ?? '', /more than a minute behind: ENOTDIR/);
+  assert.deepEqual([archived.lagSeconds, archived.retainedAfter], [510, before.index]);
+
+  rmSync(archive);
+  renameSync(`${archive}.away`, archive);
+  await archived.tick(2);
+
+  assert.deepEqual([archived.archiver.problem, archived.files('base').length], [null, 1]);
+  assert.deepEqual(await archived.replayed(), last);
+});
+
+test('a gap starts a base backup, also if the leader that found it took none', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.ship();
+  const lost = await archived.enqueue();
+  archived.compactedIndex = lost.index;
+  archived.archiver = archived.newArchiver({ take: () => Promise.reject(new Error('no snapshot')) });
+  await archived.tick(REVIEW_TICKS);
+  await archived.ship();
+  assert.match(archived.archiver.problem ?? '', /no snapshot/);
+
+  archived.archiver = archived.newArchiver();
+  await archived.tick(2);
+  const last = await archived.ship();
+
+  assert.deepEqual(await archived.replayed(), last);
+  await assert.rejects(archived.replayed({ untilMs: lost.loggedMs }), /is missing.*The archive resumes at/);
+});
+
+for (const kind of ['base', 'log'] as const)
+  test(`a file that vanishes from ${kind}/ starts a base backup`, SLOW, async (t) => {
+    const archived = await ArchivedCluster.start(t);
+    await archived.ship();
+    const last = await archived.ship();
+
+    rmSync(archived.files(kind)[0] ?? '');
+    await archived.tick(REVIEW_TICKS);
+
+    assert.deepEqual(await archived.replayed(), last);
+  });
+
+test('one base backup is taken when a replay would take too long, counted across leaders', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.ship();
+  const [file = ''] = archived.files('log');
+  const text = gunzipSync(readFileSync(file)).toString('latin1');
+  writeFileSync(file, gzipSync(Buffer.from(text.replace(/"replayMs":\d+/, `"replayMs":${REPLAY_MS_MAX}`), 'latin1')));
+  archived.archiver = archived.newArchiver();
+
+  for (let count = 0; count < 5; count += 1) await archived.ship();
+
+  assert.equal(archived.files('base').length, 2);
+});
+
+test('the log is kept back to the oldest scheduled backup, or for backup-log-keep', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  const early = await archived.ship();
+  await archived.ship();
+  await archived.takeScheduled();
+  const between = await archived.ship();
+  await archived.ship();
+  await archived.takeScheduled();
+  const last = await archived.ship();
+
+  await archived.tick(REVIEW_TICKS);
+
+  assert.deepEqual([archived.files('base').length, archived.files('log').length], [0, 3]);
+  assert.deepEqual(await archived.replayed({ untilMs: between.loggedMs }), between);
+  await assert.rejects(archived.replayed({ untilMs: early.loggedMs }), /reaches back only to/);
+  await archived.tick(REVIEW_TICKS, archived.newArchiver({ keepMs: 500 }));
+  assert.deepEqual([archived.files('log').length, (await archived.store.list('carillon-')).length], [1, 2]);
+  assert.deepEqual(await archived.replayed(), last);
+});
+
+test("retention removes a predecessor's timeline, but never another cluster's", SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  const folderOf = (uuid: string): string => join(archived.folder, 'archive', `test.${uuid}`);
+  const ids = async (): Promise<Set<string>> => new Set((await listTimelines(archived.store)).map(({ id }) => id));
+  await archived.ship();
+  for (const uuid of ['former', 'other']) cpSync(folderOf(CLUSTER_UUID), folderOf(uuid), { recursive: true });
+  archived.archiver = archived.newArchiver({ formerUuids: () => ['former'] });
+  await archived.tick(REVIEW_TICKS);
+  assert.equal((await ids()).size, 3);
+
+  await archived.takeScheduled();
+  await archived.tick(REVIEW_TICKS);
+
+  assert.deepEqual(await ids(), new Set([CLUSTER_UUID, 'other']));
+});
+
+for (const [length, entries] of [['shorter', 1], ['longer', 4]] as const)
+  test(`a ${length} history under the same UUID gets its own timeline`, SLOW, async (t) => {
+    const [original, copy] = [await ArchivedCluster.start(t), await ArchivedCluster.start(t)];
+    await original.ship();
+    const originalEnd = await original.ship();
+    for (let count = 0; count < entries; count += 1) await copy.enqueue('other');
+
+    copy.archiver = copy.newArchiver({ store: original.store });
+    await copy.tick(2);
+    const copyEnd = await copy.ship();
+
+    await assert.rejects(original.replayed(), /several timelines: choose one with --timeline\n.*cluster test.*\n.*cluster test/);
+    const ends = (await readSpans(original.store)).map(({ timeline }) => original.replayed({}, timeline.id));
+    assert.deepEqual(await Promise.all(ends), [originalEnd, copyEnd]);
+  });
