@@ -2,7 +2,7 @@
  * All nodes are lost some time after a backup. A new cluster is restored from it while its leaders crash. It knows
  * nothing of the runs after the backup, but must neither repeat them nor reuse an ID. That cluster is lost too, and a
  * second one is restored from the same backup. Backups are requested during this restore, and a third cluster is
- * restored from the first that succeeds.
+ * restored from the first that succeeds. The last restore keeps the waiting runs.
  */
 
 import { partsOfRow } from '../../../src/backup/restorable.ts';
@@ -33,7 +33,6 @@ const OUTAGE_MS_MAX = 3_000;
 const ROWS_PER_STEP = 100;
 /** The probability of sending a step's first row in parts, as if it were large. */
 const PARTS_SHARE = 0.1;
-const KEEP_WAITING_SHARE = 0.3;
 const STEP_MS = 30_000;
 const RESTORE_TIMEOUT_MS = 60_000;
 
@@ -46,11 +45,13 @@ export async function testRestore(lostWorld: World, random: Random): Promise<voi
   const lost = { ...runsStartedBy(lostWorld), uids: jobsIn(rows) };
 
   const first = await restoreAfter(lostWorld, { rows, lost }, random);
-  await restoreWithBackups(first, { rows, lost: mergeLost(lost, first) }, random);
+  const third = await restoreWithBackups(first, { rows, lost: mergeLost(lost, first) }, random);
+  // Kept runs, and the runs that they trigger, may have run already.
+  await restoreAfter(third, { rows, lost: { ...lost, runs: new Set() }, keepsWaiting: true }, random);
 }
 
 /** Servers may reject a backup during a restore. Any backup that they return must be complete and restorable. */
-async function restoreWithBackups(lostWorld: World, backup: Backup, random: Random): Promise<void> {
+async function restoreWithBackups(lostWorld: World, backup: Backup, random: Random): Promise<World> {
   let backupRows: readonly RestoredRow[] | undefined;
   const world = await restoreAfter(lostWorld, backup, random, async (restoring) => {
     // A spare server has no state, and takes seconds to reject the request.
@@ -62,7 +63,7 @@ async function restoreWithBackups(lostWorld: World, backup: Backup, random: Rand
   const uids = jobsIn(rows);
   const missing = backup.lost.uids.filter((uid) => !uids.includes(uid) && !world.invariants.deletedJobs.has(uid));
   check(missing.length === 0, () => `a backup lacks ${missing.length} of ${backup.lost.uids.length} restored jobs`);
-  await restoreAfter(world, { rows, lost: { ...mergeLost(backup.lost, world), uids } }, random);
+  return restoreAfter(world, { rows, lost: { ...mergeLost(backup.lost, world), uids } }, random);
 }
 
 function jobsIn(rows: readonly RestoredRow[]): readonly string[] {
@@ -72,11 +73,12 @@ function jobsIn(rows: readonly RestoredRow[]): readonly string[] {
 interface Backup {
   readonly rows: readonly RestoredRow[];
   readonly lost: LostCluster;
+  readonly keepsWaiting?: true;
 }
 
 async function restoreAfter(
   lostWorld: World,
-  { rows, lost }: Backup,
+  { rows, lost, ...options }: Backup,
   random: Random,
   afterStep?: (world: World) => Promise<void>,
 ): Promise<World> {
@@ -84,9 +86,7 @@ async function restoreAfter(
   const firstLevel = Math.max(KNOWN_LEVEL, meta.featureLevel);
   const plan = { ...withoutFaults(lostWorld.plan), firstLevel, outageMsMax: OUTAGE_MS_MAX };
   const world = successorOf(lostWorld, { plan, outageMs: between(random, 1_000, 600_000) });
-  const keepsWaiting = chance(random, KEEP_WAITING_SHARE);
-  // Kept runs may have run in the lost cluster.
-  world.invariants.lost = keepsWaiting ? { ...lost, runs: new Set() } : lost;
+  world.invariants.lost = lost;
   for (const node of world.nodes) node.start();
   const workload = new Workload(world);
   const send = async (step: Step): Promise<boolean> => {
@@ -99,7 +99,7 @@ async function restoreAfter(
     world.startLater(leader, random);
     return isDone;
   };
-  await send({ step: 'begin', level: meta.featureLevel, version: '', ...(keepsWaiting && { keepsWaiting }) });
+  await send({ step: 'begin', level: meta.featureLevel, version: '', ...options });
   for (let from = 0; from < rows.length; from += ROWS_PER_STEP) {
     const [key, written] = rows[from] as RestoredRow;
     const value = JSON.stringify(written);
