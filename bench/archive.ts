@@ -46,14 +46,20 @@ export async function archive({ scale, progress, startNode }: BenchContext): Pro
     const { runs, results } = await measureLoad(nodes, 1_000 * (scale.loadSeconds ?? LOAD_SECONDS));
     await closeNodes();
     progress.step('archive: replay');
-    return [...results, ...(await measureReplay(directory, runs))].map((result) => ({ benchmark: BENCHMARK, ...result }));
+    return [...results, ...(await measureReplay(directory, runs))].map((result) => ({
+      benchmark: BENCHMARK,
+      ...result,
+    }));
   } finally {
     await closeNodes();
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
-async function measureLoad(nodes: readonly NodeProcess[], loadMs: number): Promise<{ runs: number; results: Result[] }> {
+async function measureLoad(
+  nodes: readonly NodeProcess[],
+  loadMs: number,
+): Promise<{ runs: number; results: Result[] }> {
   const sides = await Promise.all(nodes.map(openQueue));
   const load = async (forMs: number): Promise<number> => {
     let runs = 0;
@@ -83,9 +89,12 @@ async function openQueue({ urls }: NodeProcess): Promise<{ round(): Promise<unkn
   const client = await connect([...urls], { note: () => {} });
   const queue = await client.queue('mail');
   let [sent, handled, onDone] = [0, 0, (): void => {}];
-  queue.work(async () => {
-    if (++handled % RUNS_PER_ROUND === 0) onDone();
-  }, { slots: 100 });
+  queue.work(
+    async () => {
+      if (++handled % RUNS_PER_ROUND === 0) onDone();
+    },
+    { slots: 100 },
+  );
   const produce = async (until: number): Promise<void> => {
     while (sent < until) await queue.enqueue({ customer: sent++, template: 'order-confirmation' });
   };
@@ -107,8 +116,12 @@ async function measureReplay(place: string, runs: number): Promise<Result[]> {
   if (baseIndex > 100) throw new Error('a backup was taken during the load, so a replay would not cover all runs');
   let [estimateMs, storedBytes, peakBytes] = [0, 0, 0];
   for await (const entries of readLog(timeline, baseIndex, lastIndex))
-    estimateMs += estimateReplayMs({ entries: entries.length, bytes: entries.reduce((sum, { data }) => sum + data.length, 0) });
-  for (const folder of await timeline.folders()) for (const { bytes } of await timeline.segments(folder)) storedBytes += bytes;
+    estimateMs += estimateReplayMs({
+      entries: entries.length,
+      bytes: entries.reduce((sum, { data }) => sum + data.length, 0),
+    });
+  for (const folder of await timeline.folders())
+    for (const { bytes } of await timeline.segments(folder)) storedBytes += bytes;
   const [program = '', ...args] = carillon();
   const startedMs = performance.now();
   const replaying = promisify(execFile)(program, [...args, 'backup', 'show', place]);
@@ -118,7 +131,16 @@ async function measureReplay(place: string, runs: number): Promise<Result[]> {
   await replaying.finally(() => clearInterval(sampler));
   const maxMs = performance.now() - startedMs;
   return [
-    { label: 'replayed runs', measures: { perSecond: (1_000 * runs) / maxMs, maxMs, count: runs, megabytes: peakBytes / 1e6, writtenBytes: storedBytes / runs } },
+    {
+      label: 'replayed runs',
+      measures: {
+        perSecond: (1_000 * runs) / maxMs,
+        maxMs,
+        count: runs,
+        megabytes: peakBytes / 1e6,
+        writtenBytes: storedBytes / runs,
+      },
+    },
     { label: 'replayed entries', measures: { perSecond: (1_000 * (lastIndex - baseIndex)) / maxMs } },
     { label: ESTIMATE_LABEL, measures: { ratio: maxMs / estimateMs } },
   ];

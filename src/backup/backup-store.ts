@@ -10,6 +10,15 @@ export interface BackupStore {
   remove(name: string): Promise<void>;
 }
 
+/** A store with folders, which `put` creates as needed. */
+export interface TreeStore extends BackupStore {
+  at(folder: string): TreeStore;
+  /** The names of the direct subfolders. */
+  folders(): Promise<readonly string[]>;
+  /** Removes this folder if it is empty. */
+  removeFolder(): Promise<void>;
+}
+
 export interface PutOptions {
   /** Throws `NameTakenError` instead of replacing a file. */
   readonly isExclusive?: boolean;

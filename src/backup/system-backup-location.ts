@@ -1,14 +1,14 @@
 /** Opens a backup location, which may be local or in S3. */
 import { createReadStream } from 'node:fs';
 import { CodedError } from '../base/errors.ts';
-import type { BackupStore } from './backup-store.ts';
+import type { TreeStore } from './backup-store.ts';
 import { openFolderStore } from './system-folder-store.ts';
 import { isS3, openS3Store, readS3File } from './system-s3-store.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 
 /** `location` is a directory or `s3://bucket/prefix`. */
-export function openStore(location: string): BackupStore {
+export function openStore(location: string): TreeStore {
   return isS3(location) ? openS3Store(location, process.env) : openFolderStore(location);
 }
 

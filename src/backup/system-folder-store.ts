@@ -1,20 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import { createReadStream, rmSync } from 'node:fs';
-import { link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { link, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { syncDirectory } from '../store/system-sync.ts';
-import { type BackupStore, NameTakenError, type PutOptions, type StoredFile } from './backup-store.ts';
+import { NameTakenError, type PutOptions, type StoredFile, type TreeStore } from './backup-store.ts';
 
 /** A partial file this old was left by a killed process, and is deleted. */
 const ABANDONED_AFTER_MS = 24 * 3_600_000;
 
 /** Stores backups in a directory, which servers may share. It is created with the first backup. */
-export function openFolderStore(path: string): BackupStore {
+export function openFolderStore(path: string, root = resolve(path)): TreeStore {
   const folder = resolve(path);
   const list = async (prefix: string): Promise<StoredFile[]> => {
     const files: StoredFile[] = [];
     // Stat the files one at a time: if the directory hangs, each call blocks one of the process's four I/O threads.
-    for (const name of await namesIn(folder)) {
+    for (const name of (await readdir(folder).catch(ignoring('ENOENT'))) ?? []) {
       if (!name.startsWith(prefix)) continue;
       // Another server may be deleting old backups.
       const found = await stat(join(folder, name)).catch(() => undefined);
@@ -25,8 +25,20 @@ export function openFolderStore(path: string): BackupStore {
   return {
     place: folder,
     list,
+    at: (name) => openFolderStore(join(folder, name), root),
+    async folders() {
+      const entries = await readdir(folder, { withFileTypes: true }).catch(ignoring('ENOENT'));
+      return (entries ?? []).filter((entry) => !entry.isFile()).map(({ name }) => name);
+    },
+    removeFolder: () =>
+      removeAbandoned(folder)
+        .then(() => rmdir(folder))
+        .catch(ignoring('ENOENT', 'ENOTEMPTY')),
     async put(name, bytes, signal, options) {
-      await mkdir(folder, { recursive: true, mode: 0o700 });
+      const created = await mkdir(folder, { recursive: true, mode: 0o700 });
+      // A power loss must not take a new folder of the archive with it.
+      for (let level = folder; level !== root && level.length >= (created?.length ?? Infinity); level = dirname(level))
+        await syncDirectory(dirname(level));
       await removeAbandoned(folder);
       const fill = async (write: (chunk: Uint8Array) => Promise<void>): Promise<number> => {
         let written = 0;
@@ -44,13 +56,10 @@ export function openFolderStore(path: string): BackupStore {
   };
 }
 
-async function namesIn(folder: string): Promise<string[]> {
-  try {
-    return await readdir(folder);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw error;
-  }
+function ignoring(...codes: readonly string[]): (error: NodeJS.ErrnoException) => undefined {
+  return (error) => {
+    if (!codes.includes(error.code ?? '')) throw error;
+  };
 }
 
 async function removeAbandoned(folder: string): Promise<void> {

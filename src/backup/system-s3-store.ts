@@ -1,6 +1,6 @@
 /** Stores and reads backups in S3 or a compatible object store. Large files use multipart uploads. */
 import { CodedError } from '../base/errors.ts';
-import type { BackupStore, PutOptions, StoredFile } from './backup-store.ts';
+import type { PutOptions, StoredFile, TreeStore } from './backup-store.ts';
 import { elementsOf, requestS3, type S3Account } from './system-s3-request.ts';
 
 /** Each part is buffered in memory. S3 allows 10,000 parts of at least 5 MiB. */
@@ -17,7 +17,7 @@ export function missingForS3(location: string, environment: NodeJS.ProcessEnv): 
 }
 
 /** `location` is `s3://bucket/prefix`. */
-export function openS3Store(location: string, environment: NodeJS.ProcessEnv, partBytes = PART_BYTES): BackupStore {
+export function openS3Store(location: string, environment: NodeJS.ProcessEnv, partBytes = PART_BYTES): TreeStore {
   const { account, path } = parseS3Location(location, environment);
   const prefix = path === '' ? '' : `${path}/`;
   const put = async (
@@ -59,18 +59,22 @@ export function openS3Store(location: string, environment: NodeJS.ProcessEnv, pa
   };
   return {
     place: `s3://${location.slice('s3://'.length)}`,
+    at: (folder) => openS3Store(`${location.replace(/\/+$/, '')}/${folder}`, environment, partBytes),
+    async folders() {
+      const paths: string[] = [];
+      for await (const text of listPages(account, { prefix, delimiter: '/' }))
+        paths.push(...elementsOf(text, 'Prefix'));
+      // The response also repeats the requested prefix.
+      return paths.map((found) => found.slice(prefix.length, -1)).filter((name) => name !== '');
+    },
+    // A folder exists only as a prefix of its objects.
+    removeFolder: async () => {},
     async list(namePrefix) {
       const files: StoredFile[] = [];
-      let token: string | undefined;
-      for (let page = 0; page < PAGES_MAX; page += 1) {
-        const more = token === undefined ? {} : { 'continuation-token': token };
-        const query = { 'list-type': '2', prefix: `${prefix}${namePrefix}`, ...more };
-        const text = String((await requestS3(account, { method: 'GET', key: '', query })).body);
+      for await (const text of listPages(account, { prefix: `${prefix}${namePrefix}` })) {
         const sizes = elementsOf(text, 'Size').map(Number);
         for (const [at, key] of elementsOf(text, 'Key').entries())
           files.push({ name: key.slice(prefix.length), bytes: sizes[at] ?? 0 });
-        token = elementsOf(text, 'NextContinuationToken')[0];
-        if (token === undefined) break;
       }
       return files;
     },
@@ -88,6 +92,17 @@ export function openS3Store(location: string, environment: NodeJS.ProcessEnv, pa
       await requestS3(account, { method: 'DELETE', key: `${prefix}${name}` });
     },
   };
+}
+
+async function* listPages(account: S3Account, filter: Readonly<Record<string, string>>): AsyncGenerator<string> {
+  let token: string | undefined;
+  for (let page = 0; page < PAGES_MAX; page += 1) {
+    const query = { 'list-type': '2', ...filter, ...(token !== undefined && { 'continuation-token': token }) };
+    const text = String((await requestS3(account, { method: 'GET', key: '', query })).body);
+    yield text;
+    token = elementsOf(text, 'NextContinuationToken')[0];
+    if (token === undefined) return;
+  }
 }
 
 /**

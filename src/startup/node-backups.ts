@@ -1,12 +1,14 @@
 /** A server's use of `backup-dir`: the schedule, the watch for other clusters' backups, and the report for `doctor`. */
 import type { BackupReport } from '../api/doctor/node-report.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
-import type { BackupStore } from '../backup/backup-store.ts';
+import type { TreeStore } from '../backup/backup-store.ts';
 import { BackupCatalog } from '../backup/catalog.ts';
 import { type ForeignBackups, judgeForeignBackups } from '../backup/foreign-backups.ts';
+import { limitedStore } from '../backup/limited-store.ts';
 import { type ScheduleOptions, startBackupSchedule } from '../backup/schedule.ts';
 import { packBackup } from '../backup/state-items.ts';
 import { openStore } from '../backup/system-backup-location.ts';
+import { isS3 } from '../backup/system-s3-store.ts';
 import type { Timer } from '../base/clock.ts';
 import type { FormerCluster } from '../scheduler/state/model/meta-fields.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
@@ -29,7 +31,7 @@ const WATCH_MS_MAX = 5 * 60_000;
 const SKEW_MS_MAX = 60_000;
 
 export class NodeBackups {
-  readonly store: BackupStore;
+  readonly store: TreeStore;
   readonly catalog: BackupCatalog;
   /** Undefined until the location has been listed. */
   foreign: ForeignBackups | null | undefined;
@@ -43,7 +45,8 @@ export class NodeBackups {
     const formerClusters = (): readonly FormerCluster[] =>
       reader.get(keys.meta)?.formerClusters ?? formerUuids.map((former) => ({ uuid: former, index: Infinity }));
     this.#options = options;
-    this.store = openStore(settings.backupDir);
+    const store = openStore(settings.backupDir);
+    this.store = settings.backupContinuous && !isS3(settings.backupDir) ? limitedStore(store) : store;
     this.catalog = new BackupCatalog(this.store, { cluster: settings.cluster, uuid, formerClusters });
     this.#startedMs = clock.now();
     this.#startedEmpty = !this.#hadJobs();

@@ -13,7 +13,9 @@ import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { NodeBackups } from './node-backups.ts';
 import { openServerSurvey, type SurveyMember } from './node-survey.ts';
 
-interface NodeProblemsOptions extends Pick<ProblemWatchOptions, 'reader'>, Pick<QuorumWatchOptions, 'self' | 'disk'> {
+interface NodeProblemsOptions
+  extends Pick<ProblemWatchOptions, 'reader' | 'archiveLag'>,
+    Pick<QuorumWatchOptions, 'self' | 'disk'> {
   readonly context: ApiContext;
   readonly sender: NotificationSender;
   readonly member: SurveyMember | undefined;
@@ -45,6 +47,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const problems = new ProblemWatch({
     ...{ backend, reader, clock, makeRequestId, survey },
     servers: async () => (await clusterStatus(context)).servers,
+    archiveLag: options.archiveLag,
     backupFailure: () => backupFailure,
     foreignBackups: () => (options.backups === undefined ? null : options.backups.foreign),
   });

@@ -167,6 +167,16 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
           uuid: node.self.clusterUuid,
           formerUuids: (await readIdentity(disk))?.formerUuids ?? [],
         });
+  const archiver =
+    backups !== undefined && settings.backupContinuous
+      ? (await import('./node-archive.ts')).createArchiver({
+          ...scraping,
+          settings,
+          node,
+          backups,
+          log: log.with({ node: settings.nodeName }),
+        })
+      : undefined;
   const access = createAccess(options, backend, node.system.clock);
   const certificates = { http: renewal.certificate, cluster: options.issued ?? null };
   const outlook = openOutlook({
@@ -222,6 +232,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     }),
     access,
     diskUsage: outlook.diskUsage,
+    ...(backups && archiver && { archiveLocation: backups.store.place }),
     refused: (refusal) => {
       logRefusal(refusal);
       refusals.add(refusal);
@@ -275,15 +286,17 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
         ...{ context, reader, sender, disk, member: options.member, log: nodeLog },
         self: { node: node.self.node, name: settings.nodeName },
         backups,
+        archiveLag: () => (archiver === undefined ? null : archiver.problem),
         report: () => ({ ...outlook.latest(), damage: node.damage() }),
       });
       const endBackups = backups?.start(problems);
+      archiver?.start();
       return async () => {
         attention.stop();
         problems.stop();
         endOutlook();
         endBackups?.();
-        await Promise.all([endLogWatch(), endPushing(), endTracing?.()]);
+        await Promise.all([endLogWatch(), endPushing(), endTracing?.(), archiver?.stop()]);
         await endFacts();
       };
     },

@@ -92,13 +92,18 @@ export async function startS3Server(): Promise<S3Server> {
   const listText = (path: string, query: URLSearchParams): string => {
     const bucket = path.replace(/\/$/, '');
     const from = Number(query.get('continuation-token') ?? 0);
-    const entries = [...objects.keys()]
-      .filter((key) => key.startsWith(`${bucket}/${query.get('prefix') ?? ''}`))
+    const prefix = `${bucket}/${query.get('prefix') ?? ''}`;
+    const listed = [...objects.keys()]
+      .filter((key) => key.startsWith(prefix))
       .sort()
       .map((key) => {
+        const slash = query.has('delimiter') ? key.indexOf('/', prefix.length) : -1;
+        if (slash >= 0)
+          return `<CommonPrefixes><Prefix>${escapeXml(key.slice(bucket.length + 1, slash + 1))}</Prefix></CommonPrefixes>`;
         const size = objects.get(key)?.length;
         return `<Contents><Key>${escapeXml(key.slice(bucket.length + 1))}</Key><Size>${size}</Size></Contents>`;
       });
+    const entries = [...new Set(listed)];
     const next =
       from + LIST_MAX < entries.length ? `<NextContinuationToken>${from + LIST_MAX}</NextContinuationToken>` : '';
     return `<?xml version="1.0"?><ListBucketResult>${next}${entries.slice(from, from + LIST_MAX).join('')}</ListBucketResult>`;

@@ -73,15 +73,24 @@ export async function checkTotalLoss(t: TestContext, store: TestStore, backlog: 
 
 async function startCluster(t: TestContext, { location, variables }: TestStore): Promise<Cluster> {
   const settings = { ...variables, CARILLON_BACKUP_DIR: location, CARILLON_BACKUP_CONTINUOUS: 'true' };
-  const cluster = await Cluster.start({ command: ['env', ...Object.entries(settings).map((pair) => pair.join('=')), ...MAIN_COMMAND] });
+  const cluster = await Cluster.start({
+    command: ['env', ...Object.entries(settings).map((pair) => pair.join('=')), ...MAIN_COMMAND],
+  });
   t.after(() => cluster.close());
   await cluster.untilNewestLevel();
   for (const name of ['backlog', 'load'])
-    await cluster.call('POST', '/v1/jobs', { body: { name, schedule: '@manually', executor: 'worker', max_backlog: 1e6 }, status: 201 });
-  await until('the archive has started', async () => {
-    const { code } = await carillon(['backup', 'show', location], variables);
-    return code === 0 || undefined;
-  }, WAIT_MS_MAX);
+    await cluster.call('POST', '/v1/jobs', {
+      body: { name, schedule: '@manually', executor: 'worker', max_backlog: 1e6 },
+      status: 201,
+    });
+  await until(
+    'the archive has started',
+    async () => {
+      const { code } = await carillon(['backup', 'show', location], variables);
+      return code === 0 || undefined;
+    },
+    WAIT_MS_MAX,
+  );
   return cluster;
 }
 
@@ -91,7 +100,10 @@ async function lagOf(cluster: Cluster): Promise<number> {
 }
 
 async function fill(cluster: Cluster, count: number): Promise<void> {
-  const client = await connect([...cluster.servers.values()].map(({ url }) => url), { note: () => {} });
+  const client = await connect(
+    [...cluster.servers.values()].map(({ url }) => url),
+    { note: () => {} },
+  );
   for (let first = 0; first < count; first += RUNS_PER_REQUEST) {
     const length = Math.min(RUNS_PER_REQUEST, count - first);
     await client.getQueue('backlog').enqueueMany(Array.from({ length }, (_none, at) => ({ payload: first + at })));
@@ -138,7 +150,9 @@ class Load {
   async #write(cluster: Cluster): Promise<void> {
     for (let payload = 0; !this.#isStopped; payload += 1) {
       const [server] = cluster.servers.values();
-      const reply = await server?.call('POST', '/v1/jobs/load/run?wait=false', { body: { payload } }).catch(() => undefined);
+      const reply = await server
+        ?.call('POST', '/v1/jobs/load/run?wait=false', { body: { payload } })
+        .catch(() => undefined);
       if (reply?.status === 202) {
         this.#latestMs = performance.now();
         this.acknowledgedMs.set(payload, this.#latestMs);

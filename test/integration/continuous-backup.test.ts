@@ -17,7 +17,11 @@ describe('the loss of all servers costs at most ten seconds of writes', { concur
     };
     await setAvailable(true);
 
-    await checkTotalLoss(t, { location, variables: {}, setAvailable }, bySize({ quick: 1_000, all: 1_000, long: 100_000 }));
+    await checkTotalLoss(
+      t,
+      { location, variables: {}, setAvailable },
+      bySize({ quick: 1_000, all: 1_000, long: 100_000 }),
+    );
   });
 
   test('with an archive in S3', async (t) => {

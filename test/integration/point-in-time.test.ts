@@ -14,18 +14,29 @@ async function cli(node: DevNode, ...words: string[]): Promise<string> {
 }
 
 async function untilRuns(node: DevNode, job: string, phase: string, count: number): Promise<void> {
-  await until(`${job} has ${count} ${phase}`, async () => {
-    const { body } = await node.call('GET', `/v1/runs?job=${job}&consistent=true&phase=${phase}`);
-    return (body['items'] as unknown[]).length === count || undefined;
-  }, 60_000);
+  await until(
+    `${job} has ${count} ${phase}`,
+    async () => {
+      const { body } = await node.call('GET', `/v1/runs?job=${job}&consistent=true&phase=${phase}`);
+      return (body['items'] as unknown[]).length === count || undefined;
+    },
+    60_000,
+  );
 }
 
 function untilBase(node: DevNode): Promise<true> {
-  return until('the archive has a base backup', async () => /a base backup is in|backup carillon-/.test(node.log()) || undefined);
+  return until(
+    'the archive has a base backup',
+    async () => /a base backup is in|backup carillon-/.test(node.log()) || undefined,
+  );
 }
 
 test('an archive is read as of a time, and a recovery starts another timeline', async (t) => {
-  const [place, scratch, cluster] = await Promise.all([temporaryDirectory(), temporaryDirectory(), Cluster.create({ expect: 1 })]);
+  const [place, scratch, cluster] = await Promise.all([
+    temporaryDirectory(),
+    temporaryDirectory(),
+    Cluster.create({ expect: 1 }),
+  ]);
   t.after(() => cluster.close());
   const server = await cluster.startServer('s1', ['--backup-dir', place, '--backup-continuous']);
   const show = (...flags: string[]) => carillon(['backup', 'show', place, '--jobs', ...flags], { TMPDIR: scratch });
@@ -55,10 +66,16 @@ test('an archive is read as of a time, and a recovery starts another timeline', 
   const [, id = ''] = /several timelines.*\n {2}(\S+) .*\n {2}\S+ /.exec(error) ?? assert.fail(error);
   assert.ok((await show('--timeline', id.slice(0, 8))).out.includes(id));
   assert.ok((await cli(recovered, 'backup', 'list', place)).includes(`${id}  cluster ${cluster.name}, from`));
-  await until('the recovery is over', async () => (await recovered.call('DELETE', '/v1/jobs/last')).status === 200 || undefined);
+  await until(
+    'the recovery is over',
+    async () => (await recovered.call('DELETE', '/v1/jobs/last')).status === 200 || undefined,
+  );
   await cli(recovered, 'restore', place, '--jobs-only', '--as-of', time);
   assert.equal((await recovered.call('GET', '/v1/jobs/second')).status, 200);
-  assert.deepEqual((await readdir(scratch)).filter((name) => name.startsWith('carillon-verify-')), []);
+  assert.deepEqual(
+    (await readdir(scratch)).filter((name) => name.startsWith('carillon-verify-')),
+    [],
+  );
 });
 
 test('backup-continuous requires backup-dir', async () => {

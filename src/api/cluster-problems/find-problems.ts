@@ -34,6 +34,8 @@ export interface WatchedFacts {
   readonly backupFailure: string | null | undefined;
   /** Undefined until this leader knows. */
   readonly foreignBackups: ForeignBackups | null | undefined;
+  /** Why continuous backup is behind; null if it is not or is off, and undefined until this leader knows. */
+  readonly archiveLag: string | null | undefined;
   /** Servers forget the use of a token when they restart, so their reports cannot end its problem. */
   readonly mayBeInUse: (token: string) => boolean;
 }
@@ -58,6 +60,7 @@ function* clusterFindings({
   loggedAheadMs,
   backupFailure,
   foreignBackups,
+  archiveLag,
 }: WatchedFacts): Generator<Finding> {
   if (shortage !== undefined) {
     const text = `disk space is low, so new jobs and runs are refused with 507 (free: ${shortageText(shortage)})`;
@@ -68,6 +71,8 @@ function* clusterFindings({
     yield { kind: 'stalled-clock', subject: '', text: detail, advice: advice ?? '' };
   if (foreignBackups?.isProblem === true)
     yield { kind: 'foreign-backups', subject: '', text: foreignBackups.text, advice: foreignBackups.advice };
+  if (typeof archiveLag === 'string')
+    yield { kind: 'archive-lag', subject: '', text: archiveLag, advice: 'Fix the cause. The leader keeps trying.' };
   if (typeof backupFailure === 'string')
     yield {
       kind: 'failed-backup',
@@ -115,6 +120,7 @@ export function isGone({ kind, subject }: ProblemName, facts: WatchedFacts): boo
     expiry: () => facts.servers.every(({ reply }) => reply?.report.expiring !== undefined),
     'stalled-clock': () => true,
     'foreign-backups': () => facts.foreignBackups !== undefined,
+    'archive-lag': () => facts.archiveLag === null,
     'failed-backup': () => facts.backupFailure === null,
     damage: () => own.every(({ reply }) => reply !== undefined),
   };

@@ -27,6 +27,7 @@ export interface ProblemWatchOptions {
   /** Collects `BriefReport`s, including this server's. */
   readonly survey: Survey;
   readonly foreignBackups: () => WatchedFacts['foreignBackups'];
+  readonly archiveLag: () => WatchedFacts['archiveLag'];
   readonly backupFailure: () => WatchedFacts['backupFailure'];
 }
 
@@ -91,6 +92,7 @@ export class ProblemWatch {
       loggedAheadMs: loggedMs - clock.now(),
       // An older leader fails on an episode whose kind it does not know.
       foreignBackups: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.foreignBackups() : null,
+      archiveLag: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.archiveLag() : null,
       backupFailure: backupFailure(),
       mayBeInUse: (token) => mayBeInUse(reader, token, clock.now()),
     };

@@ -48,9 +48,11 @@ export async function openShipper(options: ShipperOptions, startedMs: number): P
     );
     return new Shipper(options, branch, own.appliedIndex);
   }
-  const shipper = new Shipper(options, timeline, index < 0 ? own.appliedIndex : index);
+  // A base backup may have closed a gap after the last segment.
+  const after = own.type === 'exported' ? index : Math.max(index, baseIndex);
+  const shipper = new Shipper(options, timeline, after < 0 ? own.appliedIndex : after);
   shipper.baseIndex = baseIndex;
-  shipper.unbrokenAfter = segment?.unbrokenAfter ?? shipper.index;
+  shipper.unbrokenAfter = after === index && segment !== undefined ? segment.unbrokenAfter : shipper.index;
   shipper.replayMs = segment?.replayMs ?? 0;
   return shipper;
 }

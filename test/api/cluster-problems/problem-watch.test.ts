@@ -16,6 +16,7 @@ class World {
   readonly machine = new Machine();
   readonly servers = new Map<string, BriefReport | 'down' | 'silent'>(NAMES.map((name) => [name, HEALTHY]));
   backupFailure: string | null | undefined = null;
+  archiveLag: WatchedFacts['archiveLag'] = null;
   foreignBackups: WatchedFacts['foreignBackups'] = null;
   submissions = 0;
   #watch = this.#newWatch();
@@ -68,6 +69,7 @@ class World {
             typeof report === 'string' ? [] : [[node, { report, aheadMs: 0, errorMs: 0 }]],
           ),
         ),
+      archiveLag: () => this.archiveLag,
       foreignBackups: () => this.foreignBackups,
       backupFailure: () => this.backupFailure,
     });
@@ -102,6 +104,18 @@ test("another cluster's backups are a problem from level 15, until they are only
   world.foreignBackups = { isProblem: false, text: 'leftovers', advice: '' };
 
   assert.deepEqual(await world.pass(60), ['-foreign-backups']);
+});
+
+test('a lagging archive is a problem until a leader knows that it has caught up', async () => {
+  const world = new World();
+  world.archiveLag = 'the store is slow';
+
+  assert.deepEqual(await world.pass(60), ['+archive-lag']);
+  world.archiveLag = undefined;
+  assert.deepEqual(await world.pass(60), []);
+  world.archiveLag = null;
+
+  assert.deepEqual(await world.pass(60), ['-archive-lag']);
 });
 
 test('rolling restarts are not reported', async () => {

@@ -56,6 +56,8 @@ export class ArchivedCluster {
     const archived = new ArchivedCluster(mkdtempSync(join(tmpdir(), 'carillon-archive-')));
     t.after(() => rmSync(archived.folder, { recursive: true, force: true }));
     await archived.cluster.start();
+    // A new leader writes entries of its own.
+    await archived.cluster.runFor(6_000);
     await archived.call('PUT', 'queues/mail', {});
     await archived.tick(3);
     return archived;
@@ -81,11 +83,13 @@ export class ArchivedCluster {
       take: async () => this.#items(),
       retainLog: (after) => {
         this.retainedAfter = after;
-        cluster.server.running?.consensus?.raft.send({ type: "retain", after });
+        cluster.server.running?.consensus?.raft.send({ type: 'retain', after });
       },
       exportLog: async (after) => {
         const raft = cluster.server.running?.consensus?.raft ?? assert.fail();
-        const outcome = await cluster.settled(askPromise(raft, { type: 'export', after: after < this.compactedIndex ? -1 : after }, 1_000));
+        const outcome = await cluster.settled(
+          askPromise(raft, { type: 'export', after: after < this.compactedIndex ? -1 : after }, 1_000),
+        );
         return outcome.type === 'answer' ? (outcome.answer as ExportAnswer) : assert.fail(outcome.message);
       },
       ...overrides,
@@ -126,7 +130,9 @@ export class ArchivedCluster {
 
   files(kind: 'base' | 'log'): string[] {
     const paths = readdirSync(this.folder, { recursive: true, encoding: 'utf8' }).sort();
-    return paths.filter((path) => path.includes(`/${kind}/`) && path.endsWith('.gz')).map((path) => join(this.folder, path));
+    return paths
+      .filter((path) => path.includes(`/${kind}/`) && path.endsWith('.gz'))
+      .map((path) => join(this.folder, path));
   }
 
   async span(timeline?: string): Promise<Span> {

@@ -139,7 +139,10 @@ test("retention removes a predecessor's timeline, but never another cluster's", 
   assert.deepEqual(await ids(), new Set([CLUSTER_UUID, 'other']));
 });
 
-for (const [length, entries] of [['shorter', 1], ['longer', 4]] as const)
+for (const [length, entries] of [
+  ['shorter', 1],
+  ['longer', 4],
+] as const)
   test(`a ${length} history under the same UUID gets its own timeline`, SLOW, async (t) => {
     const [original, copy] = [await ArchivedCluster.start(t), await ArchivedCluster.start(t)];
     await original.ship();
@@ -150,7 +153,10 @@ for (const [length, entries] of [['shorter', 1], ['longer', 4]] as const)
     await copy.tick(2);
     const copyEnd = await copy.ship();
 
-    await assert.rejects(original.replayed(), /several timelines: choose one with --timeline\n.*cluster test.*\n.*cluster test/);
+    await assert.rejects(
+      original.replayed(),
+      /several timelines: choose one with --timeline\n.*cluster test.*\n.*cluster test/,
+    );
     const ends = (await readSpans(original.store)).map(({ timeline }) => original.replayed({}, timeline.id));
     assert.deepEqual(await Promise.all(ends), [originalEnd, copyEnd]);
   });

@@ -28,7 +28,11 @@ const DAMAGES: Readonly<Record<string, (file: string) => void>> = {
   missing: (file) => rmSync(file),
   empty: (file) => truncateSync(file),
   truncated: (file) => truncateSync(file, 60),
-  changed: (file) => writeFileSync(file, readFileSync(file).map((byte, at) => (at === 90 ? byte ^ 1 : byte))),
+  changed: (file) =>
+    writeFileSync(
+      file,
+      readFileSync(file).map((byte, at) => (at === 90 ? byte ^ 1 : byte)),
+    ),
 };
 
 for (const [kind, damage] of Object.entries(DAMAGES))
@@ -40,14 +44,18 @@ for (const [kind, damage] of Object.entries(DAMAGES))
     damage(file);
 
     const message = await archived.replayed().then(() => '', String);
-    assert.ok(message.includes(kind === 'missing' ? `entries ${index} to ${index} is missing` : `${file} is damaged`), message);
+    assert.ok(
+      message.includes(kind === 'missing' ? `entries ${index} to ${index} is missing` : `${file} is damaged`),
+      message,
+    );
     assert.ok(message.includes(`--as-of ${writeInstant(intact.loggedMs)} `), message);
     assert.deepEqual(await archived.replayed({ untilMs: intact.loggedMs }), intact);
   });
 
 test('a replay passes over a damaged base backup', SLOW, async (t) => {
   const archived = await ArchivedCluster.start(t);
-  await archived.ship();
+  // Large enough for its head to be read before the damage is found.
+  for (let count = 0; count < 10; count += 1) await archived.ship('hello'.repeat(10_000));
   const file = join(archived.folder, await archived.takeScheduled());
   const last = await archived.ship();
 

@@ -174,7 +174,11 @@ export class ChaosCluster {
       prefix: serverNetwork.prefix,
       url: `http://${serverNetwork.host}:${serverNetwork.port}`,
       // Variables rather than flags, which a release without continuous backup would refuse.
-environment: { CARILLON_BACKUP_DIR: join(directory, 'backups'), CARILLON_BACKUP_CONTINUOUS: 'true', ...(number === servers && this.#clockEnvironment()) },
+      environment: {
+        CARILLON_BACKUP_DIR: join(directory, 'backups'),
+        CARILLON_BACKUP_CONTINUOUS: 'true',
+        ...(number === servers && this.#clockEnvironment()),
+      },
     });
   }
 

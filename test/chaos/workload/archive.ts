@@ -10,7 +10,10 @@ import type { Backup } from './backups.ts';
 import type { World } from './team.ts';
 
 /** Call this while the cluster is running and healthy. */
-export async function* checkArchive({ directory, build, coverage, admin }: World, backups: readonly Backup[]): AsyncGenerator<Finding> {
+export async function* checkArchive(
+  { directory, build, coverage, admin }: World,
+  backups: readonly Backup[],
+): AsyncGenerator<Finding> {
   const { archive } = await admin.read<{ readonly archive?: string }>('/v1/cluster');
   // Earlier builds have no continuous backup.
   if (archive === undefined) return;
@@ -24,11 +27,23 @@ export async function* checkArchive({ directory, build, coverage, admin }: World
     });
     if (bases.every((index) => index > head.index)) continue;
     const copy = join(directory, `${name}-replayed.jsonl.gz`);
-    const { code, error } = await runCli(build, admin.options.servers[0]?.spec.url ?? '', '', ['backup', copy, '--from', archive, '--as-of', `entry:${head.index}`]);
+    const { code, error } = await runCli(build, admin.options.servers[0]?.spec.url ?? '', '', [
+      'backup',
+      copy,
+      '--from',
+      archive,
+      '--as-of',
+      `entry:${head.index}`,
+    ]);
     // A full disk, a snapshot or an upgrade can leave a gap, which a later base backup must have closed.
     if (name === 'backup-under-faults' && /is missing.*The archive resumes/.test(error)) continue;
     const found = code === 0 ? (await openBackup(copy)).head.rowHash : error.trim();
     if (found === head.rowHash) coverage.add('checked', 'replayed-hashes');
-    else yield { rule: 'backup', text: `${name}: entry ${head.index} has the state hash ${head.rowHash}, but its replay gives: ${found}`, circumstances: [] };
+    else
+      yield {
+        rule: 'backup',
+        text: `${name}: entry ${head.index} has the state hash ${head.rowHash}, but its replay gives: ${found}`,
+        circumstances: [],
+      };
   }
 }

@@ -1,32 +1,14 @@
 /** Opens the argument of any command that reads a backup: a file, or a `backup-dir` with a continuous backup. */
 import { existsSync, statSync } from 'node:fs';
 import type { Command } from 'commander';
-import type { DeletedJob } from '../../../backup/archive/before-deletion.ts';
 import { listTimelines } from '../../../backup/archive/timeline.ts';
 import { openStore } from '../../../backup/system-backup-location.ts';
 import { isS3 } from '../../../backup/system-s3-store.ts';
 import { CodedError } from '../../../base/errors.ts';
 import type { Session } from '../common/session.ts';
+import type { ArchiveRequest, BackupArgument } from './replay-archive.ts';
 
-export interface ArchiveFlags {
-  readonly asOf?: string | undefined;
-  readonly timeline?: string | undefined;
-}
-
-export interface ArchiveRequest extends ArchiveFlags {
-  /** Without `timeline`, selects the timeline of this cluster. */
-  readonly clusterUuid?: string | undefined;
-  /** Stops just before the latest deletion of this job. */
-  readonly beforeDeletionOf?: DeletedJob;
-}
-
-export interface BackupArgument {
-  /** An ordinary backup. A replayed one is removed when the process exits. */
-  readonly file: string;
-  readonly isReplayed: boolean;
-  /** The next log entry deletes the job in `beforeDeletionOf`. */
-  readonly reachesDeletion: boolean;
-}
+export type ArchiveFlags = Pick<ArchiveRequest, 'asOf' | 'timeline'>;
 
 export function addArchiveOptions(command: Command): Command {
   return command
@@ -45,13 +27,14 @@ export async function openBackupArgument(
   const needsArchive = request.asOf !== undefined || request.timeline !== undefined;
   const isDirectory = argument !== '-' && existsSync(argument) && statSync(argument).isDirectory();
   if (isDirectory || (isS3(argument) && !argument.endsWith('.gz'))) {
-    const store = openStore(argument);
+    const list = async (): Promise<readonly unknown[]> => listTimelines(openStore(argument));
     // Credentials for a single object may not allow listing.
-    const timelines = await listTimelines(store).catch((error: unknown) =>
+    const timelines = await list().catch((error: unknown) =>
       isDirectory || needsArchive ? Promise.reject(error) : [],
     );
     // Only a replay loads LevelDB and the state machine.
-    if (timelines.length > 0) return (await import('./replay-archive.ts')).replayArchive(store, request, reporter);
+    if (timelines.length > 0)
+      return (await import('./replay-archive.ts')).replayArchive(openStore(argument), request, reporter);
   }
   if (needsArchive)
     throw new CodedError(

@@ -2,6 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Command } from 'commander';
+import { readSpans, spanText } from '../../../backup/archive/span.ts';
 import { BackupContents, readBackupFile } from '../../../backup/backup-file.ts';
 import type { BackupItem } from '../../../backup/backup-format.ts';
 import { readBackupName } from '../../../backup/backup-store.ts';
@@ -237,7 +238,9 @@ function listCommand(): Command {
     }
     found.sort((left, right) => right.atMs - left.atMs);
     const json = found.map(({ atMs, uuid, ...rest }) => ({ ...rest, time: writeInstant(atMs), cluster_uuid: uuid }));
-    return { json, text: listText(found, store.place) };
+    // Credentials may allow listing only the scheduled backups.
+    const timelines = (await readSpans(store).catch(() => [])).map((span) => `timeline ${spanText(span)}\n`).join('');
+    return { json, text: `${listText(found, store.place)}${timelines && `\n${timelines}`}` };
   });
 }
 

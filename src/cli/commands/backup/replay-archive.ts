@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type BeforeDeletion, mayDelete, replayBeforeDeletion } from '../../../backup/archive/before-deletion.ts';
+import { type BeforeDeletion, type DeletedJob, mayDelete, replayBeforeDeletion } from '../../../backup/archive/before-deletion.ts';
 import { packReplayed, type ReplayOptions, type ReplayTarget, replay } from '../../../backup/archive/replay.ts';
 import { chooseSpan, readSpans, type Span } from '../../../backup/archive/span.ts';
 import { backupName, type TreeStore } from '../../../backup/backup-store.ts';
@@ -16,8 +16,24 @@ import type { Storage } from '../../../store/storage.ts';
 import { exitOnSignals } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
-import type { ArchiveRequest, BackupArgument } from './backup-argument.ts';
 import { createDirectory } from './verify-state.ts';
+
+export interface ArchiveRequest {
+  readonly asOf?: string | undefined;
+  readonly timeline?: string | undefined;
+  /** Without `timeline`, selects the timeline of this cluster. */
+  readonly clusterUuid?: string | undefined;
+  /** Stops just before the latest deletion of this job. */
+  readonly beforeDeletionOf?: DeletedJob;
+}
+
+export interface BackupArgument {
+  /** An ordinary backup. A replayed one is removed when the process exits. */
+  readonly file: string;
+  readonly isReplayed: boolean;
+  /** The next log entry deletes the job in `beforeDeletionOf`. */
+  readonly reachesDeletion: boolean;
+}
 
 const PROGRESS_EVERY_MS = 5_000;
 /** By then, a deletion from just before the command has been shipped. */
