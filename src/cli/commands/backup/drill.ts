@@ -11,12 +11,13 @@ import { startDrillNode } from '../../../startup/drill-node.ts';
 import { readKey } from '../../../startup/secret-bytes.ts';
 import { SecretFileReader } from '../../../startup/secrets.ts';
 import { DRILL_FAILED, DRILL_INCOMPLETE } from '../../exit-codes.ts';
-import { withSession } from '../common/session.ts';
+import { createReporter, withSession } from '../common/session.ts';
+import { type ArchiveFlags, openBackupArgument } from './backup-argument.ts';
 import { contentsJson, contentsText } from './backup-text.ts';
 import { restoreAll } from './restore-command.ts';
 import { verifyState } from './verify-state.ts';
 
-export interface DrillFlags {
+export interface DrillFlags extends ArchiveFlags {
   readonly clusterKeyFile?: readonly string[];
   readonly ui?: boolean;
   readonly json?: boolean;
@@ -35,7 +36,7 @@ export async function drill(file: string, flags: DrillFlags, version: string): P
   const { clusterKeyFile = [], ui = false, json = false } = flags;
   const box = await readKeys(clusterKeyFile);
   const openingMs = performance.now();
-  const backup = await openBackup(file);
+  const backup = await openBackup((await openBackupArgument(file, flags, createReporter(json))).file);
   const readMs = performance.now() - openingMs;
   if (backup.head.isJobsOnly)
     throw new CodedError('invalid', `${file} contains only jobs: a drill needs a full backup`);
@@ -49,7 +50,7 @@ export async function drill(file: string, flags: DrillFlags, version: string): P
     if (!json) session.print(`${contentsText(contents)}\n${state.verdict}${secretsText(secrets)}\n`);
     const startedMs = performance.now();
     // Its advice is for a cluster that continues the work.
-    await restoreAll({ ...session, isJson: true, print: () => {}, warn: () => {} }, backup);
+    await restoreAll({ ...session, isJson: true, print: () => {}, warn: () => {} }, backup, false);
     const seconds = Math.ceil((readMs + performance.now() - startedMs) / 100) / 10;
     const found = {
       ...contentsJson(contents),

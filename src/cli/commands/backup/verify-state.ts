@@ -48,7 +48,7 @@ export async function verifyState(
   }
 }
 
-function createDirectory(): string {
+export function createDirectory(): string {
   try {
     return mkdtempSync(join(tmpdir(), 'carillon-verify-'));
   } catch (cause) {
