@@ -18,6 +18,7 @@ import { listAttention } from './attention/handlers.ts';
 import { AUDIT_HANDLERS } from './audit/handlers.ts';
 import { BACKFILL_HANDLERS } from './backfills/handlers.ts';
 import { BACKUP_HANDLERS } from './backup/handlers.ts';
+import { JOB_RESTORE_HANDLERS } from './backup/job-restore-handlers.ts';
 import { CALENDAR_HANDLERS } from './calendars/handlers.ts';
 import { getEvents } from './cluster/change-stream.ts';
 import { CLUSTER_HANDLERS } from './cluster/handlers.ts';
@@ -122,6 +123,7 @@ const HANDLERS: Readonly<Record<OperationName, Operation['run']>> = {
   ...DKRON_HANDLERS,
   ...BACKFILL_HANDLERS,
   ...BACKUP_HANDLERS,
+  ...JOB_RESTORE_HANDLERS,
   ...NOTIFICATION_HANDLERS,
   ...ACCESS_HANDLERS,
   ...AGENT_HANDLERS,

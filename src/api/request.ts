@@ -59,6 +59,7 @@ export interface ApiContext {
   readonly doctor?: DoctorPort;
   /** The path or URL of `backup-dir`, if continuous backup is on. */
   readonly archiveLocation?: string;
+  readonly clusterUuid?: string;
   /** Covers all jobs, whatever the caller's scope. */
   readonly diskUsage: () => Promise<DiskUsage>;
   /** The worker registry, or null if this server has none. */

@@ -23,6 +23,7 @@ export const FEATURES = {
   'full-disks': [14, 'Nodes that take no work because of a full disk are recorded'],
   'interrupted-runs': [13, "Runs that a restore ends are kept failures, whatever their job's limits"],
   'job-contents': [13, 'A deletion reports all runs and schedules that went with the job'],
+  'job-restores': [15, "A deleted job's runs can be restored into a running cluster"],
   'job-defaults': [14, 'Jobs and clusters store their set of `defaults`, and `expectCode` accepts `2xx`'],
   'list-order': [13, 'No run overtakes an earlier run of its list that was refused for backpressure'],
   'held-responses': [13, 'An idempotency key holds until all its runs have ended, and survives a restore'],

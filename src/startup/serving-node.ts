@@ -202,6 +202,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const refusals = new DenialAuditor({ backend, clock: node.system.clock, makeRequestId: randomUUID });
   const context: ApiContext = {
     operations: API,
+    clusterUuid: node.self.clusterUuid,
     version,
     backend,
     clock: node.system.clock,

@@ -174,6 +174,7 @@ export class FakeBackend implements Backend {
       case 'set-pause':
       case 'set-limit':
       case 'restore':
+      case 'restore-runs':
       case 'start-backfill':
       case 'cancel-backfill':
       case 'resume-backfill':

@@ -66,6 +66,10 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
   ],
   ['pause-holds', { operation: 'pause', name: 'mail', query: { hold: 'true', until: '1m' } }],
   ['kept-backlog', call('restore', { backup: 'a', step: 'begin', level: 1, keep_waiting: true })],
+  [
+    'job-restores',
+    { operation: 'job-restore', name: 'mail', body: JSON.stringify({ part: { id: 'a', index: 0, data: '' } }) },
+  ],
   ['row-parts', call('restore', { backup: 'a', step: 'part', key: 'a', index: 0, count: 1, data: '' })],
   ['schedule-backfills', { operation: 'queue-schedule-backfill', name: 'mail', query: { from: '1h' } }],
   ['slot-sharing', call('work', { worker: 'a'.repeat(32), jobs: ['mail'], ordered: true, slots: 1, wait: '0s' })],

@@ -10,7 +10,7 @@ import { restoreSteps } from '../../src/backup/restorable.ts';
 import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { freePort } from '../helpers/free-port.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
-import { eventually, numbers, type StreamJob, streamJob } from '../helpers/stream-job.ts';
+import { eventually, numbers, type StreamJob, streamJob, widenFilter } from '../helpers/stream-job.ts';
 
 const directory = await temporaryDirectory();
 const leafAddress = `127.0.0.1:${await freePort()}`;
@@ -63,6 +63,46 @@ describe('stream ranges', { concurrency: true }, () => {
     await kept.deleteConsumer();
     await kept.ran('new', ...numbers(1, 25));
     await kept.hasRanges();
+  });
+
+  test('a restored job continues from its position, and messages between backup and deletion are unknown', async () => {
+    const [job, file] = [await setUp('undone'), join(directory, 'undone.gz')];
+    await job.publish('eu', 'before');
+    await job.put();
+    await job.ran('before');
+    assert.equal((await node.cli('backup', file)).code, 0);
+    await job.publish('eu', 'between');
+    await job.ran('before', 'between');
+    assert.equal((await node.cli('job', 'delete', 'undone')).code, 0);
+    await job.publish('eu', 'after');
+
+    const { code, error } = await node.cli('restore', file, '--job', 'undone');
+    await job.post('resume');
+
+    assert.equal(code, 0, error);
+    await job.ran('before', 'between', 'after');
+    await job.hasRanges('2-2 unknown open');
+  });
+
+  test('a restored job runs no range by itself, and no message twice, if the archive reaches its deletion', async (t) => {
+    const store = join(directory, 'archive');
+    const own = await startDevNode({
+      args: [...args, '--cluster', 'archived', '--backup-dir', store, '--backup-continuous'],
+    });
+    t.after(() => own.stop());
+    const job = await setUp('archived', {}, own);
+    await widenFilter(job);
+    await job.ran('a');
+    await eventually(0, async () => (await own.cli('backup', 'show', store)).code);
+    assert.equal((await own.cli('job', 'delete', 'archived')).code, 0);
+    await job.publish('eu', 'after');
+
+    const { code, error } = await own.cli('restore', store, '--job', 'archived');
+    await job.post('resume');
+
+    assert.equal(code, 0, error);
+    await job.ran('a', 'after');
+    await job.hasRanges('1-2 filter-changed open');
   });
 
   test('a stream is not read until a restore has ended, so the messages since the backup are recorded', async (t) => {

@@ -25,9 +25,11 @@ import {
   type Target,
 } from '../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
+import { RESTORED_RUNS_MAX } from '../../src/scheduler/state/model/job-restore.ts';
 import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { SCHEDULES_PER_ENTRY } from '../../src/scheduler/state/model/schedule-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
+import { restoredRun, restoreStep } from '../helpers/job-restore.ts';
 import { newProgress } from '../helpers/stream-progress.ts';
 import { backfillChange, largestBackfill } from './largest-backfill.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL } from './machine.ts';
@@ -143,6 +145,14 @@ export const LARGEST: Entries = {
     return commandFor(machine, { type: 'note-deliveries', jobs });
   },
   'note-stream': (machine) => commandFor(machine, fullLedger(machine)),
+  'restore-runs': (machine) => {
+    const runs = generate(RESTORED_RUNS_MAX, (index) => restoredRun({ key: `key-${index}`, line: `line-${index}` }));
+    return commandFor(machine, {
+      type: 'restore-runs',
+      name: 'job',
+      ...restoreStep(machine.put({ name: 'job' }), { runs }),
+    });
+  },
   'settle-ranges': (machine) => {
     machine.submit(fullLedger(machine));
     return commandFor(machine, { type: 'settle-ranges', name: 'job', action: 'run' });

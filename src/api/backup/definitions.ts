@@ -1,6 +1,22 @@
-import { text } from '../../base/json/shape.ts';
+import { levelOf } from '../../base/features.ts';
+import { anything, bool, integer, listOf, object, optional, text } from '../../base/json/shape.ts';
 import { type OperationDefinition, param } from '../operation-definition.ts';
 import { yesOrNo } from '../query-parsers.ts';
+
+const JOB_RESTORES = object(
+  {
+    items: listOf(
+      object({
+        source: text('identifies the deleted job'),
+        runs: integer('the number of runs restored so far'),
+        missed: integer('those that are `missed: restored`'),
+        merged: bool('whether the job existed before the restore'),
+        done: bool('whether the restore is complete'),
+      }),
+    ),
+  },
+  'JobRestores',
+);
 
 export const BACKUP_OPERATIONS = {
   backup: {
@@ -20,5 +36,26 @@ export const BACKUP_OPERATIONS = {
     },
     answer: text('gzipped JSON Lines'),
     file: 'application/gzip',
+  },
+  'job-restores': {
+    does: 'lists the deleted jobs whose runs were restored into a job',
+    role: 'admin',
+    http: ['GET /v1/jobs/:job/restores'],
+    nats: 'job.restores',
+    answer: JOB_RESTORES,
+    isRead: true,
+  },
+  'job-restore': {
+    does: 'applies one step of `carillon restore --job`',
+    role: 'admin',
+    http: ['POST /v1/jobs/:job/restores'],
+    nats: null,
+    body: object({
+      restore: optional(anything('runs from a backup, in an internal format')),
+      part: optional(anything('in place of `restore`: a part of a large payload. The response then has no items')),
+    }),
+    answer: JOB_RESTORES,
+    changes: 'runs',
+    level: levelOf('job-restores'),
   },
 } as const satisfies Readonly<Record<string, OperationDefinition>>;

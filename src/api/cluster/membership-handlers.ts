@@ -117,7 +117,7 @@ async function sendMembershipRequest(context: ApiContext, request: MembershipReq
   const view = {
     ...writeCluster(answer.status, answer.leader, servers),
     ...writeLinks(context),
-    ...(context.archiveLocation !== undefined && { archive: context.archiveLocation }),
+    ...(context.archiveLocation !== undefined && { archive: context.archiveLocation, uuid: context.clusterUuid ?? '' }),
     ...(issues.length > 0 && { level_issues: issues }),
   };
   return { status: 200, headers: {}, body: why === undefined ? view : { ...view, issues: [why] } };

@@ -173,6 +173,7 @@ export const CLUSTER = object(
     issues: optional(listOf(text(), 'why there is no leader')),
     links: optional(LINKS),
     archive: optional(text("this server's `backup-dir`, if it has `backup-continuous`")),
+    uuid: optional(text("with `archive`: the cluster's UUID, which identifies its timeline")),
     level_issues: optional(listOf(text(), 'why the feature level is below the highest that this server supports')),
   },
   'Cluster',

@@ -128,7 +128,9 @@ async function startingPoint(reader: StreamReader, info: StreamInfo, known?: Con
   if (!isSameStream) stored = changeStream(await withUnread(reader, stored), fresh);
   const progress = await verifyCursor(reader, stored, info, known);
   const { cursor, ledger } = progress;
-  const isRestored = ledger.source.restoredMs !== context.backend.jobs.restoredMs();
+  const { unknownUntilMs } = ledger.source;
+  const restoredMs = context.backend.jobs.restoredMs();
+  const isRestored = unknownUntilMs === undefined ? ledger.source.restoredMs !== restoredMs : unknownUntilMs > 0;
   const isExposed = known === undefined && stored.ledger.source !== fresh.ledger.source;
   const isReplaced = progress !== stored;
   const isCopy = !isReplaced && isCreatedSince(info, stored);
@@ -138,7 +140,8 @@ async function startingPoint(reader: StreamReader, info: StreamInfo, known?: Con
       { job: view.job.name },
     );
   const isMissing = isExposed && isSameStream;
-  const mayBeExpired = isMissing && mayHaveExpired(reader, stored, info);
+  // A restored job's consumer was deleted with the job, which is no request to run its ranges either.
+  const mayBeExpired = isMissing && (unknownUntilMs !== undefined || mayHaveExpired(reader, stored, info));
   const isRecovered = isReplaced || history.isReplaced || mayBeExpired || (isMissing && isCopy);
   if (known !== undefined && !isRestored) return { progress, isReplaced, isRecovered };
 
@@ -150,7 +153,8 @@ async function startingPoint(reader: StreamReader, info: StreamInfo, known?: Con
   });
   const start = withUnprotected({ cursor, ledger: changed }, info, { isRestored, isExposed });
   return {
-    progress: isRestored && mayBeExpired ? await passSinceBackup(reader, start, info) : start,
+    progress:
+      isRestored && mayBeExpired ? await passSinceBackup(reader, start, info, unknownUntilMs ?? restoredMs) : start,
     isReplaced,
     isRecovered,
   };
@@ -161,11 +165,12 @@ async function passSinceBackup(
   { stream, reading }: StreamReader,
   progress: StreamProgress,
   info: StreamInfo,
+  untilMs: number,
 ): Promise<StreamProgress> {
   if (info.config.retention === 'workqueue') return progress;
-  const { backend, clock } = reading.context;
+  const { clock } = reading.context;
   const next = await stream.next(progress.cursor.sequence + 1, progress.ledger.source.subjects);
-  const end = await lastStored(stream, info, { sequence: info.state.last_seq, storedMs: backend.jobs.restoredMs() });
+  const end = await lastStored(stream, info, { sequence: info.state.last_seq, storedMs: untilMs });
   const mayHaveRun = next && end && next.seq <= end.sequence && end.storedMs >= (reading.view.job.startsAtMs ?? 0);
   return mayHaveRun ? pass(progress, end, { reason: 'unknown', state: 'open', recordedMs: clock.now() }) : progress;
 }
@@ -275,13 +280,13 @@ async function catchUp(
 ): Promise<void> {
   const { stream, feed } = reader;
   const { context, view } = reader.reading;
-  const { source } = start.ledger;
+  const { unknownUntilMs: _unknownUntilMs, ...source } = start.ledger.source;
   const info = await stream.info();
   const [nowMs, restoredMs] = [context.clock.now(), context.backend.jobs.restoredMs()];
   const isRestored = source.restoredMs !== restoredMs;
   const { ack_floor: floor, delivered, config } = consumer;
   const hasAcknowledgements = floor.consumer_seq > 0 && config.ack_policy !== 'none';
-  let progress = withSource(start, { restoredMs });
+  let progress: StreamProgress = { ...start, ledger: { ...start.ledger, source: { ...source, restoredMs } } };
   if (delivered.consumer_seq === 0) {
     const isSkipping = config.opt_start_time !== undefined && (view.job.startsAtMs ?? 0) > start.cursor.storedMs;
     if (isSkipping) progress = pass(progress, positionAt(info, delivered.stream_seq, nowMs));

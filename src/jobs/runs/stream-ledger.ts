@@ -18,6 +18,8 @@ export interface StreamSource extends StreamFilter {
   readonly initialLast: number;
   /** The latest restore of the cluster that has been accounted for, or 0. */
   readonly restoredMs: number;
+  /** Set by a single-job restore until the new consumer exists: messages stored up to this time may have run. 0: none. */
+  readonly unknownUntilMs?: number;
   /** No consumer protected the messages up to `last`, so missing ones are recorded. */
   readonly unprotected?: { readonly last: number; readonly reason: RangeReason };
   /** The cursor is older than the ledger, so its earlier filters are unknown. */

@@ -62,6 +62,7 @@ import { continuePurge, purgeQueue } from './runs/apply-queue-purge.ts';
 import { assignWaiting } from './runs/apply-runs.ts';
 import { fillSlots } from './runs/fill-slots.ts';
 import { purge } from './runs/purge.ts';
+import { restoreRuns } from './runs/restore-runs.ts';
 import { settleFailures } from './runs/settle-failures.ts';
 import { notifyChildren } from './runs/start-children.ts';
 import { stageResult } from './runs/stored-results.ts';
@@ -233,6 +234,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return markStep(applying, command);
     case 'retry-workflow':
       return retryWorkflow(applying, command);
+    case 'restore-runs':
+      return restoreRuns(applying, command);
     case 'restore':
       return restore(applying, command);
     case 'refuse':

@@ -42,7 +42,7 @@ const OPERATIONS: Readonly<Record<Role, readonly string[]>> = {
     token-list token-create token-revoke session-revoke
     join-token-list join-token-create join-token-revoke node-identities node-revoke
     secret-set secret-delete secret-rekey receiver-set receiver-delete
-    backup restore restore-jobs note-results`),
+    backup restore job-restore job-restores restore-jobs note-results`),
 };
 /** These need no token. A webhook checks its own secret: see `test/integration/webhook.test.ts`. */
 const PUBLIC_OPERATIONS = words('hook sign-in-methods sign-in-start sign-in-finish');

@@ -35,6 +35,7 @@ import { drawPromotion } from './promotion-draws.ts';
 import { RANGE_DRAWS } from './range-draws.ts';
 import { drawWorkflow } from './recent-workflow.ts';
 import { drawRecord } from './record-draws.ts';
+import { RESTORE_DRAWS } from './restore-draws.ts';
 import { drawScheduleBackfill, drawSchedules, drawUnschedule } from './schedule-draws.ts';
 import { drawStepMark } from './step-mark-draws.ts';
 import { UPLOAD_DRAWS } from './upload-draws.ts';
@@ -327,6 +328,7 @@ const INTENTS: IntentDraws = {
   /** Uploads that are abandoned. */
   ...UPLOAD_DRAWS,
   ...RANGE_DRAWS,
+  ...RESTORE_DRAWS,
   /** Imports counters from another scheduler. */
   'note-results': {
     weight: 3,

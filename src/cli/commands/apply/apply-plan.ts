@@ -6,6 +6,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { failureOf, isRequestError, type Problem } from '../../../client/client.ts';
 import { cellText, type Document, itemsOf, type Session } from '../common/session.ts';
 import { pauseOf, putPaused } from '../job/carry-over-pauses.ts';
+import { noteUndo } from '../job/delete.ts';
 import { batchesOf } from '../job/put.ts';
 import { storedJob } from '../job/stored-jobs.ts';
 import { applyResources } from './apply-resources.ts';
@@ -135,9 +136,10 @@ async function applyPaused(session: Session, document: Document, save: Save): Pr
   return outcome instanceof CodedError ? outcome : undefined;
 }
 
-async function remove({ ask }: Session, job: RemovedJob): Promise<CodedError | undefined> {
+async function remove(session: Session, job: RemovedJob): Promise<CodedError | undefined> {
   try {
-    await ask({ operation: 'delete', name: job.name, ifMatch: `"${job.modified_index}"` });
+    const reply = await session.ask({ operation: 'delete', name: job.name, ifMatch: `"${job.modified_index}"` });
+    await noteUndo(session, job.name, reply);
   } catch (error) {
     if (error instanceof CodedError && error.code === 'not-found') return undefined;
     if (error instanceof CodedError && isRequestError(error)) return error;

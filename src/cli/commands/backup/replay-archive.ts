@@ -3,7 +3,12 @@ import { rmSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type BeforeDeletion, type DeletedJob, mayDelete, replayBeforeDeletion } from '../../../backup/archive/before-deletion.ts';
+import {
+  type BeforeDeletion,
+  type DeletedJob,
+  mayDelete,
+  replayBeforeDeletion,
+} from '../../../backup/archive/before-deletion.ts';
 import { packReplayed, type ReplayOptions, type ReplayTarget, replay } from '../../../backup/archive/replay.ts';
 import { chooseSpan, readSpans, type Span } from '../../../backup/archive/span.ts';
 import { backupName, type TreeStore } from '../../../backup/backup-store.ts';
@@ -16,7 +21,7 @@ import type { Storage } from '../../../store/storage.ts';
 import { exitOnSignals } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
 import type { Session } from '../common/session.ts';
-import { createDirectory } from './verify-state.ts';
+import { createDirectory } from './temporary-storages.ts';
 
 export interface ArchiveRequest {
   readonly asOf?: string | undefined;

@@ -10,14 +10,15 @@ import type { AnswerOf } from '../../../client/typed-call.ts';
 import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
 import { exitOnUsageError } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
-import { answerOf, type ClientFlags, itemsOf, type Session, sessionAction } from '../common/session.ts';
+import { answerOf, type ClientFlags, collect, itemsOf, type Session, sessionAction } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
-import { type ArchiveFlags, addArchiveOptions, openBackupArgument } from './backup-argument.ts';
+import { addArchiveOptions, openBackupArgument } from './backup-argument.ts';
+import type { JobRestoreFlags } from './restore-job.ts';
 
-interface RestoreFlags extends ClientFlags, ArchiveFlags {
+interface RestoreFlags extends ClientFlags, JobRestoreFlags {
+  readonly job?: readonly string[];
   readonly keepWaiting?: boolean;
   readonly jobsOnly?: boolean;
-  readonly replace?: boolean;
   readonly schedules?: boolean;
 }
 
@@ -29,23 +30,37 @@ const FORMING_MS = 15_000;
 
 export function restoreCommand(): Command {
   const restore = new Command('restore')
-    .description('restore a backup into a new cluster, or only its jobs into any cluster')
+    .description('restore a backup into a new cluster, or its jobs or one deleted job into any cluster')
     .exitOverride(exitOnUsageError)
     .argument('<file>', 'backup file, s3://BUCKET/KEY, or the --backup-dir of a continuous backup')
     .option(
       '--keep-waiting',
       'keep waiting and retrying runs in order, although some may have run since, and pause all jobs with --hold',
     )
+    .option(
+      '--job <name>',
+      'restore a deleted job with its runs, kept failures and queue schedules, and pause it; repeatable',
+      collect,
+    )
+    .option('--merge', 'with --job: add to a job that has been created again, and keep its definition')
+    .option('--dry-run', 'with --job: show what would be restored, and change nothing')
+    .option('--yes', 'with --job: do not ask for confirmation on a terminal')
     .option('--jobs-only', 'restore only jobs with their calendars, limits and pauses; existing ones are kept')
-    .option('--replace', 'with --jobs-only: overwrite existing jobs, calendars, limits and schedules')
+    .option(
+      '--replace',
+      'with --jobs-only: overwrite existing jobs, calendars, limits and schedules. With --job: like --merge, but overwrite the definition and schedules',
+    )
     .option('--schedules', 'with --jobs-only: also restore queue schedules, which only a full backup contains')
     .addHelpText(
       'after',
-      '\nWith --schedules, schedules start now, without their history. Those removed since the backup return too.\n\nExamples:\n  carillon restore carillon.backup\n  carillon restore carillon.backup --jobs-only',
+      '\nWith --schedules, schedules start now, without their history. Those removed since the backup return too.\n\nExamples:\n  carillon restore carillon.backup\n  carillon restore carillon.backup --jobs-only\n  carillon restore carillon.backup --job mail',
     );
   addArchiveOptions(restore);
   sessionAction<RestoreFlags>(restore, async (session, flags, file = '') => {
     const { jobsOnly, replace, schedules, keepWaiting = false } = flags;
+    if (flags.job !== undefined) return restoreEach(session, file, flags.job, flags);
+    if (flags.merge || flags.dryRun || flags.yes)
+      throw new CodedError('invalid', '--merge, --dry-run and --yes can only be used with --job');
     if (keepWaiting && jobsOnly)
       throw new CodedError('invalid', '--keep-waiting and --jobs-only cannot be used together');
     if ((replace || schedules) && jobsOnly !== true)
@@ -63,6 +78,21 @@ export function restoreCommand(): Command {
     return 0;
   });
   return restore;
+}
+
+async function restoreEach(
+  session: Session,
+  file: string,
+  names: readonly string[],
+  flags: RestoreFlags,
+): Promise<number> {
+  if (flags.jobsOnly || flags.schedules || flags.keepWaiting)
+    throw new CodedError('invalid', '--job cannot be used with --jobs-only, --schedules or --keep-waiting');
+  if (flags.merge && flags.replace) throw new CodedError('invalid', '--merge and --replace cannot be used together');
+  if (names.includes('')) throw new CodedError('invalid', '--job requires the name of a job');
+  const { restoreJob } = await import('./restore-job.ts');
+  for (const name of names) await restoreJob(session, file, name, flags);
+  return 0;
 }
 
 export async function restoreAll(

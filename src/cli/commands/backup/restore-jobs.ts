@@ -52,13 +52,21 @@ export async function restoreJobs(
   await restoreLimits(session, limits, isReplacing);
   const stored = itemsOf(await fetchList(session, { operation: 'list' }, {}));
   const streams = new Map(stored.map((job) => [job.name, job.nats_stream]));
+  const createdMs = new Map(stored.map((job) => [job.name, Date.parse(job.created_at)]));
   const withDefaults = new Set(stored.filter((job) => job.defaults !== undefined).map((job) => job.name));
   const documents: Document[] = [];
   const calendars = new Set(hasSchedules ? summaries.flatMap(({ calendarUses }) => Object.keys(calendarUses)) : []);
+  const omitted = { runs: 0, failures: 0 };
   let kept = 0;
   let keepsNext = false;
   for (const row of rows.values()) {
     if (row.type !== 'job') continue;
+    const { openRuns = 0, delayedRuns = 0, failedRuns = 0 } = source.get(keys.status(row.uid)) ?? {};
+    // A job that was never deleted still has its runs.
+    if (createdMs.get(row.job.name) !== row.createdMs) {
+      omitted.runs += openRuns + delayedRuns;
+      omitted.failures += failedRuns;
+    }
     const isKept = !isReplacing && streams.has(row.job.name);
     if (isKept) session.print(session.isJson ? '' : `job ${row.job.name} already exists and was kept\n`);
     if (isKept) {
@@ -80,6 +88,10 @@ export async function restoreJobs(
     });
     for (const name of calendarsOf(row.job)) calendars.add(name);
   }
+  if (omitted.runs + omitted.failures > 0)
+    session.warn(
+      `--jobs-only omits ${pluralize(omitted.runs, 'active run')} and ${pluralize(omitted.failures, 'kept failure')}: restore them from a full backup with --job NAME --merge`,
+    );
   if (documents.length === 0)
     session.note(
       kept === 0 ? 'the backup has no jobs' : 'all jobs in the backup already exist: use --replace to overwrite them',
@@ -97,7 +109,7 @@ export async function restoreJobs(
     documents.length === 0
       ? 0
       : await putJobs(session, sortParentsFirst(documents), { runOnCreate: false, keepsNext, isPiped: false });
-  if (hasSchedules) await restoreSchedules(session, backup, source, isReplacing);
+  if (hasSchedules) await restoreSchedules(session, backup, (uid) => source.get(keys.job(uid)), isReplacing);
   return code;
 }
 
@@ -109,11 +121,11 @@ async function readRows({ rows }: Backup): Promise<ReadonlyMap<string, StateRow>
   return found;
 }
 
-function documentOf(source: RowSource, row: JobRow): Document {
+export function documentOf(source: RowSource, row: JobRow): Document {
   return JSON.parse(writeJson(writeJob(jobView(source, row), Date.now()))) as Document;
 }
 
-async function restoreLimits(
+export async function restoreLimits(
   session: Session,
   limits: NonNullable<MetaRow['limits']>,
   isReplacing: boolean,
@@ -136,7 +148,7 @@ async function restoreLimits(
 }
 
 /** Must run before jobs are saved: a job that refers to a missing calendar is rejected. */
-async function restoreCalendars(
+export async function restoreCalendars(
   { ask, print, isJson }: Session,
   calendars: readonly RecordRow<'calendar'>[],
   isReplacing: boolean,

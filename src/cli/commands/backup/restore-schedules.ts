@@ -8,7 +8,6 @@ import { CodedError } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { retrying } from '../../../client/retry.ts';
 import type { ItemOf } from '../../../client/typed-call.ts';
-import type { RowSource } from '../../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
@@ -24,11 +23,11 @@ const BATCH_BYTES = BODY_BYTES_MAX / 4;
 const INVALID_MAX = 20;
 const PROGRESS_EVERY = 50_000;
 
-/** `jobs` has the backup's jobs. A refusal does not keep other queues from being restored, and throws at the end. */
+/** `queueOf` selects the queues. A refusal does not keep other queues from being restored, and throws at the end. */
 export async function restoreSchedules(
   given: Session,
   backup: Backup,
-  jobs: RowSource,
+  queueOf: (uid: string) => JobRow | undefined,
   isReplacing: boolean,
 ): Promise<void> {
   const session = { ...given, ask: retrying(given.ask, given.retryPolicy) };
@@ -38,7 +37,7 @@ export async function restoreSchedules(
   for await (const rows of backup.rows())
     for (const { key, value } of rows) {
       if (kindOfKey(key) !== 'schedule') continue;
-      const queue = jobs.get(keys.job(keys.uidAtEnd(key.split('/', 2).join('/'))));
+      const queue = queueOf(keys.uidAtEnd(key.split('/', 2).join('/')));
       // The schedules of a deleted queue are purged gradually.
       if (queue === undefined) continue;
       const row = decodeRow<ScheduleRow>(Buffer.from(value));

@@ -1,16 +1,10 @@
 /** `carillon backup show --verify`: runs the verification in a temporary directory, and formats its result. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { BackupItem } from '../../../backup/backup-format.ts';
 import type { Size } from '../../../backup/verify/usage.ts';
 import { type Verification, verifyBackup } from '../../../backup/verify/verify-backup.ts';
-import { CodedError, messageOf } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
-import { openLevelStorage } from '../../../store/level-storage.ts';
-import type { Storage } from '../../../store/storage.ts';
-import { exitOnSignals } from '../../exit-codes.ts';
 import { table } from '../common/output.ts';
+import { withTemporaryStorages } from './temporary-storages.ts';
 
 export interface StateReport {
   readonly json: object;
@@ -27,33 +21,10 @@ export async function verifyState(
   items: AsyncIterable<readonly BackupItem[]>,
   listsAllJobs: boolean,
 ): Promise<StateReport> {
-  const directory = createDirectory();
-  const storages: Storage[] = [];
-  const openStorage = async (name: string): Promise<Storage> => {
-    const storage = await openLevelStorage(join(directory, name));
-    storages.push(storage);
-    return storage;
-  };
-  const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
-  exitOnSignals();
-  process.once('exit', remove);
-  try {
-    const found = await verifyBackup(items, { openStorage, jobsMax: listsAllJobs ? Infinity : JOBS_SHOWN });
-    const text = `\n${usageText(found)}\n${verdictText(found)}`;
-    return { json: reportJson(found), text, verdict: verdictText(found), hasViolations: found.violationCount > 0 };
-  } finally {
-    await Promise.allSettled(storages.map((storage) => storage.close()));
-    process.off('exit', remove);
-    remove();
-  }
-}
-
-export function createDirectory(): string {
-  try {
-    return mkdtempSync(join(tmpdir(), 'carillon-verify-'));
-  } catch (cause) {
-    throw new CodedError('invalid', `cannot create a temporary directory (${messageOf(cause)}): set TMPDIR`, { cause });
-  }
+  const jobsMax = listsAllJobs ? Infinity : JOBS_SHOWN;
+  const found = await withTemporaryStorages((openStorage) => verifyBackup(items, { openStorage, jobsMax }));
+  const text = `\n${usageText(found)}\n${verdictText(found)}`;
+  return { json: reportJson(found), text, verdict: verdictText(found), hasViolations: found.violationCount > 0 };
 }
 
 function reportJson({ isChecked, violationCount, violations, omittedJobs, ...usage }: Verification): object {

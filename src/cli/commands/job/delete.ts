@@ -1,9 +1,12 @@
 import type { Command } from 'commander';
 import type { Execution } from '../../../api/runs/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { levelOf } from '../../../base/features.ts';
 import { isScheduledJob } from '../../../jobs/job.ts';
+import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { confirm, describeContents, isInteractive, readContents } from '../common/confirm.ts';
 import { answerOf, type ClientFlags, forEachItem, itemsOf, type Session, sessionAction } from '../common/session.ts';
+import type { Reply } from '../common/typed-calls.ts';
 import { storedJob } from './stored-jobs.ts';
 
 /** For the groups `job` and `queue`. */
@@ -36,9 +39,20 @@ export function addDelete(group: Command): void {
         print(isJson ? `${reply.text}\n` : `${noun} ${name} is deleted\n`);
         const lost = describeContents(before);
         if (lost !== '' && !isJson) session.note(`deleted with it: ${lost}`);
+        await noteUndo(session, name, reply);
         if (nodes.length > 0) warn(`running attempts continue until they finish, on ${nodes.join(', ')}`);
       }),
   );
+}
+
+/** Prints the command that undoes a deletion, if the server has warned of lost work and has an archive. */
+export async function noteUndo({ ask, note, where }: Session, name: string, deleted: Reply<'delete'>): Promise<void> {
+  if (deleted.header('Carillon-Warning') === undefined) return;
+  // The deletion has succeeded, even if this request fails.
+  const reply = await ask({ operation: 'cluster' }).catch(() => undefined);
+  const { archive, feature_level: level = 0 } = reply === undefined ? {} : answerOf(reply);
+  if (archive !== undefined && level >= levelOf('job-restores'))
+    note(`to undo this: carillon restore ${shellQuote(archive)} --job ${shellQuote(name)}${where}`);
 }
 
 async function previewDeletion({ ask, isJson, print }: Session, noun: string, name: string): Promise<void> {

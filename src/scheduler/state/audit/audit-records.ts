@@ -57,6 +57,11 @@ export function changesOf(
     const times = result.backfill?.enqueued ?? 0;
     return times === 0 ? [] : [{ operation, about: command.name, after: { times } }];
   }
+  if (command.type === 'restore-runs') {
+    // The first and the last step have no runs, and stand for the thousands in between.
+    const after = { source: command.source, runs: command.position, done: command.isLast === true };
+    return command.runs.length === 0 ? [{ operation, about: command.name, after }] : [];
+  }
   if (command.type === 'settle-ranges' && result.type === 'job') {
     const range = command.from === undefined ? 'all' : `${command.from}-${command.to}`;
     return [{ operation, about: command.name, after: { range } }];

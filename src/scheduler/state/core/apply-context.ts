@@ -72,7 +72,7 @@ export function jobRow(state: Pick<State, 'get'>, uid: string): JobRow | undefin
   return state.get(keys.job(uid));
 }
 
-export function jobNamed(state: State, name: string): JobRow | undefined {
+export function jobNamed(state: Pick<State, 'get'>, name: string): JobRow | undefined {
   const uid = state.get(keys.name(name))?.uid;
   return uid === undefined ? undefined : jobRow(state, uid);
 }

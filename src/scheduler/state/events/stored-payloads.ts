@@ -170,7 +170,7 @@ export function purgePayload(applying: ApplyContext, uid: string): number {
 }
 
 /** Returns no parts if the payload has been deleted. */
-export function payloadParts(state: State, uid: string, id: string): readonly string[] {
+export function payloadParts(state: Pick<State, 'get'>, uid: string, id: string): readonly string[] {
   const length = entryOf(state, uid, id)?.parts ?? 0;
   return Array.from({ length }, (_, index) => (state.get(keys.payload(uid, id, index)) as PayloadPartRow).data);
 }
@@ -308,10 +308,10 @@ function putEntry(state: State, uid: string, entry: PayloadEntry): void {
   state.put(keys.payloads(uid), { type: 'payloads', payloads });
 }
 
-function entryOf(state: State, uid: string, id: string): PayloadEntry | undefined {
+function entryOf(state: Pick<State, 'get'>, uid: string, id: string): PayloadEntry | undefined {
   return entriesOf(state, uid).findLast((entry) => entry.id === id);
 }
 
-function entriesOf(state: State, uid: string): readonly PayloadEntry[] {
+function entriesOf(state: Pick<State, 'get'>, uid: string): readonly PayloadEntry[] {
   return state.get(keys.payloads(uid))?.payloads ?? [];
 }

@@ -79,7 +79,7 @@ export function addFailure(applying: ApplyContext, run: EndedRun, number: number
 
 /** Undefined if the finished run with this number is not, or no longer, a kept failure. */
 export function keptFailure(
-  state: State,
+  state: Pick<State, 'get'>,
   uid: string,
   { oldestFailure }: StatusRow,
   number: number | null | undefined,

@@ -240,6 +240,7 @@ function deletedView({
   quarantine: _quarantine,
   purge: _purge,
   streamLedger: _ledger,
+  restores: _restores,
   exceptions: _exceptions,
   ...view
 }: JobView): JobView {

@@ -19,6 +19,7 @@ import type { MarkKind } from '../../../jobs/workflows/workflow.ts';
 import type { AgentChange } from './agent-rows.ts';
 import type { AuditNote } from './audit-rows.ts';
 import type { Acted, ActOnRuns } from './bulk-action.ts';
+import type { RestoreRuns } from './job-restore.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { AttentionNote, ProblemNote } from './notification-rows.ts';
 import type { Promoted, PromoteRuns } from './promotion.ts';
@@ -123,6 +124,7 @@ export type DirectIntent =
   | { readonly type: 'note-deliveries'; readonly jobs: readonly NotedDeliveries[] }
   | NoteStream
   | SettleRanges
+  | RestoreRuns
   | BackfillSchedules
   | ({ readonly type: 'stage-payload' } & StagedPart)
   /** Deletes the staged parts of a payload, unless a run uses it. From feature level 13. */

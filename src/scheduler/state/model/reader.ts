@@ -55,6 +55,7 @@ export function jobView(
     ...(status.refusedDeliveries.length === 0 ? {} : { refusedDeliveries: status.refusedDeliveries }),
     ...(status.streamCursor === null ? {} : { streamCursor: status.streamCursor }),
     ...(status.streamLedger === null ? {} : { streamLedger: status.streamLedger }),
+    ...(status.restores === null ? {} : { restores: status.restores }),
     ...(status.natsProblem === null ? {} : { natsProblem: status.natsProblem }),
     ...(status.purge === null ? {} : { purge: status.purge }),
     ...parentsView(source, row, status),

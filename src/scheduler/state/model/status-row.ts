@@ -9,6 +9,7 @@ import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
+import type { JobRestore } from './job-restore.ts';
 import type { NotificationState } from './notification-rows.ts';
 
 /** `status/<uid>`: changes with every fire and every ended run. */
@@ -105,6 +106,8 @@ export interface StatusRow extends ResultSummary {
   readonly streamLedger: StreamLedger | null;
   /** Acknowledgements of one problem each, at most one per kind. */
   readonly takenProblems: readonly Acknowledgement[] | null;
+  /** The deleted jobs whose runs it has received. From feature level 15. */
+  readonly restores: readonly JobRestore[] | null;
 }
 
 /** The results of a job so far. */
@@ -243,6 +246,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   evictedOtherPayloads: 0,
   streamLedger: null,
   takenProblems: null,
+  restores: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

@@ -15,6 +15,7 @@ import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
 import type { Work } from '../../../jobs/runs/work-state.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
+import type { JobRestore } from './job-restore.ts';
 import type { Acknowledgement, ParentRunEnd, Quarantine, QueuePurge, ResultSummary } from './status-row.ts';
 
 /** `by`: who changed the job last. */
@@ -50,6 +51,7 @@ export interface JobView extends Attributed, ResultSummary {
   readonly refusedDeliveries?: readonly RefusedDelivery[];
   readonly streamCursor?: StreamCursor;
   readonly streamLedger?: StreamLedger;
+  readonly restores?: readonly JobRestore[];
   readonly natsProblem?: string;
   /** Only in reads, and if the job has any. `nextMs` is when the earliest is due. */
   readonly queueSchedules?: { readonly count: number; readonly nextMs: number | null };

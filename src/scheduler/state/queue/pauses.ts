@@ -20,7 +20,6 @@ import {
   refused,
   statusRow,
 } from '../core/apply-context.ts';
-import type { Command } from '../model/command.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { PauseChange } from '../model/intent.ts';
 import { longestPause, type RowSource } from '../model/reader.ts';
@@ -68,7 +67,7 @@ const SHARED_MAX = 100;
 /** How long an ended pause is kept. By then every job has recorded the times that it skipped. */
 const ENDED_RETENTION_MS = 3_600_000;
 
-export function setPause(applying: ApplyContext, command: Extract<Command, { type: 'set-pause' }>): Applied {
+export function setPause(applying: ApplyContext, command: PauseChange): Applied {
   const { of, pause } = command;
   if (of.type === 'job') return pauseJob(applying, of.name, pause);
   const { state, loggedMs } = applying;

@@ -1,6 +1,8 @@
 /** Steps that edit jobs and the cluster while work is under way. */
 
 import type { QueueSchedules } from '../../../../src/api/queue-schedules/schemas.ts';
+import { levelOf } from '../../../../src/base/features.ts';
+import { restoredRun, restoreStep } from '../../../helpers/job-restore.ts';
 import { pick } from '../../../sim/draw.ts';
 import type { Target } from '../../checks/ledger.ts';
 import { type JobRole, QUEUES, SHELL_TAGS } from '../jobs.ts';
@@ -98,6 +100,29 @@ export const ADMINISTRATION_STEPS: Steps = {
           [2027, created.body.targets],
         );
       await team.write(`DELETE /v1/jobs/${job.name}`, edit(job.name));
+    },
+  },
+  'job-restore': {
+    level: levelOf('job-restores'),
+    operations: ['job-restore'],
+    async run(team) {
+      const { admin } = team.world;
+      const name = team.job(String(team.nextSerial()));
+      const created = await team.send<{ uid: string }>(admin, 'POST /v1/jobs', edit(name), {
+        ...temporaryJob(team),
+        name,
+      });
+      const restore = restoreStep(created.body.uid, { runs: [restoredRun(), restoredRun({ phase: 'failed' })] });
+      for (const _copy of created.outcome === 'accepted' ? [1, 2] : []) {
+        const { outcome, body } = await team.send<{ items: { runs: number }[] }>(
+          admin,
+          `POST /v1/jobs/${name}/restores`,
+          edit(name),
+          { restore },
+        );
+        if (outcome === 'accepted') team.compare('effect', `the restored runs of ${name}`, body.items[0]?.runs, 2);
+      }
+      if (created.outcome === 'accepted') await team.require(`DELETE /v1/jobs/${name}`, edit(name));
     },
   },
   import: {

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseAllDocuments } from 'yaml';
 import { QUEUE_DEFAULTS } from '../../../../src/api/queues/queue-document.ts';
+import { schemaMismatches } from '../../../../src/base/json/schema-mismatches.ts';
 import { loadJobs } from '../../../../src/cli/commands/apply/job-directory.ts';
 import { JOB_FILE_SCHEMA } from '../../../../src/cli/formats/job-file-schema.ts';
 import { projectRoot } from '../../../helpers/project-root.ts';
-import { schemaMismatches } from '../../../helpers/schema-mismatches.ts';
 
 async function load(text: string) {
   const folder = await mkdtemp(join(tmpdir(), 'carillon-resources-'));

@@ -1,0 +1,41 @@
+/** The steps and the progress of `carillon restore --job`. */
+import type { JobView } from '../../scheduler/state/model/views.ts';
+import { checkBodySize, parseBody } from '../json.ts';
+import { unknownJob } from '../problem.ts';
+import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { expectResult, submit } from '../submit.ts';
+import { readJobRestoreStep } from './job-restore-step.ts';
+
+export const JOB_RESTORE_HANDLERS = { 'job-restores': listRestores, 'job-restore': applyStep };
+
+/** A step must fit in one log entry. */
+const STEP_BYTES_MAX = 480 * 1024;
+
+async function listRestores({ backend }: ApiContext, { name }: ApiRequest): Promise<ApiResponse> {
+  const found = await backend.jobs.get(name);
+  if (found === undefined) throw unknownJob(name);
+  return restoresOf(found.job);
+}
+
+async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
+  const { name, body } = request;
+  checkBodySize(body, STEP_BYTES_MAX);
+  const step = readJobRestoreStep(parseBody(body));
+  if ('part' in step) {
+    expectResult(await submit(context, request, { type: 'stage-payload', name, ...step.part }, { body }), 'noted');
+    return restoresOf({});
+  }
+  const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });
+  return restoresOf(expectResult(result, 'job').job);
+}
+
+function restoresOf({ restores = [] }: Pick<JobView, 'restores'>): ApiResponse {
+  const items = restores.map(({ source, runs, missed, isMerged: merged, isDone: done }) => ({
+    source,
+    runs,
+    missed,
+    merged,
+    done,
+  }));
+  return { status: 200, headers: {}, body: { items } };
+}

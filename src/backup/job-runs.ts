@@ -1,0 +1,105 @@
+/** Extracts one job's active runs and kept failures from a backup's state, in the order in which to restore them. */
+import { definedFields } from '../base/defined-fields.ts';
+import { hashKey, partsOfRun } from '../jobs/ids.ts';
+import { CAUSE, isRequestedCause } from '../jobs/run.ts';
+import { statusRow } from '../scheduler/state/core/apply-context.ts';
+import { isPurged } from '../scheduler/state/core/purged-runs.ts';
+import { keptFailure } from '../scheduler/state/failures/kept-failures.ts';
+import { lastExecutions } from '../scheduler/state/history/large-run.ts';
+import type { RestoredRun } from '../scheduler/state/model/job-restore.ts';
+import { padded } from '../scheduler/state/model/key-parts.ts';
+import { RESTORED } from '../scheduler/state/model/meta-fields.ts';
+import type { StateSource } from '../scheduler/state/model/reader.ts';
+import { decodeRow } from '../scheduler/state/model/row-bytes.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
+import { listingsOfRun } from '../scheduler/state/model/run-index.ts';
+import { findAttempt } from '../scheduler/state/model/run-lookup.ts';
+import { hasEnded, type RunRow, waitsOn } from '../scheduler/state/model/run-row.ts';
+import { reservedUntilMs } from '../scheduler/state/queue/run-keys.ts';
+import type { Storage } from '../store/storage.ts';
+import { pagesOf, putRows } from './verify/scratch.ts';
+
+export type BackupState = Pick<StateSource, 'get' | 'meta'>;
+
+export const INTERRUPTED = { phase: 'missed', reason: RESTORED } as const;
+
+/** Sorts the runs into `sorted`, an empty storage. The order depends only on the backup, so a restore can resume. */
+export async function sortJobRuns(
+  state: BackupState,
+  uid: string,
+  { rows, sorted }: Record<'rows' | 'sorted', Storage>,
+): Promise<void> {
+  for await (const page of pagesOf(rows, keys.run(uid, ''))) {
+    const entries = page.flatMap(({ value }) => {
+      const run = decodeRow<RunRow>(value);
+      const restored = restoredRun(state, run);
+      return restored === undefined
+        ? []
+        : { key: `${orderOf(run)} ${run.group} ${run.id}`, value: Buffer.from(JSON.stringify(restored)) };
+    });
+    if (entries.length > 0) await putRows(sorted, entries);
+  }
+}
+
+export async function* sortedRuns(sorted: Storage): AsyncGenerator<RestoredRun> {
+  for await (const page of pagesOf(sorted))
+    for (const { value } of page) yield JSON.parse(Buffer.from(value).toString());
+}
+
+/** Failures come first, and the runs that hold a concurrency key precede those behind it. */
+function orderOf(run: RunRow): string {
+  if (hasEnded(run)) return `0 ${padded(run.failure ?? 0, 15)}`;
+  const inLane = listingsOfRun(run).find((listing) => listing.index === 'lane');
+  if (inLane !== undefined) return `2 ${inLane.entry.split('/')[2]}`;
+  return `${run.phase === 'delayed' ? 4 : run.phase === 'waiting' ? 3 : 1} ${padded(Math.ceil(dueTimeOf(run)), 15)}`;
+}
+
+function dueTimeOf({ phase, beginsMs, linedUpMs, createdMs }: RunRow): number {
+  return (phase === 'delayed' ? beginsMs : linedUpMs) ?? createdMs;
+}
+
+/** Returns undefined for a run whose work is done or was cancelled. */
+function restoredRun(state: BackupState, run: RunRow): RestoredRun | undefined {
+  const [uid, own] = partsOfRun(run.id);
+  const { scheduledAtMs, change, options, priority, key, line, schedule, parents, afterBatch } = run;
+  const isRequested = isRequestedCause(run.cause);
+  const request = {
+    // As for a retry: the new job has neither the schedule history nor the workflow step.
+    cause: isRequested ? run.cause : scheduledAtMs === null ? CAUSE.hand : CAUSE.backfill,
+    scheduledAtMs,
+    dueMs: dueTimeOf(run),
+    ...definedFields({ change, options, priority, key, line, schedule, parents, afterBatch }),
+  };
+  if (hasEnded(run)) {
+    const failure = keptFailure(state, uid, statusRow(state, uid), run.failure);
+    if (failure === undefined || run.phase === 'succeeded' || run.phase === 'cancelled') return undefined;
+    if (failure.isInterrupted === true) return { ...request, ...INTERRUPTED };
+    return { ...request, phase: run.phase, reason: run.reason, ...lastAttempt(state, run) };
+  }
+  if (run.isStopped === true || isPurged(state, run)) return undefined;
+  // A running attempt outlives the deletion, and its result is not recorded.
+  if (run.phase === 'running' || !isRequested || waitsOn(run, 'overlap')) return { ...request, ...INTERRUPTED };
+  const holder = key === undefined ? undefined : state.get(keys.key(uid, hashKey(key)));
+  const reservedMs = holder?.run === own ? reservedUntilMs(holder, state.meta.loggedMs) : 0;
+  return { ...request, phase: run.phase === 'delayed' ? 'delayed' : 'waiting', ...(reservedMs > 0 && { reservedMs }) };
+}
+
+function lastAttempt(state: BackupState, run: RunRow): Pick<RestoredRun, 'attempt'> {
+  const row = findAttempt(state, lastExecutions(state, run, 1)[0]?.id ?? '')?.row;
+  if (row === undefined) return {};
+  const {
+    node,
+    nodeName,
+    assignedMs,
+    startedMs,
+    finishedMs,
+    reason,
+    reasonCode,
+    exitCode,
+    signal,
+    outputTail,
+    outputBytes,
+  } = row;
+  const outcome = { state: row.state, reason, ...definedFields({ reasonCode }), exitCode, signal };
+  return { attempt: { node, nodeName, assignedMs, startedMs, finishedMs, ...outcome, outputTail, outputBytes } };
+}

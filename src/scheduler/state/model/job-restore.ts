@@ -1,0 +1,86 @@
+/** The write that returns a deleted job's runs from a backup (`runs/restore-runs.ts`). From feature level 15. */
+import type { FireReason } from '../../../jobs/fire.ts';
+import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
+import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
+import type { ExecutionRow, JobRow } from './rows.ts';
+import type { Run } from './run-row.ts';
+
+export const RESTORED_RUNS_MAX = 75;
+
+export interface RestoreRuns {
+  readonly type: 'restore-runs';
+  readonly name: string;
+  /** The job that receives the runs. */
+  readonly uid: string;
+  /** The deleted job; see `restoreSourceOf`. */
+  readonly source: string;
+  /** The backup's log index and time. Positions apply only to that state. */
+  readonly backupIndex: number;
+  readonly backupMs: number;
+  /** The backup is the state just before the deletion, so nothing has started since. */
+  readonly reachesDeletion: boolean;
+  /** The job existed before the restore. */
+  readonly isMerged: boolean;
+  /** The number of runs in earlier steps. */
+  readonly position: number;
+  /** A run that completes the upload of its payload must be alone. */
+  readonly runs: readonly RestoredRun[];
+  /** Only the first step's applies. */
+  readonly stream?: { readonly cursor: StreamCursor; readonly ledger: StreamLedger | null };
+  readonly isLast?: boolean;
+}
+
+export interface RestoredRun
+  extends Pick<
+    Run,
+    | 'cause'
+    | 'scheduledAtMs'
+    | 'change'
+    | 'options'
+    | 'priority'
+    | 'key'
+    | 'line'
+    | 'schedule'
+    | 'parents'
+    | 'afterBatch'
+  > {
+  readonly phase: 'waiting' | 'delayed' | 'failed' | 'partially-failed' | 'missed';
+  /** When it fell or falls due. */
+  readonly dueMs: number;
+  /** The end of its key's reservation. */
+  readonly reservedMs?: number;
+  readonly reason?: FireReason;
+  /** The attempt that has a failure's error. */
+  readonly attempt?: Pick<
+    ExecutionRow,
+    | 'node'
+    | 'nodeName'
+    | 'assignedMs'
+    | 'state'
+    | 'reason'
+    | 'reasonCode'
+    | 'startedMs'
+    | 'finishedMs'
+    | 'exitCode'
+    | 'signal'
+    | 'outputTail'
+    | 'outputBytes'
+  >;
+}
+
+/** A restore's progress. The job keeps it for good, so that a repeated restore adds no run. */
+export interface JobRestore extends Pick<RestoreRuns, 'source' | 'backupIndex' | 'isMerged'> {
+  readonly runs: number;
+  /** Those of `runs` that are `missed: restored`. */
+  readonly missed: number;
+  readonly isDone: boolean;
+}
+
+/** A uid alone could be that of another cluster's job. */
+export function restoreSourceOf({ uid, createdMs }: Pick<JobRow, 'uid' | 'createdMs'>): string {
+  return `${uid}@${createdMs}`;
+}
+
+export function mayHaveRun({ phase, dueMs }: RestoredRun, reachesDeletion: boolean, nowMs: number): boolean {
+  return !reachesDeletion && (phase === 'waiting' || (phase === 'delayed' && dueMs <= nowMs));
+}

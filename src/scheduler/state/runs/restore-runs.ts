@@ -1,0 +1,150 @@
+/**
+ * Adds a deleted job's runs from a backup to a live job, which the first step pauses. The runs were accepted once, so no
+ * backlog limit or overlap policy refuses them. Ended runs become kept failures without notifications or dependent runs.
+ */
+import type { FireReason } from '../../../jobs/fire.ts';
+import { executionIdOf, orderedRunIdOf } from '../../../jobs/ids.ts';
+import type { RunEnd } from '../../../jobs/run.ts';
+import {
+  type Applied,
+  type ApplyContext,
+  appliedToJob,
+  groupOf,
+  jobNamed,
+  markSubjectsChanged,
+  nextRunOrder,
+  patchStatus,
+  refused,
+  statusRow,
+} from '../core/apply-context.ts';
+import { markEnded } from '../core/transitions.ts';
+import { admitPayload, completePayload, holdPayload } from '../events/stored-payloads.ts';
+import { hasFeature } from '../model/feature-level.ts';
+import {
+  type JobRestore,
+  mayHaveRun,
+  type RestoredRun,
+  type RestoreRuns,
+  restoreSourceOf,
+} from '../model/job-restore.ts';
+import { RESTORED } from '../model/meta-fields.ts';
+import { keys } from '../model/row-keys.ts';
+import type { JobRow } from '../model/rows.ts';
+import type { Run, RunRow } from '../model/run-row.ts';
+import { isKeyBusy } from '../queue/key-turns.ts';
+import { setPause } from '../queue/pauses.ts';
+import { acquireKey } from '../queue/run-keys.ts';
+import { unpurgedRunWithKey } from './apply-enqueue.ts';
+import { followAdmission, requestOf } from './apply-runs.ts';
+import { retainRun } from './retention.ts';
+
+/** Per job. A further restore is refused, because a forgotten one could be repeated. */
+const RESTORES_MAX = 10;
+const PAUSE = { untilMs: null, reason: 'restored from a backup', isHolding: true } as const;
+
+export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied {
+  const { state } = applying;
+  const { name, source, backupIndex, isMerged, position, runs } = step;
+  if (!hasFeature(state, 'job-restores')) return refused('conflict', 'the cluster cannot restore single jobs yet');
+  const row = jobNamed(state, name);
+  if (row?.uid !== step.uid) return refused('conflict', `job '${name}' was deleted during its restore`);
+  if (restoreSourceOf(row) === source)
+    return refused('conflict', `job '${name}' has not been deleted since the backup`);
+  const restores = statusRow(state, row.uid).restores ?? [];
+  const known = restores.find((restore) => restore.source === source);
+  const before: JobRestore = known ?? { source, backupIndex, isMerged, runs: 0, missed: 0, isDone: false };
+  if (known === undefined && restores.length >= RESTORES_MAX)
+    return refused('conflict', `job '${name}' has had ${RESTORES_MAX} restores, which is the limit`);
+  if (before.isDone) return appliedToJob(state, row);
+  if (before.backupIndex !== backupIndex)
+    return refused(
+      'conflict',
+      `job '${name}' is partly restored from the backup of entry ${before.backupIndex}: continue with that backup`,
+    );
+  if (position > before.runs) return refused('conflict', `job '${name}' lacks earlier runs: repeat the restore`);
+  const added = runs.slice(before.runs - position);
+  const noRoom = added[0]?.change?.storedPayload?.upload && admitPayload(applying, row, added[0].change);
+  if (noRoom) return { result: noRoom, answer: noRoom };
+
+  if (known === undefined) {
+    setPause(applying, { of: { type: 'job', name }, pause: PAUSE });
+    restoreStream(applying, row, step);
+  }
+  let { missed } = before;
+  for (const given of added) {
+    const run = restoreRun(applying, row, given, step.reachesDeletion);
+    if (run.phase === 'missed' && run.reason === RESTORED) missed += 1;
+  }
+  const after = { ...before, runs: before.runs + added.length, missed, isDone: step.isLast === true };
+  patchStatus(state, row.uid, { restores: [...restores.filter((restore) => restore !== known), after] });
+  return appliedToJob(state, row);
+}
+
+/** A recreated job that has read the stream keeps its own position. */
+function restoreStream(applying: ApplyContext, row: JobRow, { stream, reachesDeletion, backupMs }: RestoreRuns): void {
+  const { state } = applying;
+  if (stream === undefined || statusRow(state, row.uid).streamCursor !== null) return;
+  const { cursor, ledger } = stream;
+  const unknownUntilMs = reachesDeletion ? 0 : deletionTime(applying, row, backupMs);
+  const streamLedger = ledger && { ...ledger, source: { ...ledger.source, unknownUntilMs } };
+  patchStatus(state, row.uid, { streamCursor: cursor, streamLedger });
+  markSubjectsChanged(applying, row.job);
+}
+
+/** Returns the current time if the cluster knows of no deletion since the backup. */
+function deletionTime({ state, loggedMs }: ApplyContext, { job }: JobRow, backupMs: number): number {
+  const { next = 1 } = state.get(keys.versions(job.name)) ?? {};
+  const atMs = state.get(keys.version(job.name, next - 1))?.deleted?.atMs ?? 0;
+  return atMs >= backupMs ? atMs : loggedMs;
+}
+
+function restoreRun(applying: ApplyContext, row: JobRow, given: RestoredRun, reachesDeletion: boolean): RunRow {
+  const { state, loggedMs } = applying;
+  const { phase, dueMs: givenMs, reservedMs = 0, reason = '', attempt, ...request } = given;
+  const { cause, change, key } = request;
+  const order = nextRunOrder(applying, row.uid);
+  const run: Run = {
+    type: 'run',
+    ...{ id: orderedRunIdOf(row.uid, cause, order), job: row.job.name, group: groupOf(order), targets: 0, attempts: 0 },
+    ...requestOf(applying, row, cause),
+    ...request,
+    ...(change && { change: completePayload(applying, row.uid, change) }),
+  };
+  holdPayload(state, run);
+  if (phase !== 'waiting' && phase !== 'delayed')
+    return keepFailure(applying, row, withAttempt(run, attempt), phase, reason);
+  // Several runs of gathered events can have the empty key.
+  const isKeyTaken = key !== undefined && key !== '' && unpurgedRunWithKey(applying, row.uid, key) !== undefined;
+  const lacksPayload = admitPayload(applying, row, run.change) !== undefined;
+  if (isKeyTaken || lacksPayload || mayHaveRun(given, reachesDeletion, loggedMs))
+    return keepFailure(applying, row, run, 'missed', RESTORED);
+
+  if (key !== undefined)
+    acquireKey(applying, run.id, { key, ...(reservedMs > loggedMs && { keyForMs: reservedMs - loggedMs }) });
+  // An earlier time would mark it as a run that a restore of the whole cluster has left behind.
+  const dueMs = Math.max(givenMs, (state.meta.restored?.untilMs ?? 0) + 1);
+  if (phase === 'delayed') return followAdmission(applying, row, run, { type: 'delay', untilMs: dueMs });
+  const due = run.line === undefined ? run : { ...run, linedUpMs: Math.min(dueMs, loggedMs) };
+  return followAdmission(applying, row, due, { type: 'wait', on: isKeyBusy(applying, row, due) ? 'key' : 'slot' });
+}
+
+function withAttempt(run: Run, attempt: RestoredRun['attempt']): Run {
+  if (attempt === undefined) return run;
+  const assignment = { id: executionIdOf(run.id, 0, 1), session: 0, fence: 0, tries: 0, startByMs: attempt.assignedMs };
+  const output = { result: null, storedBytes: Buffer.byteLength(attempt.outputTail) };
+  return {
+    ...run,
+    targets: 1,
+    attempts: 1,
+    hasStarted: true,
+    attempt: { type: 'execution', ...assignment, ...attempt, ...output },
+  };
+}
+
+function keepFailure(applying: ApplyContext, row: JobRow, run: Run, end: RunEnd, reason: FireReason): RunRow {
+  const { state } = applying;
+  const number = statusRow(state, row.uid).finishedNext;
+  const ended = markEnded(applying, { ...run, retriesFailure: true } as RunRow, end, { reason, number });
+  retainRun(applying, row, patchStatus(state, row.uid, { finishedNext: number + 1 }), ended);
+  return ended;
+}

@@ -1,0 +1,116 @@
+/** `carillon restore --job` on a real node with a continuous backup. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { openBackup } from '../../src/backup/backup-file.ts';
+import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
+import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
+import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { bySize } from '../helpers/size.ts';
+import { eventually } from '../helpers/stream-job.ts';
+
+const DELAYED = bySize({ quick: 200, all: 200, long: 100_000 });
+const directory = await temporaryDirectory();
+const [store, file] = [join(directory, 'store'), join(directory, 'backup.gz')];
+const node = await startDevNode({ args: ['--backup-dir', store, '--backup-continuous'] });
+after(() => node.stop());
+before(async () => {
+  await call('POST', 'jobs', { name: 'tick', schedule: '* * * * * *', command: 'true', start_within: '1m' });
+  await eventually(0, async () => (await node.cli('backup', 'show', store)).code);
+});
+
+test('the command that a deletion prints returns delayed runs with their payloads, keys, order and due times', async () => {
+  await call('PUT', 'queues/remind', {});
+  await call('PUT', 'queues/remind/schedules', { schedules: [{ key: 'yearly', schedule: '@yearly' }] });
+  const all = Array.from({ length: DELAYED }, (_, n) => ({
+    ...{ payload: { n }, key: `key-${n}`, concurrency_key: `tenant-${n % 7}` },
+    ...{ delay: `${72 + (n % 3)}h`, priority: n % 4, headers: { n: `${n}` } },
+  }));
+  while (all.length > 0) await call('POST', 'jobs/remind/runs', { runs: all.splice(0, 1_000) });
+  const original = await delayedRuns('remind');
+  const undo = /to undo this: carillon (.*)/.exec(await cli('queue', 'delete', 'remind'))?.[1] ?? assert.fail();
+
+  assert.match(await cli(...undo.split(' ')), /just before its deletion.*is restored with/s);
+
+  assert.equal(original.length, DELAYED);
+  assert.deepEqual(await delayedRuns('remind'), original);
+  assert.match(await call('GET', 'queues/remind/schedules'), /yearly/);
+  assert.doesNotMatch(await call('GET', 'jobs/tick/fires'), /"outcome":"(missed|skipped)"/);
+  await cli('backup', 'show', file, '--verify');
+});
+
+test('waiting runs continue in order, failures keep their error, and a repeat after they have run adds nothing', async () => {
+  const output = join(directory, 'mail.out');
+  const job = { name: 'mail', schedule: '@manually', command: 'echo mailbox full; exit 3' };
+  await call('POST', 'jobs', job);
+  await call('POST', 'jobs/mail/runs', { runs: [{ payload: 'failure' }] });
+  await eventually(/mailbox full/, () => call('GET', 'queues/mail/failures'));
+  await call('POST', 'jobs', { ...job, command: `echo "$(cat)" >> ${output}` });
+  await call('POST', 'jobs/mail/pause?hold=true');
+  const payloads = ['first', randomBytes(300_000).toString('hex'), 'third'];
+  for (const payload of payloads) await call('POST', 'jobs/mail/run?wait=false', { payload, concurrency_key: 'ann' });
+  await call('DELETE', 'jobs/mail');
+
+  await cli('restore', store, '--job', 'mail');
+  assert.match(await call('GET', 'jobs/mail/contents'), /"active_runs":3,.*"kept_failures":1/);
+  assert.match(await call('GET', 'queues/mail/failures'), /mailbox full/);
+  await call('POST', 'jobs/mail/resume');
+  await eventually(/"active_runs":0/, () => call('GET', 'jobs/mail/contents'));
+  assert.match(await cli('restore', store, '--job', 'mail', '--merge'), /restored already/);
+  await cli('queue', 'retry', 'mail', '--all');
+  await eventually(/"active_runs":0/, () => call('GET', 'jobs/mail/contents'));
+
+  const lines = (await readFile(output, 'utf8')).trim().split('\n');
+  assert.ok(lines.join() === [...payloads, 'failure'].join(), lines.map((line) => line.slice(0, 10)).join());
+});
+
+test('from a backup file, waiting runs return as missed, and a recreated job is touched only on request', async () => {
+  await call('PUT', 'queues/report', {});
+  await call('POST', 'jobs/report/runs', { runs: [{}, { delay: '72h' }] });
+  await cli('backup', file, '--force');
+  const restore = ['restore', file, '--job', 'report'];
+  assert.match((await node.cli(...restore, '--merge')).error, /has not been deleted/);
+  await call('DELETE', 'jobs/report');
+  await call('PUT', 'queues/report', { retries: 7 });
+
+  assert.match(await cli('restore', file, '--jobs-only'), /omits 2 active runs/);
+  assert.match((await node.cli(...restore)).error, /has been created again/);
+  assert.match(await cli(...restore, '--merge', '--dry-run'), /1 delayed run\n +1 run that may have run/);
+  assert.match(await call('GET', 'jobs/report/contents'), /"active_runs":0/);
+  await cli(...restore, '--merge');
+  assert.match(await call('GET', 'jobs/report/contents'), /"active_runs":1,.*"kept_failures":1/);
+  assert.match(await call('GET', 'jobs/report'), /"retries":7/);
+
+  await call('DELETE', 'jobs/report');
+  await call('PUT', 'queues/report', { retries: 7 });
+  await cli(...restore, '--replace');
+  assert.doesNotMatch(await call('GET', 'jobs/report'), /"retries":7/);
+});
+
+async function call(method: string, path: string, body?: object): Promise<string> {
+  const url = `/v1/${path}${method === 'GET' ? '?consistent=true' : ''}`;
+  const { status, text } = await node.call(method, url, { body, timeoutMs: 120_000 });
+  assert.ok(status < 300, `${path}: ${text}`);
+  return text;
+}
+
+async function cli(...args: string[]): Promise<string> {
+  const { code, out, error } = await node.cli(...args);
+  assert.equal(code, 0, out + error);
+  return out + error;
+}
+
+/** In the order in which they will start. Leaves a backup in `file`. */
+async function delayedRuns(job: string): Promise<unknown[]> {
+  const { uid } = JSON.parse(await call('GET', `jobs/${job}`));
+  await cli('backup', file, '--force');
+  const runs: RunRow[] = [];
+  for await (const rows of (await openBackup(file)).rows())
+    for (const { key, value } of rows) if (key.startsWith('run/')) runs.push(decodeRow(Buffer.from(value)));
+  return runs
+    .filter(({ id, phase }) => id.startsWith(`${uid}-`) && phase === 'delayed')
+    .sort((left, right) => (left.beginsMs ?? 0) - (right.beginsMs ?? 0))
+    .map(({ change, key, line, priority, options, beginsMs }) => [change, key, line, priority, options, beginsMs]);
+}

@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type RunsStep, readJobRestoreStep } from '../../../../src/api/backup/job-restore-step.ts';
+import { restoreSourceOf } from '../../../../src/scheduler/state/model/job-restore.ts';
+import { restoredRun, restoreStep } from '../../../helpers/job-restore.ts';
+import { checkState } from '../../invariants.ts';
+import { Machine, MINUTE_MS, NOON_MS } from '../../machine.ts';
+
+function setup() {
+  const machine = new Machine();
+  const uid = machine.put({ name: 'job', maxBacklog: 1, keepFailures: 1 });
+  const send = (fields: Partial<RunsStep>): string => {
+    const { type } = machine.submit({ type: 'restore-runs', name: 'job', ...restoreStep(uid, fields) });
+    checkState(machine);
+    return type;
+  };
+  const phases = (): string[] =>
+    [...machine.rows().values()]
+      .flatMap((row) => (row.type === 'run' ? row : []))
+      .sort((left, right) => left.group.localeCompare(right.group))
+      .map(({ phase }) => phase);
+  return { machine, uid, send, phases };
+}
+
+const RUNS = [
+  restoredRun({ phase: 'failed' }),
+  restoredRun({ line: 'a', key: 'first', reservedMs: NOON_MS + MINUTE_MS }),
+  restoredRun({ line: 'a' }),
+  restoredRun({ phase: 'delayed', dueMs: NOON_MS - MINUTE_MS }),
+  restoredRun({ phase: 'delayed', dueMs: NOON_MS + MINUTE_MS }),
+];
+
+test('restored runs are held, pass the backlog limit, and are added once although steps overlap', () => {
+  const { machine, uid, send, phases } = setup();
+
+  send({ runs: RUNS.slice(0, 2) });
+  send({ runs: RUNS.slice(1), position: 1 });
+  send({ runs: RUNS, isLast: true });
+  send({ runs: [...RUNS, ...RUNS], backupIndex: 8 });
+
+  assert.deepEqual(phases(), ['failed', 'waiting', 'waiting', 'delayed', 'delayed']);
+  assert.equal(machine.status(uid).paused?.isHolding, true);
+});
+
+test("runs that may have run since the backup become kept failures, whatever the job's limit", () => {
+  const { machine, uid, send, phases } = setup();
+
+  send({ runs: RUNS, reachesDeletion: false });
+
+  assert.deepEqual(phases(), ['failed', 'missed', 'missed', 'missed', 'delayed']);
+  assert.equal(machine.status(uid).failedRuns, 4);
+});
+
+test('a restored run whose key a live run holds becomes a kept failure', () => {
+  const { machine, uid, send, phases } = setup();
+  machine.submit({ type: 'run-job', name: 'job', terms: { key: 'taken', delayMs: MINUTE_MS } });
+
+  send({ runs: [restoredRun({ key: 'taken' })] });
+
+  assert.deepEqual([phases(), machine.status(uid).failedRuns], [['delayed', 'missed'], 1]);
+});
+
+test('a gap, another backup, another job, the job itself and an eleventh source are refused', () => {
+  const { machine, uid, send, phases } = setup();
+  send({});
+
+  for (const fields of [
+    { position: 1 },
+    { backupIndex: 8 },
+    { uid: '0-zz' },
+    { source: restoreSourceOf(machine.job(uid)) },
+  ])
+    assert.equal(send({ runs: RUNS, ...fields }), 'refused');
+  for (let source = 2; source <= 10; source += 1) assert.equal(send({ source: String(source) }), 'job');
+  assert.equal(send({ runs: RUNS, source: '11' }), 'refused');
+
+  assert.deepEqual(phases(), []);
+});
+
+test('a step with an unknown, mistyped or out-of-range field is invalid', () => {
+  const read = (fields: object) => readJobRestoreStep({ restore: restoreStep('0-1', { runs: [restoredRun(fields)] }) });
+
+  assert.ok(read({}));
+  for (const fields of [{ id: 'a' }, { cause: 's' }, { change: { payload: 1 } }, { dueMs: 1e20 }, { priority: 10 }])
+    assert.throws(() => read(fields), { code: 'invalid' });
+});

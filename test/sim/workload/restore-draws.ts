@@ -1,0 +1,28 @@
+/** Steps of single-job restores, which may be repeated or out of order. */
+import { levelOf } from '../../../src/base/features.ts';
+import { randomInteger } from '../../../src/base/random.ts';
+import { jobNamed } from '../../../src/scheduler/state/core/apply-context.ts';
+import { restoredRun, restoreStep } from '../../helpers/job-restore.ts';
+import { chance, pick } from '../draw.ts';
+import type { IntentDraws } from './intent-draws.ts';
+import { drawName } from './job-draws.ts';
+
+export const RESTORE_DRAWS: Pick<IntentDraws, 'restore-runs'> = {
+  'restore-runs': {
+    weight: 1,
+    level: levelOf('job-restores'),
+    draw: ({ random, state, nowMs }) => {
+      const row = jobNamed(state, drawName(random));
+      if (row === undefined) return undefined;
+      const runs = [1, 2].map(() =>
+        restoredRun({
+          phase: pick(random, ['waiting', 'delayed', 'failed'] as const),
+          dueMs: nowMs + randomInteger(random, 0, 5_000),
+          ...(chance(random, 0.3) && { key: 'restored' }),
+        }),
+      );
+      const fields = { runs, position: pick(random, [0, 0, 2]), reachesDeletion: chance(random, 0.5) };
+      return { type: 'restore-runs', name: row.job.name, ...restoreStep(row.uid, fields) };
+    },
+  },
+};
