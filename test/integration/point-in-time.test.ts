@@ -58,7 +58,7 @@ test('an archive is read as of a time, and a recovery starts another timeline', 
   assert.match((await show('--as-of', 'yesteday')).error, /--as-of yesteday: use a time/);
   assert.match((await server.cli('restore', scratch, '--as-of', time)).error, /has no continuous backup/);
 
-  await cli(server, 'cluster', 'recover', '--data-dir', server.directory, '--yes');
+  await cli(server, 'cluster', 'recover', '--data-dir', server.directory);
   const recovered = await cluster.startServer('s1');
   await untilBase(recovered);
 

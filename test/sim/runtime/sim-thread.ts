@@ -83,6 +83,7 @@ export function placeOnThread(options: SimThreadOptions): NonNullable<Platform['
       stateActor: mainLink.ref('state'),
       calls: mainLink.ref('calls'),
       damage: mainLink.ref('damage'),
+      raft: mainLink.ref('raft'),
       scheduler: mainLink.ref('scheduler'),
       reader: () => state.storage,
       follow: () => {},
