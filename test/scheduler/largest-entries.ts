@@ -13,7 +13,6 @@ import type { Finish } from '../../src/jobs/execution.ts';
 import type { Job } from '../../src/jobs/job.ts';
 import { RUN_TARGETS_MAX } from '../../src/jobs/placement/placement.ts';
 import type { EnqueueOptions } from '../../src/jobs/runs/enqueue-options.ts';
-import { RANGES_MAX } from '../../src/jobs/runs/stream-ranges.ts';
 import { planStep } from '../../src/scheduler/leader/planning/schedule-steps.ts';
 import { CHILDREN_MAX } from '../../src/scheduler/state/jobs/apply-jobs.ts';
 import { JOIN_TOKENS_MAX } from '../../src/scheduler/state/model/agent-rows.ts';
@@ -26,12 +25,11 @@ import {
 } from '../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { RESTORED_RUNS_MAX } from '../../src/scheduler/state/model/job-restore.ts';
-import { keys } from '../../src/scheduler/state/model/row-keys.ts';
 import { SCHEDULES_PER_ENTRY } from '../../src/scheduler/state/model/schedule-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
 import { restoredRun, restoreStep } from '../helpers/job-restore.ts';
-import { newProgress } from '../helpers/stream-progress.ts';
 import { backfillChange, largestBackfill } from './largest-backfill.ts';
+import { fullLedger } from './largest-ledger.ts';
 import { Machine, MINUTE_MS, makeFinish, makeJob, NEXT_LEVEL } from './machine.ts';
 import { settle } from './workflow-graph.ts';
 
@@ -487,20 +485,4 @@ function keyedBacklog(machine: Machine): string {
   }));
   machine.submit({ type: 'run-jobs', name: 'job', runs, isLast: true });
   return uid;
-}
-
-function fullLedger(machine: Parameters<typeof commandFor>[0]) {
-  const uid = machine.put({ name: 'job', natsStream: 'ORDERS' });
-  const checkedIndex = machine.state.get(keys.job(uid))?.modifiedIndex ?? 0;
-  const { cursor, ledger } = newProgress();
-  const range = { stream: 'ORDERS', subjects: ['>'], except: [], reason: 'binary', state: 'open' } as const;
-  const ranges = generate(RANGES_MAX, (at) => ({ ...range, first: 2 * at, last: 2 * at, storedMs: 1, recordedMs: 1 }));
-  return {
-    type: 'note-stream',
-    name: 'job',
-    checkedIndex,
-    afterCursor: null,
-    cursor,
-    ledger: { ...ledger, ranges },
-  } as const;
 }

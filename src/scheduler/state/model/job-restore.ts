@@ -68,14 +68,6 @@ export interface RestoredRun
   >;
 }
 
-/** A restore's progress. The job keeps it for good, so that a repeated restore adds no run. */
-export interface JobRestore extends Pick<RestoreRuns, 'source' | 'backupIndex' | 'isMerged'> {
-  readonly runs: number;
-  /** Those of `runs` that are `missed: restored`. */
-  readonly missed: number;
-  readonly isDone: boolean;
-}
-
 /** A uid alone could be that of another cluster's job. */
 export function restoreSourceOf({ uid, createdMs }: Pick<JobRow, 'uid' | 'createdMs'>): string {
   return `${uid}@${createdMs}`;

@@ -9,7 +9,6 @@ import type { PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import type { RefusedDelivery } from '../../../jobs/runs/refused-deliveries.ts';
 import type { StreamCursor } from '../../../jobs/runs/stream-cursor.ts';
 import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
-import type { JobRestore } from './job-restore.ts';
 import type { NotificationState } from './notification-rows.ts';
 
 /** `status/<uid>`: changes with every fire and every ended run. */
@@ -154,6 +153,18 @@ export interface QueuePurge extends Attributed {
   readonly evictsPayloads?: true;
   /** Disk space was low when it was requested. */
   readonly wasDiskLow?: true;
+}
+
+/** A restore's progress. The job keeps it for good, so that a repeated restore adds no run. */
+export interface JobRestore {
+  /** As in `RestoreRuns`, like the next two. */
+  readonly source: string;
+  readonly backupIndex: number;
+  readonly isMerged: boolean;
+  readonly runs: number;
+  /** Those of `runs` that are `missed: restored`. */
+  readonly missed: number;
+  readonly isDone: boolean;
 }
 
 export interface Quarantine {

@@ -15,8 +15,7 @@ import type { StreamLedger } from '../../../jobs/runs/stream-ledger.ts';
 import type { Work } from '../../../jobs/runs/work-state.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
 import type { WorkflowContext } from '../../../jobs/workflows/workflow.ts';
-import type { JobRestore } from './job-restore.ts';
-import type { Acknowledgement, ParentRunEnd, Quarantine, QueuePurge, ResultSummary } from './status-row.ts';
+import type { Acknowledgement, JobRestore, ParentRunEnd, Quarantine, QueuePurge, ResultSummary } from './status-row.ts';
 
 /** `by`: who changed the job last. */
 export interface JobView extends Attributed, ResultSummary {

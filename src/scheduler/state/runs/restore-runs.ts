@@ -20,17 +20,12 @@ import {
 import { markEnded } from '../core/transitions.ts';
 import { admitPayload, completePayload, holdPayload } from '../events/stored-payloads.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import {
-  type JobRestore,
-  mayHaveRun,
-  type RestoredRun,
-  type RestoreRuns,
-  restoreSourceOf,
-} from '../model/job-restore.ts';
+import { mayHaveRun, type RestoredRun, type RestoreRuns, restoreSourceOf } from '../model/job-restore.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { Run, RunRow } from '../model/run-row.ts';
+import type { JobRestore } from '../model/status-row.ts';
 import { isKeyBusy } from '../queue/key-turns.ts';
 import { setPause } from '../queue/pauses.ts';
 import { acquireKey } from '../queue/run-keys.ts';

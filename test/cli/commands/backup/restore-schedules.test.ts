@@ -5,9 +5,9 @@ import { CodedError } from '../../../../src/base/errors.ts';
 import { restoreSchedules } from '../../../../src/cli/commands/backup/restore-schedules.ts';
 import type { Session } from '../../../../src/cli/commands/common/session.ts';
 import { RetryPolicy } from '../../../../src/client/retry.ts';
-import type { RowSource } from '../../../../src/scheduler/state/model/reader.ts';
 import { encodeRow } from '../../../../src/scheduler/state/model/row-bytes.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
+import type { JobRow } from '../../../../src/scheduler/state/model/rows.ts';
 import type { ScheduleRow } from '../../../../src/scheduler/state/model/schedule-rows.ts';
 
 test('a restore reports invalid schedules and past @at times, and saves the rest', async () => {
@@ -47,7 +47,7 @@ test('a restore reports invalid schedules and past @at times, and saves the rest
   const restoring = restoreSchedules(
     session,
     { rows: () => [rows] } as unknown as Backup,
-    { get: () => queue } as unknown as RowSource,
+    () => queue as unknown as JobRow,
     true,
   );
 
