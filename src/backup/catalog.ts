@@ -10,8 +10,8 @@ import { readBackup } from './read-backup.ts';
 export interface BackupOwner {
   readonly cluster: string;
   readonly uuid: string;
-  /** Newest first. */
-  readonly formerClusters: () => readonly FormerCluster[];
+  /** Newest first. `untilMs` is the time of a recovery whose index is unknown. */
+  readonly formerClusters: () => readonly (FormerCluster & { readonly untilMs?: number })[];
 }
 
 export interface StoredBackup extends StoredFile {
@@ -76,8 +76,8 @@ export class BackupCatalog {
   /** A former cluster with a backup of a later entry keeps its backups: a copy was recovered, and the original continued. */
   #ownUuids(backups: readonly StoredBackup[]): readonly string[] {
     const formers = this.#owner.formerClusters();
-    const continued = formers.findIndex(({ uuid, index }) =>
-      backups.some(({ head }) => head?.uuid === uuid && head.index > index),
+    const continued = formers.findIndex(({ uuid, index, untilMs = Infinity }) =>
+      backups.some(({ head, atMs }) => head?.uuid === uuid && (head.index > index || atMs > untilMs)),
     );
     return [this.#owner, ...(continued < 0 ? formers : formers.slice(0, continued))].map(({ uuid }) => uuid);
   }

@@ -54,7 +54,8 @@ export async function requestS3(account: S3Account, request: S3Request): Promise
       if (request.isExclusive === true) {
         if (status === 412 || body.includes('ConditionalRequestConflict')) throw new NameTakenError(request.key);
         // Some stores have no conditional writes.
-        if (status === 501 || status === 400) return requestS3(account, { ...request, isExclusive: false });
+        if (status === 501 || (status === 400 && !TRANSIENT_CODES.includes(elementsOf(String(body), 'Code')[0])))
+          return requestS3(account, { ...request, isExclusive: false });
       }
       const isTransient =
         status >= 500 ||

@@ -2,7 +2,7 @@
 import type { BackupReport } from '../api/doctor/node-report.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import type { TreeStore } from '../backup/backup-store.ts';
-import { BackupCatalog } from '../backup/catalog.ts';
+import { BackupCatalog, type BackupOwner } from '../backup/catalog.ts';
 import { type ForeignBackups, judgeForeignBackups } from '../backup/foreign-backups.ts';
 import { limitedStore } from '../backup/limited-store.ts';
 import { type ScheduleOptions, startBackupSchedule } from '../backup/schedule.ts';
@@ -10,7 +10,6 @@ import { packBackup } from '../backup/state-items.ts';
 import { openStore } from '../backup/system-backup-location.ts';
 import { isS3 } from '../backup/system-s3-store.ts';
 import type { Timer } from '../base/clock.ts';
-import type { FormerCluster } from '../scheduler/state/model/meta-fields.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { RowLookup } from '../scheduler/state/model/state-row.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
@@ -42,8 +41,12 @@ export class NodeBackups {
   /** Call before the API is up, which lets clients create jobs. */
   constructor(options: NodeBackupsOptions) {
     const { settings, uuid, reader, formerUuids, clock } = options;
-    const formerClusters = (): readonly FormerCluster[] =>
-      reader.get(keys.meta)?.formerClusters ?? formerUuids.map((former) => ({ uuid: former, index: Infinity }));
+    const formerClusters: BackupOwner['formerClusters'] = () => {
+      const { formerClusters: recorded, restored } = reader.get(keys.meta) ?? {};
+      return (
+        recorded ?? formerUuids.map((former) => ({ uuid: former, index: Infinity, untilMs: restored?.untilMs ?? 0 }))
+      );
+    };
     this.#options = options;
     const store = openStore(settings.backupDir);
     this.store = settings.backupContinuous && !isS3(settings.backupDir) ? limitedStore(store) : store;

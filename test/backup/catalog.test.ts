@@ -5,14 +5,13 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { backupName } from '../../src/backup/backup-store.ts';
-import { BackupCatalog, readStoredHead } from '../../src/backup/catalog.ts';
+import { BackupCatalog, type BackupOwner, readStoredHead } from '../../src/backup/catalog.ts';
 import { judgeForeignBackups, type OwnHistory } from '../../src/backup/foreign-backups.ts';
 import { BackupSchedule } from '../../src/backup/schedule.ts';
 import { packBackup } from '../../src/backup/state-items.ts';
 import { openFolderStore } from '../../src/backup/system-folder-store.ts';
 import { silentLog } from '../../src/base/telemetry.ts';
 import { DAY_MS, HOUR_MS } from '../../src/base/time-units.ts';
-import type { FormerCluster } from '../../src/scheduler/state/model/meta-fields.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
 
 const INDEX = 7;
@@ -38,6 +37,9 @@ test('a recovered cluster inherits backups, unless the old cluster continued bey
 
   clock.advance(HOUR_MS);
   await start('copy', [{ uuid: 'old', index: INDEX - 1 }]).poll();
+  assert.deepEqual(await owners(), ['old', 'copy']);
+  clock.advance(HOUR_MS);
+  await start('copy', [{ uuid: 'old', index: Infinity, untilMs: clock.now() - DAY_MS }]).poll();
   assert.deepEqual(await owners(), ['old', 'copy']);
   clock.advance(HOUR_MS);
   await start('heir', [{ uuid: 'old', index: INDEX }]).poll();
@@ -82,7 +84,7 @@ async function setup(t: TestContext) {
   const folder = await mkdtemp(join(tmpdir(), 'carillon-catalog-'));
   t.after(() => rm(folder, { recursive: true }));
   const [clock, store] = [new VirtualClock(Date.UTC(2026, 0, 5)), openFolderStore(folder)];
-  const start = (uuid: string, formers: readonly FormerCluster[] = []) => {
+  const start = (uuid: string, formers: ReturnType<BackupOwner['formerClusters']> = []) => {
     const head = { format: 1, dataFormat: 2, cluster: 'dev', uuid, index: INDEX, featureLevel: 12, rowHash: 0 };
     const catalog = new BackupCatalog(store, { ...head, formerClusters: () => formers });
     const history = { everyMs: HOUR_MS, startedMs: clock.now(), startedEmpty: false, restoredMs: undefined };

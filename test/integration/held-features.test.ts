@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import type { ClientCall } from '../../src/client/client.ts';
 import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
 import { FEATURES, type Feature, levelOf } from '../../src/base/features.ts';
 import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
@@ -50,17 +51,20 @@ for (let level = FORMAT_2_LEVEL; level <= KNOWN_LEVEL; level += 1) {
         if (level >= levelOf(feature)) assert.match(out + error, effect);
       });
 
+    const overEachTransport = async (call: ClientCall): Promise<readonly string[]> => {
+      const hasSubject = OPERATION_ENTRIES.some(([name, { nats }]) => name === call.operation && nats !== null);
+      return [await node.overHttp(call), ...(hasSubject ? [await node.overNats(call)] : [])];
+    };
     for (const [feature, call] of nearLevel(GATED_REQUESTS))
       await t.test(`a request that needs ${feature}`, async () => {
-        for (const told of [await node.overHttp(call), await node.overNats(call)])
-          assert.equal(HOLD.test(told), level < levelOf(feature), told);
+        for (const told of await overEachTransport(call)) assert.equal(HOLD.test(told), level < levelOf(feature), told);
       });
 
     await t.test('every gated operation names the hold over HTTP and NATS', async () => {
       for (const [operation, { level: needed }] of OPERATION_ENTRIES) {
         if (needed === undefined) continue;
         const call = { operation, name: 'mail', id: 'none' };
-        for (const told of [await node.overHttp(call), await node.overNats(call)])
+        for (const told of await overEachTransport(call))
           assert.equal(HOLD.test(told), level < needed, `${operation}: ${told}`);
       }
     });

@@ -1,7 +1,10 @@
 /** `carillon restore --job` on a real node with a continuous backup. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { openBackup } from '../../src/backup/backup-file.ts';
@@ -37,7 +40,9 @@ test('the command that a deletion prints returns delayed runs with their payload
   assert.equal(original.length, DELAYED);
   assert.deepEqual(await delayedRuns('remind'), original);
   assert.match(await call('GET', 'queues/remind/schedules'), /yearly/);
-  assert.doesNotMatch(await call('GET', 'jobs/tick/fires'), /"outcome":"(missed|skipped)"/);
+  const fires = await call('GET', 'jobs/tick/fires');
+  assert.match(fires, /"outcome":"ran"/);
+  assert.doesNotMatch(fires, /"outcome":"(missed|skipped)"/);
   await cli('backup', 'show', file, '--verify');
 });
 
@@ -52,6 +57,7 @@ test('waiting runs continue in order, failures keep their error, and a repeat af
   const payloads = ['first', randomBytes(300_000).toString('hex'), 'third'];
   for (const payload of payloads) await call('POST', 'jobs/mail/run?wait=false', { payload, concurrency_key: 'ann' });
   await call('DELETE', 'jobs/mail');
+  const [{ deleted_at: deletedAt }] = JSON.parse(await call('GET', 'jobs/mail/versions'));
 
   await cli('restore', store, '--job', 'mail');
   assert.match(await call('GET', 'jobs/mail/contents'), /"active_runs":3,.*"kept_failures":1/);
@@ -64,6 +70,11 @@ test('waiting runs continue in order, failures keep their error, and a repeat af
 
   const lines = (await readFile(output, 'utf8')).trim().split('\n');
   assert.ok(lines.join() === [...payloads, 'failure'].join(), lines.map((line) => line.slice(0, 10)).join());
+
+  // The record of the restore is deleted with the job.
+  await call('DELETE', 'jobs/mail');
+  assert.match(await cli('restore', store, '--job', 'mail', '--as-of', deletedAt), /3 runs that may have run/);
+  assert.match(await call('GET', 'jobs/mail/contents'), /"active_runs":0,.*"kept_failures":4/);
 });
 
 test('from a backup file, waiting runs return as missed, and a recreated job is touched only on request', async () => {
@@ -87,6 +98,37 @@ test('from a backup file, waiting runs return as missed, and a recreated job is 
   await call('PUT', 'queues/report', { retries: 7 });
   await cli(...restore, '--replace');
   assert.doesNotMatch(await call('GET', 'jobs/report'), /"retries":7/);
+});
+
+test('a restore that is interrupted before its first step, or between its runs, resumes', async (t) => {
+  await call('PUT', 'queues/resumed', {});
+  await call('POST', 'jobs/resumed/runs', {
+    runs: Array.from({ length: 100 }, (_, payload) => ({ payload, delay: '72h' })),
+  });
+  const original = await delayedRuns('resumed');
+  await call('DELETE', 'jobs/resumed');
+  let steps = 0;
+  const proxy = createServer((incoming, response) => {
+    const { method, url = '', headers } = incoming;
+    if (method === 'POST' && url.includes('/restores') && [1, 4].includes(++steps))
+      return void response.writeHead(400).end('{"code":"invalid"}');
+    incoming.pipe(
+      request(node.url + url, { method, headers }, (reply) =>
+        reply.pipe(response.writeHead(reply.statusCode ?? 500, reply.headers)),
+      ),
+    );
+  }).listen(0, '127.0.0.1');
+  t.after(() => proxy.close());
+  await once(proxy, 'listening');
+  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+
+  for (const status of [125, 125, 0]) {
+    const { code, error } = await node.cli('restore', file, '--job', 'resumed', '--url', url);
+    assert.equal(code, status, error);
+  }
+
+  const { disabled, displayname } = JSON.parse(await call('GET', 'jobs/resumed'));
+  assert.deepEqual([disabled, displayname, await delayedRuns('resumed')], [false, '', original]);
 });
 
 async function call(method: string, path: string, body?: object): Promise<string> {

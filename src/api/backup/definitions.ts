@@ -46,7 +46,7 @@ export const BACKUP_OPERATIONS = {
     isRead: true,
   },
   'job-restore': {
-    does: 'applies one step of `carillon restore --job`',
+    does: 'applies one step of `carillon restore --job NAME`',
     role: 'admin',
     http: ['POST /v1/jobs/:job/restores'],
     nats: null,

@@ -42,8 +42,8 @@ export function readJobRestoreStep(body: unknown): JobRestoreStep {
 
 function whyOutOfRange(step: JobRestoreStep): string | undefined {
   if ('part' in step) return PAYLOAD_ID.test(step.part.id) ? undefined : 'the payload ID is invalid';
-  const { source, position, runs } = step.restore;
-  if (source.length > SOURCE_LENGTH_MAX || position < 0) return 'the source or the position is invalid';
+  const { source, position, runs, startedRuns = 0 } = step.restore;
+  if (source.length > SOURCE_LENGTH_MAX || position < 0 || startedRuns < 0) return 'the source or a count is invalid';
   if (runs.length > RESTORED_RUNS_MAX) return `a step has at most ${RESTORED_RUNS_MAX} runs`;
   for (const { dueMs, reservedMs, scheduledAtMs, priority = 0, change, attempt } of runs) {
     const times = [dueMs, reservedMs, scheduledAtMs, attempt?.assignedMs, attempt?.startedMs, attempt?.finishedMs];
@@ -146,6 +146,7 @@ const LEDGER = shapeOf<StreamLedger>({
 const STEP = shapeOf<RunsStep>({
   ...{ uid: TEXT, source: TEXT, backupIndex: INTEGER, backupMs: NUMBER, reachesDeletion: bool(), isMerged: bool() },
   ...{ position: INTEGER, runs: listOf(RUN), isLast: optional(bool()) },
+  startedRuns: optional(INTEGER),
   stream: optional(object({ cursor: CURSOR, ledger: orNull(LEDGER) })),
 });
 

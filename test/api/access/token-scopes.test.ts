@@ -71,7 +71,9 @@ test('every operation on an out-of-scope job or run is rejected and changes noth
       assert.equal(reply.status, 403, `${route} ${name}: ${reply.text}`);
       assert.match(
         String(at(reply.json, 'detail')),
-        /token db may not access job .*: it is for jobs backup-\* with label/,
+        API.some(({ http, role }) => role === 'admin' && http.includes(route))
+          ? /needs the role admin/
+          : /token db may not access job .*: it is for jobs backup-\* with label/,
       );
     }
   }

@@ -15,6 +15,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { retrying } from '../../../client/retry.ts';
 import { RELEASED_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { CAUSE } from '../../../jobs/run.ts';
+import { lastChangeOf } from '../../../scheduler/state/audit/audit.ts';
 import { calendarsOf } from '../../../scheduler/state/cluster/records.ts';
 import { jobNamed, statusRow } from '../../../scheduler/state/core/apply-context.ts';
 import { readMeta } from '../../../scheduler/state/core/state.ts';
@@ -63,7 +64,7 @@ export async function restoreJob(
   const session: Session = { ...given, ask: retrying(given.ask, given.retryPolicy) };
   const live = await askIfSupported(session, { operation: 'get', name, query: { consistent: 'true' } });
   const beforeDeletionOf = { name, ...(live && { liveUid: live.uid }) };
-  const { file, reachesDeletion } = await openBackupArgument(
+  const { file, reachesDeletion: isBeforeDeletion } = await openBackupArgument(
     argument,
     { ...flags, clusterUuid, beforeDeletionOf },
     session,
@@ -86,7 +87,9 @@ export async function restoreJob(
         `job ${name} was restored already: nothing has changed`,
       );
     await sortJobRuns(state, row.uid, { rows, sorted });
-    const isMerged = earlier?.merged ?? live !== undefined;
+    const reachesDeletion =
+      isBeforeDeletion && backup.head.uuid === clusterUuid && (await isLatestDeletion(session, row));
+    const isMerged = earlier?.merged ?? (live !== undefined && live.displayname !== placeholderName(row));
     // A recreated job reads its stream from the start, so it has its own runs for these messages.
     const rereads = isMerged && Boolean(live?.nats_stream);
     async function* runs(): AsyncGenerator<RestoredRun> {
@@ -106,6 +109,27 @@ async function checkCluster({ ask, client }: Session): Promise<string | undefine
   throw new CodedError('conflict', `--job needs feature level ${levelOf('job-restores')}: ${why}`);
 }
 
+/** Otherwise an earlier restore may have run the backlog, and its record was deleted with that job. */
+async function isLatestDeletion(session: Session, row: JobRow): Promise<boolean> {
+  const versions = await askIfSupported(session, {
+    operation: 'versions',
+    name: row.job.name,
+    query: { consistent: 'true' },
+  });
+  const [latest, earlier] = (versions ?? []).filter((version) => version.deleted_at !== undefined);
+  const isLatest = latest?.version === lastChangeOf(row).index;
+  if (isLatest && earlier !== undefined)
+    session.note(
+      `a job of this name was also deleted at ${earlier.deleted_at}: pass that time as --as-of to select it`,
+    );
+  return isLatest;
+}
+
+/** The display name until the runs are restored. It identifies the job if the command is interrupted after creating it. */
+function placeholderName(row: JobRow): string {
+  return `unfinished restore of ${restoreSourceOf(row)}`;
+}
+
 /** Throws unless the live job may receive the runs. */
 async function earlierRestore(
   { ask }: Session,
@@ -121,7 +145,7 @@ async function earlierRestore(
     );
   const { items } = answerOf(await ask({ operation: 'job-restores', name, query: { consistent: 'true' } }));
   const earlier = items.find(({ source }) => source === restoreSourceOf(row));
-  if (earlier !== undefined || merge || replace) return earlier;
+  if (earlier !== undefined || merge || replace || live.displayname === placeholderName(row)) return earlier;
   throw new CodedError(
     'conflict',
     `job ${name} has been created again: --merge pauses it and adds the backup's runs and schedules, and --replace also restores its definition`,
@@ -183,14 +207,17 @@ async function restore(session: Session, plan: Plan, isReplacing: boolean): Prom
   );
   const first = firstTime(job.schedule, row.anchorMs);
   const document = { defaults: RELEASED_DEFAULTS, ...documentOf(state, row), ...first };
-  const put = (disabled: boolean) =>
+  const put = (changes: object = {}) =>
     ({
       operation: 'put',
       query: first ? { keep_next: 'true' } : {},
-      body: JSON.stringify({ ...document, disabled }),
+      body: JSON.stringify({ ...document, ...changes }),
     }) as const;
   // While it is disabled, neither its schedule nor its stream can overtake the restored runs.
-  const { uid } = live ?? answerOf(await session.ask({ ...put(true), ifNoneMatch: '*' }));
+  const placeholder = put({ disabled: true, displayname: placeholderName(row) });
+  const { uid } = live ?? answerOf(await session.ask({ ...placeholder, ifNoneMatch: '*' }));
+  if (live !== undefined && isReplacing) await session.ask(placeholder);
+  const isDefining = live === undefined || isReplacing || live.displayname === placeholderName(row);
   const { index: backupIndex, loggedMs: backupMs } = backup.head;
   const sender = new RunSender(session, state, row, {
     uid,
@@ -200,12 +227,10 @@ async function restore(session: Session, plan: Plan, isReplacing: boolean): Prom
     reachesDeletion,
     isMerged,
   });
-  const { streamCursor: cursor, streamLedger: ledger } = statusRow(state, row.uid);
-  await sender.send(cursor === null ? {} : { stream: { cursor, ledger } });
-  // Its failure limits must apply before the failures arrive.
-  if (isMerged && isReplacing) await session.ask(put(job.disabled));
+  const { streamCursor: cursor, streamLedger: ledger, startedRuns } = statusRow(state, row.uid);
+  await sender.send({ startedRuns, ...(cursor && { stream: { cursor, ledger } }) });
   await sender.sendRuns(plan.runs());
-  if (!isMerged) await session.ask(put(job.disabled));
+  if (isDefining) await session.ask(put());
   if (schedules !== undefined)
     await restoreSchedules(session, backup, (one) => (one === row.uid ? row : undefined), isReplacing);
   return sender.send({ isLast: true });

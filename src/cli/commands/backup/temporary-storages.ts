@@ -10,6 +10,7 @@ import { exitOnSignals } from '../../exit-codes.ts';
 export async function withTemporaryStorages<Result>(
   work: (openStorage: (name: string) => Promise<Storage>) => Promise<Result>,
 ): Promise<Result> {
+  exitOnSignals();
   const directory = createDirectory();
   const storages: Storage[] = [];
   const openStorage = async (name: string): Promise<Storage> => {
@@ -18,7 +19,6 @@ export async function withTemporaryStorages<Result>(
     return storage;
   };
   const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
-  exitOnSignals();
   process.once('exit', remove);
   try {
     return await work(openStorage);

@@ -26,10 +26,10 @@ export function endMsOf(
 }
 
 /** Counts a scheduled run, and unschedules the job after the last one. */
-export function countRun(applying: ApplyContext, { uid, job }: JobRow): void {
+export function countRun(applying: ApplyContext, { uid, job }: JobRow, count = 1): void {
   if (job.maxRuns === null) return;
   const { startedRuns, nextMs } = statusRow(applying.state, uid);
-  const status = patchStatus(applying.state, uid, { startedRuns: startedRuns + 1 });
+  const status = patchStatus(applying.state, uid, { startedRuns: startedRuns + count });
   if (!hasReachedMaxRuns(job, status) || nextMs === null) return;
   patchStatus(applying.state, uid, { nextMs: null });
   moveDue(applying, uid, nextMs, null);

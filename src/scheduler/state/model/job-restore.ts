@@ -6,6 +6,7 @@ import type { ExecutionRow, JobRow } from './rows.ts';
 import type { Run } from './run-row.ts';
 
 export const RESTORED_RUNS_MAX = 75;
+export const RESTORE_PAUSE = { untilMs: null, reason: 'restored from a backup', isHolding: true } as const;
 
 export interface RestoreRuns {
   readonly type: 'restore-runs';
@@ -25,7 +26,8 @@ export interface RestoreRuns {
   readonly position: number;
   /** A run that completes the upload of its payload must be alone. */
   readonly runs: readonly RestoredRun[];
-  /** Only the first step's applies. */
+  /** Counts towards `max_runs`. Like `stream`, it applies only in the first step. */
+  readonly startedRuns?: number;
   readonly stream?: { readonly cursor: StreamCursor; readonly ledger: StreamLedger | null };
   readonly isLast?: boolean;
 }

@@ -6,13 +6,15 @@
 import type { RefusalReason } from '../../../jobs/execution.ts';
 import type { FireReason } from '../../../jobs/fire.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
+import { isHoldingAt } from '../../../jobs/pause.ts';
 import { hasUnits } from '../../../jobs/placement/concurrency-limit.ts';
 import { isCandidate } from '../../../jobs/placement/placement.ts';
-import { type ApplyContext, jobOfRun, jobRow } from '../core/apply-context.ts';
+import { type ApplyContext, jobOfRun, jobRow, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import { awaitsParents } from '../dependencies/parent-runs.ts';
 import { lastOfTarget } from '../history/large-run.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
+import { RESTORE_PAUSE } from '../model/job-restore.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import { type ExecutionRow, NEVER_MS, type NodeRow } from '../model/rows.ts';
@@ -41,7 +43,20 @@ export function expireWait(applying: ApplyContext, { lack, ...id }: WaitId & Pic
   const stored = findWait(applying, id);
   if (stored === undefined || stored.wait.untilMs > applying.loggedMs) return;
   const found = lack === undefined ? stored : { ...stored, run: { ...stored.run, lack } };
-  if (!extendWait(applying, found)) abandonWait(applying, found);
+  if (extendWait(applying, found)) return;
+  if (isHeldByJobRestore(applying, found)) endRun(applying, { ...found.run, retriesFailure: true }, 'missed', RESTORED);
+  else abandonWait(applying, found);
+}
+
+/** A restore forces its pause, so a run whose `start_within` passes meanwhile is kept, whatever the job's limits. */
+function isHeldByJobRestore({ state, loggedMs }: ApplyContext, { row, wait }: FoundWait): boolean {
+  const { restores, paused } = statusRow(state, row.uid);
+  return (
+    restores !== null &&
+    wait.ordinal === null &&
+    isHoldingAt(paused, loggedMs) &&
+    paused?.reason === RESTORE_PAUSE.reason
+  );
 }
 
 export function abandonWait(applying: ApplyContext, found: FoundWait, outcome?: 'lost'): void {

@@ -19,8 +19,15 @@ import {
 } from '../core/apply-context.ts';
 import { markEnded } from '../core/transitions.ts';
 import { admitPayload, completePayload, holdPayload } from '../events/stored-payloads.ts';
+import { countRun } from '../limits/max-runs.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import { mayHaveRun, type RestoredRun, type RestoreRuns, restoreSourceOf } from '../model/job-restore.ts';
+import {
+  mayHaveRun,
+  RESTORE_PAUSE,
+  type RestoredRun,
+  type RestoreRuns,
+  restoreSourceOf,
+} from '../model/job-restore.ts';
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -35,7 +42,6 @@ import { retainRun } from './retention.ts';
 
 /** Per job. A further restore is refused, because a forgotten one could be repeated. */
 const RESTORES_MAX = 10;
-const PAUSE = { untilMs: null, reason: 'restored from a backup', isHolding: true } as const;
 
 export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied {
   const { state } = applying;
@@ -62,8 +68,9 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
   if (noRoom) return { result: noRoom, answer: noRoom };
 
   if (known === undefined) {
-    setPause(applying, { of: { type: 'job', name }, pause: PAUSE });
+    setPause(applying, { of: { type: 'job', name }, pause: RESTORE_PAUSE });
     restoreStream(applying, row, step);
+    if (step.startedRuns) countRun(applying, row, step.startedRuns);
   }
   let { missed } = before;
   for (const given of added) {

@@ -84,3 +84,27 @@ test('a step with an unknown, mistyped or out-of-range field is invalid', () => 
   for (const fields of [{ id: 'a' }, { cause: 's' }, { change: { payload: 1 } }, { dueMs: 1e20 }, { priority: 10 }])
     assert.throws(() => read(fields), { code: 'invalid' });
 });
+
+test('earlier scheduled runs count towards max_runs, once', () => {
+  const { machine, uid, send } = setup();
+  machine.put({ name: 'job', maxRuns: 12 });
+
+  for (const _copy of [1, 2]) send({ startedRuns: 12 });
+
+  assert.deepEqual([machine.status(uid).startedRuns, machine.status(uid).nextMs], [12, null]);
+});
+
+test("runs whose start_within passes during the restore's pause are kept, whatever the job's limit", () => {
+  const { machine, uid, send } = setup();
+  machine.put({ name: 'job', startWithinMs: MINUTE_MS, keepFailures: 1 });
+  send({ runs: [restoredRun(), restoredRun({ cause: 'e' })] });
+
+  machine.nowMs += 2 * MINUTE_MS;
+  machine.apply({
+    type: 'expire',
+    nowMs: machine.nowMs,
+    waits: machine.openRuns(uid).map(({ id }) => ({ run: id, ordinal: null })),
+  });
+
+  assert.equal(machine.status(uid).interruptedRuns, 2);
+});
