@@ -26,7 +26,7 @@ export const PROBLEM_KINDS = {
     meaning: 'another cluster of the same name writes to `backup-dir`, or this one started empty next to its backups',
     afterMs: 0,
   },
-  'archive-lag': { meaning: 'continuous backup is more than a minute behind', afterMs: 0 },
+  'archive-lag': { meaning: 'continuous backup is more than a minute behind, or cannot remove old files', afterMs: 0 },
   'failed-backup': { meaning: 'the latest scheduled backup has failed', afterMs: 0 },
   damage: { meaning: "the server's stored data is damaged; also reported if it has already healed", afterMs: 0 },
 } as const;

@@ -66,7 +66,7 @@ export async function checkTotalLoss(t: TestContext, store: TestStore, backlog: 
   t.diagnostic(`restored ${kept.size} writes, and lost the last ${lossMs} ms`);
   assert.ok(lossMs <= LOSS_MS_MAX, `a write from ${lossMs} ms before the loss is missing`);
   const { head, end } = await openBackup(taken);
-  await cli(target, 'backup', replayed, '--from', store.location, '--as-of', `entry:${head.index}`);
+  await cli(target, 'backup', replayed, '--archive', store.location, '--as-of', `entry:${head.index}`);
   const copy = await openBackup(replayed);
   assert.deepEqual([copy.head, copy.end], [head, end]);
 }

@@ -104,6 +104,8 @@ test('--keep-waiting holds waiting, retrying and overdue runs, which then contin
   await untilRuns(source, 'bill', 'running', 1);
   await before.close();
   await source.call('POST', '/v1/jobs/mail/run', { body: { payload: { is: 'overdue' }, delay: '2s' } });
+  await source.call('PUT', '/v1/queues/urgent', { body: { start_within: '5s' } });
+  await source.call('POST', '/v1/jobs/urgent/run?wait=false');
   await writeFile(backup, Buffer.from(await (await fetch(`${source.url}/v1/backup`)).arrayBuffer()));
   await untilRuns(source, 'mail', 'delayed', 0);
   await source.stop('SIGKILL');
@@ -115,6 +117,8 @@ test('--keep-waiting holds waiting, retrying and overdue runs, which then contin
   await untilRuns(target, 'mail', 'waiting', 1);
   await untilRuns(target, 'bill', 'waiting', 4);
   await untilRuns(target, 'bill', 'owed', 1);
+  await untilRuns(target, 'urgent', 'missed', 1);
+  assert.match(await cli(target, 'queue', 'failures', 'urgent'), /restored/);
   await writeFile(gate, '');
   await cli(target, 'backup', backup, '--force');
   await cli(target, 'backup', 'show', backup, '--verify');

@@ -13,11 +13,11 @@ import type { SeriesSets } from '../../base/telemetry.ts';
 import { type BaseOptions, storeBase } from './base-backup.ts';
 import { applyRetention, type RetentionOptions } from './retention.ts';
 import { openShipper, type Shipper, type ShipperOptions } from './shipper.ts';
+import { listTimelines } from './timeline.ts';
 
 export interface ArchiverOptions extends ShipperOptions, BaseOptions, RetentionOptions {
   /** This server's term while it leads a cluster that has something to back up; otherwise null. */
   readonly leadingTerm: () => number | null;
-  readonly appliedIndex: () => number;
   /** Asks the Raft log to keep the entries after this index. */
   readonly retainLog: (after: number) => void;
   readonly metrics: SeriesSets;
@@ -26,6 +26,7 @@ export interface ArchiverOptions extends ShipperOptions, BaseOptions, RetentionO
 const TICK_MS = 1_000;
 const SHIP_MS = 3_000;
 const REVIEW_MS = 60_000;
+/** The pause after a base backup doubles while failures or gaps keep requiring another. */
 const BASE_RETRY_MS = { first: 5_000, max: 300_000 } as const;
 const STOP_MS = 2_000;
 /** Followers keep the log of this many ticks, so that a failover leaves no gap. */
@@ -82,12 +83,15 @@ export class Archiver {
     leadership.ending.abort();
   }
 
-  /** Why the archive is behind; null if it is not, and undefined until this leader knows. */
+  /** Why the archive is behind or cannot be pruned; null if all is well, and undefined until this leader knows. */
   get problem(): string | null | undefined {
     const leadership = this.#leadership;
     if (leadership === undefined) return undefined;
     const { failures, shipper, safeMs } = leadership;
-    if (this.#lagMs(leadership) <= LAG_MS_MAX) return safeMs === undefined ? undefined : null;
+    if (this.#lagMs(leadership) <= LAG_MS_MAX) {
+      if (failures.has('review')) return `continuous backup: ${TASK_NAMES.review} failed: ${failures.get('review')}`;
+      return safeMs === undefined ? undefined : null;
+    }
     const slow = shipper?.hasBase === false ? 'a base backup is not yet complete' : 'the store is slow';
     const why = failures.get('ship') ?? failures.get('base') ?? slow;
     return `continuous backup to ${this.#options.store.place} is more than a minute behind: ${why}`;
@@ -98,7 +102,7 @@ export class Archiver {
     const { retainLog, appliedIndex, metrics } = this.#options;
     const leadership = this.#followLeadership();
     if (this.#recentIndexes.push(appliedIndex()) > RETAINED_TICKS) this.#recentIndexes.shift();
-    retainLog(leadership?.shipper?.index ?? this.#recentIndexes[0] ?? 0);
+    retainLog((leadership === undefined ? this.#recentIndexes[0] : leadership.shipper?.index) ?? 0);
     const lag = leadership === undefined ? [] : [{ labels: {}, value: this.#lagMs(leadership) / 1_000 }];
     metrics.replace('carillon_backup_lag_seconds', lag);
     if (leadership === undefined) return;
@@ -171,27 +175,40 @@ export class Archiver {
   async #takeBase(leadership: Leadership, shipper: Shipper): Promise<void> {
     const { clock, log } = this.#options;
     const { replayMs } = shipper;
+    if (clock.monotonic() - leadership.dueMs.base > BASE_RETRY_MS.max) leadership.baseRetryMs = BASE_RETRY_MS.first;
     try {
       const index = await storeBase(this.#options, shipper.timeline.baseStore, leadership.ending.signal);
       shipper.baseIndex = Math.max(shipper.baseIndex, index);
       shipper.replayMs -= replayMs;
-      leadership.baseRetryMs = BASE_RETRY_MS.first;
       log.info(`a base backup is in ${shipper.timeline.baseStore.place}`, { index });
-    } catch (error) {
+    } finally {
       leadership.dueMs.base = clock.monotonic() + leadership.baseRetryMs;
       leadership.baseRetryMs = Math.min(BASE_RETRY_MS.max, 2 * leadership.baseRetryMs);
-      throw error;
     }
   }
 
   async #review({ dueMs, ending }: Leadership, shipper: Shipper): Promise<void> {
     dueMs.review = this.#options.clock.monotonic() + REVIEW_MS;
-    const { baseIndex, timeline } = shipper;
+    const { baseIndex } = shipper;
+    // A copy of this cluster may have branched off, which changes the bases that readers use.
+    const timeline =
+      (await listTimelines(this.#options.store)).find(({ id }) => id === shipper.timeline.id) ?? shipper.timeline;
     const scheduled = await this.#options.scheduled();
     const bases = await timeline.bases(scheduled.own);
     if (shipper.baseIndex === baseIndex) shipper.baseIndex = bases.at(-1)?.index ?? -1;
     await shipper.checkUploads();
-    await applyRetention(this.#options, { timeline, bases, scheduled }, ending.signal);
+    // Where scheduled backups are no bases, retention needs a base backup for each of them.
+    const { uuid, loggedMs = 0 } = scheduled.own[0]?.head ?? {};
+    if (
+      uuid === timeline.name.uuid &&
+      loggedMs > (bases.at(-1)?.loggedMs ?? Infinity) &&
+      shipper.index > shipper.baseIndex
+    )
+      shipper.replayMs = Math.max(shipper.replayMs, REPLAY_MS_MAX + 1);
+    const onFloor = (index: number): void => {
+      shipper.unbrokenAfter = Math.max(shipper.unbrokenAfter, index);
+    };
+    await applyRetention(this.#options, { timeline, bases, scheduled, onFloor }, ending.signal);
   }
 }
 

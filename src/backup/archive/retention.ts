@@ -18,19 +18,24 @@ interface Contents {
   readonly timeline: Timeline;
   readonly bases: readonly Base[];
   readonly scheduled: BackupListing;
+  /** Called before the log up to this index is removed. */
+  readonly onFloor: (index: number) => void;
 }
 
 export async function applyRetention(
   { store, keepMs, formerUuids, clock }: RetentionOptions,
-  { timeline, bases, scheduled }: Contents,
+  { timeline, bases, scheduled, onFloor }: Contents,
   signal: AbortSignal,
 ): Promise<void> {
   const lineage = [timeline.name.uuid, ...formerUuids()];
-  const times = scheduled.own.map(({ head }) => head?.loggedMs ?? 0);
+  // A backup that cannot be read may be this cluster's.
+  const unreadable = scheduled.others.filter(({ head }) => head === undefined);
+  const times = [...scheduled.own, ...unreadable].map(({ head, atMs }) => head?.loggedMs ?? atMs);
   const oldestMs = times.length === 0 ? 0 : Math.min(...times);
   const fromMs = Math.max(oldestMs, clock.now() - (keepMs ?? Infinity));
   const floor = bases.findLast(({ loggedMs }) => loggedMs <= fromMs);
   if (floor === undefined) return;
+  onFloor(floor.index);
   await removeBefore(timeline, bases, floor.index, signal);
   for (const former of await listTimelines(store)) {
     if (former.id === timeline.id || !lineage.includes(former.name.uuid)) continue;

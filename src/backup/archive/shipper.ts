@@ -12,6 +12,7 @@ export interface ShipperOptions {
   readonly uuid: string;
   readonly store: TreeStore;
   readonly scheduled: () => Promise<BackupListing>;
+  readonly appliedIndex: () => number;
   readonly exportLog: (after: number) => Promise<ExportAnswer>;
   /** Resolves once this server has applied everything that any leader has committed. */
   readonly catchUp: () => Promise<unknown>;
@@ -29,8 +30,21 @@ const SEGMENTS_PER_FOLDER = 1_000;
 /** Continues where the archive ends. `startedMs` is when this server started. */
 export async function openShipper(options: ShipperOptions, startedMs: number): Promise<Shipper> {
   const { store, cluster, uuid, log } = options;
-  const timeline =
-    (await listTimelines(store)).findLast(({ name }) => name.uuid === uuid) ?? new Timeline(store, { cluster, uuid });
+  const timelines = (await listTimelines(store)).filter(({ name }) => name.uuid === uuid).reverse();
+  for (const timeline of timelines.length > 0 ? timelines : [new Timeline(store, { cluster, uuid })]) {
+    const shipper = await resume(options, timeline, timelines.length > 1);
+    if (shipper !== undefined) return shipper;
+  }
+  const fromMs = Math.max(startedMs - (startedMs % 1_000), (timelines[0]?.name.fromMs ?? 0) + 1);
+  const branch = new Timeline(store, { cluster, uuid, fromMs });
+  log.warn(
+    `the archive has another history of this cluster, as after a start from a copy of its data: starting timeline ${branch.id}`,
+  );
+  return new Shipper(options, branch, options.appliedIndex());
+}
+
+/** Returns undefined if the timeline is another history, or with `needsProof`, if it may be one. */
+async function resume(options: ShipperOptions, timeline: Timeline, needsProof: boolean): Promise<Shipper | undefined> {
   const [file] = await timeline.lastSegments();
   const segment = file && (await timeline.unpack(file, await download(file)));
   const baseIndex = (await timeline.bases((await options.scheduled()).own)).at(-1)?.index ?? -1;
@@ -39,15 +53,9 @@ export async function openShipper(options: ShipperOptions, startedMs: number): P
   const index = file?.last ?? baseIndex;
   const own = await options.exportLog(index);
   if (own.type === 'export-pending') throw new Error("this server's log is not yet on disk");
-  const isOther = own.type === 'exported' && segment !== undefined && own.chainBefore !== segment.entries.at(-1)?.chain;
-  if (isOther || Math.max(index, baseIndex) > own.appliedIndex) {
-    const fromMs = Math.max(startedMs - (startedMs % 1_000), (timeline.name.fromMs ?? 0) + 1);
-    const branch = new Timeline(store, { cluster, uuid, fromMs });
-    log.warn(
-      `the archive has entries that this cluster lacks, as after a start from an old copy of its data: starting timeline ${branch.id}`,
-    );
-    return new Shipper(options, branch, own.appliedIndex);
-  }
+  const isSame =
+    own.type === 'exported' && segment !== undefined ? own.chainBefore === segment.entries.at(-1)?.chain : !needsProof;
+  if (!isSame || Math.max(index, baseIndex) > own.appliedIndex) return undefined;
   // A base backup may have closed a gap after the last segment.
   const after = own.type === 'exported' ? index : Math.max(index, baseIndex);
   const shipper = new Shipper(options, timeline, after < 0 ? own.appliedIndex : after);

@@ -14,25 +14,42 @@ export interface Span {
   /** The latest time in the last segment or base backup. */
   readonly lastMs: number;
   readonly lastIndex: number;
+  /** Signs of a later cluster with the same name that has no timeline to choose. */
+  readonly rivals?: readonly { readonly text: string; readonly atMs: number }[];
 }
 
 export interface TimelineChoice {
   /** A timeline's ID, a prefix of it, or a cluster name. */
   readonly timeline?: string | undefined;
-  /** Without `timeline`, selects the current timeline of this cluster. */
+  /** Without `timeline`, selects this cluster's timeline, if it has only one. */
   readonly clusterUuid?: string | undefined;
   readonly untilMs?: number;
 }
 
 export async function readSpans(store: TreeStore): Promise<readonly Span[]> {
   const timelines = await listTimelines(store);
-  const scheduled: StoredBackup[] = [];
+  const scheduled: (StoredBackup & { readonly cluster: string })[] = [];
   for (const file of timelines.length === 0 ? [] : await store.list('carillon-')) {
     const taken = readBackupName(file.name);
     if (taken !== undefined) scheduled.push({ ...file, ...taken, head: await readStoredHead(store, file.name) });
   }
   const spans = await Promise.all(timelines.map((timeline) => readSpan(timeline, scheduled)));
-  return spans.filter((span) => span !== undefined);
+  const withoutBase = timelines.filter((_timeline, at) => spans[at] === undefined);
+  return spans
+    .filter((span) => span !== undefined)
+    .map((span) => {
+      const { cluster, uuid } = span.timeline.name;
+      const newer = scheduled.filter(
+        (one) => one.cluster === cluster && one.head?.uuid !== uuid && one.atMs > span.lastMs,
+      );
+      const rivals = [
+        ...withoutBase
+          .filter(({ name }) => name.cluster === cluster)
+          .map(({ id }) => ({ text: `timeline ${id} has no base backup`, atMs: span.lastMs + 1 })),
+        ...newer.map(({ name, atMs }) => ({ text: `the backup ${name} is newer`, atMs })),
+      ];
+      return { ...span, rivals };
+    });
 }
 
 /** Returns undefined if the timeline has no base backup. */
@@ -65,14 +82,22 @@ export function chooseSpan(
   { timeline: wanted, clusterUuid, untilMs = Infinity }: TimelineChoice,
 ): Span {
   const hasStarted = ({ firstMs }: Span): boolean => firstMs <= untilMs;
-  const exact = spans.findLast((span) =>
+  const [exact, branch] = spans.filter((span) =>
     wanted === undefined ? span.timeline.name.uuid === clusterUuid && hasStarted(span) : span.timeline.id === wanted,
   );
-  if (exact !== undefined) return exact;
+  if (exact !== undefined && branch === undefined) return exact;
   const matching = spans.filter(({ timeline: { id, name } }) => id.startsWith(wanted ?? '') || name.cluster === wanted);
   // A timeline that ends earlier may belong to an idle cluster, so it can still be meant.
   const [chosen, other] = matching.length === 1 ? matching : matching.filter(hasStarted);
-  if (chosen !== undefined && other === undefined) return chosen;
+  if (chosen !== undefined && other === undefined) {
+    const { id } = chosen.timeline;
+    const rival = chosen.rivals?.findLast(({ atMs }) => atMs <= untilMs);
+    if (rival === undefined || (wanted && id.startsWith(wanted))) return chosen;
+    throw new CodedError(
+      'invalid',
+      `the archive ends at ${writeInstant(chosen.lastMs)} and may be obsolete: ${rival.text}. To use it anyway, add --timeline ${id}`,
+    );
+  }
   const problem =
     other !== undefined
       ? 'the archive has several timelines: choose one with --timeline'

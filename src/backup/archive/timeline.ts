@@ -80,8 +80,9 @@ export class Timeline {
       if (index !== undefined && loggedMs !== undefined)
         bases.push({ store: this.baseStore, name, index, loggedMs, isScheduled: false });
     }
-    for (const { name, atMs, head } of scheduled)
-      if (head?.uuid === uuid && head.dataFormat === 2 && !head.isJobsOnly && atMs >= fromMs && atMs < untilMs)
+    // Once a UUID has branched, a scheduled backup may be of either history.
+    for (const { name, atMs, head } of fromMs === 0 ? scheduled : [])
+      if (head?.uuid === uuid && head.dataFormat === 2 && !head.isJobsOnly && atMs < untilMs)
         bases.push({ store: this.#root, name, index: head.index, loggedMs: head.loggedMs, isScheduled: true });
     return bases.sort((left, right) => left.index - right.index);
   }

@@ -159,4 +159,70 @@ for (const [length, entries] of [
     );
     const ends = (await readSpans(original.store)).map(({ timeline }) => original.replayed({}, timeline.id));
     assert.deepEqual(await Promise.all(ends), [originalEnd, copyEnd]);
+
+    // The original continues, also under a new leader, and its scheduled backups are never taken for the copy's.
+    for (const archiver of [original.archiver, original.newArchiver()]) {
+      original.archiver = archiver;
+      await original.ship();
+      await original.takeScheduled();
+      await original.tick(2 * REVIEW_TICKS);
+      const last = await original.ship();
+      assert.deepEqual(await original.replayed({}, CLUSTER_UUID), last);
+      assert.ok((await readSpans(original.store)).every(({ bases }) => bases.every((base) => !base.isScheduled)));
+    }
   });
+
+test('a base backup replaces a scheduled one that vanishes after the log before it has expired', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  archived.archiver = archived.newArchiver({ keepMs: 500 });
+  await archived.takeScheduled();
+  await archived.ship();
+  const newer = await archived.takeScheduled();
+  const last = await archived.ship();
+  await archived.tick(REVIEW_TICKS);
+
+  await archived.store.remove(newer);
+  await archived.tick(REVIEW_TICKS);
+
+  assert.deepEqual(await archived.replayed(), last);
+});
+
+test('an unreadable scheduled backup does not shorten the retention', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  writeFileSync(join(archived.folder, await archived.takeScheduled()), '');
+  const early = await archived.ship();
+  await archived.ship();
+  await archived.takeScheduled();
+
+  await archived.tick(REVIEW_TICKS);
+
+  assert.deepEqual(await archived.replayed({ untilMs: early.loggedMs }), early);
+});
+
+test('constant gaps start base backups at growing intervals', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+
+  for (let count = 0; count < 20; count += 1) {
+    archived.compactedIndex = (await archived.enqueue()).index;
+    await archived.tick();
+  }
+
+  assert.equal(archived.files('base').length, 4);
+});
+
+test('a leader that has never reached the store retains its whole log', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+
+  await archived.tick(40, archived.newArchiver({ scheduled: () => Promise.reject(new Error('unreachable')) }));
+
+  assert.equal(archived.retainedAfter, 0);
+});
+
+test('a failing retention is a problem', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  const archiver = archived.newArchiver({ formerUuids: () => assert.fail('access denied') });
+
+  await archived.tick(REVIEW_TICKS, archiver);
+
+  assert.match(archiver.problem ?? '', /removing old files failed: access denied/);
+});

@@ -86,3 +86,17 @@ test("a replay stops just before a job's deletion, and reports whether the archi
   rmSync(archived.files('log')[1] ?? '');
   assert.deepEqual(await find(recreated), [shipped, false]);
 });
+
+test("a timeline must be chosen explicitly if a successor's backup is newer", SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  const last = await archived.ship();
+  const { id } = (await archived.span()).timeline;
+
+  writeFileSync(join(archived.folder, 'carillon-test-20300101T000000Z.jsonl.gz'), '');
+
+  await assert.rejects(archived.replayed(), /may be obsolete: the backup carillon-test-2030.* is newer/);
+  assert.deepEqual(
+    [await archived.replayed({}, id), await archived.replayed({ untilMs: last.loggedMs })],
+    [last, last],
+  );
+});

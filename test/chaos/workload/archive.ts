@@ -30,7 +30,7 @@ export async function* checkArchive(
     const { code, error } = await runCli(build, admin.options.servers[0]?.spec.url ?? '', '', [
       'backup',
       copy,
-      '--from',
+      '--archive',
       archive,
       '--as-of',
       `entry:${head.index}`,

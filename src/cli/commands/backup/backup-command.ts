@@ -29,7 +29,7 @@ import { type ArchiveFlags, addArchiveOptions, openBackupArgument } from './back
 import { contentsJson, contentsText, jobsText, type ListedBackup, listText, Progress } from './backup-text.ts';
 
 interface BackupFlags extends ClientFlags, ArchiveFlags {
-  readonly from?: string;
+  readonly archive?: string;
   readonly jobsOnly?: boolean;
   readonly outputs?: boolean;
   readonly dataDir?: string;
@@ -58,7 +58,10 @@ export function backupCommand(): Command {
       'include the full output of runs; it can be read from the backup file, but a restore keeps only the last 4 KiB of each output',
     )
     .option('--data-dir <dir>', 'with --jobs-only: read the data directory of a stopped server whose state is damaged')
-    .option('--from <place>', 'replay the continuous backup in this --backup-dir instead of reading a running cluster')
+    .option(
+      '--archive <place>',
+      'replay the continuous backup in this --backup-dir instead of reading a running cluster',
+    )
     .option('--force', 'overwrite an existing file')
     .exitOverride(exitOnUsageError)
     .addHelpText(
@@ -75,9 +78,9 @@ export function backupCommand(): Command {
 }
 
 async function openBackup(session: Session, flags: BackupFlags, version: string): Promise<ClientFile> {
-  if (flags.from !== undefined) return replayedBackup(session, flags, flags.from);
+  if (flags.archive !== undefined) return replayedBackup(session, flags, flags.archive);
   if (flags.asOf !== undefined || flags.timeline !== undefined)
-    throw new CodedError('invalid', '--as-of and --timeline require --from');
+    throw new CodedError('invalid', '--as-of and --timeline require --archive');
   const fields = { jobs_only: flags.jobsOnly?.toString(), outputs: flags.outputs?.toString() };
   if (flags.dataDir === undefined)
     return session.client.download({ operation: 'backup', query: definedFields(fields) });
@@ -89,7 +92,7 @@ async function openBackup(session: Session, flags: BackupFlags, version: string)
 
 async function replayedBackup(session: Session, flags: BackupFlags, place: string): Promise<ClientFile> {
   if (flags.jobsOnly || flags.outputs || flags.dataDir !== undefined)
-    throw new CodedError('invalid', '--from cannot be used with --jobs-only, --outputs or --data-dir');
+    throw new CodedError('invalid', '--archive cannot be used with --jobs-only, --outputs or --data-dir');
   const { file, isReplayed } = await openBackupArgument(place, flags, session);
   if (!isReplayed) throw new CodedError('invalid', `${place} has no continuous backup`);
   return {

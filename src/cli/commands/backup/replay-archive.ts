@@ -55,8 +55,8 @@ export async function replayArchive(
     if (spans.length === 0) throw new CodedError('invalid', `the archive in ${store.place} has no base backup`);
     return chooseSpan(spans, { ...request, ...target });
   };
-  const directory = createDirectory();
   exitOnSignals();
+  const directory = createDirectory();
   process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
   let storage: Storage | undefined;
   const discard = async (): Promise<void> => {
@@ -83,7 +83,9 @@ export async function replayArchive(
     const { cluster, appliedIndex, loggedMs } = replayed.state.meta;
     const file = join(directory, backupName(cluster, loggedMs));
     await writeFile(file, packReplayed(replayed, options), { mode: 0o600 });
-    note(`replayed the archive of cluster ${cluster} to ${formatTime(loggedMs)} (--as-of entry:${appliedIndex})`);
+    note(
+      `replayed the archive of cluster ${cluster} to ${formatTime(loggedMs)} (to repeat or resume, use --as-of entry:${appliedIndex})`,
+    );
     return { file, isReplayed: true, reachesDeletion: replayed.reachesDeletion };
   } finally {
     await discard();

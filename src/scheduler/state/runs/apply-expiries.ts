@@ -74,6 +74,8 @@ function hasRunningRun({ state, work }: ApplyContext, uid: string): boolean {
 
 function missReason(applying: ApplyContext, { row, run }: FoundWait): FireReason {
   const { state } = applying;
+  // A run that a restore kept becomes a kept failure, as it would have without `keepsWaiting`.
+  if (state.meta.restored?.keepsWaiting === true && run.createdMs < state.meta.restored.untilMs) return RESTORED;
   if (isDiskScarce(state)) return 'shed';
   const { lack } = run;
   const { limits } = row.job;
