@@ -1,20 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import { createReadStream, rmSync } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { link, mkdir, open, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { syncDirectory } from '../store/system-sync.ts';
-import type { BackupStore, StoredFile } from './backup-store.ts';
+import { NameTakenError, type PutOptions, type StoredFile, type TreeStore } from './backup-store.ts';
 
 /** A partial file this old was left by a killed process, and is deleted. */
 const ABANDONED_AFTER_MS = 24 * 3_600_000;
 
 /** Stores backups in a directory, which servers may share. It is created with the first backup. */
-export function openFolderStore(path: string): BackupStore {
+export function openFolderStore(path: string, root = resolve(path)): TreeStore {
   const folder = resolve(path);
   const list = async (prefix: string): Promise<StoredFile[]> => {
     const files: StoredFile[] = [];
     // Stat the files one at a time: if the directory hangs, each call blocks one of the process's four I/O threads.
-    for (const name of await namesIn(folder)) {
+    for (const name of (await readdir(folder).catch(ignoring('ENOENT'))) ?? []) {
       if (!name.startsWith(prefix)) continue;
       // Another server may be deleting old backups.
       const found = await stat(join(folder, name)).catch(() => undefined);
@@ -25,10 +25,22 @@ export function openFolderStore(path: string): BackupStore {
   return {
     place: folder,
     list,
-    async put(name, bytes, signal) {
-      await mkdir(folder, { recursive: true, mode: 0o700 });
+    at: (name) => openFolderStore(join(folder, name), root),
+    async folders() {
+      const entries = await readdir(folder, { withFileTypes: true }).catch(ignoring('ENOENT'));
+      return (entries ?? []).filter((entry) => !entry.isFile()).map(({ name }) => name);
+    },
+    removeFolder: () =>
+      removeAbandoned(folder)
+        .then(() => rmdir(folder))
+        .catch(ignoring('ENOENT', 'ENOTEMPTY')),
+    async put(name, bytes, signal, options) {
+      const created = await mkdir(folder, { recursive: true, mode: 0o700 });
+      // A power loss must not take a new folder of the archive with it.
+      for (let level = folder; level !== root && level.length >= (created?.length ?? Infinity); level = dirname(level))
+        await syncDirectory(dirname(level));
       await removeAbandoned(folder);
-      return writeFileAtomically(join(folder, name), async (write) => {
+      const fill = async (write: (chunk: Uint8Array) => Promise<void>): Promise<number> => {
         let written = 0;
         for await (const chunk of bytes) {
           signal.throwIfAborted();
@@ -36,20 +48,18 @@ export function openFolderStore(path: string): BackupStore {
           written += chunk.length;
         }
         return written;
-      });
+      };
+      return writeFileAtomically(join(folder, name), fill, options);
     },
-    read: (name) => createReadStream(join(folder, name)),
+    read: (name, chunkBytes) => createReadStream(join(folder, name), { highWaterMark: chunkBytes }),
     remove: (name) => rm(join(folder, name), { force: true }),
   };
 }
 
-async function namesIn(folder: string): Promise<string[]> {
-  try {
-    return await readdir(folder);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw error;
-  }
+function ignoring(...codes: readonly string[]): (error: NodeJS.ErrnoException) => undefined {
+  return (error) => {
+    if (!codes.includes(error.code ?? '')) throw error;
+  };
 }
 
 async function removeAbandoned(folder: string): Promise<void> {
@@ -70,6 +80,7 @@ const PARTIAL_SUFFIX = '.part';
 export async function writeFileAtomically<Result>(
   path: string,
   fill: (write: (bytes: Uint8Array) => Promise<void>) => Promise<Result>,
+  { isExclusive = false }: PutOptions = {},
 ): Promise<Result> {
   const part = join(dirname(path), `.${basename(path)}-${randomBytes(4).toString('hex')}${PARTIAL_SUFFIX}`);
   const file = await open(part, 'wx', 0o600);
@@ -79,7 +90,7 @@ export async function writeFileAtomically<Result>(
     const result = await fill(async (bytes) => void (await file.writeFile(bytes)));
     await file.sync();
     await file.close();
-    await rename(part, path);
+    await (isExclusive ? renameExclusively : rename)(part, path);
     await syncDirectory(dirname(path));
     return result;
   } catch (error) {
@@ -89,4 +100,17 @@ export async function writeFileAtomically<Result>(
   } finally {
     process.off('exit', drop);
   }
+}
+
+async function renameExclusively(source: string, target: string): Promise<void> {
+  try {
+    await link(source, target);
+  } catch (error) {
+    const isTaken =
+      (error as NodeJS.ErrnoException).code === 'EEXIST' || (await stat(target).then(Boolean, () => false));
+    if (isTaken) throw new NameTakenError(basename(target));
+    // Some file systems have no hard links.
+    return rename(source, target);
+  }
+  await rm(source);
 }

@@ -10,15 +10,16 @@ import { levelOf } from '../base/features.ts';
 import type { Log } from '../base/telemetry.ts';
 import type { NotificationSender } from '../messages/sender.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
+import type { NodeBackups } from './node-backups.ts';
 import { openServerSurvey, type SurveyMember } from './node-survey.ts';
 
 interface NodeProblemsOptions
-  extends Pick<ProblemWatchOptions, 'reader' | 'current'>,
+  extends Pick<ProblemWatchOptions, 'reader' | 'current' | 'archiveLag'>,
     Pick<QuorumWatchOptions, 'self' | 'disk'> {
   readonly context: ApiContext;
   readonly sender: NotificationSender;
   readonly member: SurveyMember | undefined;
-  readonly hasBackups: boolean;
+  readonly backups: NodeBackups | undefined;
   readonly report: () => BriefReport;
   readonly log: Log;
 }
@@ -35,7 +36,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const { backend, clock, makeRequestId } = context;
   const level = levelOf('cluster-problems');
   const hasLevel = (): boolean => (reader.get(keys.meta)?.featureLevel ?? 0) >= level;
-  let backupFailure: string | null | undefined = options.hasBackups ? undefined : null;
+  let backupFailure: string | null | undefined = options.backups === undefined ? null : undefined;
   const report = async (problemsOfLeader?: unknown): Promise<BriefReport> => {
     current.replace(problemsOfLeader);
     return { ...options.report(), quorum: quorum.standing, links: member?.presence.links };
@@ -49,7 +50,9 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const problems = new ProblemWatch({
     ...{ backend, reader, clock, makeRequestId, survey, current },
     servers: async () => (await clusterStatus(context)).servers,
+    archiveLag: options.archiveLag,
     backupFailure: () => backupFailure,
+    foreignBackups: () => (options.backups === undefined ? null : options.backups.foreign),
   });
   return {
     onOutcome(failure) {

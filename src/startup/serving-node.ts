@@ -22,12 +22,10 @@ import { sendTraces } from '../api/telemetry/otel-traces.ts';
 import { refreshDelayedRuns, refreshQueueMetrics } from '../api/telemetry/queue-metrics.ts';
 import { StateMetrics } from '../api/telemetry/state-metrics.ts';
 import { DeliveryRecorder } from '../api/webhooks/delivery-recorder.ts';
-import { type ScheduleOptions, startBackupSchedule } from '../backup/schedule.ts';
-import { packBackup } from '../backup/state-items.ts';
-import { openStore } from '../backup/system-backup-location.ts';
 import type { PromMetrics } from '../base/metrics/prom-metrics.ts';
 import { SystemClock } from '../base/system-clock.ts';
 import type { Log } from '../base/telemetry.ts';
+import { readIdentity } from '../cluster/identity.ts';
 import type { NatsEndpoint, NatsSteering } from '../cluster/nats/nats-endpoint.ts';
 import { openZones } from '../jobs/schedule/time/system-zones.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
@@ -38,7 +36,6 @@ import { type RunningNode, startNode } from '../node/node.ts';
 import type { NodeConfig, Platform } from '../node/platform.ts';
 import { ServerSide } from '../node/server-side.ts';
 import { readMeta } from '../scheduler/state/core/state.ts';
-import { keys } from '../scheduler/state/model/row-keys.ts';
 import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
 import { markFormat, repairPointer } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
@@ -48,7 +45,8 @@ import type { ConfigReloader } from './config-reload.ts';
 import type { Predecessor } from './frozen-node.ts';
 import { MainMetrics } from './main-metrics.ts';
 import { createAccess } from './node-access.ts';
-import { createExecutors } from './node-executors.ts';
+import { NodeBackups } from './node-backups.ts';
+import { createExecutors, type NodeExecutors } from './node-executors.ts';
 import { startMessenger } from './node-notifications.ts';
 import { keepFactsFresh, mint, type StopProcess } from './node-parts.ts';
 import { watchProblems } from './node-problems.ts';
@@ -57,7 +55,6 @@ import type { ServedCertificates } from './outlook/credential-expiries.ts';
 import { openOutlook } from './outlook/node-outlook.ts';
 import { phases } from './phases.ts';
 import { openDoctorPort } from './server-survey.ts';
-import type { BackupSettings } from './settings/backup.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 
 export interface ServingOptions {
@@ -69,6 +66,8 @@ export interface ServingOptions {
   readonly renewal: ConfigReloader;
   readonly onStopProcess: StopProcess;
   readonly predecessor: Predecessor | undefined;
+  /** Default: those that the settings describe. */
+  readonly executors?: NodeExecutors;
   readonly disk: Disk;
   readonly directory: string;
   /** Null for a single-node cluster. */
@@ -125,7 +124,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const messengerOptions = { ...options, ...config, zones, linkUrl: settings.linkUrl };
   const { sender, receivers, messenger, close: closeMessenger } = startMessenger(messengerOptions);
   const { executors, executorsHere, programs } =
-    predecessor?.executors ?? createExecutors(settings, version, log, directory);
+    options.executors ?? predecessor?.executors ?? createExecutors(settings, version, log, directory);
   const mainMetrics = new MainMetrics(metrics, { version, directory, cluster: settings.cluster, kind: 'server' }, log);
   const mainText = () => mainMetrics.text();
   const started = await startNode(
@@ -165,6 +164,24 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   receivers.start(backend);
   const scraping = { ...rows, clock: node.system.clock, metrics };
   const stateMetrics = new StateMetrics({ ...scraping, jobsMax, hasDkronNames });
+  const backups =
+    settings.backupDir === ''
+      ? undefined
+      : new NodeBackups({
+          ...{ ...scraping, settings, backend, log: log.with({ node: settings.nodeName }) },
+          uuid: node.self.clusterUuid,
+          formerUuids: (await readIdentity(disk))?.formerUuids ?? [],
+        });
+  const archiver =
+    backups !== undefined && settings.backupContinuous
+      ? (await import('./node-archive.ts')).createArchiver({
+          ...scraping,
+          settings,
+          node,
+          backups,
+          log: log.with({ node: settings.nodeName }),
+        })
+      : undefined;
   const access = createAccess(options, backend, node.system.clock);
   const certificates = { http: renewal.certificate, cluster: options.issued ?? null };
   const outlook = openOutlook({
@@ -189,6 +206,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   const currentProblems = new CurrentProblems(node.system.clock);
   const context: ApiContext = {
     operations: API,
+    clusterUuid: node.self.clusterUuid,
     version,
     backend,
     clock: node.system.clock,
@@ -213,6 +231,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       log,
       member: options.member,
       outlook: outlook.report,
+      backups,
       damage: node.damage,
       nodeId: node.self.node,
       requiresToken: renewal.apiToken !== null,
@@ -223,6 +242,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     access,
     clusterProblems: () => currentProblems.list(),
     diskUsage: outlook.diskUsage,
+    ...(backups && archiver && { archiveLocation: backups.store.place }),
     refused: (refusal) => {
       logRefusal(refusal);
       refusals.add(refusal);
@@ -271,28 +291,23 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
             environment: process.env,
           })
         : null;
-      const { isLeader, reader } = rows;
+      const { reader } = rows;
       const problems = watchProblems({
         ...{ context, reader, sender, disk, member: options.member, log: nodeLog },
         self: { node: node.self.node, name: settings.nodeName },
         current: currentProblems,
-        hasBackups: settings.backupDir !== '',
+        backups,
+        archiveLag: () => (archiver === undefined ? null : archiver.problem),
         report: () => ({ ...outlook.latest(), damage: node.damage() }),
       });
-      const endBackups = startBackups({
-        ...{ settings, backend, isLeader, metrics, log: nodeLog },
-        hadJobs: () => (reader.get(keys.meta)?.namesIndex ?? 0) > 0,
-        cluster: settings.cluster,
-        clock: node.system.clock,
-        notify: problems.notify,
-        onOutcome: problems.onOutcome,
-      });
+      const endBackups = backups?.start(problems);
+      archiver?.start();
       return async () => {
         attention.stop();
         problems.stop();
         endOutlook();
-        endBackups();
-        await Promise.all([endLogWatch(), endPushing(), endTracing?.()]);
+        endBackups?.();
+        await Promise.all([endLogWatch(), endPushing(), endTracing?.(), archiver?.stop()]);
         await endFacts();
       };
     },
@@ -304,17 +319,4 @@ function leaderRows({ consensus, progress }: RunningNode) {
   assert(consensus !== null, 'a node that serves clients must have the replicated state');
   const isLeader = () => progress()?.role === 'leader' && progress()?.isReady === true;
   return { reader: new DiskReader(consensus.reader), isLeader };
-}
-
-type BackupOptions = Omit<ScheduleOptions, 'everyMs' | 'keep' | 'store' | 'take'> & {
-  readonly settings: BackupSettings;
-  readonly backend: ServerBackend;
-};
-
-/** Starts the scheduled backups, which only the leader takes. Returns a stop function. */
-function startBackups({ settings, backend, ...options }: BackupOptions): () => void {
-  const { backupDir, backupEveryMs: everyMs, backupKeep: keep } = settings;
-  if (backupDir === '') return () => {};
-  const take = async () => packBackup(await backend.backup({ isJobsOnly: false, hasOutputs: false }));
-  return startBackupSchedule({ ...options, everyMs, keep, store: openStore(backupDir), take });
 }

@@ -28,6 +28,8 @@ export interface ProblemWatchOptions {
   /** Collects `BriefReport`s, including this server's. */
   readonly survey: Survey;
   readonly current: CurrentProblems;
+  readonly foreignBackups: () => WatchedFacts['foreignBackups'];
+  readonly archiveLag: () => WatchedFacts['archiveLag'];
   readonly backupFailure: () => WatchedFacts['backupFailure'];
 }
 
@@ -96,7 +98,8 @@ export class ProblemWatch {
       servers.filter(({ alive }) => alive !== false).map(({ node }) => node),
       current.list(),
     );
-    const { shortage, loggedMs = 0 } = reader.get(keys.meta) ?? {};
+    const meta = reader.get(keys.meta);
+    const { shortage, loggedMs = 0 } = meta ?? {};
     return {
       servers: servers.map(({ name, node, alive }) => {
         const reply = replies.get(node);
@@ -104,6 +107,9 @@ export class ProblemWatch {
       }),
       shortage,
       loggedAheadMs: loggedMs - clock.now(),
+      // An older leader fails on an episode whose kind it does not know.
+      foreignBackups: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.foreignBackups() : null,
+      archiveLag: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.archiveLag() : null,
       backupFailure: backupFailure(),
       mayBeInUse: (token) => mayBeInUse(reader, token, clock.now()),
     };

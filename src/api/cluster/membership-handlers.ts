@@ -119,6 +119,7 @@ async function sendMembershipRequest(context: ApiContext, request: MembershipReq
     ...writeCluster(answer.status, answer.leader, servers),
     ...writeLinks(context),
     ...(problems.length > 0 && { problems }),
+    ...(context.archiveLocation !== undefined && { archive: context.archiveLocation, uuid: context.clusterUuid ?? '' }),
     ...(issues.length > 0 && { level_issues: issues }),
   };
   return { status: 200, headers: {}, body: why === undefined ? view : { ...view, issues: [why] } };

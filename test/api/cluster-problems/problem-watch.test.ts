@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CurrentProblems } from '../../../src/api/cluster-problems/current-problems.ts';
-import type { BriefReport } from '../../../src/api/cluster-problems/find-problems.ts';
+import type { BriefReport, WatchedFacts } from '../../../src/api/cluster-problems/find-problems.ts';
 import { ProblemWatch } from '../../../src/api/cluster-problems/problem-watch.ts';
 import { ROUND_MS } from '../../../src/api/cluster-problems/start-watches.ts';
 import { problemKey } from '../../../src/messages/cluster-events.ts';
@@ -18,6 +18,8 @@ class World {
   readonly servers = new Map<string, BriefReport | 'down' | 'silent'>(NAMES.map((name) => [name, HEALTHY]));
   readonly current = new CurrentProblems(this.machine.clock);
   backupFailure: string | null | undefined = null;
+  archiveLag: WatchedFacts['archiveLag'] = null;
+  foreignBackups: WatchedFacts['foreignBackups'] = null;
   submissions = 0;
   #watch = this.#newWatch();
   #seen = 0;
@@ -70,6 +72,8 @@ class World {
             typeof report === 'string' ? [] : [[node, { report, aheadMs: 0, errorMs: 0 }]],
           ),
         ),
+      archiveLag: () => this.archiveLag,
+      foreignBackups: () => this.foreignBackups,
       backupFailure: () => this.backupFailure,
     });
   }
@@ -87,6 +91,34 @@ test('a dead server and its return are each reported once, across failovers and 
 
   assert.deepEqual(await world.pass(300), ['-server-down s2']);
   assert.equal(world.submissions, 2);
+});
+
+test("another cluster's backups are a problem from level 15, until they are only leftovers", async () => {
+  const world = new World();
+  const { state } = world.machine;
+  world.foreignBackups = { isProblem: true, text: 'another writer', advice: '' };
+
+  state.meta = { ...state.meta, featureLevel: 14 };
+  assert.deepEqual(await world.pass(60), []);
+  state.meta = { ...state.meta, featureLevel: 15 };
+  assert.deepEqual(await world.pass(60), ['+foreign-backups']);
+  world.foreignBackups = undefined;
+  assert.deepEqual(await world.pass(60), []);
+  world.foreignBackups = { isProblem: false, text: 'leftovers', advice: '' };
+
+  assert.deepEqual(await world.pass(60), ['-foreign-backups']);
+});
+
+test('a lagging archive is a problem until a leader knows that it has caught up', async () => {
+  const world = new World();
+  world.archiveLag = 'the store is slow';
+
+  assert.deepEqual(await world.pass(60), ['+archive-lag']);
+  world.archiveLag = undefined;
+  assert.deepEqual(await world.pass(60), []);
+  world.archiveLag = null;
+
+  assert.deepEqual(await world.pass(60), ['-archive-lag']);
 });
 
 test('rolling restarts are not reported', async () => {

@@ -109,6 +109,8 @@ export interface StatusRow extends ResultSummary {
   readonly takenProblems: readonly Acknowledgement[] | null;
   /** From feature level 15. */
   readonly missedDeadline: MissedDeadline | null;
+  /** The deleted jobs whose runs it has received. From feature level 15. */
+  readonly restores: readonly JobRestore[] | null;
 }
 
 /** The results of a job so far. */
@@ -155,6 +157,18 @@ export interface QueuePurge extends Attributed {
   readonly evictsPayloads?: true;
   /** Disk space was low when it was requested. */
   readonly wasDiskLow?: true;
+}
+
+/** A restore's progress. The job keeps it for good, so that a repeated restore adds no run. */
+export interface JobRestore {
+  /** As in `RestoreRuns`, like the next two. */
+  readonly source: string;
+  readonly backupIndex: number;
+  readonly isMerged: boolean;
+  readonly runs: number;
+  /** Those of `runs` that are `missed: restored`. */
+  readonly missed: number;
+  readonly isDone: boolean;
 }
 
 export interface Quarantine {
@@ -249,6 +263,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   takenProblems: null,
   blockedCycle: null,
   missedDeadline: null,
+  restores: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */
