@@ -135,12 +135,12 @@ export class ArchivedCluster {
       .map((path) => join(this.folder, path));
   }
 
-  async span(timeline?: string): Promise<Span> {
-    return chooseSpan(await readSpans(this.store), { timeline });
+  async span(timeline?: string, target: ReplayTarget = {}): Promise<Span> {
+    return chooseSpan(await readSpans(this.store), { timeline, ...target });
   }
 
   async replayed(target: ReplayTarget = {}, timeline?: string): Promise<Moment> {
-    return momentOf((await replay(await this.span(timeline), target, this.replaying)).state);
+    return momentOf((await replay(await this.span(timeline, target), target, this.replaying)).state);
   }
 
   async *#items(): AsyncGenerator<readonly BackupItem[]> {

@@ -160,6 +160,7 @@ for (const [length, entries] of [
     const ends = (await readSpans(original.store)).map(({ timeline }) => original.replayed({}, timeline.id));
     assert.deepEqual(await Promise.all(ends), [originalEnd, copyEnd]);
 
+    await original.cluster.runFor(Math.max(0, copy.cluster.nowMs - original.cluster.nowMs));
     // The original continues, also under a new leader, and its scheduled backups are never taken for the copy's.
     for (const archiver of [original.archiver, original.newArchiver()]) {
       original.archiver = archiver;
