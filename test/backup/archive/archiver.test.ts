@@ -145,6 +145,8 @@ for (const [length, entries] of [
 ] as const)
   test(`a ${length} history under the same UUID gets its own timeline`, SLOW, async (t) => {
     const [original, copy] = [await ArchivedCluster.start(t), await ArchivedCluster.start(t)];
+    // Keeps both timelines within the retention.
+    await original.takeScheduled();
     await original.ship();
     const originalEnd = await original.ship();
     for (let count = 0; count < entries; count += 1) await copy.enqueue('other');
@@ -169,7 +171,8 @@ for (const [length, entries] of [
       await original.tick(2 * REVIEW_TICKS);
       const last = await original.ship();
       assert.deepEqual(await original.replayed({}, CLUSTER_UUID), last);
-      assert.ok((await readSpans(original.store)).every(({ bases }) => bases.every((base) => !base.isScheduled)));
+      const [, branch = assert.fail(), ...more] = await readSpans(original.store);
+      assert.deepEqual([await original.replayed({}, branch.timeline.id), more], [copyEnd, []]);
     }
   });
 
