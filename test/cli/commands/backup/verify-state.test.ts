@@ -102,7 +102,7 @@ for (const [name, status] of [
     const during = once(stalledStore, 'request').then(copies);
 
     const signal = during.then(() => name);
-    const { code, error } = await spawnCarillon(['backup', 'show', 's3://bucket/backup', '--verify'], { env, signal });
+    const { code, error } = await spawnCarillon(['backup', 'show', 's3://bucket/a.gz', '--verify'], { env, signal });
 
     assert.equal(code, status, error);
     assert.deepEqual([await during, await copies()], [1, 0]);
