@@ -400,6 +400,9 @@ export class FakeBackend implements Backend {
     affectedBy: async () => ({ jobs: [] }),
     job: async (name) => this.stored.get(name)?.job,
     reviewRetry: async () => ({ steps: 0 }),
+    fedJoinWarnings: async () => [],
+    repeatsJoin: async () => false,
+    owesJoin: async () => false,
     recentSteps: async () => [],
   };
 
