@@ -24,6 +24,7 @@ export const SELECTORS: { readonly [Name in Write]?: readonly string[] } = {
   'carillon run retry': ['<run>', ...RUN_FLAGS, '--limit'],
   'carillon run cancel': ['<run>', ...RUN_FLAGS],
   'carillon run discard': RUN_FLAGS,
+  'carillon restore': ['--job'],
   'queue-retry': [...FAILURES, 'as_scheduled'],
   'carillon queue retry': FAILURES.map((name) => `--${name}`),
   'queue-discard': FAILURES,

@@ -1,5 +1,6 @@
 /** `carillon restore`: restores a full backup into a new cluster, or only its jobs into any cluster. */
 import { Command } from 'commander';
+import { rejectEmptySelectors } from '../../../api/selectors.ts';
 import { type Backup, type BackupRow, openBackup } from '../../../backup/backup-file.ts';
 import { isOpenAttempt, levelOfRows, restoreSteps } from '../../../backup/restorable.ts';
 import { CodedError } from '../../../base/errors.ts';
@@ -89,7 +90,7 @@ async function restoreEach(
   if (flags.jobsOnly || flags.schedules || flags.keepWaiting)
     throw new CodedError('invalid', '--job cannot be used with --jobs-only, --schedules or --keep-waiting');
   if (flags.merge && flags.replace) throw new CodedError('invalid', '--merge and --replace cannot be used together');
-  if (names.includes('')) throw new CodedError('invalid', '--job requires the name of a job');
+  rejectEmptySelectors('carillon restore', { '--job': names });
   const { restoreJob } = await import('./restore-job.ts');
   for (const name of names) await restoreJob(session, file, name, flags);
   return 0;
