@@ -30,7 +30,8 @@ export type RunsStep = Omit<RestoreRuns, 'type' | 'name'>;
 export type JobRestoreStep = { readonly restore: RunsStep } | { readonly part: Omit<StagedPart, 'name'> };
 
 const SOURCE_LENGTH_MAX = 64;
-const TIME_MS_MAX = Date.UTC(9999, 0);
+/** The start of the year 9999. */
+const TIME_MS_MAX = 253_370_764_800_000;
 const PAYLOAD_ID = /^[\w-]{1,64}$/;
 
 export function readJobRestoreStep(body: unknown): JobRestoreStep {
