@@ -145,6 +145,8 @@ for (const [length, entries] of [
 ] as const)
   test(`a ${length} history under the same UUID gets its own timeline`, SLOW, async (t) => {
     const [original, copy] = [await ArchivedCluster.start(t), await ArchivedCluster.start(t)];
+    // Keeps both timelines within the retention.
+    await original.takeScheduled();
     await original.ship();
     const originalEnd = await original.ship();
     for (let count = 0; count < entries; count += 1) await copy.enqueue('other');
@@ -160,6 +162,7 @@ for (const [length, entries] of [
     const ends = (await readSpans(original.store)).map(({ timeline }) => original.replayed({}, timeline.id));
     assert.deepEqual(await Promise.all(ends), [originalEnd, copyEnd]);
 
+    await original.cluster.runFor(Math.max(0, copy.cluster.nowMs - original.cluster.nowMs));
     // The original continues, also under a new leader, and its scheduled backups are never taken for the copy's.
     for (const archiver of [original.archiver, original.newArchiver()]) {
       original.archiver = archiver;
@@ -168,7 +171,8 @@ for (const [length, entries] of [
       await original.tick(2 * REVIEW_TICKS);
       const last = await original.ship();
       assert.deepEqual(await original.replayed({}, CLUSTER_UUID), last);
-      assert.ok((await readSpans(original.store)).every(({ bases }) => bases.every((base) => !base.isScheduled)));
+      const [, branch = assert.fail(), ...more] = await readSpans(original.store);
+      assert.deepEqual([await original.replayed({}, branch.timeline.id), more], [copyEnd, []]);
     }
   });
 
