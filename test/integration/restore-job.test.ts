@@ -24,28 +24,6 @@ before(async () => {
   await eventually(0, async () => (await node.cli('backup', 'show', store)).code);
 });
 
-test('the command that a deletion prints returns delayed runs with their payloads, keys, order and due times', async () => {
-  await call('PUT', 'queues/remind', {});
-  await call('PUT', 'queues/remind/schedules', { schedules: [{ key: 'yearly', schedule: '@yearly' }] });
-  const all = Array.from({ length: DELAYED }, (_, n) => ({
-    ...{ payload: { n }, key: `key-${n}`, concurrency_key: `tenant-${n % 7}` },
-    ...{ delay: `${72 + (n % 3)}h`, priority: n % 4, headers: { n: `${n}` } },
-  }));
-  while (all.length > 0) await call('POST', 'jobs/remind/runs', { runs: all.splice(0, 1_000) });
-  const original = await delayedRuns('remind');
-  const undo = /to undo this: carillon (.*)/.exec(await cli('queue', 'delete', 'remind'))?.[1] ?? assert.fail();
-
-  assert.match(await cli(...undo.split(' ')), /just before its deletion.*is restored with/s);
-
-  assert.equal(original.length, DELAYED);
-  assert.deepEqual(await delayedRuns('remind'), original);
-  assert.match(await call('GET', 'queues/remind/schedules'), /yearly/);
-  const fires = await call('GET', 'jobs/tick/fires');
-  assert.match(fires, /"outcome":"ran"/);
-  assert.doesNotMatch(fires, /"outcome":"(missed|skipped)"/);
-  await cli('backup', 'show', file, '--verify');
-});
-
 test('waiting runs continue in order, failures keep their error, and a repeat after they have run adds nothing', async () => {
   const output = join(directory, 'mail.out');
   const job = { name: 'mail', schedule: '@manually', command: 'echo mailbox full; exit 3' };
@@ -129,6 +107,29 @@ test('a restore that is interrupted before its first step, or between its runs, 
 
   const { disabled, displayname } = JSON.parse(await call('GET', 'jobs/resumed'));
   assert.deepEqual([disabled, displayname, await delayedRuns('resumed')], [false, '', original]);
+});
+
+// Last, because each later restore would replay these runs.
+test('the command that a deletion prints returns delayed runs with their payloads, keys, order and due times', async () => {
+  await call('PUT', 'queues/remind', {});
+  await call('PUT', 'queues/remind/schedules', { schedules: [{ key: 'yearly', schedule: '@yearly' }] });
+  const all = Array.from({ length: DELAYED }, (_, n) => ({
+    ...{ payload: { n }, key: `key-${n}`, concurrency_key: `tenant-${n % 7}` },
+    ...{ delay: `${72 + (n % 3)}h`, priority: n % 4, headers: { n: `${n}` } },
+  }));
+  while (all.length > 0) await call('POST', 'jobs/remind/runs', { runs: all.splice(0, 1_000) });
+  const original = await delayedRuns('remind');
+  const undo = /to undo this: carillon (.*)/.exec(await cli('queue', 'delete', 'remind'))?.[1] ?? assert.fail();
+
+  assert.match(await cli(...undo.split(' ')), /just before its deletion.*is restored with/s);
+
+  assert.equal(original.length, DELAYED);
+  assert.deepEqual(await delayedRuns('remind'), original);
+  assert.match(await call('GET', 'queues/remind/schedules'), /yearly/);
+  const fires = await call('GET', 'jobs/tick/fires');
+  assert.match(fires, /"outcome":"ran"/);
+  assert.doesNotMatch(fires, /"outcome":"(missed|skipped)"/);
+  await cli('backup', 'show', file, '--verify');
 });
 
 async function call(method: string, path: string, body?: object): Promise<string> {
