@@ -18,9 +18,10 @@ const [DIAMOND, LONGER, GATED, ROOTS, SPLIT] = [
 const THIRD: Graph = { parents: { x: [], ...LONGER?.parents, d: ['b', 'c', 'x'] }, match: 'newest' };
 
 /** Returns the runs of the join. The level rises before the event at `riseAt`. */
-function joinsAfter(graph: Graph | undefined, story: string, riseAt: number): string {
+function joinsAfter(graph: Graph | undefined, story: string, riseAt: number, serial?: string): string {
   const replay = new Replay(graph as Graph, LEVEL - 1);
   const { machine } = replay;
+  if (serial) machine.put({ name: serial, after: graph?.parents[serial] ?? [], concurrency: 'forbid' });
   for (const [at, text] of story.split(', ').entries()) {
     if (at === riseAt) machine.apply({ type: 'raise-level', nowMs: machine.nowMs, level: LEVEL, version: '0.15.0' });
     const [type, place = ''] = /^\w+@/.test(text) ? ['succeeded', text] : text.split(' ');
@@ -138,3 +139,26 @@ for (const [graph, story, expected] of [
     for (const at of story.split(', ').keys())
       assert.equal(joinsAfter(graph, story, at), expected, `before event ${at}`);
   });
+
+test('runs that wait only for an independent parent outlast a failed root and an older blocked cycle', () => {
+  const first = 'day, a@a1, g@a1, c@a1';
+  const rerun = `${first}, b@a1, manual b@m, b@m, manual a@n, failed a@n, x@x1`;
+  const overtaken = `${first}, day, a@a2, g@a2, b@a2, c@a2, cancelled b@a1, x@x2`;
+
+  assert.deepEqual(
+    [joinsAfter(THIRD, rerun, 0), joinsAfter(THIRD, overtaken, 0)],
+    ['d@x1 b@m,c@a1,x@x1', 'd@x2 b@a2,c@a2,x@x2'],
+  );
+});
+
+test('a manual run stands in for the step that it overlapped, unless it is from before the cycle', () => {
+  const joins = (start: string) => joinsAfter(DIAMOND, `${start}, a@a1, c@a1, b@m`, 0, 'b');
+
+  assert.deepEqual([joins('day, manual b@m'), joins('manual b@m, day')], ['d@m b@m,c@a1', '']);
+});
+
+test('expected failure: a newer cycle closes a blocked one whose manual repair is still running', () => {
+  const story = 'day, a@a1, c@a1, failed b@a1, manual b@m, day, a@a2, c@a2, b@m, b@a2';
+
+  assert.equal(joinsAfter(DIAMOND, story, 0), 'd@a2 b@a2,c@a2');
+});

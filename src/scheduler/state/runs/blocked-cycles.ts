@@ -45,8 +45,8 @@ export function recordIfBlocked(applying: ApplyContext, deciding: Deciding, cycl
   const before = blockedCycleIn(state, uid, slot);
   const hasRuns = runsInSlot(state, uid, slot).some((run) => isInCycle(before, run));
   const siblings = runsInSlot(state, uid, slot).filter((run) => cycle.jobs.includes(run.job));
-  const isOtherComplete =
-    siblings.length === cycle.jobs.length && new Set(siblings.map((run) => run.workflow)).size === 1;
+  const isOtherComplete = siblings.length === cycle.jobs.length;
+  if (isOtherComplete && siblings.every(({ workflow = '' }) => isNewer(state, workflow, cycle.id))) return;
   const isUnneeded = counts.failed + counts.cancelled + counts.skipped === 0;
   // A cycle in which no parent has a result displaces no other.
   const isEmpty = parents.length === 0 && !hasFailure && before?.id !== cycle.id;

@@ -106,10 +106,14 @@ export function mayStandIn(
   const root = findWorkflow(source, workflow)?.job ?? job;
   const createdMs = (name: string): number => source.get(keys.step(workflow, name))?.sinceMs ?? atMs;
   const original = source.get(keys.step(homeOf(source, cycle.id, root), root));
-  if (original === undefined) {
+  // The manual run itself may have caused the overlap.
+  if (original === undefined || original.reason === 'overlap') {
     const row = findWorkflow(source, cycle.id);
     // A workflow run that is still being cancelled may not have reached the job yet.
-    return row === undefined || (createdMs(job) >= row.createdMs && !(row.isCancelled && row.endedMs === null));
+    return (
+      row === undefined ||
+      (createdMs(original ? root : job) >= row.createdMs && !(row.isCancelled && row.endedMs === null))
+    );
   }
   if (original.state === 'waiting') return false;
   return createdMs(root) >= (original.run === undefined ? (original.endedMs ?? 0) : original.sinceMs);
