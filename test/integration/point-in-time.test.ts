@@ -54,6 +54,8 @@ test('an archive is read as of a time, and a recovery starts another timeline', 
   assert.match((await show('--verify')).out, /2 jobs.*\nlast .*the state is consistent/s);
   assert.match((await show('--as-of', time)).out, /2 jobs.*\nsecond /s);
   assert.match((await show('--as-of', '1h')).error, /reaches back only to/);
+  assert.match((await show('--as-of', '-1h')).error, /reaches back only to/);
+  assert.match((await show('--as-of', '2972-01-01T00:00:00Z')).error, /is in the future/);
   assert.match((await show('--as-of', '1ms')).error, /warning: the archive ends earlier/);
   assert.match((await show('--as-of', 'yesteday')).error, /--as-of yesteday: use a time/);
   assert.match((await server.cli('restore', scratch, '--as-of', time)).error, /has no continuous backup/);

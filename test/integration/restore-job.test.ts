@@ -78,6 +78,20 @@ test('from a backup file, waiting runs return as missed, and a recreated job is 
   assert.doesNotMatch(await call('GET', 'jobs/report'), /"retries":7/);
 });
 
+test('a deleted parent returns before its child, and the printed entry still reaches the deletion', async () => {
+  await call('POST', 'jobs', { name: 'extract', schedule: '@manually', command: 'true' });
+  await call('POST', 'jobs', { name: 'load', after: 'extract', command: 'true' });
+  for (const name of ['load', 'extract']) await call('DELETE', `jobs/${name}`);
+
+  assert.match((await node.cli('restore', store, '--job', 'load')).error, /add --job extract/);
+  const preview = ['restore', store, '--job', 'extract', '--dry-run'];
+  const [entry = ''] = /entry:\d+/.exec(await cli(...preview)) ?? [];
+  assert.match(await cli(...preview, '--as-of', entry), /just before its deletion/);
+  await cli('restore', store, '--job', 'load', '--job', 'extract');
+
+  assert.match(await call('GET', 'jobs/load'), /"extract"/);
+});
+
 test('a restore that is interrupted before its first step, or between its runs, resumes', async (t) => {
   await call('PUT', 'queues/resumed', {});
   await call('POST', 'jobs/resumed/runs', {

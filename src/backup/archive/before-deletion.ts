@@ -35,7 +35,13 @@ export async function replayBeforeDeletion(
     const end = await replayAvailable(part, target, { ...options, onEvents });
     if (end.problem !== undefined) options.warn(end.problem);
     const uid = end.state.get(keys.name(name))?.uid;
-    if (uid !== undefined && uid !== liveUid) return { ...end, reachesDeletion: false };
+    if (uid !== undefined && uid !== liveUid) {
+      const index = end.state.meta.appliedIndex;
+      const stoppedAtTarget = next === undefined && end.problem === undefined && index < span.lastIndex;
+      return stoppedAtTarget && (await mayDelete(span, name, [index, index + 1], options))
+        ? replayBeforeDeletion(span, { untilIndex: index + 1 }, { name, liveUid }, options)
+        : { ...end, reachesDeletion: false };
+    }
     if (deletedIndex !== undefined)
       return { ...(await replay(span, { untilIndex: deletedIndex - 1 }, options)), reachesDeletion: true };
   }

@@ -40,6 +40,7 @@ export interface BackupArgument {
   readonly reachesDeletion: boolean;
 }
 
+const CLOCK_SKEW_MS = 60_000;
 const PROGRESS_EVERY_MS = 5_000;
 /** By then, a deletion from just before the command has been shipped. */
 const SHIPPED_WITHIN_MS = 6_000;
@@ -123,7 +124,8 @@ function readTarget(asOf: string | undefined): ReplayTarget {
   const index = /^entry:(\d{1,15})$/.exec(asOf)?.[1];
   if (index !== undefined) return { untilIndex: Number(index) };
   const agoMs = parseDuration(asOf);
-  const untilMs = agoMs === undefined ? parseInstant(asOf) : Date.now() - agoMs;
+  const untilMs = agoMs === undefined ? parseInstant(asOf) : Date.now() - Math.abs(agoMs);
+  if ((untilMs ?? 0) > Date.now() + CLOCK_SKEW_MS) throw new CodedError('invalid', `--as-of ${asOf} is in the future`);
   if (untilMs !== undefined) return { untilMs };
   throw new CodedError(
     'invalid',

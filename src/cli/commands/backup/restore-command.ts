@@ -92,7 +92,13 @@ async function restoreEach(
   if (flags.merge && flags.replace) throw new CodedError('invalid', '--merge and --replace cannot be used together');
   rejectEmptySelectors('carillon restore', { '--job': names });
   const { restoreJob } = await import('./restore-job.ts');
-  for (const name of names) await restoreJob(session, file, name, flags);
+  const left = new Set(names);
+  const restore = async (name: string): Promise<void> => {
+    if (!names.includes(name))
+      throw new CodedError('conflict', `the parent job ${name} does not exist either: add --job ${name}`);
+    if (left.delete(name)) await restoreJob(session, file, name, flags, restore);
+  };
+  for (const name of names) await restore(name);
   return 0;
 }
 

@@ -15,6 +15,7 @@ import { pluralize } from '../../../base/text/pluralize.ts';
 import { retrying } from '../../../client/retry.ts';
 import { RELEASED_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { CAUSE } from '../../../jobs/run.ts';
+import { triggersOf } from '../../../jobs/triggers.ts';
 import { lastChangeOf } from '../../../scheduler/state/audit/audit.ts';
 import { calendarsOf } from '../../../scheduler/state/cluster/records.ts';
 import { jobNamed, statusRow } from '../../../scheduler/state/core/apply-context.ts';
@@ -59,6 +60,7 @@ export async function restoreJob(
   argument: string,
   name: string,
   flags: JobRestoreFlags,
+  restoreParent: (name: string) => Promise<void>,
 ): Promise<void> {
   const clusterUuid = await checkCluster(given);
   const session: Session = { ...given, ask: retrying(given.ask, given.retryPolicy) };
@@ -79,6 +81,9 @@ export async function restoreJob(
     const row = jobNamed(state, name);
     if (row === undefined)
       throw new CodedError('not-found', `the backup has no job ${name}: carillon backup show --jobs lists its jobs`);
+    for (const parent of live === undefined || flags.replace ? triggersOf(row.job).parents : [])
+      if (!(await askIfSupported(session, { operation: 'get', name: parent, query: { consistent: 'true' } })))
+        await restoreParent(parent);
     const earlier = live && (await earlierRestore(session, row, live, flags));
     if (earlier?.done === true)
       return report(
