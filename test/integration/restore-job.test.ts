@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { cp, readFile, rename, symlink } from 'node:fs/promises';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -37,7 +37,7 @@ test('waiting runs continue in order, failures keep their error, and a repeat af
   await call('DELETE', 'jobs/mail');
   const [{ deleted_at: deletedAt }] = JSON.parse(await call('GET', 'jobs/mail/versions'));
 
-  await cli('restore', store, '--job', 'mail');
+  assert.match(await cli('restore', store, '--job', 'mail'), /just before its deletion/);
   assert.match(await call('GET', 'jobs/mail/contents'), /"active_runs":3,.*"kept_failures":1/);
   assert.match(await call('GET', 'queues/mail/failures'), /mailbox full/);
   await call('POST', 'jobs/mail/resume');
@@ -53,6 +53,25 @@ test('waiting runs continue in order, failures keep their error, and a repeat af
   await call('DELETE', 'jobs/mail');
   assert.match(await cli('restore', store, '--job', 'mail', '--as-of', deletedAt), /3 runs that may have run/);
   assert.match(await call('GET', 'jobs/mail/contents'), /"active_runs":0,.*"kept_failures":4/);
+});
+
+test('a restore waits for an archive that has not reached the deletion yet', async () => {
+  const [copy, link] = [join(directory, 'copy'), join(directory, 'lagging')];
+  await call('PUT', 'queues/late', {});
+  await call('DELETE', 'jobs/late');
+  await cli('restore', store, '--job', 'late');
+  // The copy ends after the first deletion.
+  await cp(store, copy, { recursive: true, filter: (path) => !path.endsWith('.part') });
+  await symlink(copy, link);
+  await call('POST', 'jobs/late/runs', { runs: [{}] });
+  await call('DELETE', 'jobs/late');
+
+  const restoring = cli('restore', link, '--job', 'late', '--dry-run');
+  await cli('restore', store, '--job', 'late', '--dry-run');
+  await symlink(store, `${link}.new`);
+  await rename(`${link}.new`, link);
+
+  assert.match(await restoring, /just before its deletion:\n +1 waiting run/);
 });
 
 test('from a backup file, waiting runs return as missed, and a recreated job is touched only on request', async () => {

@@ -30,6 +30,8 @@ export interface ArchiveRequest {
   readonly clusterUuid?: string | undefined;
   /** Stops just before the latest deletion of this job. */
   readonly beforeDeletionOf?: DeletedJob;
+  /** When the cluster `clusterUuid` deleted it. Without `asOf`, the archive must reach this time. */
+  readonly deletedMs?: number | undefined;
 }
 
 export interface BackupArgument {
@@ -43,6 +45,8 @@ export interface BackupArgument {
 const PROGRESS_EVERY_MS = 5_000;
 /** By then, a deletion from just before the command has been shipped. */
 const SHIPPED_WITHIN_MS = 6_000;
+const LAG_WAIT_MS = 30_000;
+const LAG_POLL_MS = 1_000;
 
 export async function replayArchive(
   store: TreeStore,
@@ -79,6 +83,7 @@ export async function replayArchive(
     },
   };
   try {
+    await untilDeletionShipped(findSpan, request);
     const replayed = await replayRequest(findSpan, target, request, options);
     const { cluster, appliedIndex, loggedMs } = replayed.state.meta;
     const file = join(directory, backupName(cluster, loggedMs));
@@ -89,6 +94,23 @@ export async function replayArchive(
     return { file, isReplayed: true, reachesDeletion: replayed.reachesDeletion };
   } finally {
     await discard();
+  }
+}
+
+/** A job is restored only once, so a lagging archive would lose its latest runs for good. */
+async function untilDeletionShipped(
+  findSpan: () => Promise<Span>,
+  { asOf, clusterUuid, deletedMs }: ArchiveRequest,
+): Promise<void> {
+  if (asOf !== undefined || deletedMs === undefined) return;
+  for (const untilMs = performance.now() + LAG_WAIT_MS; ; await pause(LAG_POLL_MS)) {
+    const { timeline, lastMs, lastIndex } = await findSpan();
+    if (timeline.name.uuid !== clusterUuid || lastMs >= deletedMs) return;
+    if (performance.now() > untilMs)
+      throw new CodedError(
+        'conflict',
+        `the archive ends at ${formatTime(lastMs)}, before the deletion: try again when it has caught up, or give up the later runs with --as-of entry:${lastIndex}`,
+      );
   }
 }
 

@@ -4,6 +4,7 @@
  *
  *   preview ─► create the job, disabled ─► pause it ─► runs ─► enable it ─► queue schedules ─► done
  */
+import type { Version } from '../../../api/audit/schemas.ts';
 import type { Job } from '../../../api/job-schemas.ts';
 import { type Backup, openBackup, readBackupFile } from '../../../backup/backup-file.ts';
 import { type BackupState, INTERRUPTED, sortedRuns, sortJobRuns } from '../../../backup/job-runs.ts';
@@ -63,10 +64,13 @@ export async function restoreJob(
   const clusterUuid = await checkCluster(given);
   const session: Session = { ...given, ask: retrying(given.ask, given.retryPolicy) };
   const live = await askIfSupported(session, { operation: 'get', name, query: { consistent: 'true' } });
+  const versions = await askIfSupported(session, { operation: 'versions', name, query: { consistent: 'true' } });
+  const deletions = (versions ?? []).filter((version) => version.deleted_at !== undefined);
+  const deletedMs = deletions[0] && Date.parse(deletions[0].deleted_at ?? '');
   const beforeDeletionOf = { name, ...(live && { liveUid: live.uid }) };
   const { file, reachesDeletion: isBeforeDeletion } = await openBackupArgument(
     argument,
-    { ...flags, clusterUuid, beforeDeletionOf },
+    { ...flags, clusterUuid, beforeDeletionOf, deletedMs },
     session,
   );
   const backup = await openBackup(file);
@@ -88,7 +92,7 @@ export async function restoreJob(
       );
     await sortJobRuns(state, row.uid, { rows, sorted });
     const reachesDeletion =
-      isBeforeDeletion && backup.head.uuid === clusterUuid && (await isLatestDeletion(session, row));
+      isBeforeDeletion && backup.head.uuid === clusterUuid && isLatestDeletion(session, row, deletions);
     const isMerged = earlier?.merged ?? (live !== undefined && live.displayname !== placeholderName(row));
     // A recreated job reads its stream from the start, so it has its own runs for these messages.
     const rereads = isMerged && Boolean(live?.nats_stream);
@@ -110,13 +114,7 @@ async function checkCluster({ ask, client }: Session): Promise<string | undefine
 }
 
 /** Otherwise an earlier restore may have run the backlog, and its record was deleted with that job. */
-async function isLatestDeletion(session: Session, row: JobRow): Promise<boolean> {
-  const versions = await askIfSupported(session, {
-    operation: 'versions',
-    name: row.job.name,
-    query: { consistent: 'true' },
-  });
-  const [latest, earlier] = (versions ?? []).filter((version) => version.deleted_at !== undefined);
+function isLatestDeletion(session: Session, row: JobRow, [latest, earlier]: readonly Version[]): boolean {
   const isLatest = latest?.version === lastChangeOf(row).index;
   if (isLatest && earlier !== undefined)
     session.note(
@@ -169,7 +167,9 @@ async function previewAndRestore(session: Session, plan: Plan, flags: JobRestore
   if (missed > 0)
     note(`${pluralize(missed, 'run')} returned as missed (restored): carillon queue failures ${name}${where}`);
   if (!plan.reachesDeletion)
-    note('delayed runs will start even if they were cancelled or started early after the backup');
+    note(
+      'runs enqueued after the backup are missing, and delayed runs will start even if they were cancelled or started since',
+    );
   note(`to let it run: carillon job resume ${name}${where}`);
 }
 
