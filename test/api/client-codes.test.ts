@@ -1,10 +1,12 @@
 /** Machine-readable codes and headers, which save clients from parsing error messages. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dispatchRequest } from '../../src/api/dispatch.ts';
 import { NEXT_LEVEL } from '../scheduler/machine.ts';
-import { FakeBackend, fakeContext, jobView, operationOf, runView } from './fake-backend.ts';
+import { FakeBackend, fakeContext, jobView, runView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
+import { operationOf } from './operation-of.ts';
 
 test('only blocked runs have blocked_by', async () => {
   const { call, backend } = setup();

@@ -9,7 +9,7 @@ import type { MissedRange, MissedTimes } from '../../src/api/fires/missed-times.
 import type { FailureFilter, FailuresPage } from '../../src/api/jobs/list-failures.ts';
 import type { JobFilter } from '../../src/api/jobs/list-jobs.ts';
 import type { NotificationView } from '../../src/api/notifications/list-notifications.ts';
-import { type ApiContext, CHANGE_STREAMS_MAX, type Operation, WAITING_REQUESTS_MAX } from '../../src/api/request.ts';
+import { type ApiContext, CHANGE_STREAMS_MAX, WAITING_REQUESTS_MAX } from '../../src/api/request.ts';
 import type { OutputSearch } from '../../src/api/runs/execution-reads.ts';
 import { pageOf, sortKeyOf } from '../../src/api/runs/list-executions.ts';
 import type { RunFilter, RunsPage } from '../../src/api/runs/list-runs.ts';
@@ -458,12 +458,6 @@ export class FakeBackend implements Backend {
   #page<Item>(items: readonly Item[]) {
     return { items, total: items.length, index: this.index };
   }
-}
-
-export function operationOf(name: string): Operation {
-  const operation = API.find((one) => one.name === name);
-  if (operation === undefined) throw new Error(`there is no operation ${name}`);
-  return operation;
 }
 
 export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> = {}): ApiContext {

@@ -6,8 +6,9 @@ import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
 import { fc } from '../helpers/seed.ts';
 import { bySize } from '../helpers/size.ts';
 import { test } from '../helpers/slow.ts';
-import { jobView, operationOf } from './fake-backend.ts';
+import { jobView } from './fake-backend.ts';
 import { at, setup } from './http-transport.ts';
+import { operationOf } from './operation-of.ts';
 
 const RUNS = bySize({ quick: 75, all: 300, long: 300 });
 const FIELDS = DOCUMENT_FIELDS.map(({ json }) => json);

@@ -1,11 +1,13 @@
 /** No operation silently ignores input: on each transport, the response names every unread field. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { API, dispatchRequest } from '../../src/api/dispatch.ts';
 import { ignoredWarnings } from '../../src/api/ignored-input.ts';
 import type { OperationDefinition } from '../../src/api/operation-definition.ts';
 import type { ApiRequest, ApiTransport } from '../../src/api/request.ts';
-import { FakeBackend, fakeContext, jobView, operationOf } from './fake-backend.ts';
+import { FakeBackend, fakeContext, jobView } from './fake-backend.ts';
+import { operationOf } from './operation-of.ts';
 
 const UNKNOWN_FIELD = 'no_such_member';
 

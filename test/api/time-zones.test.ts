@@ -1,9 +1,11 @@
 /** Times without a time zone in requests. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dispatchRequest } from '../../src/api/dispatch.ts';
 import { VirtualClock } from '../base/virtual-clock.ts';
-import { FakeBackend, fakeContext, jobView, NOW_MS, operationOf } from './fake-backend.ts';
+import { FakeBackend, fakeContext, jobView, NOW_MS } from './fake-backend.ts';
+import { operationOf } from './operation-of.ts';
 
 const NO_BODY = { body: Buffer.alloc(0), id: '' };
 const TIME = '23:58';

@@ -1,9 +1,11 @@
 /** `carillon job get NAME --json | carillon job put -`, with the command line of one build and servers of another. */
+
 import assert from 'node:assert/strict';
 import { get } from 'node:http';
 import { test } from 'node:test';
 import { dispatchRequest } from '../../src/api/dispatch.ts';
-import { FakeBackend, fakeContext, jobView, operationOf } from '../api/fake-backend.ts';
+import { FakeBackend, fakeContext, jobView } from '../api/fake-backend.ts';
+import { operationOf } from '../api/operation-of.ts';
 import { serve } from '../cli/cli.ts';
 import { unknownFields } from './a339be8/known-fields.ts';
 

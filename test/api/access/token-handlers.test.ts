@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dispatchRequest } from '../../../src/api/dispatch.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
-import { NOW_MS, operationOf } from '../fake-backend.ts';
+import { NOW_MS } from '../fake-backend.ts';
 import { at, type Setup, setup } from '../http-transport.ts';
+import { operationOf } from '../operation-of.ts';
 
 function setupWithClock(): Setup & { readonly clock: VirtualClock } {
   const clock = new VirtualClock(NOW_MS);

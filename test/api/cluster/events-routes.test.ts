@@ -7,8 +7,9 @@ import { DiskReader } from '../../../src/api/state/disk-reader.ts';
 import type { Changes } from '../../../src/scheduler/storage/changes.ts';
 import { VirtualClock } from '../../base/virtual-clock.ts';
 import { MemoryDatabase } from '../../store/memory-storage.ts';
-import { jobView, operationOf } from '../fake-backend.ts';
+import { jobView } from '../fake-backend.ts';
 import { at, type Setup, setup } from '../http-transport.ts';
+import { operationOf } from '../operation-of.ts';
 
 const EVERYTHING_CHANGED = { type: 'change', jobs: 'all', nodes: true, cluster: true };
 const NO_CLUSTER_CHANGES = { nodes: false, cluster: false };

@@ -1,4 +1,5 @@
 /** `POST /v1/runs/again` retries (replays) failed and missed runs in bulk. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dispatchRequest } from '../../../src/api/dispatch.ts';
@@ -8,9 +9,10 @@ import { runView as rowView } from '../../../src/scheduler/state/model/reader.ts
 import { findRun } from '../../../src/scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../../src/scheduler/state/model/run-row.ts';
 import { runsPerEntry } from '../../../src/scheduler/state/runs/settle-failures.ts';
-import { FakeBackend, fakeContext, jobView, operationOf, runView } from '../fake-backend.ts';
+import { FakeBackend, fakeContext, jobView, runView } from '../fake-backend.ts';
 import { at, setup } from '../http-transport.ts';
 import { diskOf } from '../machine-disk.ts';
+import { operationOf } from '../operation-of.ts';
 import { overrides } from '../run-overrides.ts';
 
 test("no run is retried if one of the request's filters would be ignored", async () => {

@@ -6,7 +6,8 @@ import { headers as createHeaders } from 'nats';
 import type { ApiRequest, Operation } from '../../../src/api/request.ts';
 import { readHttpRequest } from '../../../src/api/transports/fastify-http.ts';
 import { NatsRequests } from '../../../src/api/transports/nats-requests.ts';
-import { FakeBackend, fakeContext, operationOf } from '../fake-backend.ts';
+import { FakeBackend, fakeContext } from '../fake-backend.ts';
+import { operationOf } from '../operation-of.ts';
 
 const HEADERS = { 'if-match': '"17"', 'if-none-match': '*', 'carillon-until': '7' };
 

@@ -7,8 +7,9 @@ import { truncateResponse } from '../../../src/api/transports/truncate-response.
 import { writeExecution, writeMember } from '../../../src/api/view-json.ts';
 import { PAYLOAD_BYTES_MIN } from '../../../src/cluster/nats/nats-connection.ts';
 import { test } from '../../helpers/slow.ts';
-import { executionView, jobView, NOW_MS, node, operationOf } from '../fake-backend.ts';
+import { executionView, jobView, NOW_MS, node } from '../fake-backend.ts';
 import { at } from '../http-transport.ts';
+import { operationOf } from '../operation-of.ts';
 
 const BYTES_MAX = 60_000;
 /** Each character takes six bytes of JSON. */

@@ -7,7 +7,6 @@ import { sealedName } from '../../../messages/stored-receivers.ts';
 import type { RecordRow } from '../../../scheduler/state/model/record-rows.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
 import { kindOfKey } from '../../../scheduler/state/model/row-kinds.ts';
-import { startDrillNode } from '../../../startup/drill-node.ts';
 import { readKey } from '../../../startup/secret-bytes.ts';
 import { SecretFileReader } from '../../../startup/secrets.ts';
 import { DRILL_FAILED, DRILL_INCOMPLETE } from '../../exit-codes.ts';
@@ -45,6 +44,7 @@ export async function drill(file: string, flags: DrillFlags, version: string): P
   const secrets: SecretsCheck = { count: 0, undecryptable: box === undefined ? null : [] };
   const state = await verifyState(inspected(backup, contents, secrets, box), false);
   contents.counts.outputs = backup.end.outputs;
+  const { startDrillNode } = await import('../../../startup/drill-node.ts');
   const { url, token, stop } = await startDrillNode(version);
   await withSession({ saved: { name: 'drill', url, token }, json }, async (session) => {
     if (!json) session.print(`${contentsText(contents)}\n${state.verdict}${secretsText(secrets)}\n`);
