@@ -228,7 +228,7 @@ function isSame(old: Reply<unknown>, fresh: Reply<unknown>): boolean {
 }
 
 export interface WriteRequest {
-  readonly method: 'POST' | 'PUT' | 'DELETE';
+  readonly method: 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
