@@ -11,11 +11,19 @@ const WORKERS_COUNTED_AS_TARGETS: IntendedDifference = {
   reason: 'The release counted connected workers among the nodes of a shell job, although they cannot run it.',
 };
 
+const OLDER_CYCLE_DISPLACED_NEWER: IntendedDifference = {
+  line: /^GET \/v1\/jobs\/seed10_join \.body\.arrived\[0\]\.(?:job: released "seed10_right", current "seed10_left"|run: .*)$/,
+  reason: 'When the retry of an older cycle failed, the release discarded the run of the newest blocked cycle.',
+};
+
 /** By release. */
 export const INTENDED_DIFFERENCES: Readonly<Record<string, readonly IntendedDifference[]>> = {
-  b9ba543a: [WORKERS_COUNTED_AS_TARGETS],
+  b4f45f00: [OLDER_CYCLE_DISPLACED_NEWER],
+  '887c6b13': [OLDER_CYCLE_DISPLACED_NEWER],
+  b9ba543a: [WORKERS_COUNTED_AS_TARGETS, OLDER_CYCLE_DISPLACED_NEWER],
   '5c8facfa': [
     WORKERS_COUNTED_AS_TARGETS,
+    OLDER_CYCLE_DISPLACED_NEWER,
     {
       line: /^GET \/v1\/queues\/seed\d+_(?:left|right|join|alarm|child)(?:\/failures \.body\.(?:count|groups\.length|items\.length)| \.body\.failed): released 0, current \d+$/,
       reason: 'Failed runs that a parent job triggered are now kept for retry. The release dropped them.',

@@ -223,7 +223,7 @@ test("each run that exceeds the job's own slower_than is sent", async () => {
 
 test('a run that blocks its schedule is slow even if a timeout ends each of its attempts', async () => {
   const scene = await Scene.start();
-  scene.cluster.fateOf = () => ({ runMs: 9 * MINUTE_MS, outcome: 'timed-out', outputBytes: 0 });
+  scene.cluster.fateOf = () => ({ runMs: 9 * MINUTE_MS, outcome: 'failed', outputBytes: 0 });
   await scene.job({ schedule: '* * * * *', concurrency: 'forbid', timeout: '9m', retries: 3 });
 
   await scene.pass(13);

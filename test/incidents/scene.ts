@@ -93,6 +93,8 @@ export class Scene {
       await this.cluster.runFor(STEP_MS);
       const { backend, watch } = this.#leader();
       await this.cluster.settled(backend.refreshFacts().then(() => watch.round()));
+      // Each delivery needs a turn of the event loop, which `runFor` gives only at its end.
+      while (this.cluster.state.meta.messages?.due) await this.cluster.runFor(10);
     }
   }
 

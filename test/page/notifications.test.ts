@@ -80,5 +80,5 @@ test('the list of receivers shows the problems that reach nobody, and one click 
   await tab.getByRole('button', { name: 'Send all problems to ops' }).click();
 
   await warning.waitFor({ state: 'detached' });
-  await tab.getByText('resolved', { exact: true }).waitFor();
+  await tab.getByText(/^resolved$/).waitFor();
 });
