@@ -65,7 +65,9 @@ export async function startNatsServer(options: NatsServerOptions = {}): Promise<
     child.once('close', () => reject(new Error(`nats-server ended before it was ready:\n${lines.join('\n')}`)));
     logLines.on('line', (line) => {
       if (lines.length < LOG_LINES_MAX) lines.push(line);
-      if (line.includes('Server is ready')) resolve();
+      // The route port opens after the server has reported that it is ready.
+      const isClustered = lines.some((one) => one.includes('Cluster:'));
+      if (line.includes(isClustered ? 'Listening for route connections' : 'Server is ready')) resolve();
     });
   });
   return {
