@@ -51,7 +51,7 @@ test('a scoped token sees no jobs outside its scope on any server, and its revoc
     if (
       isRead !== true ||
       isStream === true ||
-      ['token-list', 'join-token-list', 'node-identities', 'version'].includes(name)
+      ['token-list', 'join-token-list', 'node-identities', 'job-restores', 'version'].includes(name)
     )
       continue;
     for (const route of http) {

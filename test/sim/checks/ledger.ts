@@ -18,7 +18,7 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { FireRow, JobRow } from '../../../src/scheduler/state/model/rows.ts';
 import type { RowAt, StateRow } from '../../../src/scheduler/state/model/state-row.ts';
 import type { StatusRow } from '../../../src/scheduler/state/model/status-row.ts';
-import { delayedRunsOf } from './active-runs.ts';
+import { activeRunsOf, delayedRunsOf } from './active-runs.ts';
 import { check } from './violation.ts';
 
 interface TimeRange {
@@ -167,8 +167,9 @@ export class Ledger {
       const { cursorMs, fireHead, startedRuns } = state.get(keys.status(uid)) as StatusRow;
       jobLedger.cursorMs = cursorMs;
       jobLedger.started = startedRuns;
-      // A queued run is ended only when it reaches the front of its queue.
-      const queuedTimes = delayedRunsOf(state, uid).map(fireTimeOf);
+      // A queued run is ended only when it reaches the front of its queue, and `keepsWaiting` ends no waiting run.
+      const keptRunsOf = state.meta.restored?.keepsWaiting ? activeRunsOf : delayedRunsOf;
+      const queuedTimes = keptRunsOf(state, uid).map(fireTimeOf);
       for (let key = fireHead; key !== null; ) {
         const { generation, firstMs, lastMs, count, outcome, older } = state.get(keys.fire(uid, key)) as FireRow;
         const isQueued = queuedTimes.includes(firstMs);
