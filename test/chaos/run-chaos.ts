@@ -219,7 +219,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     coverage.addAll('manual', results.manualRuns);
     coverage.addAll('fires', results.fires);
     coverage.add('checked', 'faults', faults.records.filter(({ target }) => target !== null).length);
-    if (!hasFailed()) violations.push(...coverageViolations(teamLoad, coverage));
+    if (!hasFailed()) violations.push(...coverageViolations(teamLoad, coverage, level));
   } catch (error) {
     const health = await Promise.all(servers.map(async (server) => (await call(server, 'GET', '/health'))?.text));
     violations.push(`aborted: ${error instanceof Error ? error.stack : error}\nhealth: ${health.join(' ')}`);
@@ -260,14 +260,14 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
     faults: faults.records,
     leftOut,
     coverage: coverage.counts,
-    exercisedRules: Object.entries(coverage.gaps()).flatMap(([rule, gaps]) => (gaps.length === 0 ? rule : [])),
+    exercisedRules: Object.entries(coverage.gaps(level)).flatMap(([rule, gaps]) => (gaps.length === 0 ? rule : [])),
     expectedFailures,
     violations,
   };
 }
 
-function* coverageViolations(teamLoad: TeamLoad, coverage: Coverage): Iterable<string> {
+function* coverageViolations(teamLoad: TeamLoad, coverage: Coverage, level: number): Iterable<string> {
   for (const name of teamLoad.uncoveredSteps()) yield `coverage: the step ${name} is not covered`;
-  for (const [rule, gaps] of Object.entries(coverage.gaps()))
+  for (const [rule, gaps] of Object.entries(coverage.gaps(level)))
     if (gaps.length > 0) yield `coverage: the rule ${rule} was not exercised: no ${gaps.join(', ')}`;
 }

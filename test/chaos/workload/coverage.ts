@@ -1,6 +1,7 @@
 /** Counts what a seed has exercised, so that it cannot pass by doing nothing. */
 
 import { OPERATION_ENTRIES, type OperationName } from '../../../src/api/operation-table.ts';
+import { levelOf } from '../../../src/base/features.ts';
 import { LANGUAGES } from '../applications/application.ts';
 import { cancellationWhileWaiting } from '../checks/check-effects.ts';
 import type { FinalState, Ledger, Rule } from '../checks/ledger.ts';
@@ -72,6 +73,9 @@ const EVIDENCE: Readonly<Record<Rule | 'cluster', Readonly<Record<string, readon
   cluster: { checked: ['faults', 'bursts'], registers: ['acknowledged', 'reads'], fires: ['ran'] },
 };
 
+/** A release below this feature level lacks the route. */
+const READ_LEVELS: Readonly<Record<string, number>> = { 'job-restores': levelOf('job-restores') };
+
 export class Coverage {
   /** By group and name. */
   readonly counts: Record<string, Record<string, number>> = {};
@@ -113,10 +117,12 @@ export class Coverage {
   }
 
   /** For each rule, the counts that it still lacks. */
-  gaps(): Record<string, string[]> {
+  gaps(level = Number.POSITIVE_INFINITY): Record<string, string[]> {
     const gapsOf = (evidence: (typeof EVIDENCE)[Rule]): string[] =>
       Object.entries(evidence).flatMap(([group, names]) =>
-        this.missing(group, names).map((name) => `${group}/${name}`),
+        this.missing(group, names)
+          .filter((name) => (READ_LEVELS[name] ?? 0) <= level)
+          .map((name) => `${group}/${name}`),
       );
     return Object.fromEntries(Object.entries(EVIDENCE).map(([rule, evidence]) => [rule, gapsOf(evidence)]));
   }
