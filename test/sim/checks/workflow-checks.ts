@@ -186,8 +186,10 @@ export class WorkflowChecks {
     if (hasEnded(row) && run.end === null) Object.assign(run, { end: row.phase, isVoid });
   }
 
-  #checkHasNoChildren(state: State, { id, job, finishedMs }: RunRow): void {
+  #checkHasNoChildren(state: State, { id, job, createdMs, finishedMs, retriesFailure }: RunRow): void {
     if (finishedMs !== state.meta.loggedMs) return;
+    // A job's restore adds earlier failures as ended runs, which must not trigger its children again.
+    if (retriesFailure && createdMs === finishedMs && state.get(keys.status(partsOfRun(id)[0]))?.restores) return;
     const child = this.#graph.childrenOf(job).find(({ index }) => index < state.meta.appliedIndex - 1);
     check(
       child === undefined || this.#graph.get(job)?.uid !== partsOfRun(id)[0],

@@ -108,3 +108,12 @@ test("runs whose start_within passes during the restore's pause are kept, whatev
 
   assert.equal(machine.status(uid).interruptedRuns, 2);
 });
+
+test("a restored failure does not trigger the job's children again", () => {
+  const { machine, send, phases } = setup();
+  machine.put({ name: 'alarm', after: ['job failed'] });
+
+  send({ runs: RUNS.slice(0, 1) });
+
+  assert.deepEqual(phases(), ['failed']);
+});
