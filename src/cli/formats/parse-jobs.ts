@@ -4,7 +4,6 @@ import type { Node } from 'yaml';
 import { withRawTexts } from '../../api/raw-options.ts';
 import { parseJsonTexts } from '../../base/text/decode.ts';
 import { describeFormat } from '../../base/text/detect-format.ts';
-import { parseYamlTexts } from './yaml-jobs.ts';
 
 export interface JobText {
   /** A job, or a list of jobs. */
@@ -30,8 +29,8 @@ export async function parseJobTexts(text: string, { file, what }: TextSource): P
       if (!isNamedYaml) throw error;
     }
   } else if (!isNamedYaml && isNotYaml(text)) return parseJson(text, what);
-  const parsed = await parseYamlTexts(text, what);
-  return parsed.map((part) => ({
+  const { parseYamlTexts } = await import('../../jobs/files/yaml-jobs.ts');
+  return parseYamlTexts(text, what).map((part) => ({
     value: withRawTexts(part, true),
     place: { text, linesBefore: 0, document: part.document },
     warnings: part.warnings,

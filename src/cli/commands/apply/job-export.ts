@@ -1,13 +1,11 @@
 /** `carillon job export`: prints jobs as a file for `apply`. */
 import type { Command } from 'commander';
-import type { ScalarTag } from 'yaml';
-import { RawJson, writeJson } from '../../../api/json.ts';
+import { writeJson } from '../../../api/json.ts';
 import { writeOptions } from '../../../api/raw-options.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { maskedSecrets, plainSecrets } from '../../../jobs/secrets/plain-secrets.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { WRITTEN_INPUT } from '../../../jobs/values/raw-input.ts';
-import { parseYamlTexts } from '../../formats/yaml-jobs.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { type ClientFlags, collect, sessionAction } from '../common/session.ts';
 import { definitionOf, readJobs } from '../job/definitions.ts';
@@ -48,22 +46,10 @@ function withRawInput(document: JsonMap): ReturnType<typeof writeOptions> {
   return isJsonMap(config) ? { ...document, executor_config: writeOptions(config) } : document;
 }
 
-const RAW_JSON: ScalarTag = {
-  tag: '!json',
-  default: true,
-  identify: (value) => value instanceof RawJson,
-  resolve: (text) => text,
-  stringify: ({ value }) => writeJson(value as RawJson),
-};
-
 async function yamlOf(document: JsonMap): Promise<string> {
-  const { stringify } = await import('yaml');
+  const { isExactInYaml, writeYamlJob } = await import('../../../jobs/files/yaml-jobs.ts');
   const written = (document['executor_config'] as JsonMap | undefined)?.[WRITTEN_INPUT];
-  // YAML keeps the digits of a function's input, but not duplicate keys or the order of numeric ones.
-  const [parsed] = written === undefined ? [] : await parseYamlTexts(`input: ${written}`, 'input').catch(() => []);
-  const shown = parsed?.text === `{"input":${written}}` ? withRawInput(document) : document;
-  // YAML 1.1 parsers read an unquoted `no` as false.
-  return stringify(shown, { compat: 'yaml-1.1', lineWidth: 0, customTags: [RAW_JSON] });
+  return writeYamlJob(typeof written === 'string' && isExactInYaml(written) ? withRawInput(document) : document);
 }
 
 function secretWarnings(job: JsonMap): WarnedJob {

@@ -1,6 +1,6 @@
 /** Detects common YAML mistakes: shell-style values that YAML rejects, truncates or misreads. */
 import { type Document, isCollection, isPair, isScalar, type Scalar, visit } from 'yaml';
-import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
+import { DOCUMENT_FIELDS } from '../job-fields.ts';
 
 export interface Mistake {
   readonly offset: number;

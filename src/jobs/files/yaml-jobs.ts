@@ -1,8 +1,13 @@
-/** Converts YAML 1.2 job files to JSON. `no` and `on` are strings, and numbers keep their exact digits. */
-import { type JsonOut, RawJson, writeJson } from '../../api/json.ts';
+/**
+ * Reads and writes YAML 1.2 job files. `no` and `on` are strings, and numbers keep their exact digits. The library is
+ * large, so import this module on first use.
+ */
+import { LineCounter, parseAllDocuments, type ScalarTag, stringify, visit } from 'yaml';
 import { CodedError, messageOf } from '../../base/errors.ts';
+import { type JsonOut, RawJson, writeJson } from '../../base/json/write-json.ts';
 import type { ParsedText } from '../../base/text/decode.ts';
-import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
+import { DOCUMENT_FIELDS } from '../job-fields.ts';
+import { adviceFor, findMistakes } from './yaml-mistakes.ts';
 
 export interface YamlValue extends ParsedText {
   /** Zero-based index of the YAML document. */
@@ -12,11 +17,7 @@ export interface YamlValue extends ParsedText {
 }
 
 /** Skips empty documents. On a syntax error, throws an `invalid` error with `what` and the line number. */
-export async function parseYamlTexts(written: string, what: string): Promise<readonly YamlValue[]> {
-  const [{ parseAllDocuments, visit, LineCounter }, { adviceFor, findMistakes }] = await Promise.all([
-    import('yaml'),
-    import('./yaml-mistakes.ts'),
-  ]);
+export function parseYamlTexts(written: string, what: string): readonly YamlValue[] {
   // The library does not accept a lone carriage return as a line ending.
   const text = written.replaceAll(/\r\n?/g, '\n');
   const lines = new LineCounter();
@@ -60,6 +61,29 @@ export async function parseYamlTexts(written: string, what: string): Promise<rea
     return [{ value: JSON.parse(json), text: json, document: place, warnings }];
   });
 }
+
+/** The document may contain `RawJson`. */
+export function writeYamlJob(document: unknown): string {
+  // YAML 1.1 parsers read an unquoted `no` as false.
+  return stringify(document, { compat: 'yaml-1.1', lineWidth: 0, customTags: [RAW_JSON] });
+}
+
+/** YAML keeps the digits of a function's input, but not duplicate keys or the order of numeric ones. */
+export function isExactInYaml(input: string): boolean {
+  try {
+    return parseYamlTexts(`input: ${input}`, 'input')[0]?.text === `{"input":${input}}`;
+  } catch {
+    return false;
+  }
+}
+
+const RAW_JSON: ScalarTag = {
+  tag: '!json',
+  default: true,
+  identify: (value) => value instanceof RawJson,
+  resolve: (text) => text,
+  stringify: ({ value }) => writeJson(value as RawJson),
+};
 
 class SourceScalar {
   readonly value: number | boolean;
