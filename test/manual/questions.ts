@@ -1,0 +1,37 @@
+/** Questions as users would type them, with the sections that answer them. Model-labelled, before the search existed. */
+export const QUESTIONS: Readonly<Record<string, readonly string[]>> = {
+  'how do I retry a failed job with backoff': ['jobs#retries', 'first-job#add-retries', 'reference/job-fields#retry'],
+  'can a job run twice': ['guarantees#can-a-job-run-twice', 'guarantees#delivery-semantics'],
+  'send a slack message when a job fails': ['notifications#your-first-alert', 'reference/notifications#receiver-slack'],
+  'cron syntax': ['schedules#syntax', 'reference/schedules#cron-extensions'],
+  'what happens on daylight savings': ['schedules#daylight-saving-time', 'reference/job-fields#clock_change'],
+  "why didn't my job run": ['troubleshooting#a-job-did-not-run', 'on-call#a-job-did-not-run'],
+  'prevent overlapping runs': ['jobs#concurrency', 'reference/jobs#concurrency', 'reference/job-fields#concurrency'],
+  'run a job after another job finishes': [
+    'workflows#job-dependencies',
+    'recipes#job-dependencies',
+    'reference/job-fields#after',
+    'reference/job-fields#parent_job',
+  ],
+  'pass a password to a job': ['secrets', 'secrets#refer-to-a-secret'],
+  'restore from backup': ['backup#restore', 'disaster-recovery#loss-of-all-servers'],
+  'upgrade without downtime': ['production#upgrade'],
+  'skip public holidays': ['schedules#calendars', 'schedules#import-holidays'],
+  'rate limit a queue': ['queue#concurrency-and-rate-limits', 'queue#fairness-and-limits-per-key'],
+  'dead letter queue': ['queue#retry-failed-runs', 'reference/queues#kept-failures'],
+  'import my crontab': [
+    'jobs-in-git#import-jobs',
+    'reference/imports#crontab',
+    'reference/commands#carillon-import-crontab',
+  ],
+  'prometheus metrics': ['monitoring#metrics', 'reference/metrics'],
+  'set environment variables for a command': [
+    'jobs#shell-jobs',
+    'reference/jobs#environment-variables',
+    'reference/job-fields#env',
+    'reference/executors#shell-env',
+  ],
+  'disk is full': ['operations#low-disk-space', 'monitoring#disk-usage'],
+  'create a read-only api token': ['access', 'access#use-a-token', 'reference/commands#carillon-token-create'],
+  'kuberentes helm install': ['production#kubernetes', 'reference/nodes#the-helm-chart'],
+};
