@@ -28,11 +28,11 @@ import { client, startEvents } from './api/queries.ts';
 import { resumeSignIn } from './api/sign-in.ts';
 import { fromDkron } from './app/dkron-links.ts';
 import { Layout } from './app/layout.tsx';
+import { lazyPage } from './app/lazy-page.tsx';
 import { EmptyState } from './components/card.tsx';
 import { AdminPage } from './pages/admin.tsx';
 import { CalendarsPage } from './pages/calendars.tsx';
 import { ClusterPage } from './pages/cluster.tsx';
-import { EditorPage } from './pages/editor.tsx';
 import { JobPage } from './pages/job.tsx';
 import { JobsPage } from './pages/jobs.tsx';
 import { NodesPage } from './pages/nodes.tsx';
@@ -45,6 +45,8 @@ import { UpcomingPage } from './pages/upcoming.tsx';
 import { WorkflowPage } from './pages/workflow.tsx';
 import { WorkflowGridPage } from './pages/workflow-grid.tsx';
 import { WorkflowsPage } from './pages/workflows.tsx';
+
+const EditorPage = lazyPage(async () => (await import('./pages/editor.tsx')).EditorPage);
 
 /**
  * Ignores the second click of a double click if its target has changed. Otherwise a double click on "Run now" would

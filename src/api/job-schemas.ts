@@ -233,12 +233,34 @@ const PREVIEW_FIELDS = {
 };
 export const PREVIEW = object(PREVIEW_FIELDS, 'Preview');
 export type Preview = ValueOf<typeof PREVIEW>;
+
+const EFFECTS = object(
+  {
+    targets: as(oneOf(integer(), word(['all'])), 'on how many of the matching nodes a run would execute'),
+    node_count: integer('how many nodes match and accept work now'),
+    nodes: listOf(text(), 'the first ten of them'),
+    timeout_ms: optional(integer('the time limit of an attempt, if the job sets one; 0 for none')),
+    recipients: listOf(
+      object({
+        name: orNull(text('a receiver or an email address; null for a scoped token, unless the job lists it')),
+        events: listOf(text(), 'the event types of the problems that it would get'),
+        undeliverable: optional(text('why this server could not notify it')),
+      }),
+      'who would be notified of a problem',
+    ),
+    receivers: listOf(text(), 'the receivers that `notify` can list; empty for a scoped token'),
+  },
+  'JobEffects',
+);
+export type Effects = ValueOf<typeof EFFECTS>;
+
 export const CHECK = object(
   {
     name: text('the job name'),
     exists: bool('whether a job with this name exists'),
     warnings: listOf(text(), 'the warnings that saving the job would return'),
     ...PREVIEW_FIELDS,
+    effects: optional(as(EFFECTS, 'only with `effects=true`')),
   },
   'Check',
 );

@@ -1,12 +1,9 @@
 /** JSON for the transports: parsing with size and depth limits, and serialising with exact integers. */
 import { CodedError, type ValidationError } from '../base/errors.ts';
-import type { JsonOut } from '../base/json/write-json.ts';
 import { decodeText, parseJsonText } from '../base/text/decode.ts';
 import { JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { Json } from '../jobs/job.ts';
 import { isJsonMap } from '../jobs/values/field-types.ts';
-
-export { type JsonOut, RawJson, writeJson, writePrettyJson } from '../base/json/write-json.ts';
 
 export const BODY_BYTES_MAX = 1024 * 1024;
 /** For requests with a payload or result of 1 MiB. The transports apply the lower limit to all others. */
@@ -18,6 +15,26 @@ export const LIST_JOBS_MAX = 500;
 export const JOBS_PER_ENTRY_MAX = 50;
 /** Maximum number of values outside payloads, which bounds the cost of processing a body. No job needs nearly this many. */
 const VALUES_MAX = 100_000;
+
+/** JSON text that is emitted verbatim, such as numbers that JavaScript would round. */
+export class RawJson {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+/** A response value: JSON, plus `bigint` for integers above 2^53. */
+export type JsonOut =
+  | RawJson
+  | null
+  | boolean
+  | number
+  | string
+  | bigint
+  | readonly JsonOut[]
+  | { readonly [key: string]: JsonOut | undefined };
 
 /** Throws `invalid` or `too-large`. The result has bounded depth and no `__proto__` keys outside payloads. */
 export function parseJson(bytes: Uint8Array): Json {
@@ -78,6 +95,47 @@ export function checkBodySize({ byteLength }: Uint8Array, bytesMax: number): voi
   throw new CodedError('too-large', `the request body has ${byteLength} bytes, but the limit is ${bytesMax}${hint}`);
 }
 
+/** Like `JSON.stringify`, but supports `bigint` and `RawJson`. Undefined fields are omitted. */
+export function writeJson(value: JsonOut): string {
+  switch (typeof value) {
+    case 'string':
+      return quote(value);
+    case 'number':
+      return Number.isFinite(value) ? String(value) : 'null';
+    case 'boolean':
+    case 'bigint':
+      return String(value);
+    default:
+  }
+  if (value === null) return 'null';
+  if (value instanceof RawJson) return value.text;
+  let text = '';
+  if (isArray(value)) {
+    for (const item of value) text += text === '' ? writeJson(item) : `,${writeJson(item)}`;
+    return `[${text}]`;
+  }
+  for (const key of Object.keys(value)) {
+    const field = value[key];
+    if (field === undefined) continue;
+    text += text === '' ? `${keyText(key)}${writeJson(field)}` : `,${keyText(key)}${writeJson(field)}`;
+  }
+  return `{${text}}`;
+}
+
+/** For `?pretty`. Indents by four spaces, like Dkron. */
+export function writePrettyJson(value: JsonOut, indent = ''): string {
+  if (value === null || typeof value !== 'object' || value instanceof RawJson) return writeJson(value);
+  const deeper = `${indent}    `;
+  const isList = isArray(value);
+  const items = isList
+    ? value.map((item) => deeper + writePrettyJson(item, deeper))
+    : Object.entries(value).flatMap(([key, field]) =>
+        field === undefined ? [] : [`${deeper}${JSON.stringify(key)}: ${writePrettyJson(field, deeper)}`],
+      );
+  const [open, close] = isList ? ['[', ']'] : ['{', '}'];
+  return items.length === 0 ? `${open}${close}` : `${open}\n${items.join(',\n')}\n${indent}${close}`;
+}
+
 /** Truncates client input for use in a message. */
 export function shorten(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax)}…`;
@@ -93,6 +151,32 @@ export function shortenValue(value: unknown): JsonOut {
 /** This key is rejected, because code that copies keys one by one would overwrite an object's prototype. */
 const UNSAFE_KEY = '__proto__';
 const PAYLOAD_PATH = /^(?:(?:runs|schedules)\[\d+\]\.|then\.)?payload(?:$|[.[])/;
+
+/** Caches `"key":` for the few keys that responses use. Client-supplied keys are cached while there is room. */
+const KEY_TEXTS = new Map<string, string>();
+const KEY_TEXTS_MAX = 1_000;
+const KEY_LENGTH_MAX = 64;
+
+function keyText(key: string): string {
+  const known = KEY_TEXTS.get(key);
+  if (known !== undefined) return known;
+  const text = `${JSON.stringify(key)}:`;
+  if (KEY_TEXTS.size < KEY_TEXTS_MAX && key.length <= KEY_LENGTH_MAX) KEY_TEXTS.set(key, text);
+  return text;
+}
+
+/** Printable ASCII without quote and backslash. */
+const PLAIN = /^[ !#-[\]-~]*$/;
+/** Up to this length, the regex test is faster than `JSON.stringify`. */
+const PLAIN_LENGTH_MAX = 200;
+
+function quote(text: string): string {
+  return text.length <= PLAIN_LENGTH_MAX && PLAIN.test(text) ? `"${text}"` : JSON.stringify(text);
+}
+
+function isArray(value: JsonOut): value is readonly JsonOut[] {
+  return Array.isArray(value);
+}
 
 function findUnsafe(root: Json, protoKeys: ProtoKeys): ValidationError | undefined {
   const isData = (path: string): boolean => protoKeys === 'in-payloads' && PAYLOAD_PATH.test(path);

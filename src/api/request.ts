@@ -10,6 +10,7 @@ import type { AttachStream } from '../executors/workers/stream-messages.ts';
 import type { WorkerAnswer, WorkerCall } from '../executors/workers/worker-call.ts';
 import type { Caller } from '../jobs/caller.ts';
 import type { ExecutorKind } from '../jobs/executor-kinds/executor-kind.ts';
+import type { Happening } from '../jobs/happening.ts';
 import type { Job } from '../jobs/job.ts';
 import type { Role } from '../jobs/role.ts';
 import type { RunOverrides } from '../jobs/run.ts';
@@ -163,6 +164,10 @@ export interface NotificationPort {
   readonly isInSettings: (name: string) => boolean;
   /** Channel names that `notify` accepts in addition to email addresses. */
   readonly receivers: () => readonly string[];
+  /** The receivers and email addresses that would get this event of the job. */
+  readonly recipients: (job: Job, happening: Happening) => readonly string[];
+  /** The caller has a scoped token, so the channels of the servers' rules are not listed for it. */
+  readonly isScoped?: true;
   /** Whether email addresses can be notified, through `mail-host` or a stored receiver with `mail_owners`. */
   readonly hasMail: () => boolean;
   /** Whether this server has a `mail-host`. */

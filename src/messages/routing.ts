@@ -8,7 +8,9 @@ import {
   EMAIL_DEFAULTS,
   matchingSubscriptions,
   type NotificationSubscription,
+  type NotifiedJob,
   OWNER,
+  type Subject,
 } from './subscriptions.ts';
 
 export type RuleEvent = Happening | ClusterEvent;
@@ -35,8 +37,11 @@ export interface Rules {
   readonly ownersOn: readonly Happening[];
 }
 
+/** The parts of a notification that decide its recipients. */
+type Routed = Subject & Pick<JobNotification, 'cluster' | 'isForPrograms'> & { readonly job: NotifiedJob };
+
 /** Returns receiver names and email addresses, without duplicates. */
-export function recipientsOf(rules: Rules, message: JobNotification): readonly string[] {
+export function recipientsOf(rules: Rules, message: Routed): readonly string[] {
   if (message.cluster !== undefined) return clusterRecipients(rules, message.cluster.happening);
   const { job, happening, isForPrograms = false } = message;
   const names = matchingSubscriptions(namedSubscriptions(rules), message, job).flatMap(({ to = '', readers }) => {

@@ -52,7 +52,7 @@ export function withIncludedEvents<Event extends string>(
 /** The defaults for email addresses. */
 export const EMAIL_DEFAULTS = { readers: 'people', happenings: PROBLEM_EVENTS } as const;
 
-interface NotifiedJob {
+export interface NotifiedJob {
   readonly labels: Readonly<Record<string, string>>;
   readonly ownerEmail: string;
   readonly notify: Notify | null;

@@ -30,6 +30,7 @@ import type { NatsEndpoint, NatsSteering } from '../cluster/nats/nats-endpoint.t
 import { openZones } from '../jobs/schedule/time/system-zones.ts';
 import { legacyZoneWarning } from '../jobs/schedule/time/zone-names.ts';
 import { unreportedProblems } from '../messages/coverage.ts';
+import { recipientsOf } from '../messages/routing.ts';
 import { consensusThread } from '../node/consensus-thread.ts';
 import type { NatsAccess } from '../node/nats-connections.ts';
 import { type RunningNode, startNode } from '../node/node.ts';
@@ -221,6 +222,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       load: (recordsIndex) => receivers.load(recordsIndex),
       isInSettings: (name) => renewal.post.receivers.has(name),
       receivers: () => [...sender.post.receivers.keys()],
+      recipients: (job, happening) => recipientsOf(sender.post, { happening, job: summarizeJob({ job, zone: '' }) }),
       hasMail: () => sender.post.mail !== null,
       hasMailSettings: () => renewal.post.mail !== null,
       unreported: (labels) => unreportedProblems(sender.post, labels),

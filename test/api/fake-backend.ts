@@ -477,6 +477,7 @@ export function fakeContext(backend: FakeBackend, changes: Partial<ApiContext> =
       receivers: () => ['ops'],
       load: async () => {},
       isInSettings: (name) => name === 'ops',
+      recipients: () => ['ops'],
       hasMail: () => false,
       hasMailSettings: () => false,
       unreported: () => [],

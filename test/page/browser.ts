@@ -23,6 +23,7 @@ export interface Locator {
   /** Waits until it is visible. */
   waitFor(options?: { readonly timeout?: number; readonly state?: 'detached' }): Promise<void>;
   textContent(): Promise<string | null>;
+  getAttribute(name: string): Promise<string | null>;
 }
 
 type Action =
@@ -31,12 +32,17 @@ type Action =
   | 'fill'
   | 'selectOption'
   | 'press'
+  | 'getAttribute'
   | 'inputValue'
   | 'isDisabled'
   | 'isChecked'
   | 'isVisible';
 
 export interface Tab extends Omit<Locator, 'first' | 'filter' | 'waitFor' | 'textContent' | Action> {
+  readonly keyboard: {
+ press(key: string): Promise<void>;
+ type(text: string): Promise<void>;
+ insertText(text: string): Promise<void> };
   goto(url: string): Promise<unknown>;
   reload(): Promise<unknown>;
   url(): string;

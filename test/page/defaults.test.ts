@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { after, afterEach, before, test } from 'node:test';
 import { type DevNode, startDevNode, until } from '../helpers/dev-node.ts';
 import { type Browser, closeTabs, startBrowser, type Tab } from './browser.ts';
+import { addOption, fillField, fillRows } from './editor/form.ts';
 
 const PIPEFAIL = 'Fail if any command in a pipeline fails';
 const DST_RULE = { missing: 'next', repeated: 'once' };
@@ -35,9 +36,8 @@ async function openTab(path: string, on = node): Promise<Tab> {
 
 async function openForm(path: string, values: Readonly<Record<string, string>>, on = node): Promise<Tab> {
   const tab = await openTab(path, on);
-  await tab.getByRole('button', { name: 'Expand all' }).click();
   if ('URL' in values) await tab.getByText(/^HTTP request$/).click();
-  for (const [label, text] of Object.entries(values)) await tab.getByLabel(label, { exact: true }).fill(text);
+  for (const [label, text] of Object.entries(values)) await fillField(tab, label, text);
   return tab;
 }
 
@@ -55,15 +55,17 @@ async function firstOutcome(name: string, on = node): Promise<unknown> {
   });
 }
 
-function untilPlaceholder(tab: Tab, label: string, text: string): Promise<void> {
-  return tab.locator(`.field:has(label:text-is("${label}")) [placeholder='${text}']`).waitFor();
+async function untilPlaceholder(tab: Tab, label: string, text: string): Promise<void> {
+  await addOption(tab, label);
+  await tab.locator(`.field:has(label:text-is("${label}")) [placeholder='${text}']`).waitFor();
 }
 
 test('a minimal shell job from the form fails with its pipeline, and has one target and the DST rule', async () => {
   const tab = await openForm('new', { Name: 'dump', Schedule: 'H 2 * * *', Command: 'false | cat' });
-  assert.ok(await tab.getByLabel(PIPEFAIL).isChecked());
+  assert.ok(await (await addOption(tab, PIPEFAIL)).isChecked());
   await untilPlaceholder(tab, 'Number of nodes', '1');
-  await untilPlaceholder(tab, 'Daylight saving time', 'missing=next\\a repeated=once');
+  for (const [part, value] of Object.entries(DST_RULE))
+ assert.equal(await (await addOption(tab, `clock_change.${part}`)).inputValue(), value);
 
   const { defaults, targets, clock_change: rule } = await save(tab, 'dump');
 
@@ -81,12 +83,14 @@ test('a minimal HTTP job from the form fails with status 500, and has one target
 
 test('an edit keeps explicit values, also through a conflict, and resolves the implied ones again', async () => {
   const values = { Name: 'lenient', Schedule: '30 2 * * *', Command: 'false | cat' };
-  const form = await openForm('new', { ...values, 'Daylight saving time': 'missing=skip' });
-  await form.getByLabel(PIPEFAIL).click();
+  const form = await openForm('new', values);
+ await (await addOption(form, 'clock_change.missing')).selectOption('skip');
+  await (await addOption(form, PIPEFAIL)).click();
   const created = await save(form, 'lenient');
   assert.equal(await firstOutcome('lenient'), 'success');
 
-  const tab = await openForm('jobs/lenient/edit', { 'Node tags': 'role=web:2' });
+  const tab = await openForm('jobs/lenient/edit', {});
+ await fillRows(tab, 'Node tags', [['role', 'web:2']]);
   await node.call('POST', '/v1/jobs', { body: { ...created, owner: 'Dana' } });
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
   await tab.getByRole('button', { name: 'Save selection' }).click();
@@ -107,7 +111,7 @@ test("a job's pages say that an error status counted as success, until the job a
 
   const tab = await openForm('jobs/green/edit', {});
   await untilPlaceholder(tab, 'Statuses that are a success', 'any');
-  await tab.getByText(/^2027$/).click();
+  await tab.getByLabel('Defaults').selectOption('2027');
   await save(tab, 'green');
 
   await tab.locator('.history').getByText('status 500 counted as success').waitFor();
@@ -142,7 +146,8 @@ test('a new schedule of a queue with the 2027 defaults is shown as inheriting', 
 test('while level 13 is held, the form sets the defaults that it can, and names the others', async (context) => {
   const held = await startDevNode({ args: ['--hold-feature-level', '13'] });
   context.after(() => held.stop());
-  const tab = await openForm('new', { Name: 'bill', Schedule: '@daily', URL: url, Method: 'POST' }, held);
+  const tab = await openForm('new', { Name: 'bill', Schedule: '@daily', URL: url }, held);
+ await tab.getByLabel('Method').selectOption('POST');
 
   const { targets } = await save(tab, 'bill', held);
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { type DevNode, startDevNode, until } from '../helpers/dev-node.ts';
 import { type Browser, closeTabs, startBrowser, type Tab } from './browser.ts';
+import { addOption } from './editor/form.ts';
 
 let browser: Browser;
 let node: DevNode;
@@ -105,19 +106,14 @@ test('the form adds parents with required outcomes to a scheduled job', async ()
   await tab.getByLabel('Schedule', { exact: true }).fill('30 8 * * *');
   await tab.getByLabel('Command', { exact: true }).fill('true');
   // The schedule preview moves the sections down when it arrives.
-  await tab.getByText(/Next: .*08:30/).waitFor();
-  await tab.locator('summary').filter({ hasText: 'Triggers' }).click();
+  await tab.getByLabel('Next runs').filter({ hasText: '08:30' }).waitFor();
+  await addOption(tab, 'Parent jobs');
   const addParentField = tab.getByLabel('Add a parent job');
   await addParentField.fill('rat');
   // Autocompletion suggests the job.
-  await until('the job is suggested', async () => {
-    const suggestionCount = await tab.evaluate(
-      `[...document.querySelectorAll('.parents option[value="rates"]')].length`,
-    );
-    return suggestionCount === 1 || undefined;
-  });
-  await tab.getByLabel('Parent job 1').fill('rates');
+  await tab.getByRole('option', { name: 'rates' }).click();
   await addParentField.fill('load');
+  await tab.keyboard.press('Tab');
   await tab.evaluate(`(() => {
     const select = document.querySelector('[aria-label="Required outcome of load"]');
     select.value = 'failed';
@@ -138,7 +134,6 @@ test('the form adds parents with required outcomes to a scheduled job', async ()
 test('the form adds and removes parents of a job that has a Dkron-style parent_job', async () => {
   await saveJob('dkron', { parent_job: 'extract', schedule: '@daily' });
   const tab = await openTab('jobs/dkron/edit');
-  await tab.locator('summary').filter({ hasText: 'Triggers' }).click();
   await tab.getByLabel('Add a parent job').fill('rates');
 
   await tab.getByRole('button', { name: 'Remove parent extract' }).click();

@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { after, afterEach, before, test } from 'node:test';
 import { type DevNode, startDevNode } from '../helpers/dev-node.ts';
 import { type Browser, closeTabs, startBrowser, type Tab } from './browser.ts';
+import { addOption, documentOf, fillField } from './editor/form.ts';
 import { FULL_JOB } from './full-job.ts';
 
 let browser: Browser;
@@ -38,14 +39,6 @@ async function fetchJob(name: string): Promise<Readonly<Record<string, unknown>>
   return (await node.call('GET', `/v1/jobs/${name}`)).body;
 }
 
-async function documentOf(tab: Tab): Promise<Readonly<Record<string, unknown>>> {
-  return JSON.parse(await tab.getByLabel('The job as JSON').inputValue());
-}
-
-async function expandAll(tab: Tab): Promise<void> {
-  await tab.getByRole('button', { name: 'Expand all' }).click();
-}
-
 async function save(tab: Tab, name: string): Promise<void> {
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
   await tab.getByRole('link', { name: 'Edit', exact: true }).waitFor();
@@ -55,30 +48,20 @@ async function save(tab: Tab, name: string): Promise<void> {
 test('the form parses common ways of typing each value', async () => {
   const tab = await openTab('new');
   await tab.getByRole('group', { name: 'Form' }).waitFor();
-  await expandAll(tab);
   const cases = [
-    ['Node tags', 'role:db2', { tags: { role: 'db2' } }],
-    ['Node tags', ' role = web:1 ; zone=a', { tags: { role: 'web:1', zone: 'a' } }],
-    ['Labels', 'note="a, b", url: http://host/?a=b', { metadata: { note: 'a, b', url: 'http://host/?a=b' } }],
-    [
-      'Environment variables',
-      "A=1,2\nexport B='x y'\n__proto__=3",
-      { env: JSON.parse('{"A":"1,2","B":"x y","__proto__":"3"}') },
-    ],
     ['Timeout', '5 minutes', { timeout: '5m' }],
     ['Timeout', '1 day, 2 hours', { timeout: '24h2h' }],
     ['Retries', ' 3 ', { retries: 3 }],
     ['Number of nodes', 'ALL', { targets: 'all' }],
     ['Memory', '512 MiB', { memory: '512MB' }],
     ['Keep output', '64,000', { keep_output: 64_000 }],
-    ['Shared limits: units per run', 'db-prod: 2', { limits: { 'db-prod': 2 } }],
     ['Calendars', 'holidays, inventory', { calendars: ['holidays', 'inventory'] }],
     ['NATS subjects', 'orders.created stock.*', { nats_subjects: ['orders.created', 'stock.*'] }],
     ['Name', ' report ', { name: 'report' }],
   ] as const;
 
   for (const [label, text, fields] of cases) {
-    await tab.getByLabel(label, { exact: true }).fill(text);
+    await fillField(tab, label, text);
     const document = await documentOf(tab);
     for (const [name, value] of Object.entries(fields)) assert.deepEqual(document[name], value, `${label} ${text}`);
   }
@@ -89,11 +72,7 @@ test('the form shows a parse error at its field, keeps the text, and stores noth
   await tab.getByLabel('Name', { exact: true }).fill('unread');
   await tab.getByLabel('Schedule', { exact: true }).fill('@manually');
   await tab.getByLabel('Command', { exact: true }).fill('true');
-  await expandAll(tab);
   const cases = [
-    ['Node tags', 'role', /“role” has no value. Allowed: name=value/],
-    ['Node tags', 'role=web zone=a', /looks like more than one pair/],
-    ['Labels', 'a=1, a=2', /a is set more than once/],
     ['Timeout', 'soon', /is not a duration. Allowed: a duration/],
     ['Retries', 'many', /Allowed: a whole number/],
   ] as const;
@@ -120,7 +99,7 @@ test("a field's error stays visible while the server validates the next keystrok
     onRequest = resolve;
   });
   // Leave the validation request pending.
-  await tab.route(/\/v1\/check$/, async () => onRequest());
+  await tab.route(/\/v1\/check\?/, async () => onRequest());
 
   await schedule.fill('62 * * * *');
   await requested;
@@ -130,8 +109,7 @@ test("a field's error stays visible while the server validates the next keystrok
 
 test('an optional field stays visible when its value is cleared', async () => {
   const tab = await openTab('new');
-  await expandAll(tab);
-  const grace = tab.getByLabel('Grace', { exact: true });
+  const grace = await addOption(tab, 'Grace');
 
   await grace.fill('3s');
   await grace.fill('');
@@ -170,17 +148,18 @@ test('the form loads an existing job, and saving it unchanged preserves every fi
     await saveJob(job);
     const before = await fetchJob(job.name);
     const tab = await openTab(`jobs/${job.name}/edit`);
-    await expandAll(tab);
     if (job.name === 'full') {
-      assert.equal(await tab.getByLabel('Timeout', { exact: true }).inputValue(), '5s');
-      assert.equal(await tab.getByLabel('Environment variables', { exact: true }).inputValue(), 'X=a,b\nY="l1\\nl2"');
-      assert.equal(await tab.getByLabel('Starts at', { exact: true }).inputValue(), '2026-12-24 18:00');
-      await tab.locator('[aria-pressed="true"]').filter({ hasText: 'queue the new run' }).waitFor();
+      assert.equal(await tab.getByLabel('Timeout', { exact: true }).inputValue(), '5');
+ assert.equal(await tab.getByLabel('Timeout: unit', { exact: true }).inputValue(), 'seconds');
+      assert.equal(await tab.getByLabel('Environment variables: value 1').inputValue(), 'a,b');
+assert.equal(await tab.getByLabel('Environment variables: value 2').inputValue(), 'l1\nl2');
+      assert.equal(await tab.getByLabel('Starts at', { exact: true }).inputValue(), '2026-12-24T18:00');
+      assert.equal(await tab.getByRole('combobox', { name: 'If the previous run' }).inputValue(), 'queue');
     }
 
     // Make a change and undo it.
-    await tab.getByLabel('Owner', { exact: true }).fill('nobody');
-    await tab.getByLabel('Owner', { exact: true }).fill(String(before['owner']));
+    await fillField(tab, 'Owner', 'nobody');
+    await fillField(tab, 'Owner', String(before['owner']));
     await save(tab, job.name);
 
     const { modified_index: _before, next: _next, waiting_since: _waited, ...expected } = before;
@@ -213,16 +192,15 @@ test('a draft survives switching executors, navigating and reloading', async () 
 test("times are entered and shown in the job's time zone, not the browser's", async () => {
   const tab = await openTab('new');
   await tab.getByLabel('Schedule', { exact: true }).fill('0 3 * * *');
-  await expandAll(tab);
   await tab.getByLabel('Time zone', { exact: true }).fill('Europe/Berlin');
-  await tab.getByText(/Next: .*03:00.*Europe\/Berlin/).waitFor();
-  await tab
-    .getByText(/time zone: Europe\/Berlin/)
-    .first()
-    .waitFor();
-  await tab.getByLabel('Starts at', { exact: true }).fill('2030-07-01 6:00');
+  await tab.locator('.next-times').filter({ hasText: /Europe\/Berlin.*03:00/ }).waitFor();
+  await fillField(tab, 'Starts at', '2030-07-01T06:00');
+  await tab.getByText(/time zone: Europe\/Berlin/).waitFor();
+  await fillField(tab, 'Name', 'zoned');
+  await fillField(tab, 'Command', 'true');
+  await save(tab, 'zoned');
 
-  assert.equal((await documentOf(tab))['starts_at'], '2030-07-01T04:00:00Z');
+  assert.equal((await fetchJob('zoned'))['starts_at'], '2030-07-01T04:00:00Z');
 });
 
 test("the form calculates an existing job's next run times from its creation time", async () => {
@@ -235,7 +213,6 @@ test("the form calculates an existing job's next run times from its creation tim
 
   await tab.locator('.next-times').filter({ hasText: next }).waitFor();
   // An error in another field does not change the times.
-  await expandAll(tab);
   await tab.getByLabel('Timeout', { exact: true }).fill('soon');
   await tab.getByText(/is not a duration/).waitFor();
   await tab.locator('.next-times').filter({ hasText: next }).waitFor();
@@ -363,8 +340,7 @@ test('on an edit conflict, the second user sees both versions and chooses field 
   await saveJob(job);
   const tab = await openTab('jobs/shared/edit');
   await tab.getByLabel('Command', { exact: true }).fill('echo mine');
-  await expandAll(tab);
-  await tab.getByLabel('Owner', { exact: true }).fill('Mine');
+  await fillField(tab, 'Owner', 'Mine');
   await saveJob({ ...job, owner: 'Theirs', retries: 4, tags: { server: 'true', role: 'web' } });
 
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
@@ -387,8 +363,7 @@ test('on an edit conflict, the second user sees both versions and chooses field 
 test('a job that is deleted during editing can be recreated from the form', async () => {
   await saveJob({ name: 'deleted' });
   const tab = await openTab('jobs/deleted/edit');
-  await expandAll(tab);
-  await tab.getByLabel('Owner', { exact: true }).fill('Mine');
+  await fillField(tab, 'Owner', 'Mine');
   await node.call('DELETE', '/v1/jobs/deleted');
   const panel = tab.getByRole('alertdialog').filter({ hasText: 'deleted was deleted while you were editing it' });
 

@@ -44,9 +44,9 @@ test('a job created in the editor fires, and its output is shown live', async ()
   await tab.getByLabel('Schedule', { exact: true }).fill('61 * * * *');
   await tab.getByText(/Allowed: .*59/).waitFor();
   await tab.getByLabel('Schedule', { exact: true }).fill('* * * * * *');
-  await tab.getByText('Every second.').waitFor();
+  await tab.getByText(/^Every second \(.*\)\.$/).waitFor();
   await tab.getByLabel('Command', { exact: true }).fill('for n in 1 2 3 4 5 6; do echo "line $n"; sleep 0.5; done');
-  await tab.getByRole('button', { name: 'Save' }).click();
+  await tab.getByRole('button', { name: 'Save', exact: true }).click();
   await tab.getByRole('heading', { name: 'count', exact: true }).waitFor();
   await tab.locator('.history').getByRole('link').first().waitFor();
   await tab.getByRole('button', { name: 'Run now' }).click();
@@ -137,7 +137,6 @@ test('no page has a serious accessibility violation', async () => {
   for (const path of [...pages, 'runs', 'upcoming', 'nodes', 'cluster']) {
     await tab.goto(`${origin}/ui/${path}`);
     await tab.locator('.card:visible').first().waitFor();
-    if (path === 'new') await tab.getByRole('button', { name: 'Expand all' }).click();
     assert.deepEqual(await accessibilityViolations(tab), [], path);
   }
 });

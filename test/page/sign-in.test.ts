@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, afterEach, before, test } from 'node:test';
 import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { type Browser, type Context, closeTabs, startBrowser, type Tab } from './browser.ts';
+import { click, fillField, summaryOf } from './editor/form.ts';
 
 const ADMIN_TOKEN = 'a-token-that-nobody-guesses';
 let browser: Browser;
@@ -117,4 +118,20 @@ test('a scoped token is offered no action that would affect other jobs', async (
   await tab.goto(`${node.url}/ui/nodes`);
   await tab.getByRole('heading', { name: 'All nodes online' }).waitFor();
   assert.ok(!(await tab.getByRole('button', { name: 'Drain' }).isVisible()));
+});
+
+test("a scoped token creates a job in its scope, and does not see the names of the cluster's receivers", async () => {
+  await call('PUT', '/v1/receivers/pager', { type: 'slack', url: `${node.url}/unused` });
+  const scope = { jobs: 'shop-*', labels: { team: 'shop' }, nodes: { server: 'true' } };
+  const { token } = await call('POST', '/v1/tokens/shop', { role: 'operator', ...scope });
+  const { tab } = await signIn(String(token), 'new');
+  await fillField(tab, 'Command', 'echo counted');
+  await fillField(tab, 'Name', 'Stock');
+  assert.match(await summaryOf(tab), /may not/);
+
+  await fillField(tab, 'Name', 'Shop stock');
+
+  assert.match(await summaryOf(tab), /On dev.*A receiver of the cluster all problems/);
+  await click(tab, 'Save and run now');
+  await tab.locator('.log-line').filter({ hasText: 'counted' }).waitFor();
 });

@@ -9,7 +9,7 @@ export type Server = Cluster['servers'][number];
 export type PastFire = ScoreLine['past'][number];
 
 /** Whether the job is a queue whose runs all come from producers, so that one without a payload is probably a mistake. */
-export function needsPayload({ executor, on_pause: onPause, schedule }: Job): boolean {
+export function needsPayload({ executor, on_pause: onPause, schedule }: Readonly<Record<string, unknown>>): boolean {
   return schedule === '@manually' && (executor === 'worker' || onPause === 'hold');
 }
 

@@ -2,15 +2,21 @@
 
 import { parseExactly } from '../format/exact-json.ts';
 import type { Document } from '../format/job-document.ts';
+import type { BaseVersion } from './definition.ts';
 
-export interface BaseVersion {
-  readonly document: Document;
-  /** The job's `modified_index`, or null if the job does not exist. */
-  readonly index: number | null;
+/** YAML or JSON as the user has typed it. */
+export interface Source {
+  readonly syntax: string;
+  readonly text: string;
+  readonly error?: string;
+  readonly warnings?: readonly string[] | undefined;
 }
 
 export interface StoredDraft {
+  /** The last document that could be parsed, as JSON. */
   readonly text: string;
+  /** Kept until the next change in the form. */
+  readonly source?: Source | undefined;
   readonly base: BaseVersion;
   /** Options entered for other executors, restored if the user switches back. */
   readonly aside: readonly (readonly [executor: string, fields: Document])[];

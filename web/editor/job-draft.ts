@@ -1,19 +1,19 @@
 /** State of the job editor: the text, the parsed document and the base version. */
-import { useEffect, useMemo, useRef, useState } from 'react';
+import { useEffect, useRef, useState } from 'react';
 import { kindOf } from '../../src/jobs/executor-kinds/executor-kinds.ts';
 import { showToast } from '../components/toast.ts';
-import { type Document, type Draft, readDraft, valueAt, withValue, writeDraft } from '../format/job-document.ts';
-import { type BaseVersion, dropDraft, loadDraft, type StoredDraft, storeDraft } from './draft-store.ts';
+import { type Document, readDraft, type Syntax, withValue, writeDraft } from '../format/job-document.ts';
+import { type BaseVersion, executorOf } from './definition.ts';
+import { dropDraft, loadDraft, type Source, type StoredDraft, storeDraft } from './draft-store.ts';
 
 export interface JobDraft {
-  readonly text: string;
-  readonly draft: Draft;
+  readonly source: Source | undefined;
   readonly document: Document;
   readonly base: BaseVersion;
   readonly isChanged: boolean;
   /** Whether the draft was restored from session storage. */
   readonly isFromBefore: boolean;
-  writeText(text: string): void;
+  writeText(syntax: Syntax, text: string): void;
   change(path: string, value: unknown): void;
   chooseExecutor(executor: string): void;
   /** Restarts the edit from another base version. */
@@ -32,29 +32,31 @@ const EXECUTOR_FIELDS = [
   ...['pipefail', 'processes', 'background', 'memory', 'streams'],
 ];
 
-export function executorOf(document: Document): string {
-  return String(document['executor'] || 'shell');
-}
-
 export function useJobDraft(page: string, first: BaseVersion): JobDraft {
   const [restored] = useState(() => loadDraft(page));
   const [state, setState] = useState<State>(() => {
     const initial = restored ?? { text: writeDraft(first.document), base: first, aside: [] };
     const read = readDraft(initial.text);
-    return { ...initial, document: read.type === 'document' ? read.document : initial.base.document };
+    if (read.type === 'document') return { ...initial, document: read.document };
+    // Earlier versions also stored text that could not be parsed.
+    return {
+      ...initial,
+      document: initial.base.document,
+      source: { syntax: 'JSON', text: initial.text, error: read.why },
+    };
   });
-  const { text, base, aside, document } = state;
-  const isChanged = text !== writeDraft(base.document);
+  const { text, source, base, aside, document } = state;
+  const isChanged = text !== writeDraft(base.document) || source?.error !== undefined;
   const isDropped = useRef(false);
 
   useEffect(() => {
     if (!isChanged) return dropDraft(page);
-    if (!isDropped.current) storeDraft(page, { text, base, aside });
+    if (!isDropped.current) storeDraft(page, { text, source, base, aside });
     // Closing the tab loses the draft.
     const warn = (event: BeforeUnloadEvent) => event.preventDefault();
     addEventListener('beforeunload', warn);
     return () => removeEventListener('beforeunload', warn);
-  }, [page, text, base, aside, isChanged]);
+  }, [page, text, source, base, aside, isChanged]);
   useEffect(
     () => () => {
       if (loadDraft(page) !== undefined)
@@ -66,22 +68,19 @@ export function useJobDraft(page: string, first: BaseVersion): JobDraft {
   const changeDocument = (next: (before: State) => Partial<State> & Pick<State, 'document'>) =>
     setState((before) => {
       const after = next(before);
-      return { ...before, ...after, text: writeDraft(after.document) };
+      return { ...before, source: undefined, ...after, text: writeDraft(after.document) };
     });
   return {
-    text,
-    draft: useMemo(() => readDraft(text), [text]),
+    source,
     document,
     base,
     isChanged,
     isFromBefore: restored !== undefined && isChanged,
-    writeText(next) {
-      const read = readDraft(next);
-      setState((before) => ({
-        ...before,
-        text: next,
-        ...(read.type === 'document' ? { document: read.document } : {}),
-      }));
+    writeText({ name: syntax, read }, typed) {
+      const draft = read(typed);
+      if (draft.type === 'document')
+        changeDocument(() => ({ document: draft.document, source: { syntax, text: typed, warnings: draft.warnings } }));
+      else setState((before) => ({ ...before, source: { syntax, text: typed, error: draft.why } }));
     },
     change: (path, value) => changeDocument((before) => ({ document: withValue(before.document, path, value) })),
     chooseExecutor: (executor) =>
@@ -106,9 +105,4 @@ function blankOf(executor: string): Document {
   const required = Object.entries(kindOf(executor)?.options ?? {}).filter(([, { isNeeded }]) => isNeeded === true);
   const values = required.map(([name, { form }]) => [name, form?.known?.[0] ?? '']);
   return { executor, executor_config: Object.fromEntries(values) };
-}
-
-/** Whether the job uses the top-level `command` shorthand. */
-export function usesShorthand(document: Document): boolean {
-  return valueAt(document, 'command') !== undefined || !document['executor'];
 }

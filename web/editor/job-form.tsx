@@ -1,30 +1,21 @@
-/** The job form: the fields that every job needs, followed by collapsible sections with the rest. */
-
-import { type ReactNode, useContext } from 'react';
-import { DEFAULTS, LATEST_DEFAULTS, RELEASED_DEFAULTS } from '../../src/jobs/defaults.ts';
-import { parentsIn } from '../../src/jobs/dependencies.ts';
+/** The job form: four questions with their common options. Other options appear when they are set or searched for. */
+import { type ReactNode, useContext, useState } from 'react';
+import { flushSync } from 'react-dom';
 import type { ExecutorKind } from '../../src/jobs/executor-kinds/executor-kind.ts';
-import { EXECUTORS } from '../../src/jobs/executor-kinds/executor-kinds.ts';
-import type { JsonMap } from '../../src/jobs/values/field-types.ts';
+import { EXECUTORS, kindOf } from '../../src/jobs/executor-kinds/executor-kinds.ts';
+import { Card } from '../components/card.tsx';
 import { Choice } from '../components/choice.tsx';
-import { skippedTimes, triggersText } from '../format/text.ts';
-import { formatTime, precisionOf } from '../format/time.ts';
-import { FieldMessages, FormContext, TextField } from './fields.tsx';
-import { optionFields } from './form-fields.ts';
-import { FormSections } from './form-sections.tsx';
-import { executorOf } from './job-draft.ts';
-
-const EXAMPLES = [
-  ['@every 5m', 'every 5 minutes'],
-  ['0 * * * *', 'hourly'],
-  ['0 3 * * *', 'daily at 3:00'],
-  ['0 6 * * 1-5', 'weekdays at 6:00'],
-  ['@manually', 'on demand'],
-] as const;
-
-const KINDS = Object.entries<ExecutorKind>(EXECUTORS)
-  .filter(([, { sameAs }]) => sameAs === undefined)
-  .map(([name, { label }]) => [name, label] as const);
+import { DropdownMenu } from '../components/dropdown-menu.tsx';
+import { ManualLink } from '../components/manual-link.tsx';
+import { isWithin } from '../format/job-document.ts';
+import { Combobox } from './controls/combobox.tsx';
+import { executorOf } from './definition.ts';
+import { FormContext } from './fields.tsx';
+import { NameFields } from './name-fields.tsx';
+import { OptionField } from './option-field.tsx';
+import { searchOptions } from './option-search.ts';
+import { isSet, type Option, optionsOf, type Question } from './options.ts';
+import { ScheduleFields } from './schedule/schedule-fields.tsx';
 
 interface JobFormProps {
   readonly isNew: boolean;
@@ -33,98 +24,144 @@ interface JobFormProps {
 }
 
 export function JobForm({ isNew, isDisabled, onExecutor }: JobFormProps): ReactNode {
-  const { document, change } = useContext(FormContext);
+  const { document } = useContext(FormContext);
   const executor = executorOf(document);
-  return (
-    <fieldset aria-label="Form">
-      <fieldset className="card" disabled={isDisabled}>
-        <h2>Basics</h2>
-        {isNew && (
-          <TextField
-            label="Name"
-            path="name"
-            placeholder="nightly-report"
-            hint="Lower-case letters, digits, _ and -."
-          />
-        )}
-        <TextField
-          label="Schedule"
-          path="schedule"
-          placeholder="0 3 * * *"
-          hint="A cron expression (five fields, or six with seconds) or an interval such as @every 5m."
+  const options = optionsOf(document);
+  const { shown, add, remove } = useShownOptions(options);
+  const fieldsOf = (question: Question): ReactNode =>
+    shown
+      .filter((option) => option.question === question)
+      .map((option) => (
+        <OptionField
+          key={`${executor} ${option.path}`}
+          option={option}
+          onRemove={option.isCommon || option.path === 'defaults' ? undefined : () => remove(option.path)}
         />
-        <div className="examples">
-          {EXAMPLES.map(([schedule, text]) => (
-            <button key={schedule} type="button" className="small" onClick={() => change('schedule', schedule)}>
-              {text}
-            </button>
-          ))}
-        </div>
-        <NextTimes />
-        <div className="field">
-          <span className="label">Executor</span>
-          <Choice
-            label="Executor"
-            values={KINDS}
-            value={executor}
-            onChange={(next) => next !== executor && onExecutor(next)}
-          />
-        </div>
-        {optionFields(document).map((option) => (
-          <TextField key={option.path} {...option} />
-        ))}
-        <DefaultsField />
-      </fieldset>
-      <FormSections isDisabled={isDisabled} />
+      ));
+  return (
+    <fieldset className="questions" aria-label="Form" disabled={isDisabled}>
+      <section className="card">
+        <NameFields isNew={isNew} />
+        {fieldsOf('name')}
+      </section>
+      <Card title="What" note={<ManualLink executor={executor} />}>
+        <ExecutorChoice executor={executor} onChange={(next) => next !== executor && onExecutor(next)} />
+        {fieldsOf('what')}
+      </Card>
+      <Card title="When" note={<ManualLink field="schedule" />}>
+        <ScheduleFields
+          showsParents={shown.some(({ path }) => path === 'after')}
+          onParents={(isWanted) => (isWanted ? add('after') : remove('after'))}
+        />
+        {fieldsOf('when')}
+      </Card>
+      <Card title="If it goes wrong" note={<ManualLink field="retries" />}>
+        {fieldsOf('failure')}
+      </Card>
+      <Card title="More options">
+        {fieldsOf('other')}
+        <OptionSearch options={options} onPick={add} />
+      </Card>
     </fieldset>
   );
 }
 
-const YEARS = [LATEST_DEFAULTS, RELEASED_DEFAULTS].map((year) => [String(year), String(year)] as const);
+interface ShownOptions {
+  readonly shown: readonly Option[];
+  /** Also moves the focus to the option. */
+  readonly add: (path: string) => void;
+  readonly remove: (path: string) => void;
+}
 
-/** Selects the job's set of defaults, and describes those that concern this job. */
-function DefaultsField(): ReactNode {
-  const { document, change, implied } = useContext(FormContext);
-  const year = Number(implied?.('defaults'));
-  const rules = Object.values(DEFAULTS)
-    .filter(({ appliesTo }) => appliesTo?.(document as JsonMap))
-    .map(({ latest, released }) => (year === LATEST_DEFAULTS ? latest : released));
+/** These come first in their question. */
+const LEADING = ['executor_config.method', 'timeout', 'retries', 'after'];
+
+/** Once an option has appeared, it stays until it is removed, so that it does not vanish when the user empties it. */
+function useShownOptions(options: readonly Option[]): ShownOptions {
+  const { document, faults, change } = useContext(FormContext);
+  const [kept, setKept] = useState<readonly string[]>([]);
+  const appeared = options.filter((one) => !one.isCommon && !kept.includes(one.path) && isSet(one, document));
+  if (appeared.length > 0) setKept([...kept, ...appeared.map(({ path }) => path)]);
+  const rankOf = ({ path, isCommon }: Option): number =>
+    LEADING.includes(path) ? LEADING.indexOf(path) : LEADING.length + (isCommon ? 0 : 1);
+  return {
+    shown: options
+      .filter(
+        ({ path, isCommon }) => isCommon || kept.includes(path) || faults.some(({ field }) => isWithin(field, path)),
+      )
+      .sort((left, right) => rankOf(left) - rankOf(right)),
+    add(path) {
+      flushSync(() => setKept([...new Set([...kept, path])]));
+      focusField(`[data-path="${CSS.escape(path)}"]`);
+    },
+    remove(path) {
+      setKept(kept.filter((other) => other !== path));
+      for (const field of path === 'after' ? [path, 'after_any', 'parent_job'] : [path]) change(field, undefined);
+    },
+  };
+}
+
+/** Focuses the control of the first field that matches. */
+export function focusField(selector: string): void {
+  document.querySelector<HTMLElement>(`.field${selector} :is(input, textarea, select)`)?.focus();
+}
+
+const COMMON_EXECUTORS = ['shell', 'http', 'container'];
+
+function ExecutorChoice({
+  executor,
+  onChange,
+}: {
+  readonly executor: string;
+  readonly onChange: (executor: string) => void;
+}): ReactNode {
+  const shown = [...new Set([...COMMON_EXECUTORS, executor])].filter((name) => name !== kindOf(executor)?.sameAs);
+  const others = Object.entries<ExecutorKind>(EXECUTORS).filter(
+    ([name, { sameAs }]) => !sameAs && !shown.includes(name),
+  );
   return (
-    <div className="field">
-      <span className="label">Defaults</span>
+    <div className="control-row executors">
       <Choice
-        label="Defaults"
-        values={YEARS}
-        value={String(year)}
-        onChange={(next) => change('defaults', Number(next))}
+        label="Executor"
+        values={shown.map((name) => [name, kindOf(name)?.label ?? name])}
+        value={executor}
+        onChange={onChange}
       />
-      <FieldMessages
-        path="defaults"
-        hint={rules.length === 0 ? undefined : `Where the job and the cluster set nothing else: ${rules.join('; ')}.`}
-      />
+      <DropdownMenu label="Other">
+        {others.map(([name, { label }]) => (
+          <button key={name} type="button" onClick={() => onChange(name)}>
+            {label}
+          </button>
+        ))}
+      </DropdownMenu>
     </div>
   );
 }
 
-const TIMES = 4;
-
-/** Previews the schedule in the job editor: its description and next run times. */
-function NextTimes() {
-  const { document, timing } = useContext(FormContext);
-  if (timing === undefined || (!document['schedule'] && parentsIn(document).length === 0)) return null;
-  // Use the schedule's zone, as the description does, rather than the user's.
-  const { zone } = timing;
-  const times = timing.times.slice(0, TIMES).map(({ utc }) => utc);
-  const isCounted = /^\s*@every(?!.*\sfrom\s)/i.test(timing.schedule) && !timing.exists;
+function OptionSearch({
+  options,
+  onPick,
+}: {
+  readonly options: readonly Option[];
+  readonly onPick: (path: string) => void;
+}): ReactNode {
+  const [text, setText] = useState('');
   return (
-    <p className="next-times" role="status">
-      <b>{triggersText(timing.meaning.slice(0, 200), document)}.</b>{' '}
-      {times.length === 0
-        ? 'No scheduled runs.'
-        : isCounted
-          ? 'The first run starts one interval after you save the job.'
-          : `Next: ${times.map((at) => formatTime(at, zone, precisionOf(times))).join(' · ')}, ${zone}.`}
-      {skippedTimes(timing)}
-    </p>
+    <Combobox
+      attributes={{ 'aria-label': 'Add an option' }}
+      text={text}
+      placeholder="Add an option: nodes, secrets, overlap, holidays, deadline …"
+      emptyText="No matching options"
+      suggestions={searchOptions(options, text).map(({ path, label, description }) => ({
+        value: path,
+        label,
+        note: description,
+      }))}
+      onText={setText}
+      onPick={(path) => {
+        setText('');
+        onPick(path);
+      }}
+    />
   );
 }

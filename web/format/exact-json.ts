@@ -7,6 +7,7 @@ interface ExactJson {
   ): unknown;
   /** Missing in browsers older than 2025, which fall back to ordinary numbers. */
   rawJSON?(text: string): unknown;
+  isRawJSON?(value: unknown): boolean;
 }
 
 const json = JSON as unknown as ExactJson;
@@ -16,4 +17,9 @@ export function parseExactly(text: string): unknown {
     const isExact = typeof value !== 'number' || source === undefined || source === String(value);
     return isExact || json.rawJSON === undefined ? value : json.rawJSON(source);
   });
+}
+
+/** Returns the text of a number that `parseExactly` has preserved, and undefined for any other value. */
+export function rawTextOf(value: unknown): string | undefined {
+  return json.isRawJSON?.(value) ? JSON.stringify(value) : undefined;
 }

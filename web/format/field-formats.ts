@@ -4,8 +4,6 @@
  */
 import { toGoDuration } from '../../src/jobs/schedule/time/duration.ts';
 import { parseExactly } from './exact-json.ts';
-import { isDocument } from './job-document.ts';
-import { BY_COMMA, BY_LINE, type PairsStyle, readPairs, writePairs } from './pairs.ts';
 import { instantOf, offsetOf } from './time.ts';
 
 export interface Format {
@@ -52,19 +50,6 @@ export const JSON_TEXT: Format = {
   lines: 2,
 };
 
-/** Names separated by commas, semicolons or whitespace. */
-export const NAMES: Format = {
-  read(text) {
-    const names = text.split(/[\s,;]+/).filter((name) => name !== '');
-    return names.length === 0 ? undefined : names;
-  },
-  write: (value) => (Array.isArray(value) ? value.join(', ') : plain(value)),
-};
-
-export const LABELS = pairs(BY_COMMA);
-export const VARIABLES = { ...pairs(BY_LINE), lines: 2 };
-export const UNITS: Format = { ...LABELS, read: (text) => withNumbers(LABELS.read(text)) };
-
 /** A local date and time in `zone`. Text with an explicit offset keeps it. */
 export function timeIn(zone: string): Format {
   return {
@@ -91,26 +76,6 @@ export function writeInstant(atMs: number): string {
 /** Converts to Go's duration syntax. Unparsable text is only trimmed. */
 export function readDuration(text: string): string {
   return toGoDuration(text) ?? text.trim();
-}
-
-function pairs(style: PairsStyle): Format {
-  return {
-    read(text) {
-      const read = readPairs(text, style);
-      if (read.type === 'fault') return text;
-      return Object.keys(read.pairs).length === 0 ? undefined : read.pairs;
-    },
-    write: (value) => (isDocument(value) ? writePairs(value, style) : plain(value)),
-    explain(text) {
-      const read = readPairs(text, style);
-      return read.type === 'fault' ? read : undefined;
-    },
-  };
-}
-
-function withNumbers(value: unknown): unknown {
-  if (!isDocument(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, text]) => [name, NUMBER.read(String(text)) ?? text]));
 }
 
 function plain(value: unknown): string {

@@ -6,8 +6,16 @@ import { parseExactly } from './exact-json.ts';
 export type Document = Readonly<Record<string, unknown>>;
 
 export type Draft =
-  | { readonly type: 'document'; readonly document: Document }
+  | { readonly type: 'document'; readonly document: Document; readonly warnings?: readonly string[] }
   | { readonly type: 'broken'; readonly why: string };
+
+export interface Syntax {
+  readonly name: string;
+  readonly read: (text: string) => Draft;
+  readonly write: (document: Document) => string;
+}
+
+export const JSON_SYNTAX: Syntax = { name: 'JSON', read: readDraft, write: writeDraft };
 
 export function readDraft(text: string): Draft {
   try {
@@ -42,6 +50,14 @@ export function withValue(document: Document, path: string, value: unknown): Doc
 
 export function isDocument(value: unknown): value is Document {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+export function isWithin(path: string, outer: string): boolean {
+  return path === outer || path.startsWith(`${outer}.`) || path.startsWith(`${outer}[`);
+}
+
+export function isEmpty(value: unknown): boolean {
+  return value === undefined || value === null || value === '';
 }
 
 export function isSame(one: unknown, other: unknown): boolean {

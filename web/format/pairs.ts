@@ -43,19 +43,6 @@ export function readPairs(text: string, style: PairsStyle): PairsRead {
   return { type: 'pairs', pairs: Object.fromEntries(pairs) };
 }
 
-export function writePairs(pairs: object, style: PairsStyle): string {
-  const written = Object.entries(pairs).map(([name, value]) => {
-    const text = Array.isArray(value) ? value.join(',') : typeof value === 'string' ? value : JSON.stringify(value);
-    const isPlain = name !== '' && !/[=:"']/.test(name) && !needsQuotes(name, style);
-    return `${isPlain ? name : JSON.stringify(name)}=${needsQuotes(text, style) ? JSON.stringify(text) : text}`;
-  });
-  return written.join(style === BY_LINE ? '\n' : ', ');
-}
-
-function needsQuotes(text: string, style: PairsStyle): boolean {
-  return new RegExp(`^["'\\s]|\\s$|[\r${style.ends}]`).test(text) || (style === BY_COMMA && TWO_PAIRS.test(text));
-}
-
 /** Detects a missing comma, as in `role=web zone=a`. */
 const TWO_PAIRS = /\s[^\s=]+=/;
 const QUOTED = `"(?:[^"\\\\]|\\\\.)*"|'[^'\\n]*'`;

@@ -5,7 +5,7 @@ import { createContext, useContext, useEffect, useState } from 'react';
 export type ZoneChoice = 'job' | 'mine' | 'utc';
 
 export const ZoneContext = createContext<ZoneChoice>('mine');
-const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+export const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 export function useZone(ofJob?: string): string {
   const choice = useContext(ZoneContext);

@@ -11,12 +11,11 @@ import { QUEUE_POLL_MS, useApi, useWrites } from '../api/queries.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
 import { showToast } from '../components/toast.ts';
-import { FormContext } from '../editor/fields.tsx';
-import { defaultTextOf } from '../editor/form-fields.ts';
-import { JobField } from '../editor/job-field.tsx';
-import { labelOf } from '../editor/sections.ts';
+import { Field, FormContext, TextInput } from '../editor/fields.tsx';
+import { defaultTextOf, labelOf, withoutMarkdown } from '../editor/labels.ts';
+import { LINE, NUMBER } from '../format/field-formats.ts';
 import { type Document, definitionOf, isSame, patchOf, withValue } from '../format/job-document.ts';
-import { count } from '../format/text.ts';
+import { capitalize, count } from '../format/text.ts';
 import { figure } from './queue-text.ts';
 
 const OWN_LIMITS = DOCUMENT_FIELDS.filter(({ json }) => ['max_backlog', 'key_concurrency', 'key_rate'].includes(json));
@@ -135,9 +134,22 @@ function OwnLimitsDialog(props: {
       onNo={onClose}
     >
       <p>Leave a field empty for its default.</p>
-      <FormContext value={{ document, faults, timing: undefined, change }}>
-        {EDITED.map((json) => (
-          <JobField key={json} json={json} />
+      <FormContext value={{ document, faults, change }}>
+        {OWN_LIMITS.map((field) => (
+          <Field
+            key={field.json}
+            path={field.json}
+            label={labelOf(field.json)}
+            hint={capitalize(withoutMarkdown(field.meaning))}
+          >
+            {(control) => (
+              <TextInput
+                {...control}
+                format={field.kind.type === 'rate' ? LINE : NUMBER}
+                placeholder={defaultTextOf(field)}
+              />
+            )}
+          </Field>
         ))}
       </FormContext>
       {faults.length === 0 && <ErrorMessage error={writes.error} />}

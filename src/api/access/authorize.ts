@@ -72,6 +72,7 @@ export async function authorizeRequest(
       mayRun: (job, change) => authorizeRun(judging, job, change),
       messages: {
         ...messages,
+        isScoped: true,
         test(job, only) {
           if (job === null) throw forbid('the notification channels of all jobs');
           return messages.test(job, only);

@@ -4,9 +4,12 @@ import { sha256Hex } from '../../base/hash.ts';
 import { unknownLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { jobPath, jobResponse, writeJob } from '../job-json.ts';
+import { OPERATIONS } from '../operation-table.ts';
+import { readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, clusterNow, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { isDroppedFieldWarning } from './dropped-fields.ts';
+import { effectsOf } from './job-effects.ts';
 import { readExpected, withStoredJob } from './preconditions.ts';
 import {
   desiredJob,
@@ -85,5 +88,16 @@ export async function checkDocument(context: ApiContext, request: ApiRequest): P
   });
   const warnings = await plannedWarnings(context, prepared, stored?.job);
   const preview = writePreview(job, source, defaultZone, CHECKED_TIMES);
-  return { status: 200, headers: {}, body: { name: job.name, exists: stored !== undefined, warnings, ...preview } };
+  const { effects } = readFields(OPERATIONS.check.query, request.query);
+  return {
+    status: 200,
+    headers: {},
+    body: {
+      name: job.name,
+      exists: stored !== undefined,
+      warnings,
+      ...preview,
+      ...(effects === 'true' && { effects: await effectsOf(context, job) }),
+    },
+  };
 }

@@ -15,7 +15,7 @@ export const HTTP = executorKind({
     method: requiredOption(
       text({
         meaning: 'the HTTP method, such as `GET`',
-        form: { label: 'Method', known: ['GET', 'POST', 'PUT', 'DELETE'] },
+        form: { label: 'Method', known: ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'HEAD'] },
       }),
     ),
     headers: text({
@@ -37,7 +37,7 @@ export const HTTP = executorKind({
         meaning:
           'follow a 301 or 302 that turns another method into `GET` and drops the body; if `false`, the attempt fails instead. A 303 is always followed',
         standard: '`true`; `false` with the 2027 `defaults`',
-        form: { label: 'A redirect may change the method to GET', placeholder: 'true', known: ['true', 'false'] },
+        form: { label: 'A redirect may change the method to GET' },
       },
       { type: 'boolean', parse: parseGoBool, allowed: BOOLEAN_SYNTAX, otherwise: true },
     ),
@@ -45,7 +45,7 @@ export const HTTP = executorKind({
       ...text({
         meaning: 'time limit for the whole request; a number without a unit means seconds, and 0 means no limit',
         standard: '`30s`',
-        form: { label: 'Answered within', placeholder: '30s' },
+        form: { label: 'Request timeout', placeholder: '30s' },
       }),
       type: 'duration',
     },

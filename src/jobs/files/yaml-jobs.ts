@@ -4,12 +4,13 @@
  */
 import { LineCounter, parseAllDocuments, type ScalarTag, stringify, visit } from 'yaml';
 import { CodedError, messageOf } from '../../base/errors.ts';
-import { type JsonOut, RawJson, writeJson } from '../../base/json/write-json.ts';
-import type { ParsedText } from '../../base/text/decode.ts';
 import { DOCUMENT_FIELDS } from '../job-fields.ts';
 import { adviceFor, findMistakes } from './yaml-mistakes.ts';
 
-export interface YamlValue extends ParsedText {
+export interface YamlValue {
+  readonly value: unknown;
+  /** The value as JSON. */
+  readonly text: string;
   /** Zero-based index of the YAML document. */
   readonly document: number;
   /** Warnings, with line numbers, about values that may have been cut short. */
@@ -57,15 +58,22 @@ export function parseYamlTexts(written: string, what: string): readonly YamlValu
       return refuse(alias?.[1] ?? 0, message, cause);
     }
     if (value === null || value === undefined) return [];
-    const json = writeJson(Array.isArray(value) ? value.map(jobOf) : jobOf(value));
+    const json = Array.isArray(value) ? `[${value.map(jobOf).join()}]` : jobOf(value);
     return [{ value: JSON.parse(json), text: json, document: place, warnings }];
   });
 }
 
-/** The document may contain `RawJson`. */
-export function writeYamlJob(document: unknown): string {
+/** `rawTextOf` returns the JSON text of a value that must be written verbatim, and undefined for any other. */
+export function writeYamlJob(document: unknown, rawTextOf: (value: unknown) => string | undefined): string {
+  const rawJson: ScalarTag = {
+    tag: '!json',
+    default: true,
+    identify: (value) => rawTextOf(value) !== undefined,
+    resolve: (text) => text,
+    stringify: ({ value }) => rawTextOf(value) ?? '',
+  };
   // YAML 1.1 parsers read an unquoted `no` as false.
-  return stringify(document, { compat: 'yaml-1.1', lineWidth: 0, customTags: [RAW_JSON] });
+  return stringify(document, { compat: 'yaml-1.1', lineWidth: 0, customTags: [rawJson] });
 }
 
 /** YAML keeps the digits of a function's input, but not duplicate keys or the order of numeric ones. */
@@ -76,14 +84,6 @@ export function isExactInYaml(input: string): boolean {
     return false;
   }
 }
-
-const RAW_JSON: ScalarTag = {
-  tag: '!json',
-  default: true,
-  identify: (value) => value instanceof RawJson,
-  resolve: (text) => text,
-  stringify: ({ value }) => writeJson(value as RawJson),
-};
 
 class SourceScalar {
   readonly value: number | boolean;
@@ -98,17 +98,14 @@ class SourceScalar {
 /** Bounds the exponential expansion of nested aliases. */
 const ALIASES_MAX = 100_000;
 
-/** Converts a job to JSON. In string fields, a scalar such as `1.10` keeps its source text. */
-function jobOf(value: unknown): JsonOut {
-  if (!isMap(value)) return jsonOf(value);
-  return Object.fromEntries(Object.entries(value).map(([name, own]) => [name, fieldOf(name.toLowerCase(), own)]));
+/** Converts a job to JSON text. In string fields, a scalar such as `1.10` keeps its source text. */
+function jobOf(value: unknown): string {
+  return isMap(value) ? objectOf(value, (own, name) => fieldOf(name.toLowerCase(), own)) : jsonOf(value);
 }
 
-function fieldOf(name: string, value: unknown): JsonOut {
+function fieldOf(name: string, value: unknown): string {
   if (name !== 'executor_config' || !isMap(value)) return jsonOf(value, STRING_FIELDS.has(name));
-  return Object.fromEntries(
-    Object.entries(value).map(([option, own]) => [option, jsonOf(own, false, option === 'input')]),
-  );
+  return objectOf(value, (own, option) => jsonOf(own, false, option === 'input'));
 }
 
 const STRING_FIELDS: ReadonlySet<string> = new Set(
@@ -119,17 +116,21 @@ const STRING_FIELDS: ReadonlySet<string> = new Set(
 
 const JSON_NUMBER = /^-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?$/;
 
-function jsonOf(value: unknown, isText = false, isInput = false): JsonOut {
+function jsonOf(value: unknown, isText = false, isInput = false): string {
   if (value instanceof SourceScalar) {
-    if (isText) return value.source;
-    if (typeof value.value === 'boolean') return value.value;
-    if (JSON_NUMBER.test(value.source)) return new RawJson(value.source);
+    if (isText) return JSON.stringify(value.source);
+    if (typeof value.value === 'boolean') return String(value.value);
+    if (JSON_NUMBER.test(value.source)) return value.source;
     // Keep the source text, or the mode 0644 would become 644. Only a function's input accepts all YAML number formats.
-    return isInput ? value.value : value.source;
+    return JSON.stringify(isInput ? value.value : value.source);
   }
-  if (Array.isArray(value)) return value.map((item) => jsonOf(item, isText, isInput));
-  if (!isMap(value)) return value as JsonOut;
-  return Object.fromEntries(Object.entries(value).map(([name, own]) => [name, jsonOf(own, isText, isInput)]));
+  if (Array.isArray(value)) return `[${value.map((item) => jsonOf(item, isText, isInput)).join()}]`;
+  return isMap(value) ? objectOf(value, (own) => jsonOf(own, isText, isInput)) : JSON.stringify(value);
+}
+
+function objectOf(map: object, write: (value: unknown, name: string) => string): string {
+  const members = Object.entries(map).map(([name, own]) => `${JSON.stringify(name)}:${write(own, name)}`);
+  return `{${members.join()}}`;
 }
 
 function isMap(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -19,7 +19,7 @@ export interface OptionDocs {
   readonly meaning: string;
   /** The default value as the reference shows it, if there is one. */
   readonly standard?: string;
-  /** The input in the web UI. If absent, the option is only shown for jobs that set it. */
+  /** The input in the web UI. If absent, the option is shown only when it is set or searched for. */
   readonly form?: OptionForm;
   /** The value appears in the process list, which every user on the node can read, so secrets are not substituted. */
   readonly isCommandLine?: true;

@@ -27,6 +27,8 @@ export interface FieldType<Value, Written = unknown> {
   write(value: Value): Json;
   /** The flag's argument in `--help`; '' for a boolean flag. */
   readonly placeholder: string;
+  /** The members of an object with fixed keys. */
+  readonly parts?: Readonly<Record<string, FieldType<unknown>>>;
 }
 
 export const text: FieldType<string, string> = {
@@ -328,6 +330,7 @@ export function objectOf<
       Object.fromEntries(names.map((name) => [name, shapes.optional(kindsByName[name]?.shape ?? shapes.anything())])),
     ),
     placeholder: '<name=value>',
+    parts: kindsByName,
     read(value, field, errors) {
       const allowed = `an object with ${names.join(', ')}`;
       if (value === null || typeof value !== 'object' || Array.isArray(value))

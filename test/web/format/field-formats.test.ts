@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DURATION, VARIABLES } from '../../../web/format/field-formats.ts';
+import { DURATION } from '../../../web/format/field-formats.ts';
+import { BY_LINE, readPairs } from '../../../web/format/pairs.ts';
 
 test('in a duration field, a comma is read as a thousands separator in `3,600s` and as a decimal point in `1,5h`', () => {
   const cases = [
@@ -15,7 +16,7 @@ test('in a duration field, a comma is read as a thousands separator in `3,600s` 
 });
 
 test('a quoted environment variable value keeps backslashes that are not part of an escape sequence', () => {
-  const parsed = VARIABLES.read('PATTERN="\\d+"\nPASS="a\\$b"\nTWO="a\\nb"');
+  const parsed = readPairs('PATTERN="\\d+"\nPASS="a\\$b"\nTWO="a\\nb"', BY_LINE);
 
-  assert.deepEqual(parsed, { PATTERN: '\\d+', PASS: 'a$b', TWO: 'a\nb' });
+  assert.deepEqual(parsed, { type: 'pairs', pairs: { PATTERN: '\\d+', PASS: 'a$b', TWO: 'a\nb' } });
 });

@@ -1,6 +1,6 @@
 /** `carillon job export`: prints jobs as a file for `apply`. */
 import type { Command } from 'commander';
-import { writeJson } from '../../../api/json.ts';
+import { RawJson, writeJson } from '../../../api/json.ts';
 import { writeOptions } from '../../../api/raw-options.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { maskedSecrets, plainSecrets } from '../../../jobs/secrets/plain-secrets.ts';
@@ -49,7 +49,8 @@ function withRawInput(document: JsonMap): ReturnType<typeof writeOptions> {
 async function yamlOf(document: JsonMap): Promise<string> {
   const { isExactInYaml, writeYamlJob } = await import('../../../jobs/files/yaml-jobs.ts');
   const written = (document['executor_config'] as JsonMap | undefined)?.[WRITTEN_INPUT];
-  return writeYamlJob(typeof written === 'string' && isExactInYaml(written) ? withRawInput(document) : document);
+  const shown = typeof written === 'string' && isExactInYaml(written) ? withRawInput(document) : document;
+  return writeYamlJob(shown, (value) => (value instanceof RawJson ? value.text : undefined));
 }
 
 function secretWarnings(job: JsonMap): WarnedJob {

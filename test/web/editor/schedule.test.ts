@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseSchedule } from '../../../src/jobs/schedule/schedule.ts';
+import { clockTime, EVERY_DAY, MONTH_DAYS, type Pattern, readPattern, writePattern } from '../../../web/editor/schedule/pattern.ts';
+import { SCHEDULE, writePhrase } from '../../../web/editor/schedule/phrases.ts';
+import { type Arbitrary, fc } from '../../helpers/seed.ts';
+
+test('a schedule can be typed in English', () => {
+  const cases = {
+    'weekdays at 9:00': '0 9 * * 1-5',
+    'Every weekday 9am': '0 9 * * 1-5',
+    'at 12am every day': '0 0 * * *',
+    'daily at noon and 5:30 pm': '0 12 * * *\n30 17 * * *',
+    'every Monday and Thursday at 8, 20': '0 8,20 * * 1,4',
+    'sun-tue at 07:05': '5 7 * * 1,2,0',
+    'every 15 minutes': '*/15 * * * *',
+    'every 45 min': '@every 45m',
+    hourly: '0 * * * *',
+    'monthly on the last day at 6pm': '0 18 L * *',
+    'first Monday of the month at 10': '0 10 * * 1#1',
+    '2030-01-31 9:30': '@at 2030-01-31T09:30',
+    'on demand': '@manually',
+  };
+
+  for (const [phrase, schedule] of Object.entries(cases)) assert.equal(SCHEDULE.read(phrase), schedule, phrase);
+});
+
+test('a phrase that is only partly understood is kept as typed', () => {
+  const phrases = ['weekdays at 25:00', 'daily at 13pm', 'weekdays at 9 UTC', 'every other monday', 'at 9', 'every 5 minutes on weekdays', 'daily except sunday', '0 9 * * mon', ''];
+
+  for (const phrase of phrases) assert.equal(SCHEDULE.read(phrase), phrase);
+});
+
+test('the controls do not claim a schedule that they cannot express', () => {
+  const schedules = ['0 9 1 * 1', '0 9 * 6 *', '5 0 9 * * *', '*/7 * * * *', '0 9 * * 1\n0 9 * * 2', 'H 9 * * *', '0 9 * * * *', 'TZ=UTC 0 9 * * *'];
+
+  for (const schedule of schedules) assert.equal(readPattern(schedule), undefined, schedule);
+});
+
+test('what the controls write is valid, and reads back as the same controls and phrase', () => {
+  const times = fc.uniqueArray(fc.tuple(fc.nat(23), fc.nat(59)).map((parts) => clockTime(...parts)), { minLength: 1, maxLength: 2 });
+  const patterns: Arbitrary<Pattern> = fc.oneof(
+    fc.record({ type: fc.constant('days'), days: fc.subarray([...EVERY_DAY], { minLength: 1 }), times }),
+    fc.record({ type: fc.constant('monthly'), day: fc.constantFrom(...MONTH_DAYS.keys()), times }),
+    fc.record({ type: fc.constant('interval'), every: fc.constantFrom('1s', '1m', '7m', '20m', '1h', '6h', '24h') }),
+  );
+
+  fc.assert(
+    fc.property(patterns, (pattern) => {
+      const schedule = writePattern(pattern) ?? '';
+      assert.equal(parseSchedule(schedule, 'job').type, 'schedule');
+      assert.deepEqual(readPattern(schedule), { ...pattern });
+      assert.equal(SCHEDULE.write(schedule), writePhrase(pattern));
+    }),
+  );
+});

@@ -1,0 +1,114 @@
+/** Says what the draft would do, when, on which nodes, and who would hear of a problem. */
+import { type ReactNode, useContext } from 'react';
+import { Link } from 'wouter';
+import type { Check, Effects } from '../../src/api/job-schemas.ts';
+import { Allowed } from '../api/permissions.ts';
+import { LINE } from '../format/field-formats.ts';
+import { type Document, valueAt } from '../format/job-document.ts';
+import { skippedTimes, triggersText } from '../format/text.ts';
+import { formatTime, fromNow, precisionOf, useNow } from '../format/time.ts';
+import { executorOf } from './definition.ts';
+import { FormContext } from './fields.tsx';
+import type { JobCheck } from './job-check.ts';
+import { describeAttempts, describeEvents, describeNodes, describeTask } from './summary-text.ts';
+
+const EXPECTED_STATUS = 'executor_config.expectCode';
+const TIMES_MAX = 3;
+
+export function Summary({ check }: { readonly check: JobCheck }): ReactNode {
+  const { document, answer, timing, recipients } = check;
+  const { implied } = useContext(FormContext);
+  const executor = executorOf(document);
+  const [verb, subject] = describeTask(document);
+  const status = LINE.write(valueAt(document, EXPECTED_STATUS) || implied?.(EXPECTED_STATUS));
+  const effects = answer?.effects;
+  const unknown = <p className="soft">Shown when the form is complete.</p>;
+  return (
+    <div className="job-summary">
+      <p className="task">
+        {verb} <code>{subject}</code>
+      </p>
+      <p className="soft">
+        {executor === 'http' && (status ? `Expects status ${status}. ` : 'Accepts any status, even 500. ')}
+        {effects && describeAttempts(document, effects)}
+      </p>
+      <h3>When</h3>
+      {timing ? <NextTimes timing={timing} document={document} /> : unknown}
+      <h3>Where</h3>
+      {effects ? (
+        <p className={effects.node_count === 0 ? 'warning' : ''}>
+          {describeNodes(effects, executor === 'worker' ? 'worker' : 'node')}
+        </p>
+      ) : (
+        unknown
+      )}
+      <h3>Who hears of a problem</h3>
+      {recipients ? <Recipients recipients={recipients} after={Number(valueAt(document, 'notify.after'))} /> : unknown}
+    </div>
+  );
+}
+
+/** Uses the schedule's time zone, as its description does, rather than the user's. */
+function NextTimes({ timing, document }: { readonly timing: Check; readonly document: Document }): ReactNode {
+  const { zone, schedule, exists } = timing;
+  const nowMs = useNow();
+  const times = timing.times
+    .map(({ utc }) => utc)
+    .filter((at) => Date.parse(at) > nowMs)
+    .slice(0, TIMES_MAX);
+  const meaning = timing.meaning.replace(/\d{4}-\S+Z/, (at) => formatTime(at, zone)).slice(0, 200);
+  const startsOnSave = /^\s*@every(?!.*\sfrom\s)/i.test(schedule) && !exists;
+  return (
+    <div className="next-times">
+      <p role="status">
+        <b>{triggersText(meaning, document)}</b>
+        {timing.times.length > 0 && !startsOnSave && ` (${zone})`}.{skippedTimes(timing)}
+      </p>
+      {document['disabled'] === true ? (
+        <p className="warning">The job is disabled, so it does not run.</p>
+      ) : startsOnSave ? (
+        <p className="soft">The first run starts one interval after you save the job.</p>
+      ) : (
+        <ul aria-label="Next runs">
+          {times.map((at) => (
+            <li key={at}>
+              <time dateTime={at}>{formatTime(at, zone, precisionOf(times))}</time> <span>{fromNow(at, nowMs)}</span>
+            </li>
+          ))}
+        </ul>
+      )}
+    </div>
+  );
+}
+
+function Recipients({
+  recipients,
+  after,
+}: {
+  readonly recipients: Effects['recipients'];
+  readonly after: number;
+}): ReactNode {
+  const unreachable = recipients.filter(({ undeliverable }) => undeliverable !== undefined);
+  const isSilent = unreachable.length === recipients.length;
+  return (
+    <>
+      {isSilent && <p className="warning">Nobody is notified.</p>}
+      <ul aria-label="Recipients">
+        {recipients.map(({ name, events, undeliverable }, at) => (
+          <li key={name ?? at}>
+            {name ?? 'A receiver of the cluster'}{' '}
+            <span className={undeliverable && 'fault'}>{undeliverable ?? describeEvents(events)}</span>
+          </li>
+        ))}
+      </ul>
+      {!isSilent && after > 1 && <p className="soft">People hear of failures after {after} in a row.</p>}
+      {(isSilent || unreachable.length > 0) && (
+        <Allowed to="token-list">
+          <p>
+            <Link href="/admin/notifications">Set up email, Slack or a webhook</Link>
+          </p>
+        </Allowed>
+      )}
+    </>
+  );
+}
