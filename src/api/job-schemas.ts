@@ -238,6 +238,13 @@ export const CHECK = object(
     name: text('the job name'),
     exists: bool('whether a job with this name exists'),
     warnings: listOf(text(), 'the warnings that saving the job would return'),
+    command_advice: optional(
+      object({
+        warning: text('the entry of `warnings` about the shell command'),
+        problems: listOf(text(), 'how the command can end with the wrong result'),
+        suggested: optional(text('the whole corrected command, if a safe correction is known')),
+      }),
+    ),
     ...PREVIEW_FIELDS,
   },
   'Check',

@@ -334,18 +334,24 @@ export type StreamEvent = {
 /** Builds the `Carillon-Warning` header, percent-encoding anything that is not printable ASCII. */
 export function warningHeader(warnings: readonly string[]): Record<string, string> {
   if (warnings.length === 0) return {};
-  const text = warnings
-    .join('; ')
-    .replace(/[^\x20-\x7e]/gu, (char) => encodeURIComponent(Buffer.from(char).toString()));
+  const plain = warnings.join('; ');
+  // Clients show a header unchanged if they cannot decode it, so a percent sign needs an escape only among other escapes.
+  const text = /[^\x20-\x7e]|%[\da-f]{2}/i.test(plain)
+    ? plain.replace(/[^\x20-\x7e]|%/gu, (char) => encodeURIComponent(Buffer.from(char).toString()))
+    : plain;
   return { 'Carillon-Warning': text };
 }
 
 /** Appends to the response's existing warnings. */
 export function withWarnings(answer: ApiResponse, warnings: readonly string[]): ApiResponse {
   if (warnings.length === 0) return answer;
-  const known = answer.headers['Carillon-Warning'];
-  const all = known === undefined ? warnings : [known, ...warnings];
-  return { ...answer, headers: { ...answer.headers, ...warningHeader(all) } };
+  return { ...answer, headers: { ...answer.headers, ...warningHeader([...warningsIn(answer), ...warnings]) } };
+}
+
+/** Reverses the encoding of `warningHeader`. */
+export function warningsIn({ headers }: ApiResponse): readonly string[] {
+  const text = headers['Carillon-Warning'];
+  return text === undefined ? [] : [/%[\dA-F]{2}/.test(text) ? decodeURIComponent(text) : text];
 }
 
 export type ChangeEvent = { readonly type: 'change' } & Changes;

@@ -4,7 +4,7 @@
  */
 import { LATEST_DEFAULTS, RELEASED_DEFAULTS } from './fields/defaults-field.ts';
 import type { Job } from './job.ts';
-import { endsWithEarlyReader, hiddenFailureWarning, suitsPipefail } from './options/pipelines.ts';
+import { endsWithEarlyReader, suitsPipefail } from './options/pipefail-default.ts';
 import { lineForShell } from './options/shell-syntax.ts';
 import { countBits } from './schedule/cron/bits.ts';
 import { parseSchedule } from './schedule/schedule.ts';
@@ -133,11 +133,6 @@ export function optionsForCommand(job: Job, command: string): Readonly<Record<st
   const own = { executor: job.executor, executor_config: job.executorConfig };
   if (TABLE.pipefail.appliesTo({ ...own, command })) return { pipefail: 'true', allow_sigpipe: 'true' };
   return TABLE.pipefail.appliesTo(own) ? { pipefail: 'false' } : {};
-}
-
-export function pipelineWarnings({ defaults, pipefail, executor, executorConfig }: Job): readonly string[] {
-  if (defaults !== LATEST_DEFAULTS || !pipefail) return [];
-  return [hiddenFailureWarning(shellCommandOf({ executor, executor_config: executorConfig })) ?? []].flat();
 }
 
 /** For a job that was read, edited and sent back whole: the implied values that no longer suit it. */

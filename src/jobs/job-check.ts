@@ -8,7 +8,6 @@ import { levelOf } from '../base/features.ts';
 import { MASK } from '../base/text/mask.ts';
 import { withNearestName } from '../base/text/nearest-name.ts';
 import { pluralize } from '../base/text/pluralize.ts';
-import { pipelineWarnings } from './defaults.ts';
 import type { ExecutorKind } from './executor-kinds/executor-kind.ts';
 import { describeRequirements, kindOf } from './executor-kinds/executor-kinds.ts';
 import { readByTable, readOptions } from './executor-kinds/read-options.ts';
@@ -83,7 +82,6 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
     ...timingWarnings(job, timing, context),
     ...executor.warnings,
     ...shellWarnings(job),
-    ...pipelineWarnings(job),
     ...(job.retries > RETRIES_MADE_MAX
       ? [`retries ${job.retries}: a run is retried at most ${RETRIES_MADE_MAX} times`]
       : []),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULTS, resolveDefaults, withoutImplied } from '../../src/jobs/defaults.ts';
-import { endsWithEarlyReader, suitsPipefail } from '../../src/jobs/options/pipelines.ts';
+import { endsWithEarlyReader, suitsPipefail } from '../../src/jobs/options/pipefail-default.ts';
 
 const resolve = (fields: object, isSupported = true) =>
   resolveDefaults({ defaults: 2027, ...fields }, { isSupported, hasDefaultTargets: false });

@@ -20,6 +20,7 @@ import { statusOfRun } from '../format/status.ts';
 import { count, endOfPause, pairsOf, skippedTimes, triggersText } from '../format/text.ts';
 import { duration, formatTime, isSameOffset, precisionOf, useZone } from '../format/time.ts';
 import { BackfillsCard } from '../jobs/backfills-card.tsx';
+import { CommandWarning } from '../jobs/command-warning.tsx';
 import { DefaultWarnings } from '../jobs/default-warnings.tsx';
 import { DeliveriesCard } from '../jobs/deliveries-card.tsx';
 import { JobActions } from '../jobs/job-actions.tsx';
@@ -93,6 +94,7 @@ export function JobPage({ name }: { readonly name: string }) {
             Maintenance period until <b>{formatTime(job.taken.until, zone)}</b>: its problems are silenced.
           </p>
         )}
+        <CommandWarning job={job} />
         <DefaultWarnings job={job} runs={runs} executions={executions} />
         <Backlog job={job} />
         <Labels job={job} />

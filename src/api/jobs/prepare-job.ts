@@ -8,10 +8,12 @@ import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import { type Job, type Json, shortJob } from '../../jobs/job.ts';
+import { commandToCheck } from '../../jobs/options/shell-syntax.ts';
 import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
+import type { CommandAdvice } from '../../jobs/shell/advice.ts';
 import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
@@ -40,6 +42,7 @@ export interface PreparedJob extends DesiredJob {
   readonly warnings: readonly string[];
   /** The warnings about defaults that the cluster cannot provide. */
   readonly unsetDefaults: readonly string[];
+  readonly advice: CommandAdvice | undefined;
   readonly unknownFieldCount: number;
   /** The document has an explicit `on_pause: run`. */
   readonly runsWhilePaused: boolean;
@@ -98,10 +101,12 @@ export async function prepareJob(
     readFields({ keep_next: PUT_PARAMS.keep_next }, request.query).keep_next === 'true' && isJsonMap(document);
   const anchorMs = keepsNext ? anchorOfNext(job.schedule, document['next'], checking.nowMs) : undefined;
   const notKept = anchorMs === undefined ? [] : await anchorWarnings(context);
+  const advice = commandToCheck(job) === '' ? undefined : await adviceFor(job);
   return {
     ...(notKept.length === 0 && definedFields({ anchorMs })),
     job: shortJob(job),
     full: job,
+    advice,
     unsetDefaults: resolved.warnings,
     ...(resolved.assumesDefaults && { assumesDefaults: true }),
     unknownFieldCount: unknownFields(fields).length,
@@ -119,8 +124,17 @@ export async function prepareJob(
       ...resolved.warnings,
       ...notRun,
       ...notKept,
+      ...(advice === undefined ? [] : [advice.warning]),
     ],
   };
+}
+
+/** Kept, because each `import()` resolves the path again. */
+let shellChecks: typeof import('../../jobs/shell/advice.ts') | undefined;
+
+async function adviceFor(job: Job): Promise<CommandAdvice | undefined> {
+  shellChecks ??= await import('../../jobs/shell/advice.ts');
+  return shellChecks.adviseOnCommand(job);
 }
 
 async function withoutInherited(

@@ -85,5 +85,10 @@ export async function checkDocument(context: ApiContext, request: ApiRequest): P
   });
   const warnings = await plannedWarnings(context, prepared, stored?.job);
   const preview = writePreview(job, source, defaultZone, CHECKED_TIMES);
-  return { status: 200, headers: {}, body: { name: job.name, exists: stored !== undefined, warnings, ...preview } };
+  const advice = prepared.advice && { command_advice: { ...prepared.advice } };
+  return {
+    status: 200,
+    headers: {},
+    body: { name: job.name, exists: stored !== undefined, warnings, ...advice, ...preview },
+  };
 }

@@ -8,7 +8,7 @@ import { INLINE_RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
 import { type JsonOut, writeJson } from '../json.ts';
 import type { OperationDefinition } from '../operation-definition.ts';
 import { problem } from '../problem.ts';
-import { type ApiResponse, warningHeader } from '../request.ts';
+import { type ApiResponse, warningHeader, warningsIn } from '../request.ts';
 
 type Fields = Readonly<Record<string, JsonOut | undefined>>;
 
@@ -56,8 +56,7 @@ export function truncateResponse(
     if (!fits(text)) continue;
     const reason = `shortened to the ${bytesMax} bytes that NATS carries: ${warnings.join(', ')}`;
     // Put this warning first, so that it survives if the header is truncated.
-    const known = answer.headers['Carillon-Warning'];
-    const headers = { ...answer.headers, ...warningHeader(known === undefined ? [reason] : [reason, known]) };
+    const headers = { ...answer.headers, ...warningHeader([reason, ...warningsIn(answer)]) };
     return { answer: { ...answer, headers }, text };
   }
   const advice = hasPages(operation)

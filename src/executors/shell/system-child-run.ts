@@ -5,6 +5,7 @@ import type { Timer } from '../../base/clock.ts';
 import { jobUsers } from '../../base/process/system-job-users.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { Mask } from '../../base/text/mask.ts';
+import { SIGPIPE_STATUS } from '../../jobs/options/shell-syntax.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
 import { endingOf, failedEnding, MEMORY_STOP, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, OutputHolder } from '../executor.ts';
@@ -239,8 +240,7 @@ export class ChildRun implements LaunchListener {
   }
 
   exited(exitCode: number | null, signalName: string | null): void {
-    const hasReadEnough = exitCode === SIGPIPE_STATUS && this.#options.command.allowsSigpipe === true;
-    this.#exit ??= { exitCode: hasReadEnough ? 0 : exitCode, signal: signalName };
+    this.#exit ??= { exitCode, signal: signalName };
     this.#processes.hasLeaderEnded = true;
     this.#late ??= new LateOutput();
     if (this.#exitTimer !== null) clearTimeout(this.#exitTimer);
@@ -389,7 +389,6 @@ function namesOf(processes: readonly ProcessInfo[]): string {
   return [...names, ...(others > 0 ? [`${others} more`] : [])].join(', ');
 }
 
-const SIGPIPE_STATUS = 141;
 const SIGPIPE_ADVICE =
   'status 141 is SIGPIPE: if a reader such as head stopped early on purpose, set pipefail to false';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { asUser, canActAs } from '../../base/process/system-job-users.ts';
-import { isShell } from '../../jobs/options/shell-syntax.ts';
+import { isShell, SIGPIPE_STATUS } from '../../jobs/options/shell-syntax.ts';
 import type { ChildCommand, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { findProgram } from '../hosts/system-environment.ts';
 
@@ -18,6 +18,24 @@ export class InterpreterLauncher implements Launcher {
   }
 
   launch(command: ChildCommand, listener: LaunchListener): void {
+    if (command.allowsSigpipe !== true) this.#launch(command, listener);
+    else this.#launchAllowingSigpipe(command, listener).catch((error) => listener.failed(`shell: ${messageOf(error)}`));
+  }
+
+  async #launchAllowingSigpipe(command: ChildCommand, listener: LaunchListener): Promise<void> {
+    const { acceptingLastSigpipe } = await import('../../jobs/shell/last-pipeline.ts');
+    const { interpreter, words } = command;
+    const isForShell = words[0] === '/bin/sh' && (interpreter === null || isShell(interpreter));
+    const script = isForShell ? acceptingLastSigpipe(words[2] ?? '') : undefined;
+    if (script !== undefined) return this.#launch({ ...command, words: wordsOf(words.with(2, script)) }, listener);
+    this.#launch(command, {
+      started: (pid, outputs) => listener.started(pid, outputs),
+      failed: (message) => listener.failed(message),
+      exited: (exitCode, signal) => listener.exited(exitCode === SIGPIPE_STATUS ? 0 : exitCode, signal),
+    });
+  }
+
+  #launch(command: ChildCommand, listener: LaunchListener): void {
     const { interpreter, isPipefail, words } = command;
     const [program, , line = ''] = words;
     const isScript = interpreter !== null && (!isShell(interpreter) || isInstalled(interpreter, command));
@@ -62,13 +80,19 @@ export class InterpreterLauncher implements Launcher {
   }
 
   /** Returns undefined if no installed shell supports `pipefail`. */
-  #withPipefail([program = '', ...rest]: readonly string[]): readonly string[] | undefined {
-    if (program !== '/bin/sh') return [program, ...rest, ...PIPEFAIL];
+  #withPipefail(reader: readonly string[]): readonly string[] | undefined {
+    // In `#!/bin/sh -`, the hyphen would end the options.
+    const words = reader.filter((word) => word !== '-' && word !== '--');
+    const flags = PLAIN_SHELL.exec(words.join(' '))?.[1];
+    if (flags === undefined) return [...words, ...PIPEFAIL];
+    const rest = flags.match(/\S+/g) ?? [];
     this.#pipefailShell ??= SHELLS.find(supportsPipefail);
     return this.#pipefailShell && [...this.#pipefailShell, ...rest, ...PIPEFAIL];
   }
 }
 
+/** Matches `sh` and `dash`, also after `env`, and captures their flags. */
+const PLAIN_SHELL = /^(?:\S*\/env (?:-S\s*)?)?(?:\S*\/)?(?:da)?sh(\s.*|)$/;
 const PIPEFAIL = ['-o', 'pipefail'];
 /**
  * The first shell that supports `pipefail` is used; Debian's `/bin/sh` does not. `xpg_echo` makes bash's `echo` match

@@ -15,8 +15,8 @@ import {
   parseTimeLimit,
   SIZE_SYNTAX,
 } from './option-reader.ts';
-import { endsWithEarlyReader, suitsPipefail } from './pipelines.ts';
-import { findMaskedPipeFailure, isShell, readShebang } from './shell-syntax.ts';
+import { endsWithEarlyReader } from './pipefail-default.ts';
+import { isShell, readShebang } from './shell-syntax.ts';
 import { splitWords } from './split-words.ts';
 
 export interface ShellOptions {
@@ -86,8 +86,6 @@ function readCommand(reader: OptionReader, isPipefail: boolean): Command {
   const isShellScript = interpreter === null || isShell(interpreter);
   if (isShellScript && /\r(?:\n|$)/.test(line)) reader.warn(WINDOWS_LINES);
   if (isPipefail && !isShellScript) reader.warn(`pipefail has no effect: ${interpreter.join(' ')} reads the command`);
-  const part = isPipefail || !isShellScript ? undefined : findMaskedPipeFailure(line);
-  if (part !== undefined) reader.warn(pipefailWarning(part, line));
   return { words: ['/bin/sh', '-c', line], interpreter };
 }
 
@@ -105,14 +103,6 @@ function readWords(reader: OptionReader, line: string, isPipefail: boolean): She
   if (isPipefail) reader.warn('pipefail has no effect: no shell reads the command, unless shell is "true"');
   for (const word of [program, ...rest]) checkLength(reader, 'command', word);
   return [program, ...rest];
-}
-
-function pipefailWarning(part: string, line: string): string {
-  const shown = part.length > PAIR_CHARACTERS_MAX ? `${part.slice(0, PAIR_CHARACTERS_MAX)}…` : part;
-  const caveat = suitsPipefail(line)
-    ? ''
-    : ' once you have checked the conditions: it also counts SIGPIPE, as before head or grep -q';
-  return `pipefail is off: the run succeeds even if ${JSON.stringify(shown)} fails, since only the last part of a pipe counts; set pipefail to true${caveat}`;
 }
 
 /** A longer argument would make every run fail with E2BIG. */

@@ -83,3 +83,31 @@ export const CRON_LINES: readonly CronLine[] = [
   ["ps ax | grep DENIED | awk '{print $2}' | sort -u | xargs -r renice 5", 'renice'],
   ['sleep 0; report | logger -t report', 'report'],
 ];
+
+/** Written after the checks, with the same rules. */
+export const MORE_LINES: readonly CronLine[] = [
+  [
+    'mount vault; tar cf - site | gzip > s.tgz; find old -delete; umount vault',
+    'tar',
+    { keeps: 'umount', skips: 'find' },
+  ],
+  ['pg_dump shop | gzip > new.gz ; mv new.gz last.gz ;', 'pg_dump', { skips: 'mv' }],
+  ['pg_dump a | gzip > a.gz; pg_dump b | gzip > b.gz', 'pg_dump a', { keeps: 'pg_dump b' }],
+  ['n=$(grep DENIED app.log | wc -l); [ "$n" -gt 5 ] && echo $n | mail -s many root', 'app.log'],
+  ['tail -n 500 app.log | LC_ALL=C grep -E "DENIED|FATAL" | cut -c1-80 >> seen 2>/dev/null', 'app.log'],
+  ['{ report; journalctl -p err; } 2>&1 | logger', 'report'],
+  ['cd site && [ -e ../ready ] && nice -n 19 report | logger', 'report'],
+  ['report | gzip > r.gz && logger ok || logger failed', 'report', { keeps: 'logger failed' }],
+  ['report | gzip > r.gz; curl -fsS ping/$?', 'report', { keeps: 'curl' }],
+  ['report | gzip > r.gz; if [ $? -ne 0 ]; then echo failed | mail root; fi', 'report', { keeps: 'mail' }],
+  ['for f in $(ls old | sort); do rsync $f vault: && rm $f; done', 'rsync a', { keeps: 'rsync b', skips: 'rm a' }],
+  ['ls -t old | sed 1d | xargs -I{} mv {} attic', 'ls'],
+  ['sudo -u shop bash -ec "cd site && report | tee out.txt"', 'report'],
+  ["su -s /bin/sh shop -c 'test -f ready && report | logger'", 'report'],
+  ['cat <<EOF | psql shop\nvacuum;\nEOF\necho done', 'psql'],
+  ['#!/bin/sh -e\nlast=$(report | head -1)\necho "$last" | logger', 'report'],
+  ['report | grep DENIED > hits && mail -s hits root < hits', 'report'],
+  ['report | grep DENIED > hits; [ -s hits ] && mail -s hits root < hits', 'report'],
+  ['pg_dump a | gzip > a.gz & pg_dump b | gzip > b.gz & wait', 'pg_dump a', { keeps: 'pg_dump b' }],
+  ['dump() { pg_dump $1 | gzip > $1.gz; echo dumped; }\ndump shop', 'pg_dump'],
+];

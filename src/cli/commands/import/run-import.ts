@@ -14,6 +14,7 @@ import { unknownZone, ZONE_SYNTAX } from '../../../jobs/schedule/time/zone-names
 import { importCrontab } from '../../import/crontab.ts';
 import { hasUserColumn, readCrontabLines } from '../../import/crontab-lines.ts';
 import { importDkron } from '../../import/dkron.ts';
+import { adviseOnCommand } from '../../../jobs/shell/advice.ts';
 import { documentOf, type Imported, type ImportedJob, type JobFields, type Note } from '../../import/import.ts';
 import { importCronJobs } from '../../import/kubernetes.ts';
 import type { TaskExecutor } from '../../import/kubernetes-task.ts';
@@ -200,7 +201,8 @@ export function checkJobs(
   const found: Note[] = [];
   for (const job of jobs) {
     try {
-      const { warnings } = readJobDocument(job.document as unknown as Json, context);
+      const read = readJobDocument(job.document as unknown as Json, context);
+      const warnings = read.warnings.concat(adviseOnCommand(read.job)?.warning ?? []);
       good.push(job);
       for (const text of warnings) found.push({ place: job.place, job: job.document.name, text });
     } catch (error) {

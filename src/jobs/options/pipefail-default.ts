@@ -2,8 +2,10 @@
  * Decides whether `pipefail` suits a command. It must not change the branch that a condition takes. Also, a reader such as
  * `head` closes its input early, which kills the producer with SIGPIPE, and `pipefail` takes that for a failure. The
  * patterns also see pipelines inside `"$(…)"`.
+ *
+ * Frozen: this is part of the released 2027 defaults, so another answer would change jobs whose files have not changed.
+ * Improve the warnings in `jobs/shell/` instead.
  */
-import { findMaskedPipeFailure } from './shell-syntax.ts';
 
 const PIPE = /(?<![|>])\|(?!\|)/;
 const READERS = [
@@ -27,7 +29,6 @@ const TESTED_MATCH = new RegExp(
 );
 /** In the rest of the line, or in the next one. */
 const TESTS_STATUS = /^.*(?:&&|\|\|)|^(?:.*\n)?.*\$\?/;
-const IN_NESTED_SHELL = new RegExp(`\\b(?:ba|da|z)?sh -[a-z]{0,9}c ['"][^'"]{0,500}?${PIPE.source}`);
 const DEFINES_FUNCTION = /\w ?\(\)|\bfunction /;
 const EXITS_ON_ERROR = /(?:\bset|^#!)[^;\n]{0,80}?\s(?:-[a-z]{0,9}e|errexit)/;
 
@@ -49,20 +50,6 @@ export function endsWithEarlyReader(command: string): boolean {
     .split(/&&|[;\n](?!$)/)
     .slice(0, -1);
   return !(earlier.some((part) => PIPE.test(part)) && (/&&|\bexit\b/.test(text) || EXITS_ON_ERROR.test(text)));
-}
-
-/** Warns if a failure inside a pipeline would not fail the command, despite `pipefail`. */
-export function hiddenFailureWarning(command: string): string | undefined {
-  const text = joinLines(command);
-  if (IN_NESTED_SHELL.test(text) && !text.includes('pipefail'))
-    return 'pipefail does not reach a pipeline in another shell: start that shell with -o pipefail';
-  if (EXITS_ON_ERROR.test(text) || text.includes('$?')) return undefined;
-  const earlier = withoutQuoted(text)
-    .split(/[;\n](?!$)/)
-    .slice(0, -1);
-  return earlier.some((part) => findMaskedPipeFailure(part) !== undefined && !/\|\||\$\(|\bwhile\b/.test(part))
-    ? 'a later command hides the failure of a pipeline: join the commands with &&, or start with set -e'
-    : undefined;
 }
 
 function joinLines(command: string): string {

@@ -1,0 +1,163 @@
+/** Finds failures that a later statement, or the next pass of a loop, hides. */
+import { counts, type Findings, type Scope } from './findings.ts';
+import { destroys, labelOf, mustAlwaysRun } from './programs.ts';
+import { findProgram, firstWork, isQuestion, type Program, type Step, workOf } from './tree.ts';
+
+const LABELS_MAX = 3;
+const REMEMBER = 'failed=$?';
+const RECALL = ` && (exit \${failed:-0})`;
+
+/** The correction stops at the first failure, unless a later statement must run anyway. */
+export function checkStatements(steps: readonly Step[], outer: Scope, isWholeScript = false): void {
+  const [first, last] = [steps[0], steps.at(-1)];
+  if (first === undefined || last === undefined) return;
+  if (first === last) return outer.check(last, outer);
+  const { findings } = outer;
+  const statements = readStatements(steps, outer, false);
+  const labels = [...new Set(statements.flatMap(({ hidden }) => (hidden ? [labelOf(hidden)] : [])))];
+  const hasHidden = labels.length > 0;
+  if (hasHidden)
+    findings.report('hidden', `a later command hides the failure of ${labels.slice(0, LABELS_MAX).join(' or ')}`);
+  const lastRequired = steps.findLastIndex((step) => findProgram([step], isRequired));
+  const usesErrexit = hasHidden && isWholeScript && lastRequired <= 0 && statements.every(suitsErrexit);
+  if (usesErrexit) findings.insert(first.pos, findings.source.trim().includes('\n') ? 'set -e\n' : 'set -e; ');
+  let remembers = false;
+  for (const [at, { step, scope, hidden }] of statements.entries()) {
+    const isLeadingCd: boolean = step.type === 'program' && step.name === 'cd' && !remembers;
+    const mayExit: boolean = outer.mayExit && (at >= lastRequired || isLeadingCd);
+    const isSkipped = remembers && findProgram([step], destroys) && !findProgram([step], isRequired);
+    if (isSkipped) findings.insert(step.pos, `if [ -z "\${failed-}" ]; then `);
+    outer.check(step, { ...scope, mayExit });
+    if (isSkipped) findings.insert(step.end, '; fi');
+    if (!hidden || usesErrexit) continue;
+    findings.insert(step.end, mayExit ? ' || exit' : ` || ${REMEMBER}`);
+    remembers ||= !mayExit;
+  }
+  if (remembers) recall(findings, steps, last.end);
+}
+
+/** The correction skips the rest of a failed pass, and fails the loop after its last pass. */
+export function checkLoop(loop: Step, steps: readonly Step[], outer: Scope): void {
+  const { findings } = outer;
+  const statements = readStatements(steps, { ...outer, mayExit: false }, true);
+  const work = statements.find(({ hidden }) => hidden)?.hidden;
+  const lastRequired = steps.findLastIndex((step) => findProgram([step], isRequired));
+  if (work) findings.report('hidden', `the loop continues after a failure of ${labelOf(work)}, and hides it`);
+  if (work) findings.insert(loop.pos, '{ ');
+  for (const [at, { step, scope, hidden }] of statements.entries()) {
+    outer.check(step, scope);
+    const skipsRest = at >= lastRequired && at < steps.length - 1;
+    if (hidden) findings.insert(step.end, skipsRest ? ` || { ${REMEMBER}; continue; }` : ` || ${REMEMBER}`);
+  }
+  if (!work) return;
+  recall(findings, steps, loop.end);
+  findings.insert(loop.end, '; }');
+}
+
+/** Applies the arguments of `set`, or the flags of a shell. */
+export function withOptions(scope: Scope, flags: readonly string[]): Scope {
+  let { hasPipefail, errexit } = scope;
+  for (const [at, flag] of flags.entries()) {
+    if (flag === '--') break;
+    const isOn = (/^[-+]/.test(flag) ? flag : (flags[at - 1] ?? '')).startsWith('-');
+    if (flag === 'pipefail') hasPipefail = isOn;
+    if (flag === 'errexit' || /^[-+][a-zA-Z]*e/.test(flag)) errexit = isOn ? 'on' : 'declined';
+  }
+  return { ...scope, hasPipefail, errexit };
+}
+
+interface Statement {
+  readonly step: Step;
+  readonly scope: Scope;
+  /** The program whose failure is lost. */
+  readonly hidden?: Program;
+}
+
+function readStatements(steps: readonly Step[], outer: Scope, isLoop: boolean): readonly Statement[] {
+  let current = outer;
+  return steps.map((step, at): Statement => {
+    if (step.type === 'program' && step.name === 'set') current = withOptions(current, step.args);
+    if (step.type === 'program' && step.name === 'trap' && step.args.includes('ERR'))
+      current = { ...current, errexit: 'on' };
+    const next = steps[at + 1];
+    if (next === undefined && !isLoop) return { step, scope: current };
+    const scope = { ...current, accepted: [] };
+    const stops = scope.errexit === 'on' && !scope.ignoresErrexit;
+    if (stops && step.type !== 'chain') return { step, scope: { ...scope, status: 'counts' } };
+    if (next !== undefined && examines(next, step, scope.findings))
+      return { step, scope: { ...scope, status: 'tested' } };
+    const isDeliberate = scope.errexit === 'declined' || (next?.type === 'program' && next.name === 'true');
+    const hidden = counts(scope) && !isDeliberate ? lostWork(step, stops) : undefined;
+    if (hidden === undefined) return { step, scope: { ...scope, status: 'ignored' } };
+    // A suffix would change the status that the next command prints.
+    if (next !== undefined && readsStatus(next, scope.findings)) scope.findings.isCorrectable = false;
+    return { step, hidden, scope: { ...scope, status: 'corrected', ignoresErrexit: true } };
+  });
+}
+
+function lostWork(step: Step, hasErrexit: boolean): Program | undefined {
+  const work = workOf(step);
+  // `rm old; …` and `mkdir dir; …` are expected to fail at times.
+  if (work === undefined || (work === step && ['rm', 'rmdir', 'mkdir'].includes(work.name))) return undefined;
+  if (step.type !== 'chain') return work;
+  const last = step.steps.at(-1) ?? step;
+  if (findProgram([last], ({ role }) => role === 'jump')) return undefined;
+  // `check && up=1` is a condition.
+  if (last.type === 'program' && last.words.length === 0) return undefined;
+  // `cd app || cd /` has its fallback.
+  if (step.operators.includes('||') && (hasErrexit || work.name === 'cd')) return undefined;
+  return hasErrexit ? firstWork(step.steps.slice(0, -1).filter((part) => !isQuestion(part))) : work;
+}
+
+/** Whether `next` acts on the status of `step`, or on the value that it assigned. */
+function examines(next: Step, step: Step, findings: Findings): boolean {
+  const onlyPrints = next.type === 'program' && ['echo', 'printf', 'logger', 'curl'].includes(next.name);
+  if (readsStatus(next, findings)) return !onlyPrints;
+  if (next.type === 'program') return next.name === 'exit' && next.args.length === 0;
+  if (step.type !== 'block' || step.kind !== 'assignment') return false;
+  return (next.type === 'block' && next.kind === 'branch') || findProgram([next], () => true)?.role === 'test';
+}
+
+/** Only the first program of a statement sees the previous status. */
+function readsStatus(step: Step, findings: Findings): boolean {
+  const { end } = findProgram([step], () => true) ?? step;
+  return /\$\{?(?:\?|PIPESTATUS)/.test(findings.textOf({ pos: step.pos, end }));
+}
+
+function isRequired(program: Program): boolean {
+  return program.role !== 'harmless' && mustAlwaysRun(program);
+}
+
+/** Whether `set -e` has the same effect as `|| exit` after each hidden failure. */
+function suitsErrexit({ step, scope, hidden }: Statement): boolean {
+  const parts =
+    step.type === 'pipeline'
+      ? step.steps
+      : step.type === 'block' && step.kind === 'assignment'
+        ? step.bodies.flat()
+        : [step];
+  if (!parts.every((part) => part.type === 'program' && !['.', 'source', 'eval', 'wait'].includes(part.name)))
+    return false;
+  return (
+    hidden !== undefined ||
+    counts(scope) ||
+    (parts.length === 1 && !findProgram(parts, ({ role }) => role !== 'harmless'))
+  );
+}
+
+function recall(findings: Findings, steps: readonly Step[], pos: number): void {
+  const last = steps.at(-1);
+  const leaves = findProgram(
+    steps,
+    ({ name, args, words }) => (name === 'exit' && args[0] === '0') || words[0]?.text === 'exec',
+  );
+  const isNameTaken = /failed=|\$\{?failed/.test(findings.source);
+  if (
+    leaves ||
+    isNameTaken ||
+    (last?.type === 'block' && last.kind === 'background') ||
+    (last?.type === 'program' && last.role === 'jump')
+  )
+    findings.isCorrectable = false;
+  findings.insert(pos, RECALL);
+}
