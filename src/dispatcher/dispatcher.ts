@@ -37,6 +37,7 @@ import { add, chunks, EXECUTES_PER_MESSAGE, PendingFinishes } from './batches.ts
 import { BurstResults } from './burst-results.ts';
 import { DiskShortages } from './disk-shortages.ts';
 import { LeaderLease } from './failure-detector.ts';
+import { withListedExitCodes } from './listed-exit-codes.ts';
 import { abandonedFinish, Orders, rowsOf } from './orders.ts';
 import { Outgoing } from './outgoing.ts';
 import { raiseLevel } from './raise-level.ts';
@@ -225,7 +226,12 @@ export class Dispatcher implements Dispatching<FromNode> {
       case 'packed-finish':
       case 'finish':
         this.#sessions.heard(node);
-        this.#results.take(node, this.#admission.admitFinishes(message.finishes.map(unpackFinish)));
+        this.#results.take(
+          node,
+          this.#admission
+            .admitFinishes(message.finishes.map(unpackFinish))
+            .map((finish) => withListedExitCodes(this.#options.state, finish)),
+        );
         return this.#flushSoon();
     }
   }

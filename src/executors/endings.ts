@@ -24,6 +24,8 @@ export const MEMORY_STOP: Stop = {
   signal: null,
 };
 
+export const PROCESS_STOP: Stop = { outcome: 'failed', reason: 'process limit' };
+
 /** The node stalled, and another node may be running the work by now. */
 export const NODE_STALLED_STOP: Stop = {
   outcome: 'cancelled',

@@ -9,6 +9,7 @@ export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
   ['anchored-intervals', { schedule: ANCHORED }],
   ['approvals', { schedule: '', parent_job: 'nightly', approve_within: '1h0m0s' }],
   ['attention-notifications', { notify: { on: ['attention'] } }],
+  ['exit-codes', { executor_config: { command: 'true', shell: 'true', success_exit_codes: '24' } }],
   ['incidents', { notify: { on: ['problem'] } }],
   ['job-defaults', { defaults: 2027, owner_email: 'ann@example.org' }],
   ['nats-streams', { nats_stream: 'ORDERS' }],

@@ -8,6 +8,7 @@ import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import { type Job, type Json, shortJob } from '../../jobs/job.ts';
+import { exitCodeOptionIn } from '../../jobs/options/exit-code-lists.ts';
 import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
@@ -88,6 +89,8 @@ export async function prepareJob(
     await requireFeatureLevel(context, "'problem' or 'resolved' in notify.on", levelOf('incidents'));
   if (job.executor === 'http' && /\dxx/i.test(String(job.executorConfig?.['expectCode'])))
     await requireFeatureLevel(context, 'a status class in expectCode', levelOf('job-defaults'));
+  const exitCodeOption = job.executor === 'shell' ? exitCodeOptionIn(job.executorConfig) : undefined;
+  if (exitCodeOption !== undefined) await requireFeatureLevel(context, exitCodeOption, levelOf('exit-codes'));
   // Another server may just have stored the receiver.
   if (channelWarnings(job, messages).length > 0) await messages.load().catch(() => {});
   else if (job.ownerEmail !== '') await messages.load(backend.tokens.recordsIndex()).catch(() => {});

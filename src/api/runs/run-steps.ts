@@ -1,6 +1,7 @@
 /** Describes the history of a run as a list of timestamped steps, for the `why` operation. */
 
 import { byCallerSuffix } from '../../jobs/caller.ts';
+import { noRetrySuffix } from '../../jobs/options/exit-code-lists.ts';
 import { describeEnding, describeSkippedNodes, WAIT_DESCRIPTIONS } from '../../jobs/runs/describe-outcome.ts';
 import { describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
@@ -71,7 +72,7 @@ function stepsOfExecution(execution: ExecutionView): readonly Step[] {
     reason,
     reason_code: execution.reasonCode,
   });
-  const why = state === 'failed' && how !== state ? how : reason;
+  const why = state === 'failed' && how !== state ? how + noRetrySuffix(reason) : reason;
   return [...steps, { atMs: finishedMs, text: `it ended on ${nodeName}${took}: ${state}${inParentheses(why)}` }];
 }
 

@@ -44,7 +44,7 @@ const JOB: Headings = {
   'Late runs': ['start-within', 'catch-up*'],
   'Nodes and concurrency': ['tag', 'targets', 'concurrency', 'limit', 'release-limits'],
   'Timeouts and resources': ['timeout', 'grace', 'lease', 'memory', 'processes'],
-  Failures: ['retries', 'retry', 'on-lost', 'pause-after'],
+  Failures: ['success-exit-codes', 'retries', 'retry', 'no-retry-exit-codes', 'on-lost', 'pause-after'],
   Queue: ['delay', 'key*', 'priority*', 'max-backlog', 'on-pause'],
   Workflow: ['after*', 'approv*', 'parent-job'],
   'Webhooks and NATS': ['webhook-*', 'nats-subjects', 'nats-stream', 'nats-encoding', 'gather*'],

@@ -5,8 +5,9 @@ import type { Timer } from '../../base/clock.ts';
 import { jobUsers } from '../../base/process/system-job-users.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { Mask } from '../../base/text/mask.ts';
+import { listedSuccess, withListedRetry } from '../../jobs/options/exit-code-lists.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
-import { endingOf, failedEnding, MEMORY_STOP, type Stop, timeLimitStop } from '../endings.ts';
+import { endingOf, failedEnding, MEMORY_STOP, PROCESS_STOP, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, OutputHolder } from '../executor.ts';
 import type { ChildWork, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
 import { lookUpGid } from '../hosts/system-environment.ts';
@@ -184,7 +185,7 @@ export class ChildRun implements LaunchListener {
     this.#pollProgress();
     const members = this.#processes.membersIn(processes);
     const { processesMax, memoryBytesMax } = this.#options.command;
-    this.#limit(members.length, processesMax, { outcome: 'failed', reason: 'process limit' });
+    this.#limit(members.length, processesMax, PROCESS_STOP);
     if (memoryBytesMax !== null) this.#limit(memoryBytesOf(members, memoryBytesMax), memoryBytesMax, MEMORY_STOP);
     if (!this.#isTerminating) return;
     this.#survivors = this.#processes.allIn(processes);
@@ -354,15 +355,20 @@ export class ChildRun implements LaunchListener {
     const { kernelKills, killsBefore } = this.#options;
     const isKilled = exitCode === 137 || signalName === 'SIGKILL';
     if (isKilled && this.#stop === null && kernelKills() > killsBefore) this.#stop = OUT_OF_MEMORY;
-    const hasSucceeded = this.#stop === null && exitCode === 0;
+    const listed = listedSuccess(this.#options.command, exitCode);
+    const hasSucceeded = this.#stop === null && (exitCode === 0 || listed !== '');
     const outcome = hasSucceeded ? 'succeeded' : 'failed';
     const reason = hasSucceeded
-      ? this.#leftRunning && `left running: ${this.#leftRunning}`
+      ? [listed, this.#leftRunning && `left running: ${this.#leftRunning}`].filter(Boolean).join('; ')
       : describeExit(exitCode, signalName);
     const reported = this.#messages?.end(hasSucceeded) ?? this.#reported(hasSucceeded);
     const code = hasSucceeded || reported.reason ? {} : { reasonCode: 'exit-status' as const };
     const how = { outcome, ...code, ...reported, reason: reported.reason || reason } as const;
-    const end = { exitCode, signal: signalName, ...(this.#stop ?? how) };
+    const end = {
+      exitCode,
+      signal: signalName,
+      ...(this.#stop ?? withListedRetry(how, this.#options.command, exitCode)),
+    };
     const ending = endingOf(this.output.end(), end, this.#mask);
     this.output.close(() => this.#options.ended(ending));
   }

@@ -34,5 +34,9 @@ export const SHELL = executorKind({
         '`user` or `user:group` that the command runs as, with the groups, HOME, USER, LOGNAME and SHELL of that user; the node must list it in `su-users`, or run as root without `job-user`',
     }),
     payload: base64({ meaning: "the command's standard input" }),
+    success_exit_codes: text({
+      meaning: '[exit codes](jobs.md#exit-codes) that count as success in addition to 0, such as `24` or `1,64-78`',
+    }),
+    no_retry_exit_codes: text({ meaning: 'exit codes that fail the run without a retry, such as `2,64-78`' }),
   },
 });

@@ -45,9 +45,14 @@ function optionOf(value: Json, path: string): Json {
   if (typeof value === 'string' || path === 'executor_config.input') return value;
   if (value === null) return '';
   if (path === 'executor_config.env') return variablesText(value);
-  if (path === 'executor_config.expectCode' && Array.isArray(value)) return value.join();
+  if (CODE_LISTS.has(path) && Array.isArray(value)) return value.join();
   return typeof value !== 'object' || WRITTEN_AS_JSON.has(path) ? JSON.stringify(value) : value;
 }
+
+/** Options that also accept a list, which is stored with commas. */
+const CODE_LISTS: ReadonlySet<string> = new Set(
+  ['expectCode', 'success_exit_codes', 'no_retry_exit_codes'].map((option) => `executor_config.${option}`),
+);
 
 /** Options that also accept a list or an object, which is stored as JSON text. */
 const WRITTEN_AS_JSON: ReadonlySet<string> = new Set(

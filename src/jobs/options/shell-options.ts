@@ -4,6 +4,7 @@ import { JOB_DEFAULTS } from '../job-fields.ts';
 import { parseWholeNumber } from '../values/scalars.ts';
 import { parseSize } from '../values/size.ts';
 import { readVariables, VARIABLE_NAME_SYNTAX, type Variables } from '../values/variables.ts';
+import { type ExitCodeLists, readExitCodes } from './exit-code-lists.ts';
 import { base64Digits } from './option.ts';
 import {
   BOOLEAN_SYNTAX,
@@ -19,7 +20,7 @@ import { endsWithEarlyReader, suitsPipefail } from './pipelines.ts';
 import { findMaskedPipeFailure, isShell, readShebang } from './shell-syntax.ts';
 import { splitWords } from './split-words.ts';
 
-export interface ShellOptions {
+export interface ShellOptions extends ExitCodeLists {
   readonly words: readonly [string, ...string[]];
   /** The interpreter from the command's shebang line, or null. Even with one, `words` passes the script to a shell. */
   readonly interpreter: readonly string[] | null;
@@ -66,6 +67,7 @@ export function readShellOptions(config: ExecutorConfig): OptionsRead<ShellOptio
     processesMax,
     user,
     payload,
+    ...readExitCodes(reader),
   });
 }
 

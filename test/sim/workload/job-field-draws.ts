@@ -36,6 +36,11 @@ interface NotDrawn {
 
 const DISPLAY_ONLY: NotDrawn = { reason: 'only shown to users' };
 const PROCESS_ONLY: NotDrawn = { reason: 'only a real executor acts on it, and simulated attempts start no process' };
+/** A simulated attempt fails with 1 and ignores the lists, like an older agent, so the leader applies them. */
+const EXIT_CODE_LISTS: readonly Record<string, string>[] = [
+  { success_exit_codes: '1' },
+  { no_retry_exit_codes: '1-3' },
+];
 const SUBJECT_LISTS = [['orders.created'], ['orders.*'], ['orders.*', 'orders.>'], ['orders.paid', 'mail.>']] as const;
 
 const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDraw<Job[Field]> | NotDrawn } = {
@@ -48,7 +53,11 @@ const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDr
   streams: PROCESS_ONLY,
   background: PROCESS_ONLY,
   // The API rejects an event's payload if the job has no command.
-  executorConfig: { share: 1, draw: ({ job }) => (job.executor === 'shell' ? { command: 'true' } : null) },
+  executorConfig: {
+    share: 1,
+    draw: ({ job, random }) =>
+      job.executor === 'shell' ? { command: 'true', ...(chance(random, 0.1) && pick(random, EXIT_CODE_LISTS)) } : null,
+  },
   env: { share: 0.1, draw: ({ job }) => (job.executor === 'shell' ? { REGION: 'north' } : null) },
   graceMs: { share: 0.2, draw: ({ random }) => randomInteger(random, 0, 10_000) },
   keepOutputBytes: { share: 0.1, draw: ({ random }) => pick(random, [0, 100]) },

@@ -1,6 +1,7 @@
 /** The flags that `job add`, `update` and `copy` share, and how they change a job's definition. */
 import { type Command, Option } from 'commander';
 import { mergeFields } from '../../../api/queues/queue-document.ts';
+import { definedFields } from '../../../base/defined-fields.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { withoutImplied } from '../../../jobs/defaults.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
@@ -18,6 +19,8 @@ export interface EditFlags extends ClientFlags, JobFlags {
   readonly body?: string;
   readonly expectCode?: string;
   readonly expectBody?: string;
+  readonly successExitCodes?: string;
+  readonly noRetryExitCodes?: string;
   readonly reset?: readonly string[];
 }
 
@@ -36,7 +39,12 @@ export function addEditOptions(command: Command): Command {
     option.description += ` (--no-${option.name()} turns it off)`;
     command.addOption(new Option(`--no-${option.name()}`).hideHelp());
   }
+  const noRetry = new Option('--no-retry-exit-codes <codes>', 'exit codes that are not retried, such as 2,64-78');
+  // Commander would take it for the negation of a boolean flag.
+  noRetry.negate = false;
   return command
+    .option('--success-exit-codes <codes>', 'exit codes that count as success in addition to 0, such as 24')
+    .addOption(noRetry)
     .option('--http-url <url>', 'the URL that an HTTP job requests; --url is the address of a Carillon server')
     .option('--method <method>', 'HTTP method (default for a new job: GET, or POST with --body)')
     .option('--header <header>', "request header, as 'Name: value' (repeatable; Name- removes a header)", collect)
@@ -62,10 +70,15 @@ export function readEdit(flags: EditFlags): Edit {
   }
   const http = JSON.parse(JSON.stringify({ url, method, body, expectCode, expectBody })) as JsonMap;
   const isHttp = Object.keys(http).length + headers.length > 0;
-  if (isHttp && 'command' in fields)
-    throw new CodedError('invalid', '--command cannot be used with the options of an HTTP job');
-  const options = { ...optionsOf(fields), ...http };
-  if (isHttp || 'executor_config' in fields)
+  const codes = definedFields({
+    success_exit_codes: flags.successExitCodes,
+    no_retry_exit_codes: flags.noRetryExitCodes,
+  });
+  const shellFlag = 'command' in fields ? 'command' : Object.keys(codes)[0]?.replaceAll('_', '-');
+  if (isHttp && shellFlag !== undefined)
+    throw new CodedError('invalid', `--${shellFlag} cannot be used with the options of an HTTP job`);
+  const options = { ...optionsOf(fields), ...http, ...codes };
+  if (isHttp || Object.keys(codes).length > 0 || 'executor_config' in fields)
     fields['executor_config'] = 'input' in options ? { [WRITTEN_INPUT]: null, ...options } : options;
   for (const word of new Set(reset)) {
     const field = fieldNamed(word);
@@ -74,7 +87,7 @@ export function readEdit(flags: EditFlags): Edit {
     if (field in fields) throw new CodedError('invalid', `--reset ${word}: another option sets this field`);
     fields[field] = null;
   }
-  return { fields, headers, executor: isHttp ? 'http' : 'command' in fields ? 'shell' : undefined };
+  return { fields, headers, executor: isHttp ? 'http' : shellFlag === undefined ? undefined : 'shell' };
 }
 
 /** Throws if an entry to remove, as in `--tag zone-`, is in none of the jobs: it is probably a typo. */

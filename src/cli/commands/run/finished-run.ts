@@ -1,6 +1,8 @@
 /** Prints the output, result and outcome of a finished run. */
+
 import { type JsonOut, writeJson } from '../../../api/json.ts';
 import { type Ended, endingLine, withoutEndingLine } from '../../../api/runs/output-text.ts';
+import { noRetrySuffix } from '../../../jobs/options/exit-code-lists.ts';
 import { reasonCodeOf } from '../../../jobs/runs/reason-code.ts';
 import { type EndedExecution, lastAttempts } from '../../exit-codes.ts';
 import { outputText } from '../common/output.ts';
@@ -57,7 +59,7 @@ export function endText(execution: AttemptEnd): string {
   const which = attempt > 1 ? ` (attempt ${attempt})` : '';
   // Omit a reason that only repeats the exit code or signal.
   const reasonCode = reasonCodeOf({ outcome, reason, reasonCode: execution.reason_code });
-  const why = reason === '' || reasonCode === 'exit-status' ? '' : `: ${reason}`;
+  const why = reason === '' || reasonCode === 'exit-status' ? noRetrySuffix(reason) : `: ${reason}`;
   return `${node}: ${cellText(outcome)}${code}${signalled}${which}${why}\n`;
 }
 

@@ -1,0 +1,31 @@
+/**
+ * Applies a shell job's exit code lists to a failure that an older build reports, which ignores them. The node's version
+ * does not identify such a result, because its shell host or outbox may be from before an upgrade.
+ */
+import { PROCESS_STOP } from '../executors/endings.ts';
+import type { Finish } from '../jobs/execution.ts';
+import { uidOfExecution } from '../jobs/ids.ts';
+import { exitCodeOptionIn, listedSuccess, readExitCodes, withListedRetry } from '../jobs/options/exit-code-lists.ts';
+import { OptionReader } from '../jobs/options/option-reader.ts';
+import { withReasonCode } from '../jobs/runs/reason-code.ts';
+import { jobRow } from '../scheduler/state/core/apply-context.ts';
+import type { State } from '../scheduler/state/core/state.ts';
+
+export function withListedExitCodes(state: State, finish: Finish): Finish {
+  if (finish.outcome !== 'failed' || !finish.exitCode) return finish;
+  const uid = uidOfExecution(finish.execution);
+  const job = uid === undefined ? undefined : jobRow(state, uid)?.job;
+  if (job?.executor !== 'shell' || exitCodeOptionIn(job.executorConfig) === undefined) return finish;
+  const failure = withReasonCode(finish);
+  if (wasTerminated(failure)) return finish;
+  const lists = readExitCodes(new OptionReader('shell', job.executorConfig ?? {}));
+  const reason = listedSuccess(lists, finish.exitCode);
+  if (reason === '') return withListedRetry(failure, lists, finish.exitCode);
+  const { retryInMs: _retry, ...rest } = finish;
+  return { ...rest, outcome: 'succeeded', reason, reasonCode: 'other' };
+}
+
+/** A command that Carillon terminates has failed, whatever its signal handler exits with. */
+function wasTerminated({ reason, reasonCode = 'other' }: Finish): boolean {
+  return reasonCode === 'other' ? reason === PROCESS_STOP.reason : reasonCode !== 'exit-status';
+}
