@@ -128,7 +128,10 @@ function executorOptions(document: Document): readonly Option[] {
     .filter((key) => !Object.hasOwn(table, key))
     .map((key) => [key, text({ meaning: `the executor option ${key}` })] as const);
   const isBodyless = /^(GET|HEAD)$/i.test(String(config['method']));
-  return [...Object.entries(table), ...unknown].map(([key, { form, type, meaning, standard = '', isCommandLine }]) => ({
+  // The `command` shorthand always uses a shell.
+  const isShorthand = optionPath(document, 'command') === 'command';
+  const known = Object.entries(table).filter(([key]) => !(key === 'shell' && isShorthand) || key in config);
+  return [...known, ...unknown].map(([key, { form, type, meaning, standard = '', isCommandLine }]) => ({
     path: optionPath(document, key),
     executorKey: key,
     label: form?.label ?? labelOf(`executor_config.${key}`),

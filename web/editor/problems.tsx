@@ -35,7 +35,7 @@ export function Problems({ check, hasNameField, isReadOnly }: ProblemsProps): Re
         ))}
       {answer?.warnings.map((warning) => (
         <p key={warning} className="warning">
-          {warning === advice?.warning ? advice.problems.join('; ') : warning}. <ManualLink warning={warning} />
+          {warning === advice?.warning ? advice.problems.join('; ') : warning} <ManualLink warning={warning} />
         </p>
       ))}
       {corrections.map(({ action, preview, path, value }) => (

@@ -52,10 +52,8 @@ export function Summary({ check }: { readonly check: JobCheck }): ReactNode {
 function NextTimes({ timing, document }: { readonly timing: Check; readonly document: Document }): ReactNode {
   const { zone, schedule, exists } = timing;
   const nowMs = useNow();
-  const times = timing.times
-    .map(({ utc }) => utc)
-    .filter((at) => Date.parse(at) > nowMs)
-    .slice(0, TIMES_MAX);
+  const times = timing.times.filter(({ utc }) => Date.parse(utc) > nowMs).slice(0, TIMES_MAX);
+  const precision = precisionOf(times.map(({ utc }) => utc));
   const meaning = timing.meaning.replace(/\d{4}-\S+Z/, (at) => formatTime(at, zone)).slice(0, 200);
   const startsOnSave = /^\s*@every(?!.*\sfrom\s)/i.test(schedule) && !exists;
   return (
@@ -70,9 +68,9 @@ function NextTimes({ timing, document }: { readonly timing: Check; readonly docu
         <p className="soft">The first run starts one interval after you save the job.</p>
       ) : (
         <ul aria-label="Next runs">
-          {times.map((at) => (
+          {times.map(({ utc: at, skipped }) => (
             <li key={at}>
-              <time dateTime={at}>{formatTime(at, zone, precisionOf(times))}</time> <span>{fromNow(at, nowMs)}</span>
+              <time dateTime={at}>{formatTime(at, zone, precision)}</time> <span>{skipped ? `skipped: ${skipped}` : fromNow(at, nowMs)}</span>
             </li>
           ))}
         </ul>

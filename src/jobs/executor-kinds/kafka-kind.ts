@@ -34,7 +34,7 @@ const options = {
       },
     ),
   ),
-  key: text({ meaning: 'the message key; messages with the same key stay in order', form: { label: 'Key' } }),
+  key: text({ meaning: 'the message key; messages with the same key stay in order', form: { label: 'Message key' } }),
   message: text({ meaning: 'the message', form: { label: 'Message', lines: 2 } }),
   tlsEnable: booleanOption({ meaning: 'whether the connection uses TLS' }),
   tlsInsecureSkipVerify: booleanOption({ meaning: "skip verification of the brokers' certificates" }),

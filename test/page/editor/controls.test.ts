@@ -96,7 +96,7 @@ test('rows with the same name, and a schedule without a day, are explained and n
   await click(tab, 'Save');
   await tab.getByText('a is set more than once').waitFor();
   await click(tab, 'Labels: remove row 1');
-  await click(tab, 'Monday');
+  await click(tab, 'Mon');
   await click(tab, 'Save');
   await tab.getByText('is not a complete schedule').waitFor();
 
@@ -124,6 +124,13 @@ test('the summary says that no node matches and that nobody can be notified', as
   await tab.keyboard.press('Enter');
 
   assert.match(await summaryOf(tab), /No node can run it now.*Nobody is notified.dana@\S+ no mail serverann@\S+ no mail serveropps no such receiver/);
+});
+
+test('the summary of a paused job says that its next times are skipped', async () => {
+  await node.call('PUT', '/v1/jobs/resting', { body: { schedule: '@daily', command: 'true' } });
+  await node.call('POST', '/v1/jobs/resting/pause');
+
+  assert.match(await summaryOf(await openTab('jobs/resting/edit')), /00:00 skipped: paused/);
 });
 
 test('YAML edits the form, and invalid YAML blocks saving and survives a reload', async () => {

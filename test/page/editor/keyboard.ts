@@ -4,7 +4,7 @@ import type { Tab } from '../browser.ts';
 
 const TABS_MAX = 80;
 
-/** Tabs to the control with this name. Each input is text, or a key such as `{Enter}`. */
+/** Tabs to the last control with this name. Each input is text, or a key such as `{Enter}`. */
 export async function operate(tab: Tab, name: string, ...inputs: readonly string[]): Promise<void> {
   await tabTo(tab, name);
   for (const input of inputs) {
@@ -18,7 +18,7 @@ export async function operate(tab: Tab, name: string, ...inputs: readonly string
 async function tabTo(tab: Tab, name: string): Promise<void> {
   for (let presses = 0; presses < TABS_MAX; presses += 1) {
     const key = await tab.evaluate(`(() => {
-      const target = [...document.querySelectorAll('main :is(input, textarea, select, button)')].find(
+      const target = [...document.querySelectorAll('main :is(input, textarea, select, button)')].findLast(
         (one) => (one.ariaLabel ?? (one.labels[0] ?? one).textContent) === ${JSON.stringify(name)});
       if (target === document.activeElement) return null;
       return target.compareDocumentPosition(document.activeElement) & Node.DOCUMENT_POSITION_FOLLOWING ? 'Shift+Tab' : 'Tab';

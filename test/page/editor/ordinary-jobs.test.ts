@@ -125,7 +125,7 @@ test('a job that hangs times out, and the address in Notify gets an email', asyn
 
 test('a backup runs on the chosen days, in another time zone', async () => {
   await begin('Weekend backup', 'echo saved');
-  for (const day of ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday']) await use(day, '{Space}');
+  for (const day of ['Mon', 'Tue', 'Wed', 'Thu', 'Fri']) await use(day, '{Space}');
   await use('Time 1', '0430');
   await use('Time zone', 'new york', '{Enter}');
 
@@ -164,7 +164,7 @@ test('a job runs after the chosen parent', async () => {
   await tab.getByRole('option', { name: 'extract' }).waitFor();
   await tab.keyboard.press('Enter');
 
-  await review(/After extract/);
+  await review(/After each success of extract/);
   await save();
   await node.call('POST', '/v1/jobs/extract/run');
 

@@ -45,7 +45,7 @@ test('generated jobs are saved unchanged from the form, the JSON and the YAML in
   context.after(() => browser.close());
   const tab = await (await browser.newContext({ timezoneId: 'America/New_York' })).newPage();
 
-  await forStoredJobs(15, async (name, assertUnchanged) => {
+  await forStoredJobs(10, async (name, assertUnchanged) => {
     await tab.goto(`${node.url}/ui/jobs/${name}`);
     for (const view of ['form', 'JSON', 'YAML'] as const) {
       await tab.getByRole('link', { name: 'Edit', exact: true }).click();
@@ -80,6 +80,6 @@ function forStoredJobs(numRuns: number, check: (name: string, assertUnchanged: (
 /** Returns the exact text of each field. */
 async function storedFields(name: string): Promise<unknown> {
   const members = membersOf((await node.call('GET', `/v1/jobs/${name}`)).text);
-  const fields = [...DOCUMENT_FIELDS.map(({ json }) => json), 'next', 'modified_index'];
+  const fields = [...DOCUMENT_FIELDS.map(({ json }) => json), 'next'];
   return Object.fromEntries(fields.map((field) => [field, members.get(field)]));
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../../helpers/slow.ts';
 import { parseSchedule } from '../../../src/jobs/schedule/schedule.ts';
 import { clockTime, EVERY_DAY, MONTH_DAYS, type Pattern, readPattern, writePattern } from '../../../web/editor/schedule/pattern.ts';
 import { SCHEDULE, writePhrase } from '../../../web/editor/schedule/phrases.ts';
@@ -37,7 +37,7 @@ test('the controls do not claim a schedule that they cannot express', () => {
   for (const schedule of schedules) assert.equal(readPattern(schedule), undefined, schedule);
 });
 
-test('what the controls write is valid, and reads back as the same controls and phrase', () => {
+test('what the controls write is valid, and reads back as the same controls and phrase', { slow: true }, () => {
   const times = fc.uniqueArray(fc.tuple(fc.nat(23), fc.nat(59)).map((parts) => clockTime(...parts)), { minLength: 1, maxLength: 2 });
   const patterns: Arbitrary<Pattern> = fc.oneof(
     fc.record({ type: fc.constant('days'), days: fc.subarray([...EVERY_DAY], { minLength: 1 }), times }),

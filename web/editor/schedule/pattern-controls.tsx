@@ -75,7 +75,7 @@ function Days({
           <button
             key={name}
             type="button"
-            aria-label={name}
+            title={name}
             aria-pressed={days.includes(at + 1)}
             onClick={() => toggle(at + 1)}
           >
