@@ -242,13 +242,15 @@ const EFFECTS = object(
     timeout_ms: optional(integer('the time limit of an attempt, if the job sets one; 0 for none')),
     recipients: listOf(
       object({
-        name: orNull(text('a receiver or an email address; null for a scoped token, unless the job lists it')),
+        name: orNull(
+          text('a receiver or an email address; null unless the job lists it or the caller is an unscoped operator'),
+        ),
         events: listOf(text(), 'the event types of the problems that it would get'),
         undeliverable: optional(text('why this server could not notify it')),
       }),
       'who would be notified of a problem',
     ),
-    receivers: listOf(text(), 'the receivers that `notify` can list; empty for a scoped token'),
+    receivers: listOf(text(), 'the receivers that `notify` can list; empty unless the caller is an unscoped operator'),
   },
   'JobEffects',
 );

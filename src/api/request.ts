@@ -166,8 +166,8 @@ export interface NotificationPort {
   readonly receivers: () => readonly string[];
   /** The receivers and email addresses that would get this event of the job. */
   readonly recipients: (job: Job, happening: Happening) => readonly string[];
-  /** The caller has a scoped token, so the channels of the servers' rules are not listed for it. */
-  readonly isScoped?: true;
+  /** The caller may not list the channels of the servers' rules: it is scoped, or not an operator. */
+  readonly hidesChannels?: true;
   /** Whether email addresses can be notified, through `mail-host` or a stored receiver with `mail_owners`. */
   readonly hasMail: () => boolean;
   /** Whether this server has a `mail-host`. */

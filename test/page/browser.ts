@@ -40,9 +40,10 @@ type Action =
 
 export interface Tab extends Omit<Locator, 'first' | 'filter' | 'waitFor' | 'textContent' | Action> {
   readonly keyboard: {
- press(key: string): Promise<void>;
- type(text: string): Promise<void>;
- insertText(text: string): Promise<void> };
+    press(key: string): Promise<void>;
+    type(text: string): Promise<void>;
+    insertText(text: string): Promise<void>;
+  };
   goto(url: string): Promise<unknown>;
   reload(): Promise<unknown>;
   url(): string;

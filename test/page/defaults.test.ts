@@ -65,7 +65,7 @@ test('a minimal shell job from the form fails with its pipeline, and has one tar
   assert.ok(await (await addOption(tab, PIPEFAIL)).isChecked());
   await untilPlaceholder(tab, 'Number of nodes', '1');
   for (const [part, value] of Object.entries(DST_RULE))
- assert.equal(await (await addOption(tab, `clock_change.${part}`)).inputValue(), value);
+    assert.equal(await (await addOption(tab, `clock_change.${part}`)).inputValue(), value);
 
   const { defaults, targets, clock_change: rule } = await save(tab, 'dump');
 
@@ -84,13 +84,13 @@ test('a minimal HTTP job from the form fails with status 500, and has one target
 test('an edit keeps explicit values, also through a conflict, and resolves the implied ones again', async () => {
   const values = { Name: 'lenient', Schedule: '30 2 * * *', Command: 'false | cat' };
   const form = await openForm('new', values);
- await (await addOption(form, 'clock_change.missing')).selectOption('skip');
+  await (await addOption(form, 'clock_change.missing')).selectOption('skip');
   await (await addOption(form, PIPEFAIL)).click();
   const created = await save(form, 'lenient');
   assert.equal(await firstOutcome('lenient'), 'success');
 
   const tab = await openForm('jobs/lenient/edit', {});
- await fillRows(tab, 'Node tags', [['role', 'web:2']]);
+  await fillRows(tab, 'Node tags', [['role', 'web:2']]);
   await node.call('POST', '/v1/jobs', { body: { ...created, owner: 'Dana' } });
   await tab.getByRole('button', { name: 'Save', exact: true }).click();
   await tab.getByRole('button', { name: 'Save selection' }).click();
@@ -147,7 +147,7 @@ test('while level 13 is held, the form sets the defaults that it can, and names 
   const held = await startDevNode({ args: ['--hold-feature-level', '13'] });
   context.after(() => held.stop());
   const tab = await openForm('new', { Name: 'bill', Schedule: '@daily', URL: url }, held);
- await tab.getByLabel('Method').selectOption('POST');
+  await tab.getByLabel('Method').selectOption('POST');
 
   const { targets } = await save(tab, 'bill', held);
 

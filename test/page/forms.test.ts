@@ -150,9 +150,9 @@ test('the form loads an existing job, and saving it unchanged preserves every fi
     const tab = await openTab(`jobs/${job.name}/edit`);
     if (job.name === 'full') {
       assert.equal(await tab.getByLabel('Timeout', { exact: true }).inputValue(), '5');
- assert.equal(await tab.getByLabel('Timeout: unit', { exact: true }).inputValue(), 'seconds');
+      assert.equal(await tab.getByLabel('Timeout: unit', { exact: true }).inputValue(), 'seconds');
       assert.equal(await tab.getByLabel('Environment variables: value 1').inputValue(), 'a,b');
-assert.equal(await tab.getByLabel('Environment variables: value 2').inputValue(), 'l1\nl2');
+      assert.equal(await tab.getByLabel('Environment variables: value 2').inputValue(), 'l1\nl2');
       assert.equal(await tab.getByLabel('Starts at', { exact: true }).inputValue(), '2026-12-24T18:00');
       assert.equal(await tab.getByRole('combobox', { name: 'If the previous run' }).inputValue(), 'queue');
     }
@@ -193,7 +193,10 @@ test("times are entered and shown in the job's time zone, not the browser's", as
   const tab = await openTab('new');
   await tab.getByLabel('Schedule', { exact: true }).fill('0 3 * * *');
   await tab.getByLabel('Time zone', { exact: true }).fill('Europe/Berlin');
-  await tab.locator('.next-times').filter({ hasText: /Europe\/Berlin.*03:00/ }).waitFor();
+  await tab
+    .locator('.next-times')
+    .filter({ hasText: /Europe\/Berlin.*03:00/ })
+    .waitFor();
   await fillField(tab, 'Starts at', '2030-07-01T06:00');
   await tab.getByText(/time zone: Europe\/Berlin/).waitFor();
   await fillField(tab, 'Name', 'zoned');

@@ -148,7 +148,7 @@ async function openTab(): Promise<void> {
   });
   tab.on('response', (response) => {
     // The form validates the job while it is still incomplete.
-    const isValidation = response.status() === 400 && response.url().endsWith('/v1/check');
+    const isValidation = response.status() === 400 && response.url().includes('/v1/check');
     if (response.status() >= 400 && !isValidation) errors.push(`status ${response.status()}: ${response.url()}`);
   });
   tab.on('requestfailed', (request) => {

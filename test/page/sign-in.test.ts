@@ -120,8 +120,10 @@ test('a scoped token is offered no action that would affect other jobs', async (
   assert.ok(!(await tab.getByRole('button', { name: 'Drain' }).isVisible()));
 });
 
-test("a scoped token creates a job in its scope, and does not see the names of the cluster's receivers", async () => {
+test("a scoped token creates a job in its scope, and like a viewer does not see the names of the cluster's receivers", async () => {
   await call('PUT', '/v1/receivers/pager', { type: 'slack', url: `${node.url}/unused` });
+  const viewer = await signIn(await createToken('onlooker', 'viewer'), 'jobs/report/edit');
+  assert.match(await summaryOf(viewer.tab), /A receiver of the cluster/);
   const scope = { jobs: 'shop-*', labels: { team: 'shop' }, nodes: { server: 'true' } };
   const { token } = await call('POST', '/v1/tokens/shop', { role: 'operator', ...scope });
   const { tab } = await signIn(String(token), 'new');

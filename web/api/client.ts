@@ -63,8 +63,7 @@ export async function fetchJson<Body>(path: string, request: Request = {}): Prom
 export async function fetchResponse(path: string, request: Request): Promise<Response> {
   const { method = 'GET', body, headers, signal } = request;
   // A check is a POST but writes nothing.
-  if (method === 'GET' || path.startsWith('/v1/check') || path.endsWith('/backfills/check'))
-    return send(path, request);
+  if (method === 'GET' || path.startsWith('/v1/check') || path.endsWith('/backfills/check')) return send(path, request);
   const fingerprint = JSON.stringify([method, path, body, headers]);
   const key = keyOf(path, fingerprint);
   for (let tries = 1; ; tries += 1) {

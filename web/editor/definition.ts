@@ -1,6 +1,6 @@
 /** Converts a stored job to the document that the editor shows, and back, without changing the job. */
 import { membersOf } from '../../src/base/json/json-parts.ts';
-import { RELEASED_DEFAULTS, resolveDefaults, withoutImplied } from '../../src/jobs/defaults.ts';
+import { LATEST_DEFAULTS, RELEASED_DEFAULTS, resolveDefaults, withoutImplied } from '../../src/jobs/defaults.ts';
 import type { JsonMap } from '../../src/jobs/values/field-types.ts';
 import { WRITTEN_INPUT } from '../../src/jobs/values/raw-input.ts';
 import { parseExactly } from '../format/exact-json.ts';
@@ -38,9 +38,12 @@ export function bodyToSave(document: Document, { document: before, inputText }: 
   return JSON.stringify(withValue(parsed, `executor_config.${WRITTEN_INPUT}`, inputText));
 }
 
-/** Returns what the server would store at `path` if that were left empty. `document` must have `defaults`. */
+/** Returns the value that would apply at `path` if that were left empty. `document` must have `defaults`. */
 export function impliedValue(document: Document, path: string, hasDefaultTargets: boolean): unknown {
   if (path === 'defaults') return document['defaults'];
+  if (path === 'executor_config.pipefail') return document['pipefail'] ?? impliedValue(document, 'pipefail', false);
+  if (path === 'executor_config.allow_sigpipe')
+    return document['defaults'] === LATEST_DEFAULTS && impliedValue(document, 'executor_config.pipefail', false);
   const context = { isSupported: true, hasDefaultTargets };
   return valueAt(resolveDefaults(withValue(document, path, undefined) as JsonMap, context).document, path);
 }

@@ -14,7 +14,7 @@ import { FormContext } from './fields.tsx';
 import { NameFields } from './name-fields.tsx';
 import { OptionField } from './option-field.tsx';
 import { searchOptions } from './option-search.ts';
-import { isSet, type Option, optionsOf, type Question } from './options.ts';
+import { isSet, type Option, optionsOf, PARENT_FIELDS, type Question } from './options.ts';
 import { ScheduleFields } from './schedule/schedule-fields.tsx';
 
 interface JobFormProps {
@@ -96,7 +96,7 @@ function useShownOptions(options: readonly Option[]): ShownOptions {
     },
     remove(path) {
       setKept(kept.filter((other) => other !== path));
-      for (const field of path === 'after' ? [path, 'after_any', 'parent_job'] : [path]) change(field, undefined);
+      for (const field of path === 'after' ? PARENT_FIELDS : [path]) change(field, undefined);
     },
   };
 }

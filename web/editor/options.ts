@@ -37,6 +37,9 @@ export const FIXED_FIELDS: readonly string[] = [
   ...['schedule', 'timezone', 'parent_job', 'after_any'],
 ];
 
+/** The option `after` edits all of these. */
+export const PARENT_FIELDS: readonly string[] = ['after', 'after_any', 'parent_job'];
+
 /** Fields that no question matches go under `other`. */
 const QUESTIONS: readonly (readonly [Question, RegExp])[] = [
   ['name', /^(owner|metadata)$/],

@@ -14,6 +14,8 @@ import { describeAttempts, describeEvents, describeNodes, describeTask } from '.
 
 const EXPECTED_STATUS = 'executor_config.expectCode';
 const TIMES_MAX = 3;
+/** With one of these, the first run of an interval may be later, or never. */
+const SHIFTING_FIELDS = ['starts_at', 'expires_at', 'calendars', 'blackout', 'jitter', 'after'];
 
 export function Summary({ check }: { readonly check: JobCheck }): ReactNode {
   const { document, answer, timing, recipients } = check;
@@ -55,7 +57,8 @@ function NextTimes({ timing, document }: { readonly timing: Check; readonly docu
   const times = timing.times.filter(({ utc }) => Date.parse(utc) > nowMs).slice(0, TIMES_MAX);
   const precision = precisionOf(times.map(({ utc }) => utc));
   const meaning = timing.meaning.replace(/\d{4}-\S+Z/, (at) => formatTime(at, zone)).slice(0, 200);
-  const startsOnSave = /^\s*@every(?!.*\sfrom\s)/i.test(schedule) && !exists;
+  const startsOnSave =
+    /^\s*@every(?!.*\sfrom\s)/i.test(schedule) && !exists && !SHIFTING_FIELDS.some((field) => document[field]);
   return (
     <div className="next-times">
       <p role="status">
@@ -70,7 +73,8 @@ function NextTimes({ timing, document }: { readonly timing: Check; readonly docu
         <ul aria-label="Next runs">
           {times.map(({ utc: at, skipped }) => (
             <li key={at}>
-              <time dateTime={at}>{formatTime(at, zone, precision)}</time> <span>{skipped ? `skipped: ${skipped}` : fromNow(at, nowMs)}</span>
+              <time dateTime={at}>{formatTime(at, zone, precision)}</time>{' '}
+              <span>{skipped ? `skipped: ${skipped}` : fromNow(at, nowMs)}</span>
             </li>
           ))}
         </ul>

@@ -51,8 +51,12 @@ export async function authorizeRequest(
   const denial = roleError(rights, operation, request);
   if (denial !== null) throw noted(denial);
   const { token } = rights;
-  if (token === undefined) return { context, call: request };
-  const watched: ApiContext = { ...context, unlessRevoked: (waiting) => unlessRevoked(context, token, waiting) };
+  const hidesChannels = operation.name === 'check' && !isAtLeast(rights.role, OPERATIONS['message-test'].role);
+  const visible: ApiContext = hidesChannels
+    ? { ...context, messages: { ...context.messages, hidesChannels } }
+    : context;
+  if (token === undefined) return { context: visible, call: request };
+  const watched: ApiContext = { ...visible, unlessRevoked: (waiting) => unlessRevoked(context, token, waiting) };
   const { limits } = token.value;
   if (limits === undefined) return { context: watched, call: request };
   const forbid = (what: string, why = `it is for ${describeScope(limits)}`): CodedError =>
@@ -72,7 +76,7 @@ export async function authorizeRequest(
       mayRun: (job, change) => authorizeRun(judging, job, change),
       messages: {
         ...messages,
-        isScoped: true,
+        hidesChannels: true,
         test(job, only) {
           if (job === null) throw forbid('the notification channels of all jobs');
           return messages.test(job, only);

@@ -84,7 +84,12 @@ export const JOB_OPERATIONS = {
     role: 'viewer',
     http: ['POST /v1/check'],
     nats: 'job.check',
-    query: { effects: param(yesOrNo, '`true`: also return where the job would run, who would be notified, and which times a pause skips') },
+    query: {
+      effects: param(
+        yesOrNo,
+        '`true`: also return where the job would run, who would be notified, and which times a pause skips',
+      ),
+    },
     body: JOB_DOCUMENT,
     answer: CHECK,
   },

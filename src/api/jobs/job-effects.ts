@@ -23,7 +23,7 @@ export async function effectsOf({ backend, messages }: ApiContext, job: Job): Pr
     nodes: nodes.slice(0, NODE_NAMES_MAX).map(({ name }) => name),
     ...definedFields({ timeout_ms: timeLimitMs(job) }),
     recipients: problemRecipients(messages, job),
-    receivers: messages.isScoped ? [] : messages.receivers(),
+    receivers: messages.hidesChannels ? [] : messages.receivers(),
   };
 }
 
@@ -34,7 +34,7 @@ function problemRecipients(messages: NotificationPort, job: Job): Effects['recip
       eventsByName.set(name, [...(eventsByName.get(name) ?? []), event]);
   const own = [...(job.notify?.to ?? []), ...findEmailAddresses(job.ownerEmail)];
   return [...eventsByName].map(([name, events]) => ({
-    name: messages.isScoped && !own.includes(name) ? null : name,
+    name: messages.hidesChannels && !own.includes(name) ? null : name,
     events,
     ...definedFields({ undeliverable: whyUndeliverable(messages, name) }),
   }));

@@ -12,23 +12,33 @@ async function effectsOf({ call }: ReturnType<typeof setup>, fields: object): Pr
 
 test('a check lists the nodes that match a job and accept work', async () => {
   const api = setup();
-  const unfit = [{ isAlive: false }, { isDrained: true }, { isDiskFull: true }, { slots: 0 }, { tags: {} }, { executors: [] }] as const;
+  const unfit = [
+    { isAlive: false },
+    { isDrained: true },
+    { isDiskFull: true },
+    { slots: 0 },
+    { tags: {} },
+    { executors: [] },
+  ] as const;
   api.backend.nodeItems = [...unfit, ...Array.from({ length: 12 }, () => ({}))].map((changes, at) => ({
-    ...node,
-    name: `n${at}`,
+    ...node(`id${at}`, `n${at}`),
     tags: { role: 'web' },
     ...changes,
   }));
 
   const effects = await effectsOf(api, { tags: { role: 'web|db:2' }, targets: 3 });
 
-  assert.deepEqual([effects?.targets, effects?.node_count, effects?.nodes.length, effects?.nodes[0]], [2, 12, 10, 'n6']);
+  assert.deepEqual(
+    [effects?.targets, effects?.node_count, effects?.nodes.length, effects?.nodes[0]],
+    [2, 12, 10, 'n6'],
+  );
 });
 
 test('a scoped token sees only the names of the recipients that its job lists', async () => {
   const { messages } = fakeContext(new FakeBackend());
-  const recipients = (_job: unknown, event: string): readonly string[] => (event === 'failed' ? ['ops', 'ann@example.org'] : []);
-  const api = setup({ messages: { ...messages, recipients, isScoped: true } });
+  const recipients = (_job: unknown, event: string): readonly string[] =>
+    event === 'failed' ? ['ops', 'ann@example.org'] : [];
+  const api = setup({ messages: { ...messages, recipients, hidesChannels: true } });
 
   const effects = await effectsOf(api, { owner_email: 'ann@example.org' });
 

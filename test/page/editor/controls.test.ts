@@ -1,10 +1,10 @@
 /** The controls, text views and warnings of the job editor, in a real browser. */
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
-import { type DevNode, startDevNode } from '../../helpers/dev-node.ts';
-import { type Browser, closeTabs, startBrowser, type Tab } from '../browser.ts';
-import { accessibilityViolations } from '../accessibility.ts';
 import { optionsOf } from '../../../web/editor/options.ts';
+import { type DevNode, startDevNode } from '../../helpers/dev-node.ts';
+import { accessibilityViolations } from '../accessibility.ts';
+import { type Browser, closeTabs, startBrowser, type Tab } from '../browser.ts';
 import { addOption, click, documentOf, fillField, fillRows, openText, summaryOf, untilSaved } from './form.ts';
 
 let browser: Browser;
@@ -29,7 +29,9 @@ async function openTab(path: string): Promise<Tab> {
 
 async function openDraft(job: object): Promise<Tab> {
   const tab = await openTab('new');
-  await (await openText(tab, 'JSON')).fill(JSON.stringify({ name: 'draft', schedule: '@manually', defaults: 2027, ...job }));
+  await (await openText(tab, 'JSON')).fill(
+    JSON.stringify({ name: 'draft', schedule: '@manually', defaults: 2027, ...job }),
+  );
   await click(tab, 'Summary');
   return tab;
 }
@@ -40,7 +42,12 @@ test('the form shows the options that are set, fits on two screens, and removes 
 
   const tab = await openTab('jobs/summed/edit');
 
-  for (const [label, value] of Object.entries({ Retries: '3', 'Retry delay': '5', Priority: '4', 'Max backlog': '500' }))
+  for (const [label, value] of Object.entries({
+    Retries: '3',
+    'Retry delay': '5',
+    Priority: '4',
+    'Max backlog': '500',
+  }))
     assert.equal(await tab.getByLabel(label, { exact: true }).inputValue(), value);
   assert(Number(await tab.evaluate('document.body.scrollHeight')) < 1_440);
   assert(!(await tab.getByLabel('Retry factor').isVisible()));
@@ -75,8 +82,14 @@ test('saving focuses the invalid field, also if it is the missing command', asyn
 test('rows keep their values as typed, and pasted lines become rows', async () => {
   const tab = await openTab('new');
 
-  await fillRows(tab, 'Node tags', [[' role ', 'web:1'], ['zone', 'a']]);
-  await fillRows(tab, 'Labels', [['note', 'a, b'], ['url', 'http://host/?a=b']]);
+  await fillRows(tab, 'Node tags', [
+    [' role ', 'web:1'],
+    ['zone', 'a'],
+  ]);
+  await fillRows(tab, 'Labels', [
+    ['note', 'a, b'],
+    ['url', 'http://host/?a=b'],
+  ]);
   await fillRows(tab, 'Shared limits', [['db-prod', '2']]);
   await tab.getByLabel('Command', { exact: true }).fill("A=1,2\nexport B='x y'\n__proto__=3");
   for (const key of ['ControlOrMeta+a', 'ControlOrMeta+x']) await tab.keyboard.press(key);
@@ -92,7 +105,10 @@ test('rows keep their values as typed, and pasted lines become rows', async () =
 test('rows with the same name, and a schedule without a day, are explained and not saved', async () => {
   const tab = await openDraft({ command: 'true', schedule: '0 9 * * 1' });
 
-  await fillRows(tab, 'Labels', [['a', '1'], ['a', '2']]);
+  await fillRows(tab, 'Labels', [
+    ['a', '1'],
+    ['a', '2'],
+  ]);
   await click(tab, 'Save');
   await tab.getByText('a is set more than once').waitFor();
   await click(tab, 'Labels: remove row 1');
@@ -123,7 +139,10 @@ test('the summary says that no node matches and that nobody can be notified', as
   await fillField(tab, 'Notify', 'Ann <ann@example.org>, opps');
   await tab.keyboard.press('Enter');
 
-  assert.match(await summaryOf(tab), /No node can run it now.*Nobody is notified.dana@\S+ no mail serverann@\S+ no mail serveropps no such receiver/);
+  assert.match(
+    await summaryOf(tab),
+    /No node can run it now.*Nobody is notified.dana@\S+ no mail serverann@\S+ no mail serveropps no such receiver/,
+  );
 });
 
 test('the summary of a paused job says that its next times are skipped', async () => {
@@ -131,6 +150,24 @@ test('the summary of a paused job says that its next times are skipped', async (
   await node.call('POST', '/v1/jobs/resting/pause');
 
   assert.match(await summaryOf(await openTab('jobs/resting/edit')), /00:00 skipped: paused/);
+});
+
+test('trying other kinds of schedule, or another interval, and going back restores the schedule and parents', async () => {
+  const tab = await openDraft({ command: 'true', schedule: '@every 6h', after: ['extract'] });
+
+  for (const mode of ['After a job', 'On demand', 'Interval']) await click(tab, mode);
+  for (const hours of ['12', '6']) await fillField(tab, 'Every', hours);
+
+  const { schedule, after } = await documentOf(tab);
+  assert.deepEqual([schedule, after], ['@every 6h', ['extract']]);
+});
+
+test('a switch that the defaults turn on can be turned off', async () => {
+  const tab = await openDraft({ command: 'yes | head' });
+
+  await (await addOption(tab, 'Allow sigpipe')).click();
+
+  assert.deepEqual((await documentOf(tab))['executor_config'], { allow_sigpipe: false });
 });
 
 test('YAML edits the form, and invalid YAML blocks saving and survives a reload', async () => {

@@ -15,11 +15,31 @@ const INPUT = 'exact input';
 const INPUTS = ['12345678901234567890', '{"b":1.0,"2":[1e3,null],"1":{}}', '{"a":1,"a":2}', '"1"', 'false', '[]', '""'];
 
 const task = fc.oneof(
-  fc.record({ command: one('true', 'false | cat', '#!/bin/sh\necho "a" # b\n', ' echo  a '), env: fc.record({ A: text }), pipefail: fc.boolean(), memory: one('64MB', '100000001B') }, { requiredKeys: ['command'] }),
-  executor('shell', { command: one('echo "a b"') }, { shell: one('true', 'false', '1'), env: one('A=1, B=2', '{"A":"1,2"}'), custom: text }),
-  executor('http', { url: one('http://127.0.0.1:1/'), method: one('GET', 'post', 'PURGE') }, {
-    headers: one('["A: b","A: c"]', 'A:b\n\nC: d', '{"A":"b"}', ''), body: text, timeout: one('7', '0'), expectCode: one('2xx', '200', ''), redirectToGet: one('T', 'false'),
-  }),
+  fc.record(
+    {
+      command: one('true', 'false | cat', '#!/bin/sh\necho "a" # b\n', ' echo  a '),
+      env: fc.record({ A: text }),
+      pipefail: fc.boolean(),
+      memory: one('64MB', '100000001B'),
+    },
+    { requiredKeys: ['command'] },
+  ),
+  executor(
+    'shell',
+    { command: one('echo "a b"') },
+    { shell: one('true', 'false', '1'), env: one('A=1, B=2', '{"A":"1,2"}'), custom: text },
+  ),
+  executor(
+    'http',
+    { url: one('http://127.0.0.1:1/'), method: one('GET', 'post', 'PURGE') },
+    {
+      headers: one('["A: b","A: c"]', 'A:b\n\nC: d', '{"A":"b"}', ''),
+      body: text,
+      timeout: one('7', '0'),
+      expectCode: one('2xx', '200', ''),
+      redirectToGet: one('T', 'false'),
+    },
+  ),
   executor('function', { module: one('rows.mjs'), input: one(INPUT) }, {}),
   executor('worker', {}, { input: one(INPUT) }),
   executor('docker', { image: one('alpine') }, { volumes: one('/a:/a,b:/b'), pull: one('NEVER') }),
@@ -27,11 +47,29 @@ const task = fc.oneof(
 
 /** None of these fires, because every job starts in 2098. */
 const trigger = fc.oneof(
-  fc.record({ schedule: one('@manually', '@daily', '@every 90m', '0 9 * * 1-5', '0 30 2 * * 7', 'H H * * mon', '# two\n0 3 * * 1\n0 5 L * *', '@at 2099-01-01T00:00:01+05:45', '@every 14d from 2030-01-04T09:00:00Z') }),
-  one({ parent_job: 'root', schedule: '@daily' }, { after: ['root failed'] }, { after: ['root'], schedule: '@daily' }, { schedule: 'TZ=Asia/Tokyo 0 3 * * *' }),
+  fc.record({
+    schedule: one(
+      '@manually',
+      '@daily',
+      '@every 90m',
+      '0 9 * * 1-5',
+      '0 30 2 * * 7',
+      'H H * * mon',
+      '# two\n0 3 * * 1\n0 5 L * *',
+      '@at 2099-01-01T00:00:01+05:45',
+      '@every 14d from 2030-01-04T09:00:00Z',
+    ),
+  }),
+  one(
+    { parent_job: 'root', schedule: '@daily' },
+    { after: ['root failed'] },
+    { after: ['root'], schedule: '@daily' },
+    { schedule: 'TZ=Asia/Tokyo 0 3 * * *' },
+  ),
 );
 
-const { command, executor_config, schedule, env, pipefail, processes, streams, background, memory, ...general } = FULL_JOB;
+const { command, executor_config, schedule, env, pipefail, processes, streams, background, memory, ...general } =
+  FULL_JOB;
 const options = fc.record(
   {
     ...Object.fromEntries(Object.entries(general).map(([field, value]) => [field, one(value)])),

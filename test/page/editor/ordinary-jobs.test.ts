@@ -26,7 +26,11 @@ let url: string;
 let tab: Tab;
 
 before(async () => {
-  [browser, mail] = await Promise.all([startBrowser(), startMailServer(), once(site.listen(0, '127.0.0.1'), 'listening')]);
+  [browser, mail] = await Promise.all([
+    startBrowser(),
+    startMailServer(),
+    once(site.listen(0, '127.0.0.1'), 'listening'),
+  ]);
   url = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
   const mailFlags = ['--mail-host', '127.0.0.1', '--mail-port', String(mail.port), '--mail-from', 'jobs@example.org'];
   node = await startDevNode({ args: ['--tag', 'role=web', ...mailFlags] });
@@ -173,7 +177,10 @@ test('a job runs after the chosen parent', async () => {
 
 test('a job runs on the nodes with a tag, and not on holidays', async () => {
   await begin('Clear cache', 'echo cleared');
-  for (const [search, ...picks] of [['servers', 'role', 'web'], ['holidays', 'holidays']] as const) {
+  for (const [search, ...picks] of [
+    ['servers', 'role', 'web'],
+    ['holidays', 'holidays'],
+  ] as const) {
     await use('Add an option', search, '{Enter}');
     for (const name of picks) {
       await tab.keyboard.type(name.slice(0, 2));
@@ -208,7 +215,9 @@ async function review(summary: RegExp): Promise<readonly string[]> {
   assert.match(await summaryOf(tab), summary);
   assert.deepEqual(await accessibilityViolations(tab, true), []);
   assert.equal(await tab.evaluate('document.documentElement.scrollWidth'), PHONE.width);
-  return (await tab.evaluate(`[...document.querySelectorAll('.review time')].map((time) => time.dateTime)`)) as string[];
+  return (await tab.evaluate(
+    `[...document.querySelectorAll('.review time')].map((time) => time.dateTime)`,
+  )) as string[];
 }
 
 async function save(): Promise<void> {
@@ -224,6 +233,14 @@ async function saveAndRun(output: RegExp): Promise<void> {
 async function assertNext(job: string, promised: readonly string[], local: RegExp, timeZone = ZONE): Promise<void> {
   const { body } = await node.call('GET', `/v1/jobs/${job}`);
   assert.equal(Date.parse(String(body['next'])), Date.parse(promised.find((at) => Date.parse(at) > Date.now()) ?? ''));
-  const parts = { weekday: 'short', day: 'numeric', month: 'short', year: 'numeric', hour: '2-digit', minute: '2-digit' } as const;
-  for (const at of promised) assert.match(new Date(at).toLocaleString('en-GB', { ...parts, timeZone }).replaceAll(',', ''), local);
+  const parts = {
+    weekday: 'short',
+    day: 'numeric',
+    month: 'short',
+    year: 'numeric',
+    hour: '2-digit',
+    minute: '2-digit',
+  } as const;
+  for (const at of promised)
+    assert.match(new Date(at).toLocaleString('en-GB', { ...parts, timeZone }).replaceAll(',', ''), local);
 }

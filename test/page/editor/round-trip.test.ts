@@ -16,29 +16,16 @@ import { generatedJobs } from './generated-jobs.ts';
 let node: DevNode;
 let jobCount = 0;
 
-before(async () => {
-  node = await startDevNode();
+async function startNode(args: readonly string[]): Promise<void> {
+  node = await startDevNode({ args });
   await node.call('PUT', '/v1/jobs/root', { body: { schedule: '@manually', command: 'true' } });
   for (const calendar of [...FULL_JOB.calendars, ...FULL_JOB.blackout])
     await node.call('PUT', `/v1/calendars/${calendar}`, { body: { closed: ['12-25'] } });
-});
+}
+
+before(() => startNode([]));
 
 after(() => node?.stop());
-
-test('generated jobs survive the conversion to a draft, to JSON or YAML, and back', async () => {
-  await forStoredJobs(200, async (name, assertUnchanged) => {
-    const base = openJob((await node.call('GET', `/v1/jobs/${name}`)).text, false);
-    for (const { read, write } of [JSON_SYNTAX, YAML_SYNTAX]) {
-      const draft = read(write(base.document));
-      assert(draft.type === 'document', JSON.stringify(draft));
-
-      const { status, text } = await node.call('POST', '/v1/jobs', { body: bodyToSave(draft.document, base) });
-
-      assert(status < 300, text);
-      await assertUnchanged();
-    }
-  });
-});
 
 test('generated jobs are saved unchanged from the form, the JSON and the YAML in a browser', async (context) => {
   const browser = await startBrowser();
@@ -51,7 +38,9 @@ test('generated jobs are saved unchanged from the form, the JSON and the YAML in
       await tab.getByRole('link', { name: 'Edit', exact: true }).click();
       await tab.getByLabel('Add an option').waitFor();
       if (view === 'form') {
-        await tab.evaluate(`document.querySelectorAll('.field :is(input, select, textarea)').forEach((one) => one.focus())`);
+        await tab.evaluate(
+          `document.querySelectorAll('.field :is(input, select, textarea)').forEach((one) => one.focus())`,
+        );
       } else {
         // The added line makes the editor parse the text.
         const text = await openText(tab, view);
@@ -66,7 +55,30 @@ test('generated jobs are saved unchanged from the form, the JSON and the YAML in
   });
 });
 
-function forStoredJobs(numRuns: number, check: (name: string, assertUnchanged: () => Promise<void>) => Promise<void>): Promise<void> {
+for (const hasDefaultTargets of [false, true])
+  test(`generated jobs survive the conversion to JSON or YAML and back, ${hasDefaultTargets ? 'with' : 'without'} default-targets`, async () => {
+    if (hasDefaultTargets) {
+      await node.stop();
+      await startNode(['--default-targets', '2']);
+    }
+    await forStoredJobs(120, async (name, assertUnchanged) => {
+      const base = openJob((await node.call('GET', `/v1/jobs/${name}`)).text, hasDefaultTargets);
+      for (const { read, write } of [JSON_SYNTAX, YAML_SYNTAX]) {
+        const draft = read(write(base.document));
+        assert(draft.type === 'document', JSON.stringify(draft));
+
+        const { status, text } = await node.call('POST', '/v1/jobs', { body: bodyToSave(draft.document, base) });
+
+        assert(status < 300, text);
+        await assertUnchanged();
+      }
+    });
+  });
+
+function forStoredJobs(
+  numRuns: number,
+  check: (name: string, assertUnchanged: () => Promise<void>) => Promise<void>,
+): Promise<void> {
   const property = fc.asyncProperty(generatedJobs, async (body) => {
     jobCount += 1;
     const name = `job-${jobCount}`;

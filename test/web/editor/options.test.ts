@@ -20,7 +20,15 @@ test('each option of each executor is the first result for its label', () => {
 });
 
 test('options are found by the usual words', () => {
-  const cases = { nodes: 'tags', secrets: 'env', overlap: 'concurrency', holiday: 'calendars', deadline: 'must_succeed_by', backoff: 'retry.delay', directory: 'executor_config.cwd' };
+  const cases = {
+    nodes: 'tags',
+    secrets: 'env',
+    overlap: 'concurrency',
+    holiday: 'calendars',
+    deadline: 'must_succeed_by',
+    backoff: 'retry.delay',
+    directory: 'executor_config.cwd',
+  };
 
   for (const [word, path] of Object.entries(cases)) assert.equal(searchOptions(optionsOf({}), word)[0]?.path, path);
 });

@@ -1,9 +1,16 @@
 import assert from 'node:assert/strict';
-import { test } from '../../helpers/slow.ts';
 import { parseSchedule } from '../../../src/jobs/schedule/schedule.ts';
-import { clockTime, EVERY_DAY, MONTH_DAYS, type Pattern, readPattern, writePattern } from '../../../web/editor/schedule/pattern.ts';
+import {
+  clockTime,
+  EVERY_DAY,
+  MONTH_DAYS,
+  type Pattern,
+  readPattern,
+  writePattern,
+} from '../../../web/editor/schedule/pattern.ts';
 import { SCHEDULE, writePhrase } from '../../../web/editor/schedule/phrases.ts';
 import { type Arbitrary, fc } from '../../helpers/seed.ts';
+import { test } from '../../helpers/slow.ts';
 
 test('a schedule can be typed in English', () => {
   const cases = {
@@ -26,19 +33,41 @@ test('a schedule can be typed in English', () => {
 });
 
 test('a phrase that is only partly understood is kept as typed', () => {
-  const phrases = ['weekdays at 25:00', 'daily at 13pm', 'weekdays at 9 UTC', 'every other monday', 'at 9', 'every 5 minutes on weekdays', 'daily except sunday', '0 9 * * mon', ''];
+  const phrases = [
+    'weekdays at 25:00',
+    'daily at 13pm',
+    'weekdays at 9 UTC',
+    'every other monday',
+    'at 9',
+    'every 5 minutes on weekdays',
+    'daily except sunday',
+    '0 9 * * mon',
+    '',
+  ];
 
   for (const phrase of phrases) assert.equal(SCHEDULE.read(phrase), phrase);
 });
 
 test('the controls do not claim a schedule that they cannot express', () => {
-  const schedules = ['0 9 1 * 1', '0 9 * 6 *', '5 0 9 * * *', '*/7 * * * *', '0 9 * * 1\n0 9 * * 2', 'H 9 * * *', '0 9 * * * *', 'TZ=UTC 0 9 * * *'];
+  const schedules = [
+    '0 9 1 * 1',
+    '0 9 * 6 *',
+    '5 0 9 * * *',
+    '*/7 * * * *',
+    '0 9 * * 1\n0 9 * * 2',
+    'H 9 * * *',
+    '0 9 * * * *',
+    'TZ=UTC 0 9 * * *',
+  ];
 
   for (const schedule of schedules) assert.equal(readPattern(schedule), undefined, schedule);
 });
 
 test('what the controls write is valid, and reads back as the same controls and phrase', { slow: true }, () => {
-  const times = fc.uniqueArray(fc.tuple(fc.nat(23), fc.nat(59)).map((parts) => clockTime(...parts)), { minLength: 1, maxLength: 2 });
+  const times = fc.uniqueArray(
+    fc.tuple(fc.nat(23), fc.nat(59)).map((parts) => clockTime(...parts)),
+    { minLength: 1, maxLength: 2 },
+  );
   const patterns: Arbitrary<Pattern> = fc.oneof(
     fc.record({ type: fc.constant('days'), days: fc.subarray([...EVERY_DAY], { minLength: 1 }), times }),
     fc.record({ type: fc.constant('monthly'), day: fc.constantFrom(...MONTH_DAYS.keys()), times }),

@@ -4,7 +4,8 @@ import { parseDuration } from '../../../src/jobs/schedule/time/duration.ts';
 
 /** Times are `HH:MM`, or '' while they are being typed. */
 export type Pattern =
-  | { readonly type: 'interval'; readonly every: string }
+  /** `isCounted`: it stays an `@every`, even if it could follow the clock. */
+  | { readonly type: 'interval'; readonly every: string; readonly isCounted?: true }
   /** Monday is 1, and Sunday 7. */
   | { readonly type: 'days'; readonly days: readonly number[]; readonly times: readonly string[] }
   /** `day` is a key of `MONTH_DAYS`. */
@@ -38,7 +39,7 @@ export const MONTH_DAYS: ReadonlyMap<string, string> = new Map([
 export function writePattern(pattern: Pattern): string | undefined {
   switch (pattern.type) {
     case 'interval':
-      return writeInterval(pattern.every);
+      return pattern.isCounted ? `@every ${pattern.every}` : writeInterval(pattern.every);
     case 'days':
       return pattern.days.length === 0 ? undefined : writeTimes(pattern.times, `* * ${writeDays(pattern.days)}`);
     case 'monthly':
@@ -57,7 +58,8 @@ export function readPattern(schedule: string): Pattern | undefined {
   const at = /^@at (\d{4}-\d\d-\d\dT\S+)$/.exec(text)?.[1];
   if (at !== undefined) return { type: 'once', at };
   const every = /^@every (\S+)$/.exec(text)?.[1] ?? ALIGNED.find((one) => writeInterval(one) === text);
-  if (every !== undefined) return { type: 'interval', every };
+  if (every !== undefined)
+    return { type: 'interval', every, ...(writeInterval(every) !== text && { isCounted: true }) };
 
   const lines = text.split('\n').map((line) => FIXED_TIMES.exec(line) ?? []);
   const day = lines[0]?.[3];

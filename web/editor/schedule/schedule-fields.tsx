@@ -1,13 +1,15 @@
 /** The schedule as text and as controls, which follow each other, with its time zone. */
-import { type ReactNode, useContext } from 'react';
+import { type ReactNode, useContext, useRef } from 'react';
 import { DAY_MS } from '../../../src/base/time-units.ts';
 import { documentTriggers } from '../../../src/jobs/dependencies.ts';
 import { useSettings } from '../../api/settings.ts';
 import { Choice } from '../../components/choice.tsx';
 import { LINE } from '../../format/field-formats.ts';
+import type { Document } from '../../format/job-document.ts';
 import { LOCAL_ZONE, localOf } from '../../format/time.ts';
 import { Combobox, suggest } from '../controls/combobox.tsx';
 import { Field, FormContext, TextInput, useEntered } from '../fields.tsx';
+import { PARENT_FIELDS } from '../options.ts';
 import { EVERY_DAY, type Pattern, readPattern, writePattern } from './pattern.ts';
 import { PatternControls } from './pattern-controls.tsx';
 import { SCHEDULE, writePhrase } from './phrases.ts';
@@ -39,11 +41,17 @@ export function ScheduleFields({ showsParents, onParents }: ScheduleFieldsProps)
   const isAfter = showsParents && (schedule === '' || !documentTriggers(document).isScheduled);
   const pattern = isAfter ? undefined : (entered ?? readPattern(schedule));
   const mode = isAfter ? 'after' : (pattern?.type ?? '');
+  /** The job as it was when the user left each mode, so that trying another loses nothing. */
+  const leftModes = useRef(new Map<string, Document>());
   const choose = (next: (typeof MODES)[number][0]): void => {
     if (next === mode) return;
+    const earlier = leftModes.current.set(mode, document).get(next);
     if (next === 'after') change('schedule', '');
     else enter(initialPattern(next, pattern, zone));
-    if (isAfter || next === 'after' || next === 'manual') onParents(next === 'after');
+    const changesParents = [mode, next].some((one) => one === 'after' || one === 'manual');
+    if (changesParents) onParents(next === 'after');
+    if (earlier !== undefined)
+      for (const field of ['schedule', ...(changesParents ? PARENT_FIELDS : [])]) change(field, earlier[field]);
   };
   return (
     <>
@@ -51,7 +59,11 @@ export function ScheduleFields({ showsParents, onParents }: ScheduleFieldsProps)
         label="Schedule"
         path="schedule"
         explained={SCHEDULE.explain?.(schedule)}
-        hint="Type it in words or as a cron expression, or choose below."
+        hint={
+          document['parent_job']
+            ? 'Ignored while the job has this parent.'
+            : 'Type it in words or as a cron expression, or choose below.'
+        }
       >
         {(control) => <TextInput {...control} format={SCHEDULE} placeholder={isAfter ? 'none' : 'weekdays at 9:00'} />}
       </Field>
