@@ -30,7 +30,6 @@ import { fromDkron } from './app/dkron-links.ts';
 import { Layout } from './app/layout.tsx';
 import { lazyPage } from './app/lazy-page.tsx';
 import { EmptyState } from './components/card.tsx';
-import { AdminPage } from './pages/admin.tsx';
 import { CalendarsPage } from './pages/calendars.tsx';
 import { ClusterPage } from './pages/cluster.tsx';
 import { JobPage } from './pages/job.tsx';
@@ -46,6 +45,7 @@ import { WorkflowPage } from './pages/workflow.tsx';
 import { WorkflowGridPage } from './pages/workflow-grid.tsx';
 import { WorkflowsPage } from './pages/workflows.tsx';
 
+const AdminPage = lazyPage(async () => (await import('./pages/admin.tsx')).AdminPage);
 const EditorPage = lazyPage(async () => (await import('./pages/editor.tsx')).EditorPage);
 
 /**
