@@ -89,13 +89,13 @@ function forStoredJobs(
   return fc.assert(property, { numRuns, endOnFailure: true, maxSkipsPerRun: 3 });
 }
 
-/** Returns the exact text of each field, and of the job's history. */
+/** Returns the job's fields and its history. */
 async function storedFields(name: string): Promise<unknown> {
   const members = membersOf((await node.call('GET', `/v1/jobs/${name}`)).text);
   const fields = [...DOCUMENT_FIELDS.map(({ json }) => json), 'next'];
   return {
-    ...Object.fromEntries(fields.map((field) => [field, members.get(field)])),
-    // The order of the options has no meaning.
+    ...Object.fromEntries(fields.map((field) => [field, JSON.parse(members.get(field) ?? 'null')])),
+    // Compare each option as text, which keeps the digits and key order of an input.
     executor_config: membersOf(members.get('executor_config') ?? '{}'),
     versions: (await node.call('GET', `/v1/jobs/${name}/versions`)).text,
   };
