@@ -6,7 +6,7 @@ import type { JobRow } from '../../scheduler/state/model/rows.ts';
 import { hasJoinCycles } from '../../scheduler/state/model/unit-index.ts';
 import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, viaOf } from '../../scheduler/state/model/workflow-views.ts';
-import { mayStandIn } from '../../scheduler/state/workflows/cycles.ts';
+import { isInCycle, isOvertaken, mayStandIn } from '../../scheduler/state/workflows/cycles.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope } from '../state/job-filters.ts';
 
@@ -48,17 +48,23 @@ function describeJoin(
     job.afterMatch === 'date'
       ? reader.get(keys.join(uid, logicalDayOf(workflow, job.afterWindowMs ?? 0)))
       : reader.get(keys.status(uid));
-  const runs = step?.parents ?? slot?.arrived.filter((run) => !reached.has(run.job)) ?? [];
+  const blocked = slot?.blockedCycle ?? null;
+  const isClosed = isOvertaken(reader, blocked, id);
+  const waiting = slot?.arrived.filter((run) =>
+    isInCycle(blocked, run) ? !isClosed : isClosed || mayStandIn(reader, blocked, run),
+  );
+  const runs = step?.parents ?? waiting?.filter((run) => !reached.has(run.job)) ?? [];
   const [other] = viaOf(id, runs).via ?? [];
   const results = `the results of ${other ? `workflow run ${other}` : 'earlier runs'}, but not the same logical time and inputs`;
   if (step?.parents !== undefined) return `this run has completed the join ${job.name}, with ${results}`;
   if (step !== undefined && step.state !== 'waiting') return `this run does not start the join ${job.name}`;
   const isComplete = triggersOf(job).parents.every((name) =>
     reached.has(name)
-      ? mayStandIn(reader, slot?.blockedCycle ?? null, { job: name, workflow: id, atMs })
+      ? isClosed || mayStandIn(reader, blocked, { job: name, workflow: id, atMs })
       : runs.some((run) => run.job === name),
   );
   if (!hasJoinCycles(reader)) return `this run may feed the join ${job.name}, now or in a later workflow run`;
-  if (isComplete) return `if this run succeeds, it completes the join ${job.name}, with ${results}`;
+  const limit = blocked === null ? '' : ', unless a newer workflow run reaches the join first';
+  if (isComplete) return `if this run succeeds, it completes the join ${job.name}, with ${results}${limit}`;
   return `this run does not start the join ${job.name} yet, which waits for its other parents or for an unfinished workflow run`;
 }

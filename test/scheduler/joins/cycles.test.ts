@@ -157,8 +157,8 @@ test('a manual run stands in for the step that it overlapped, unless it is from 
   assert.deepEqual([joins('day, manual b@m'), joins('manual b@m, day')], ['d@m b@m,c@a1', '']);
 });
 
-test('expected failure: a newer cycle closes a blocked one whose manual repair is still running', () => {
+test('a manual repair that is running when the next cycle starts still completes its own', () => {
   const story = 'day, a@a1, c@a1, failed b@a1, manual b@m, day, a@a2, c@a2, b@m, b@a2';
 
-  assert.equal(joinsAfter(DIAMOND, story, 0), 'd@a2 b@a2,c@a2');
+  assert.equal(joinsAfter(DIAMOND, story, 0), 'd@a2 b@a2,c@a2; d@m b@m,c@a1');
 });

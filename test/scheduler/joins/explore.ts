@@ -60,7 +60,8 @@ function keyOf({ world: { runs, pools, flows, day, paused }, interventions, fail
     return `${id} ${state} ${parents} ${isSettled} ${earlier.sort()} ${state !== 'succeeded' && (twin?.[1].rank ?? since) < since}`;
   });
   for (const [key, pool] of Object.entries(pools))
-    if (pool.runs.length > 0 || pool.blocked) facts.push(`${key} ${pool.runs} ${pool.blocked?.cycle}`);
+    if (pool.runs.length > 0 || pool.blocked)
+      facts.push(`${key} ${pool.runs} ${pool.blocked?.cycle} ${pool.blocked?.overtakenBy}`);
   const steps = flows.map((flow) => [
     flow.id,
     flow.day,

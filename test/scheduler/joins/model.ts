@@ -47,7 +47,7 @@ export interface Flow {
 /** The runs that wait for a partner, and the blocked cycle that they may complete. */
 interface Pool {
   runs: string[];
-  blocked?: { readonly cycle: string; readonly flows: readonly string[] } | undefined;
+  blocked?: { readonly cycle: string; readonly flows: readonly string[]; readonly overtakenBy?: string } | undefined;
 }
 
 export interface World {
@@ -115,7 +115,7 @@ export class Model {
   }
 
   /** Rule 4, for the parents that have just ended. */
-  #closeOlder(flow: Flow, join: string): void {
+  #overtakeOlder(flow: Flow, join: string): void {
     for (const job of this.#parents(join)) {
       const step = flow.steps[job];
       if (!step || isOpen(step) || step.isSeen || step.state === 'continued') continue;
@@ -124,7 +124,8 @@ export class Model {
       if (!cycle || !pool.blocked || !this.#isNewer(cycle.id, pool.blocked.cycle)) continue;
       const isUnderWay = this.#parents(join).some((name) => isOpen(this.#home(cycle, name).steps[name] as Step));
       const isReplacing = this.#offered(pool).some((run) => this.#run(run).job === job);
-      if (step.state === 'succeeded' ? isReplacing : step.state === 'failed' || isUnderWay) this.#close(pool);
+      if (step.state === 'succeeded' ? isReplacing : step.state === 'failed' || isUnderWay)
+        pool.blocked = { overtakenBy: cycle.id, ...pool.blocked };
     }
   }
 
@@ -154,7 +155,7 @@ export class Model {
     for (const [job, names] of Object.entries(this.graph.parents))
       for (const flow of this.world.flows) {
         const [step, reached] = [flow.steps[job], names.flatMap((name) => flow.steps[name] ?? [])];
-        if (names.length > 1) this.#closeOlder(flow, job);
+        if (names.length > 1) this.#overtakeOlder(flow, job);
         if (step?.state === 'undecided' && !reached.some(isOpen)) this.#decide(flow, job, step, reached);
       }
   }
@@ -189,7 +190,7 @@ export class Model {
     else step.state = here.some(({ state }) => UNSUCCESSFUL.includes(state)) ? 'upstream-failed' : 'skipped';
     if (this.#parents(job).length === 1) return;
     if (this.#cycleOf(flow, job)) return this.#joinCycle(flow, job);
-    const [pool, { state, run = '' }] = [this.#pool(flow, job), here[0] as Step];
+    const [pool, { state, run = '' }] = [this.#open(flow, job, true), here[0] as Step];
     const others = pool.runs.filter((other) => this.#offered(pool).includes(other) || this.#mayStandIn(other, pool));
     // Exception: outside a cycle, only a failure withdraws an earlier success.
     if (state !== 'succeeded' && state !== 'failed') return this.#fill(pool, job, others);
@@ -211,7 +212,7 @@ export class Model {
     const runs = steps.flatMap(({ state, run }) => (state === 'succeeded' ? [run as string] : []));
     if (runs.length === homes.length) return this.#startCycle(flow, job, runs);
     // Rules 2 and 3. A cycle in which no parent has a result displaces no other.
-    const pool = this.#pool(runs[0] ? this.flow(this.#run(runs[0]).flow) : flow, job);
+    const pool = this.#open(runs[0] ? this.flow(this.#run(runs[0]).flow) : flow, job);
     const isEmpty =
       runs.length === 0 && !steps.some(({ state }) => state === 'failed') && pool.blocked?.cycle !== cycle.id;
     if (isEmpty && (this.#offered(pool).length > 0 || !Object.values(flow.steps).some(isUndone))) return;
@@ -231,7 +232,7 @@ export class Model {
 
   /** Rule 1. Waiting manual runs are superseded, unless this is a retry or they follow a newer cycle. */
   #startCycle(flow: Flow, job: string, runs: readonly string[]): void {
-    const [pool, cycle = flow] = [this.#pool(flow, job), this.#cycleOf(flow, job)];
+    const [pool, cycle = flow] = [this.#open(flow, job), this.#cycleOf(flow, job)];
     if (!flow.isRetried && !(pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id))) {
       this.#close(pool);
       this.#fill(pool, job, []);
@@ -284,6 +285,14 @@ export class Model {
   #home(flow: Flow, job: string): Flow {
     const next = flow.steps[job]?.continuedIn;
     return next === undefined ? flow : this.#home(this.flow(next), job);
+  }
+
+  /** Rule 4: only a manual run from before the newer cycle still meets an overtaken one. */
+  #open(flow: Flow, job: string, isOutsideCycle = false): Pool {
+    const pool = this.#pool(flow, job);
+    const newer = pool.blocked?.overtakenBy;
+    if (newer !== undefined && !(isOutsideCycle && this.#isNewer(newer, flow.id))) this.#close(pool);
+    return pool;
   }
 
   /** A backfill or retry of an earlier date counts only for that date. */

@@ -288,6 +288,8 @@ export interface Cycle {
   readonly jobs: readonly string[];
   /** The workflow runs that have their steps: itself, or those in which it has continued. */
   readonly workflows: readonly string[];
+  /** The newer cycle that has overtaken this blocked one. Only manual runs from before that can still complete it. */
+  readonly overtakenBy?: string;
 }
 
 /** A job's steps that are waiting for an approval (`pending-approvals.ts`). */

@@ -11,6 +11,7 @@ import {
   cycleOf,
   isInCycle,
   isNewer,
+  isOvertaken,
   isUnderWay,
   isWhole,
   mayStandIn,
@@ -26,9 +27,12 @@ import { fillSlot } from './fill-slot.ts';
 import type { Deciding } from './start-step.ts';
 
 /** Returns the slot in which the workflow run meets the job's other parent runs. */
-export function openSlot(applying: ApplyContext, child: JobRow, id: string): Slot {
-  const slot = slotOf(applying.state, child.job, workflowRow(applying.state, id));
+export function openSlot(applying: ApplyContext, child: JobRow, id: string, isOutsideCycle = false): Slot {
+  const { state } = applying;
+  const slot = slotOf(state, child.job, workflowRow(state, id));
   adoptSlot(applying, child, slot);
+  if (isOvertaken(state, blockedCycleIn(state, child.uid, slot), isOutsideCycle ? id : undefined))
+    closeCycle(applying, child, slot);
   return slot;
 }
 
@@ -80,20 +84,21 @@ export function cancelStep(applying: ApplyContext, deciding: Deciding): void {
   if (cycle) recordIfBlocked(applying, deciding, cycle);
 }
 
-/** Call when a parent has ended. If that outdates a blocked cycle, manual runs are meant for the newer one. */
-export function closeOlderCycle(applying: ApplyContext, id: string, child: JobRow, parent: StepRow): void {
+/** Call when a parent has ended. If that outdates a blocked cycle, later manual runs are meant for the newer one. */
+export function overtakeOlderCycle(applying: ApplyContext, id: string, child: JobRow, parent: StepRow): void {
   const { state } = applying;
   const { uid, job } = child;
   if (!hasCycles(state, job, parent) || !hasEndedHere(parent)) return;
-  const slot = openSlot(applying, child, id);
+  const slot = slotOf(state, job, workflowRow(state, id));
+  adoptSlot(applying, child, slot);
   const blocked = blockedCycleIn(state, uid, slot);
-  if (blocked === null) return;
+  if (blocked === null || isOvertaken(state, blocked)) return;
   const cycle = cycleOf(applying, id, job);
   if (cycle === undefined || !isWhole(cycle, job) || !isNewer(state, cycle.id, blocked.id)) return;
   const isOutdated = parentRunOf(id, parent, 'succeeded')
     ? runsInSlot(state, uid, slot).some((run) => run.job === parent.job && isInCycle(blocked, run))
     : parentRunOf(id, parent, 'failed') !== undefined || isUnderWay(state, cycle);
-  if (isOutdated) closeCycle(applying, child, slot);
+  if (isOutdated) storeSlot(applying, child, slot, runsInSlot(state, uid, slot), { ...blocked, overtakenBy: cycle.id });
 }
 
 function hasCycles(state: State, job: Job, { branch }: Step): boolean {

@@ -12,14 +12,7 @@ import { viaOf } from '../model/workflow-views.ts';
 import { closeCycle, cycleOf, isInCycle, isNewer, mayStandIn } from '../workflows/cycles.ts';
 import { type Join, mayReach, NOT_NEEDED } from '../workflows/join.ts';
 import { spansUpgrade } from '../workflows/legacy-slots.ts';
-import {
-  blockedCycleIn,
-  MATCH_TIMEOUT_MS,
-  matchableRuns,
-  runsInSlot,
-  slotOf,
-  withParentRuns,
-} from '../workflows/matching.ts';
+import { blockedCycleIn, MATCH_TIMEOUT_MS, matchableRuns, runsInSlot, withParentRuns } from '../workflows/matching.ts';
 import { sharedAncestorOf, slotOfAncestor } from '../workflows/shared-ancestor.ts';
 import { putStep, stepRow, workflowRow } from '../workflows/steps.ts';
 import { openSlot, recordIfBlocked } from './blocked-cycles.ts';
@@ -59,7 +52,7 @@ export function joinParents(applying: ApplyContext, deciding: Deciding, join: De
 function matchOutsideCycle(applying: ApplyContext, deciding: Deciding, join: Decided): void {
   const { state } = applying;
   const { id, child } = deciding;
-  const slot = openSlot(applying, child, id);
+  const slot = openSlot(applying, child, id, true);
   const blocked = blockedCycleIn(state, child.uid, slot);
   if (blocked !== null && join.parents.length > 0) {
     // The next cycle brings its own parent runs.
@@ -115,7 +108,7 @@ function matchFromBranch(applying: ApplyContext, deciding: Deciding, parents: re
   const { state } = applying;
   const { id, child, step } = deciding;
   if (isOutdated(step)) return blockStep(applying, deciding, NOT_NEEDED);
-  const slot = slotOf(state, child.job, workflowRow(state, id));
+  const slot = openSlot(applying, child, id, true);
   const others = matchableRuns(state, id, runsInSlot(state, child.uid, slot), parents);
   const arrived = withParentRuns(child.job, others, { parents });
   const isSubstitute = ({ workflow, job }: ParentRunEnd): boolean =>

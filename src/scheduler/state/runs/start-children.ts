@@ -19,7 +19,7 @@ import { requestApproval } from '../workflows/approvals.ts';
 import { afterOf, decideJoin, followsEachParent, isCleanup, parentRunOf } from '../workflows/join.ts';
 import { recordForSchedule } from '../workflows/matching.ts';
 import { linkedStep, putStep, type Step, stepRow, waitsOutside, workflowRow } from '../workflows/steps.ts';
-import { cancelStep, closeOlderCycle } from './blocked-cycles.ts';
+import { cancelStep, overtakeOlderCycle } from './blocked-cycles.ts';
 import { joinParents } from './join-parents.ts';
 import { joinBelowLevel15 } from './legacy-joins.ts';
 import { markReplacedRun } from './start-step.ts';
@@ -67,7 +67,7 @@ function notifyChild(
   // A rerun of one step reaches only the children that another retry has reset meanwhile.
   if (parent.isAlone === true && !isUndecided) return;
   if (isScheduled) return recordForSchedule(applying, child, workflow, parent);
-  closeOlderCycle(applying, workflow.id, child, parent);
+  overtakeOlderCycle(applying, workflow.id, child, parent);
   if (step === undefined || isUndecided)
     advanceStep(applying, workflow, child, { known: step ?? branchOf(parent), isRestored });
   const run = followsEachParent(job) ? parentRunOf(workflow.id, parent, required) : undefined;

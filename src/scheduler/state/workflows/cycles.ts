@@ -132,6 +132,11 @@ export function closeCycle(applying: ApplyContext, child: JobRow, slot: Slot): v
   );
 }
 
+/** Whether a blocked cycle is closed to all but earlier manual runs, and the workflow run `manual` is not among those. */
+export function isOvertaken(source: Rows, cycle: Cycle | null, manual?: string): boolean {
+  return cycle?.overtakenBy !== undefined && (manual === undefined || !isNewer(source, cycle.overtakenBy, manual));
+}
+
 /** Call before a step is reset: its retry takes over, so a manual run must not start the job as well. */
 export function reopenCycle(applying: ApplyContext, id: string, { uid, blockedIn }: StepRow): void {
   if (blockedIn === undefined) return;
