@@ -21,12 +21,14 @@ export type Visit = (events: readonly Event[], position: Position) => boolean;
 
 /**
  * Tries every possible event in every reachable state, with one intervention, and returns the number of orderings.
- * Orderings that lead to the same state of the model, and to the same waiting runs, share their continuations.
+ * Orderings that lead to the same state of the model, and to the same waiting runs, share their continuations. So do
+ * mirror images, in the graphs that would otherwise take hours.
  */
 export function exploreAll(graph: Graph, replay: Replay, visit: Visit): number {
   const counts = new Map<string, number>();
   const explore = (position: Position, path: readonly Event[]): number => {
-    const key = hash('sha1', `${keyOf(position)} ${replay.waitingRuns()}`, 'base64');
+    const facts = [...factsOf(position), ...replay.waitingRuns()];
+    const key = keyOf(facts);
     const known = counts.get(key);
     if (known !== undefined) return known;
     const events = possibleEvents(graph, position);
@@ -37,13 +39,20 @@ export function exploreAll(graph: Graph, replay: Replay, visit: Visit): number {
         if (visit(longer, next)) count += explore(next, longer);
       });
     counts.set(key, count);
+    if (isMirrored(graph)) counts.set(keyOf(facts.map(mirror)), count);
     return count;
   };
   return explore(firstPosition(graph, 1), []);
 }
 
+const keyOf = (facts: string[]): string => hash('sha1', facts.sort().join(';'), 'base64');
+const isMirrored = ({ parents }: Graph): boolean => 'j' in parents;
+/** Swaps the two branches of the diamond. A join's parent runs stay sorted. */
+const mirror = (fact: string): string =>
+  fact.replace(/\b[bc]\b/g, (job) => (job === 'b' ? 'c' : 'b')).replace(/^(d@\S+ \S+) (c@\S+),(b@\S+)/, '$1 $3,$2');
+
 /** Keeps the order of two runs only where the model reads it. */
-function keyOf({ world: { runs, pools, flows, day, paused }, interventions, failedDays }: Position): string {
+function factsOf({ world: { runs, pools, flows, day, paused }, interventions, failedDays }: Position): string[] {
   const all = Object.entries(runs);
   const facts = all.map(([id, { job, flow, state, rank = -1, since, isSettled, parents }]) => {
     const isOrdered = flow.startsWith('manual') && Object.values(pools).some((pool) => pool.runs.includes(id));
@@ -62,15 +71,12 @@ function keyOf({ world: { runs, pools, flows, day, paused }, interventions, fail
   for (const [key, pool] of Object.entries(pools))
     if (pool.runs.length > 0 || pool.blocked)
       facts.push(`${key} ${pool.runs} ${pool.blocked?.cycle} ${pool.blocked?.overtakenBy}`);
-  const steps = flows.map((flow) => [
-    flow.id,
-    flow.day,
-    flow.follows,
-    flow.isRetried,
-    flow.isCancelled,
-    Object.values(flow.steps).map((step) => step.continuedIn ?? step.state),
-  ]);
-  return [day, paused, interventions, failedDays, steps, facts.sort()].join(';');
+  for (const [at, flow] of flows.entries()) {
+    facts.push(`${at} ${flow.id} ${flow.day} ${flow.follows} ${flow.isRetried} ${flow.isCancelled}`);
+    for (const [job, step] of Object.entries(flow.steps))
+      if (step.state !== 'undecided') facts.push(`${at} ${job} ${step.continuedIn ?? step.state}`);
+  }
+  return [...facts, `${day} ${paused} ${interventions} ${failedDays}`];
 }
 
 /** Yields the events of one ordering, each with the position after it. */

@@ -93,9 +93,9 @@ export class Replay {
   }
 
   /** The last join's newest parent runs. */
-  waitingRuns(): string {
+  waitingRuns(): string[] {
     const { arrived } = this.machine.status(this.machine.uid('d') as string);
-    return String(arrived.map(({ run }) => this.#runs.get(run)).sort());
+    return arrived.map(({ run }) => String(this.#runs.get(run)));
   }
 
   seen(): Seen {
