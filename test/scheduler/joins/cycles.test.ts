@@ -162,3 +162,10 @@ test('a manual repair that is running when the next cycle starts still completes
 
   assert.equal(joinsAfter(DIAMOND, story, 0), 'd@a2 b@a2,c@a2; d@m b@m,c@a1');
 });
+
+test('behind independent roots, a cycle is as new as the workflow run that has its steps', () => {
+  const roots = 'day, x@x1, day, y@y2, x@x2, y@y1';
+  const story = `${roots}, j@y1, b@y1, failed c@y1, j@y2, failed c@y2, manual c@m, c@m, b@y2`;
+
+  assert.equal(joinsAfter(GRAPHS['a diamond behind roots by newest run'], story, 0), 'd@m b@y2,c@m');
+});

@@ -32,7 +32,9 @@ export function cycleOf(applying: ApplyContext, id: string, job: Job): Cycle | u
   });
   const shared = sharedAncestorOf(applying, id, job, [...new Set(via)]);
   const workflows = shared === undefined ? [] : [...new Set(parents.map((name) => homeOf(state, shared, name)))];
-  if (shared !== undefined && workflows.includes(id)) return { id: shared, jobs: parents, workflows };
+  // Behind a join of several roots, the cycle is the workflow run that has its steps, not one that has continued there.
+  if (shared !== undefined && workflows.includes(id))
+    return { id: workflows.length === 1 ? id : shared, jobs: parents, workflows };
   const jobs = parents.filter((name) => {
     const step = stepRow(state, id, name);
     return step === undefined ? mayReach(applying, id, name, new Set()) : step.state !== 'continued';
