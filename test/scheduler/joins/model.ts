@@ -39,6 +39,8 @@ export interface Flow {
   readonly kind: 'scheduled' | 'manual' | 'backfill';
   /** The workflow runs in which its root job had started or ended when its own root's run was created. */
   follows: readonly string[];
+  /** The newest workflow run at that time. */
+  newest?: string;
   readonly steps: Record<string, Step>;
   isRetried?: boolean;
   isCancelled?: boolean;
@@ -95,6 +97,7 @@ export class Model {
       ({ steps }) => ![...WAITING, 'continued'].includes(steps[job]?.state ?? 'undecided'),
     );
     if (flow.kind === 'manual' && parents.length === 0) flow.follows = begun.map(({ id }) => id);
+    if (parents.length === 0) flow.newest = (this.world.flows.at(-1) as Flow).id;
     const earlier = Object.values(this.world.runs).filter((run) => run.job === job && run.flow === flow.id);
     for (const run of earlier) run.isSettled = true;
     const run = `${job}@${flow.id}${"'".repeat(earlier.length)}`;
@@ -291,7 +294,7 @@ export class Model {
   #open(flow: Flow, job: string, isOutsideCycle = false): Pool {
     const pool = this.#pool(flow, job);
     const newer = pool.blocked?.overtakenBy;
-    if (newer !== undefined && !(isOutsideCycle && this.#isNewer(newer, flow.id))) this.#close(pool);
+    if (newer !== undefined && !(isOutsideCycle && this.#isNewer(newer, flow.newest ?? flow.id))) this.#close(pool);
     return pool;
   }
 

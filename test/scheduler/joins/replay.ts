@@ -4,7 +4,8 @@ import type { Target } from '../../../src/scheduler/state/model/command.ts';
 import type { Intent } from '../../../src/scheduler/state/model/intent.ts';
 import { workOfRun } from '../../../src/scheduler/state/model/owed-work.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
-import type { StepRow } from '../../../src/scheduler/state/model/workflow-rows.ts';
+import { entriesOf } from '../../../src/scheduler/state/model/sorted-index.ts';
+import type { Slot, StepRow } from '../../../src/scheduler/state/model/workflow-rows.ts';
 import { Machine, NOON_MS } from '../machine.ts';
 import { DAY_MS, HOUR_MS } from '../workflow-graph.ts';
 import { type Graph, Model, type World } from './model.ts';
@@ -92,10 +93,22 @@ export class Replay {
     for (const id of [...this.#runs.keys()].slice(runs)) this.#runs.delete(id);
   }
 
-  /** The last join's newest parent runs. */
+  /** What the joins' slots hold, which `seen` does not show. */
   waitingRuns(): string[] {
-    const { arrived } = this.machine.status(this.machine.uid('d') as string);
-    return arrived.map(({ run }) => String(this.#runs.get(run)));
+    const { machine } = this;
+    const joins = Object.keys(this.#graph.parents).filter((job) => this.#graph.parents[job]?.length === 2);
+    return joins.flatMap((job) => {
+      const uid = machine.uid(job) as string;
+      const others = [...entriesOf(machine.state, keys.joins(uid))].flatMap(
+        (slot) => machine.state.get(keys.join(uid, slot as Slot)) ?? [],
+      );
+      return [machine.status(uid), ...others].flatMap(({ arrived, blockedCycle: cycle }, at) => [
+        ...arrived.map(({ run }) => `${job} ${at === 0} ${this.#runs.get(run)}`),
+        ...(cycle
+          ? [`${job} ${at === 0} ${this.#flows.get(cycle.id)} ${this.#flows.get(cycle.overtakenBy ?? '')}`]
+          : []),
+      ]);
+    });
   }
 
   seen(): Seen {

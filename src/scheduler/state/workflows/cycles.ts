@@ -136,7 +136,10 @@ export function closeCycle(applying: ApplyContext, child: JobRow, slot: Slot): v
 
 /** Whether a blocked cycle is closed to all but earlier manual runs, and the workflow run `manual` is not among those. */
 export function isOvertaken(source: Rows, cycle: Cycle | null, manual?: string): boolean {
-  return cycle?.overtakenBy !== undefined && (manual === undefined || !isNewer(source, cycle.overtakenBy, manual));
+  if (cycle?.overtakenBy === undefined) return false;
+  // A retry of the manual run is a later run.
+  const root = manual && source.get(keys.step(manual, findWorkflow(source, manual)?.job ?? ''));
+  return !root || root.sinceMs >= (findWorkflow(source, cycle.overtakenBy)?.createdMs ?? 0);
 }
 
 /** Call before a step is reset: its retry takes over, so a manual run must not start the job as well. */
