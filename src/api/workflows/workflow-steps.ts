@@ -1,5 +1,6 @@
 /** Reads the steps of a workflow run, with what each is waiting for or why it could not run. */
 
+import { isInCycle, isOvertaken } from '../../scheduler/state/workflows/cycles.ts';
 import { partsOfRun } from '../../jobs/ids.ts';
 import type { WaitContext } from '../../jobs/runs/describe-wait.ts';
 import type { Work } from '../../jobs/runs/work-state.ts';
@@ -94,5 +95,8 @@ function arrivalsFor(reader: DiskReader, workflow: WorkflowRow, { uid, match }: 
   const job = reader.get(keys.job(uid))?.job;
   const day = match ?? (job?.afterMatch === 'date' ? logicalDayOf(workflow, job.afterWindowMs ?? 0) : 'newest');
   const row = day === 'newest' ? reader.get(keys.status(uid)) : reader.get(keys.join(uid, day));
-  return row?.arrived ?? [];
+  const { arrived = [], blockedCycle = null } = row ?? {};
+  return isOvertaken(reader, blockedCycle, workflow.id)
+    ? arrived.filter((run) => !isInCycle(blockedCycle, run))
+    : arrived;
 }

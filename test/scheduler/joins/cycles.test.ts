@@ -170,10 +170,10 @@ test('behind independent roots, a cycle is as new as the workflow run that has i
   assert.equal(joinsAfter(GRAPHS['a diamond behind roots by newest run'], story, 0), 'd@m b@y2,c@m');
 });
 
-test("a retry of yesterday's failed manual run completes today's cycle", () => {
-  const story = 'day, a@a1, c@a1, failed b@a1, manual b@m, failed b@m, day, a@a2, failed b@a2, retry @m, b@m, c@a2';
+test('a manual run that is retried during the next cycle completes that one', () => {
+  const story = 'day, a@a1, c@a1, failed b@a1, manual b@m, failed b@m, manual a@n, a@n, failed b@n, retry @m, b@m, c@n';
 
-  assert.equal(joinsAfter(DIAMOND, story, 0), "d@m b@m',c@a2");
+  assert.equal(joinsAfter(DIAMOND, story, 0), "d@m b@m',c@n");
 });
 
 test('expected failure: simultaneous manual repairs of two cycles are joined with each other', () => {
