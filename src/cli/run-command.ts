@@ -6,6 +6,7 @@ import { execWithMemorySettings } from '../startup/system-memory-settings.ts';
 import { isClientCommand, registerClientCommand, registerClientCommands } from './commands/client-commands.ts';
 import { exitOnUsageError } from './exit-codes.ts';
 import { arrangeHelp } from './help/arrange-help.ts';
+import { unknownTopicError } from './help/unknown-topic.ts';
 
 const NODE_COMMANDS: readonly string[] = ['dev', 'server', 'agent'];
 
@@ -21,6 +22,7 @@ export async function runCommand(version: string): Promise<void> {
   const program = new Command('carillon')
     .description('A highly available job scheduler and queue.')
     .version(version)
+    .addHelpText('afterAll', unknownTopicError)
     .exitOverride(exitOnUsageError)
     .addHelpText(
       'after',

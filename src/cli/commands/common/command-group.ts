@@ -25,11 +25,15 @@ export async function commandGroup({ name, description, loaders, suggestions }: 
 
 export function addSuggestions(group: Command, suggestions: Readonly<Record<string, string>>): void {
   for (const [word, advice] of Object.entries(suggestions)) {
-    group
+    const error = (): CodedError =>
+      new CodedError('invalid', `there is no command '${group.name()} ${word}': ${advice}`);
+    const command = group
       .command(word, { hidden: true })
       .helpOption(false)
       .allowUnknownOption()
       .allowExcessArguments()
-      .action(() => fail(new CodedError('invalid', `there is no command '${group.name()} ${word}': ${advice}`)));
+      .action(() => fail(error()));
+    // `help WORD` would otherwise print a usage line for it.
+    command.help = (): never => command.error(`carillon: ${error().message}`);
   }
 }
