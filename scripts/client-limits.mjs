@@ -6,6 +6,7 @@ const { READ_ONLY_FIELDS } = await load('api/job-json');
 const { ENQUEUE_PARAMS } = await load('api/operation-definition');
 const { RUN_TERMS, SCHEDULE_FIELDS } = await load('api/queue-schedules/schemas');
 const { ENTRY_NAME } = await load('api/runs/check-options');
+const { EQUIVALENTS } = await load('base/text/foreign-names');
 const { JOB_NAME_BYTES_MAX } = await load('jobs/ids');
 const { DOCUMENT_FIELDS } = await load('jobs/job-fields');
 const { PAYLOAD_BYTES_MAX, RUN_OVERRIDES_BYTES_MAX } = await load('jobs/run');
@@ -23,10 +24,12 @@ export function limitFiles() {
     return `  "${kind}": {\n${lines.join(',\n')}\n  }`;
   });
   const json = `{\n${tables.join(',\n')}\n}`;
+  const equivalents = (...owners) =>
+    JSON.stringify(Object.fromEntries(owners.map((owner) => [owner, Object.fromEntries(EQUIVALENTS[owner])])), null, 2);
   return {
     'src/client/fake-limits.ts': `/** ${NOTICE} */\n\n// biome-ignore format: generated\nexport const LIMITS = ${json};\n`,
-    'clients/python/src/carillon/_limits.py': `# ${NOTICE}\n# ruff: noqa: E501\nfrom typing import Any\n\n# fmt: off\nLIMITS: dict[str, dict[str, dict[str, Any]]] = ${json}\n`,
-    'clients/go/carillontest/limits.go': `// ${NOTICE}\n\npackage carillontest\n\nconst limitsJSON = \`${json}\`\n`,
+    'clients/python/src/carillon/_limits.py': `# ${NOTICE}\n# ruff: noqa: E501\nfrom typing import Any\n\n# fmt: off\nLIMITS: dict[str, dict[str, dict[str, Any]]] = ${json}\n\nEQUIVALENTS: dict[str, dict[str, str]] = ${equivalents('job', 'run', 'schedule')}\n`,
+    'clients/go/carillontest/limits.go': `// ${NOTICE}\n\npackage carillontest\n\nconst limitsJSON = \`${json}\`\n\nconst equivalentsJSON = \`${equivalents('job', 'schedule')}\`\n`,
   };
 }
 

@@ -5,7 +5,8 @@
  */
 
 import type { Schema } from '../base/json/shape.ts';
-import { normalizeName, withNearestName } from '../base/text/nearest-name.ts';
+import { withEquivalent } from '../base/text/foreign-names.ts';
+import { withNearestName } from '../base/text/nearest-name.ts';
 import type { Json } from '../jobs/job.ts';
 import { isJsonMap } from '../jobs/values/field-types.ts';
 import { JOB_DOCUMENT } from './job-schemas.ts';
@@ -15,15 +16,6 @@ import { COMMON_QUERY } from './operation-table.ts';
 import type { ApiRequest, ApiTransport } from './request.ts';
 
 const SHOWN_MAX = 10;
-
-/** Maps other job queues' field names to ours, for the "did you mean" hint. They are not accepted as aliases. */
-const FIELD_SYNONYMS: ReadonlyMap<string, string> = new Map([
-  ['startafter', 'delay'],
-  ['runat', 'at'],
-  ['singletonkey', 'key'],
-  ['jobid', 'key'],
-  ['data', 'payload'],
-]);
 
 export function ignoredWarnings(
   transport: ApiTransport,
@@ -127,8 +119,8 @@ function unknown(what: string, names: readonly string[], known: readonly string[
 function listed(names: readonly string[], known: readonly string[] = []): string {
   const shown = names.slice(0, SHOWN_MAX).map((long) => {
     const name = shorten(long, 60);
-    const field = FIELD_SYNONYMS.get(normalizeName(name)) ?? name;
-    return withNearestName(name, known, known.includes(field) ? field : name);
+    const hinted = known.includes('payload') ? withEquivalent('run', name) : undefined;
+    return hinted ?? withNearestName(name, known);
   });
   return `${shown.join(', ')}${names.length > shown.length ? ` and ${names.length - shown.length} more` : ''}`;
 }

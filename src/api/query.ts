@@ -220,3 +220,9 @@ export function readPeriod(query: Query, clock: WallClock, [since, until]: reado
   const [first, last] = [`${prefix}since`, `${prefix}until`];
   throw invalidField(first, query[first], `a time before '${last}'`, `is later than '${last}'`);
 }
+
+/** Why a required list of limited length was refused. */
+export function listProblem(given: unknown): string {
+  if (given === undefined) return 'is required';
+  return Array.isArray(given) ? `has ${given.length} items` : 'is not a list';
+}

@@ -290,7 +290,7 @@ export class Connection {
 
   /** Starts one worker whose slots are shared by several queues: by weight, or else in strict priority order. */
   workMany(handlers: readonly QueueHandler[], options: WorkOptions = {}): Worker {
-    checkOptions('workMany(handlers, options)', options, WORK_OPTIONS);
+    checkOptions('workMany(handlers, options)', options, WORK_OPTIONS, 'worker');
     const { queues, work } = poolOf(handlers);
     return this.#startWorker(queues, work, options);
   }

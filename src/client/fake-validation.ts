@@ -1,4 +1,5 @@
 /** Foresees the refusals that depend neither on a server's state nor on its clock. Python and Go apply the same rules. */
+import { equivalentOf } from '../base/text/foreign-names.ts';
 import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import { LIMITS } from './fake-limits.ts';
 
@@ -24,10 +25,13 @@ interface Rule {
 
 /** Returns why a server would refuse the fields, if that can be foreseen. */
 export function refusalOf(kind: RequestKind, fields: Readonly<Record<string, unknown>>): string | undefined {
-  const rules: Readonly<Record<string, Rule>> = LIMITS[kind === 'queue' ? 'job' : kind];
+  const owner = kind === 'queue' ? 'job' : kind;
+  const rules: Readonly<Record<string, Rule>> = LIMITS[owner];
   const unknown = Object.keys(fields).find((name) => !Object.hasOwn(rules, name.toLowerCase()));
-  if (unknown !== undefined && (kind === 'queue' || kind === 'schedule'))
-    return `${unknown}: is not a field of a ${kind}`;
+  if (unknown !== undefined && (kind === 'queue' || kind === 'schedule')) {
+    const ours = equivalentOf(owner, unknown);
+    return `${unknown}: is not a field of a ${kind}${ours === undefined ? '' : `; use ${ours}`}`;
+  }
   for (const [name, rule] of Object.entries(rules)) {
     const value = fields[name] ?? '';
     if (value !== '' && rule.excludes !== undefined && fields[rule.excludes])

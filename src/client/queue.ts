@@ -4,6 +4,7 @@ import type { DiscardedFailures, KeptFailures, RetriedFailures } from '../api/fa
 import { OPERATIONS } from '../api/operation-table.ts';
 import type { Queue as QueueCounts } from '../api/queues/schemas.ts';
 import type { WholeRun } from '../api/runs/schemas.ts';
+import { equivalentOf, type OptionOwner } from '../base/text/foreign-names.ts';
 import { withNearestName } from '../base/text/nearest-name.ts';
 import { type BatchOptions, startBatches } from './batches.ts';
 import type { EndedRun } from './ended-run.ts';
@@ -49,14 +50,9 @@ interface QueueConnection extends OperationCaller {
 
 const RUN_OPTIONS = [...Object.keys(OPERATIONS.run.fields).filter((name) => name !== 'payload'), 'requestId', 'signal'];
 
-/** Advice for options that other queue libraries have. */
+/** Advice that refers to this library's own options. */
 const ADVICE: ReadonlyMap<string, string> = new Map([
-  ['jobId', 'use key'],
-  ['singletonKey', 'use key'],
-  ['startAfter', 'use delay or at'],
-  ['concurrency', 'use slots'],
-  ['attempts', 'set retries on the queue or the run'],
-  ['backoff', 'set retry on the queue'],
+  ['idempotencyKey', 'use requestId, or key with key_for to deduplicate for longer'],
   ['retries', 'set it on the queue or the run'],
   ['timeout', 'set it on the queue, or attempt_timeout on the run; signal limits the call'],
 ]);
@@ -73,9 +69,9 @@ export class Queue<Payload = unknown, Result = unknown> {
     this.name = name;
   }
 
-  /** Enqueues a run and returns its ID. If an active run has the same `key`, returns the ID of that run. */
+  /** Enqueues a run and returns its ID, for `result` or `cancel`. If an active run has the same `key`, returns the ID of that run. */
   async enqueue(payload: Payload, options: EnqueueOptions = {}): Promise<string> {
-    checkOptions('enqueue(payload, options)', options, RUN_OPTIONS);
+    checkOptions('enqueue(payload, options)', options, RUN_OPTIONS, 'run');
     const { requestId, signal, ...given } = options;
     return this.#connection.start(this.name, Object.assign(given, { payload }), { requestId, signal });
   }
@@ -93,7 +89,7 @@ export class Queue<Payload = unknown, Result = unknown> {
 
   /** Enqueues a run and waits for its result, as `result` does. */
   async run(payload: Payload, options: EnqueueOptions = {}): Promise<Result> {
-    checkOptions('run(payload, options)', options, RUN_OPTIONS);
+    checkOptions('run(payload, options)', options, RUN_OPTIONS, 'run');
     const { requestId, signal, ...given } = options;
     return resultOf(await this.#connection.run(this.name, { ...given, payload }, { requestId, signal })) as Result;
   }
@@ -147,7 +143,7 @@ export class Queue<Payload = unknown, Result = unknown> {
   /** Starts a worker that calls `work` with the payload of each run; see `Connection.work`. */
   work(work: Work<Payload, Result>, options: WorkOptions = {}): Worker {
     if (typeof work !== 'function') throw new TypeError('work(handler, options): the handler must be a function');
-    checkOptions('work(handler, options)', options, WORK_OPTIONS);
+    checkOptions('work(handler, options)', options, WORK_OPTIONS, 'worker');
     return this.#connection.work(this.name, work, options);
   }
 
@@ -202,9 +198,12 @@ export class Queue<Payload = unknown, Result = unknown> {
 }
 
 /** A server only warns about unknown fields, so BullMQ's `add(name, data)` would enqueue the name and lose the data. */
-export function checkOptions(method: string, options: object, known: readonly string[]): void {
+export function checkOptions(method: string, options: object, known: readonly string[], owner?: OptionOwner): void {
   const [name] = Object.entries(options).find(([key, value]) => value !== undefined && !known.includes(key)) ?? [];
   if (name === undefined) return;
-  const described = ADVICE.has(name) ? `${name} (${ADVICE.get(name)})` : withNearestName(name, known);
-  throw new TypeError(`${method}: unknown option ${described}; allowed: ${known.join(', ')}`);
+  const ours = owner && equivalentOf(owner, name);
+  const advice = ours === undefined ? ADVICE.get(name) : `use ${ours}`;
+  const described = advice === undefined ? withNearestName(name, known) : `${name} (${advice})`;
+  const allowed = ours === undefined ? `; allowed: ${known.join(', ')}` : '';
+  throw new TypeError(`${method}: unknown option ${described}${allowed}`);
 }

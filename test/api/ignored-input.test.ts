@@ -137,3 +137,19 @@ test('valid body fields are not reported as ignored', () => {
     assert.deepEqual(warnings, [], operation.name);
   }
 });
+
+test('no NATS operation reports a missing field as not allowed', async () => {
+  const details: string[] = [];
+  for (const operation of API.filter(({ nats }) => nats !== null)) {
+    const request = { query: {}, body: Buffer.from('{}'), name: 'a', id: '' };
+    const { body, events } = await dispatchRequest(setup(), 'nats', operation, request);
+    await events?.return(undefined);
+    details.push(`${operation.name}: ${Object(body).detail}`);
+  }
+
+  assert.match(details.join('\n'), /enqueue: the body: runs: is required/);
+  assert.deepEqual(
+    details.filter((detail) => detail.includes('is not allowed')),
+    [],
+  );
+});

@@ -146,7 +146,7 @@ for (const [protocol, serve] of [
 
     assert.deepEqual(warnings, [
       'run: unknown fields were ignored: order',
-      'put: unknown fields were ignored: attempts (did you mean retries?)',
+      'put: unknown fields were ignored: attempts (use retries, which excludes the first attempt)',
     ]);
   });
 

@@ -75,6 +75,8 @@ test('options of other queue libraries are rejected instead of silently ignored'
     /enqueue\(payload, options\): unknown option to;/,
   );
   await assert.rejects(queue.enqueue(1, { jobId: 'a' } as never), /jobId \(use key\)/);
+  await assert.rejects(queue.enqueue(1, { countdown: 5 } as never), /countdown \(use delay\)$/);
+  await assert.rejects(queue.enqueue(1, { idempotencyKey: 'a' } as never), /idempotencyKey \(use requestId,/);
   await assert.rejects(queue.run(1, { dellay: '1s' } as never), /did you mean delay/);
   assert.throws(() => queue.work(() => {}, { concurrency: 4 } as never), /concurrency \(use slots\)/);
   assert.throws(() => queue.work('welcome' as never), /the handler must be a function/);

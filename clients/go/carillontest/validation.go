@@ -32,13 +32,22 @@ func (p *pattern) UnmarshalText(text []byte) (err error) {
 
 func (p *pattern) matches(text string) bool { return p == nil || p.whole.MatchString(text) }
 
-var limits = sync.OnceValue(func() (tables map[string]map[string]rule) {
-	if err := json.Unmarshal([]byte(limitsJSON), &tables); err != nil {
-		panic(err)
-	}
-	tables["queue"] = tables["job"]
-	return tables
-})
+var (
+	limits      = tablesOf[rule](limitsJSON)
+	equivalents = tablesOf[string](equivalentsJSON)
+	separators  = strings.NewReplacer("_", "", "-", "", " ", "")
+)
+
+// tablesOf decodes generated tables on first use.
+func tablesOf[T any](text string) func() map[string]map[string]T {
+	return sync.OnceValue(func() (tables map[string]map[string]T) {
+		if err := json.Unmarshal([]byte(text), &tables); err != nil {
+			panic(err)
+		}
+		tables["queue"] = tables["job"]
+		return tables
+	})
+}
 
 // Strict makes the cluster refuse the invalid names, options and schedules that it otherwise logs a warning about.
 // It returns the cluster.
@@ -66,6 +75,9 @@ func refusalOf(kind string, fields map[string]any) *carillon.Error {
 	rules := limits()[kind]
 	for name := range fields {
 		if _, known := rules[strings.ToLower(name)]; !known && (kind == "queue" || kind == "schedule") {
+			if ours := equivalents()[kind][separators.Replace(strings.ToLower(name))]; ours != "" {
+				return invalid("%s: is not a field of a %s; use %s", name, kind, ours)
+			}
 			return invalid("%s: is not a field of a %s", name, kind)
 		}
 	}

@@ -109,5 +109,5 @@ class OptionsTest(unittest.TestCase):
             format_run_options({"at": NOON.replace(tzinfo=None)})
 
     def test_an_unknown_option_is_refused(self):
-        with self.assertRaisesRegex(TypeError, "'countdown'; allowed: delay"):
-            format_run_options({"countdown": 5})
+        with self.assertRaisesRegex(TypeError, "'colour'; allowed: delay"):
+            format_run_options({"colour": 5})

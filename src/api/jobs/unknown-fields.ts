@@ -3,6 +3,7 @@
  * the CLI rejects them. Most are typos, so a similar missing field is suggested.
  */
 import { CodedError, type ValidationError } from '../../base/errors.ts';
+import { equivalentOf, withEquivalent } from '../../base/text/foreign-names.ts';
 import { nearestName, withNearestName } from '../../base/text/nearest-name.ts';
 import { DEFAULTS_SYNTAX } from '../../jobs/fields/defaults-field.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
@@ -15,20 +16,6 @@ type Document = Readonly<Record<string, unknown>>;
 const NAMES: readonly string[] = DOCUMENT_FIELDS.map(({ json }) => json);
 const KNOWN: ReadonlySet<string> = new Set([...NAMES, ...READ_ONLY_FIELDS]);
 const SHOWN_MAX = 10;
-/** Other schedulers' names for job fields. */
-const ALIASES = new Map(
-  Object.entries({
-    cron: 'schedule',
-    interval: 'schedule',
-    script: 'command',
-    zone: 'timezone',
-    tz: 'timezone',
-    attempts: 'retries',
-    environment: 'env',
-    labels: 'metadata',
-    depends_on: 'after',
-  }),
-);
 
 /** Normalises the case of field names, since Dkron accepts `Name` for `name`. An exact match takes precedence. */
 export function withFieldNames<Value>(document: Readonly<Record<string, Value>>): Readonly<Record<string, Value>> {
@@ -50,7 +37,7 @@ export function misspeltFields(document: Document): ValidationError[] {
   return unknownFields(document)
     .slice(0, VALIDATION_ERRORS_MAX)
     .flatMap((field) => {
-      const allowed = nearestName(ALIASES.get(field) ?? field, missing);
+      const allowed = nearestName(equivalentOf('job', field)?.split(',')[0] ?? field, missing);
       if (allowed === undefined) return [];
       return [{ field, value: shortenValue(document[field]), allowed, message: 'is not a field of a job' }];
     });
@@ -64,11 +51,10 @@ export function unknownFieldsError(document: Document, subject: string): CodedEr
     return new CodedError('invalid', `${subject}: expected a plain list of jobs, not an object with a jobs field`);
   if (names.includes('defaults')) return new CodedError('invalid', `${subject}: defaults must be ${DEFAULTS_SYNTAX}`);
   const fields = names.length === 1 ? 'field' : 'fields';
-  const allowed = NAMES.join(', ');
-  return new CodedError(
-    'invalid',
-    `${subject}: unknown ${fields} ${shownNames(names, document)}; fields of a job: ${allowed}`,
-  );
+  const missing = missingFields(document);
+  const hasHints = names.every((name) => equivalentOf('job', name) ?? nearestName(name, missing));
+  const allowed = hasHints ? '' : `; fields of a job: ${NAMES.join(', ')}`;
+  return new CodedError('invalid', `${subject}: unknown ${fields} ${shownNames(names, document)}${allowed}`);
 }
 
 export function unknownFields(document: Document): string[] {
@@ -83,7 +69,10 @@ export function hasForeignDefaults({ defaults }: Document): boolean {
 
 function shownNames(names: readonly string[], document: Document): string {
   const missing = missingFields(document);
-  const shown = names.slice(0, SHOWN_MAX).map((name) => withNearestName(shorten(name, 60), missing, ALIASES.get(name)));
+  const shown = names
+    .slice(0, SHOWN_MAX)
+    .map((name) => shorten(name, 60))
+    .map((name) => withEquivalent('job', name) ?? withNearestName(name, missing));
   return `${shown.join(', ')}${names.length > shown.length ? ` and ${names.length - shown.length} more` : ''}`;
 }
 

@@ -2,6 +2,7 @@
 
 import { CodedError } from '../../base/errors.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
+import { equivalentOf } from '../../base/text/foreign-names.ts';
 import { nearestName } from '../../base/text/nearest-name.ts';
 import { LATEST_DEFAULTS, withDstRule } from '../../jobs/defaults.ts';
 import { queueScheduleWarnings } from '../../jobs/field-warnings.ts';
@@ -19,7 +20,7 @@ import { writeDocument } from '../jobs/job-diff.ts';
 import { readJobDocument } from '../jobs/job-document.ts';
 import { readBody, shorten } from '../json.ts';
 import { invalid, quotedName } from '../problem.ts';
-import { invalidField, readFields } from '../query.ts';
+import { invalidField, listProblem, readFields } from '../query.ts';
 import { type ApiContext, type ApiRequest, type Query, wallClockIn } from '../request.ts';
 import { parseOverrides, rawEnqueueOptions, readEnqueueOptions } from '../runs/overrides.ts';
 import { changeField } from '../runs/prepare-run.ts';
@@ -43,8 +44,7 @@ export function readSchedules(
   items: Json | undefined,
 ): RequestedSchedules {
   if (!Array.isArray(items) || items.length === 0 || items.length > SCHEDULES_MAX) {
-    const message = Array.isArray(items) ? `has ${items.length} items` : 'is not a list';
-    throw invalidField('schedules', null, `a list of 1 to ${SCHEDULES_MAX} schedules`, message);
+    throw invalidField('schedules', null, `a list of 1 to ${SCHEDULES_MAX} schedules`, listProblem(items));
   }
   const texts = partsOf(membersOf(readBody(request.body).text).get('schedules') ?? '[]');
   const clock = wallClockIn(context, queue.zone);
@@ -119,7 +119,7 @@ function rejectUnknownFields(item: JsonMap): void {
   throw invalidField(
     shown,
     null,
-    nearestName(shown, FIELD_NAMES) ?? FIELD_NAMES.join(', '),
+    equivalentOf('schedule', shown) ?? nearestName(shown, FIELD_NAMES) ?? FIELD_NAMES.join(', '),
     'is not a field of a schedule',
   );
 }

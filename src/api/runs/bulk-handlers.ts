@@ -5,6 +5,7 @@ import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
 import { pause } from '../../base/system-clock.ts';
+import { equivalentOf } from '../../base/text/foreign-names.ts';
 import type { Json } from '../../jobs/job.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
@@ -16,6 +17,7 @@ import { checkJson, type JsonOut, parseBody, readBody } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
+import { listProblem } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, wallClockIn } from '../request.ts';
 import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
@@ -248,7 +250,7 @@ function readRuns({ body }: ApiRequest, kind: ListKind): { readonly given: reado
   if (Array.isArray(runs) && (runs.length > 0 || next !== null) && runs.length <= RUNS_MAX)
     return { given: runs, next };
   const allowed = `a list of 1 to ${RUNS_MAX} runs, such as [{"payload": "a"}]`;
-  throw invalid('the body', [{ field: 'runs', value: null, allowed, message: 'is not allowed' }]);
+  throw invalid('the body', [{ field: 'runs', value: null, allowed, message: listProblem(runs) }]);
 }
 
 /** The original JSON text of a field, since parsing may round numbers in a payload. A bare list is `runs`. */
@@ -265,8 +267,10 @@ function readRun(
 ): Run {
   const unknown = isJsonMap(given) ? Object.keys(given).find((field) => !RUN_FIELDS.includes(field)) : '';
   if (!isJsonMap(given) || unknown !== undefined) {
-    const allowed = `an object with ${RUN_FIELDS.join(', ')}`;
-    throw invalid('the run', [{ field: unknown ?? '', value: null, allowed, message: 'is not allowed' }]);
+    const field = unknown ?? '';
+    const allowed = equivalentOf('run', field) ?? `an object with ${RUN_FIELDS.join(', ')}`;
+    const message = isJsonMap(given) ? 'is not a field of a run' : 'is not an object';
+    throw invalid('the run', [{ field, value: null, allowed, message }]);
   }
   const written = rawEnqueueOptions(given);
   const run: Writable<Run> = changeField(prepareNestedRun(context, request, job, given, text));

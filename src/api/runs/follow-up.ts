@@ -31,7 +31,8 @@ export async function readFollowUp(
   const [unknown] = Object.keys(others);
   if (typeof name !== 'string' || name === '' || unknown !== undefined) {
     const field = unknown === undefined ? 'then' : `then.${unknown}`;
-    throw invalid('the body', [{ field, value: null, allowed: ALLOWED, message: 'is not allowed' }]);
+    const message = unknown === undefined && name === undefined ? 'has no job' : 'is not allowed';
+    throw invalid('the body', [{ field, value: null, allowed: ALLOWED, message }]);
   }
   const found = await context.backend.jobs.toRun(name, true);
   if (found === undefined) throw new CodedError('not-found', `then: there is no job ${quotedName(name)}`);

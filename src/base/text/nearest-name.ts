@@ -17,9 +17,9 @@ export function nearestName(name: string, known: readonly string[]): string | un
   return nearest;
 }
 
-/** Returns the name, followed by "did you mean …?" if there is a suggestion. `alias` is the spelling to match on. */
-export function withNearestName(name: string, known: readonly string[], alias = name): string {
-  const nearest = nearestName(alias, known);
+/** Returns the name, followed by "did you mean …?" if there is a suggestion. */
+export function withNearestName(name: string, known: readonly string[]): string {
+  const nearest = nearestName(name, known);
   return nearest === undefined ? name : `${name} (did you mean ${nearest}?)`;
 }
 

@@ -8,6 +8,8 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, Literal, TypeAlias, TypedDict
 
+from ._limits import EQUIVALENTS
+
 Duration: TypeAlias = timedelta | float | str
 """A `timedelta`, a number of seconds, or a string such as `"1h30m"`."""
 
@@ -76,7 +78,16 @@ def format_options(options: Mapping[str, Any], known: type, kind: str) -> dict[s
     fields = {}
     for name, value in options.items():
         if name not in known.__annotations__:
-            raise TypeError(f"unknown {kind} option {name!r}; allowed: {', '.join(known.__annotations__)}")
+            hint = equivalent_hint(kind, name) or f"; allowed: {', '.join(known.__annotations__)}"
+            raise TypeError(f"unknown {kind} option {name!r}{hint}")
         if value is not None:
             fields[name] = format_duration(value) if name in _DURATION_FIELDS else format_fields(value)
     return fields
+
+
+def equivalent_hint(kind: str, name: str) -> str:
+    """For a name from Celery or another queue library, returns the end of an error message that gives ours."""
+    if (kind, name) == ("run", "idempotency_key"):
+        return "; use request_id, or key with key_for to deduplicate for longer"
+    ours = EQUIVALENTS.get(kind, {}).get(re.sub("[-_ ]", "", name.lower()))
+    return f"; use {ours}" if ours else ""

@@ -10,7 +10,7 @@ from typing import Any
 from ._codec import dumps, loads
 from ._errors import CarillonError
 from ._limits import LIMITS
-from ._options import format_run_options
+from ._options import equivalent_hint, format_run_options
 
 
 def check_run(payload: object, options: Mapping[str, Any]) -> None:
@@ -24,10 +24,11 @@ def check_name(name: str) -> None:
 
 def check_fields(kind: str, fields: Mapping[str, Any]) -> None:
     """Checks the JSON values of a `run`, `job`, `queue` or `schedule`."""
-    rules = LIMITS["job" if kind == "queue" else kind]
+    owner = "job" if kind == "queue" else kind
+    rules = LIMITS[owner]
     for name in fields if kind in ("queue", "schedule") else ():
         if name.lower() not in rules:
-            raise CarillonError(f"{name}: is not a field of a {kind}", "invalid", 400)
+            raise CarillonError(f"{name}: is not a field of a {kind}{equivalent_hint(owner, name)}", "invalid", 400)
     for name, rule in rules.items():
         value = fields.get(name)
         if value in (None, ""):
