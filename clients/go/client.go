@@ -36,7 +36,7 @@ type Config struct {
 	// CheckRedirect: redirects are not followed. Frequent enqueues share a WebSocket only if its Transport is an
 	// [*http.Transport]: any other RoundTripper sees each request.
 	HTTPClient *http.Client
-	// Logger receives server warnings and the problems that workers recover from. Default: [slog.Default].
+	// Logger receives server warnings, handler errors and the problems that workers recover from. Default: [slog.Default].
 	Logger *slog.Logger
 	// RetryFor is how long a call is retried while the cluster is unavailable or overloaded, unless its context ends
 	// first. Default: 30 seconds. A negative value disables retries.

@@ -41,6 +41,9 @@ type WorkOptions struct {
 	// RetryUndecodable retries a run whose payload does not decode, like any failed run, so that a newer worker can
 	// process it during a rolling deployment. By default the run fails without a retry.
 	RetryUndecodable bool
+	// DisableErrorLog stops the worker from logging the errors that handlers return. By default it logs ten a minute,
+	// except those of [Permanent], [RetryAfter] and [Snooze]. Panics are always logged.
+	DisableErrorLog bool
 }
 
 // Work processes the queue's runs until the context ends, calling the handler in a goroutine for each attempt. Options
@@ -74,6 +77,10 @@ func (c *Client) Work(ctx context.Context, routes []Route, options *WorkOptions)
 	id := make([]byte, 16)
 	rand.Read(id)
 	w := &worker{ctx: context.WithoutCancel(ctx), logger: c.logger.With("queue", strings.Join(pool.Jobs, ","))}
+	if !options.DisableErrorLog {
+		w.errorLog = &errorLog{logger: w.logger}
+		defer w.errorLog.flush()
+	}
 	w.handler = w.reportUndecodable(pool.handle, options.RetryUndecodable)
 	for _, middleware := range slices.Backward(c.middleware) {
 		w.handler = middleware.Wrap(w.handler)
@@ -119,6 +126,7 @@ type worker struct {
 	ctx      context.Context
 	handler  RawHandler
 	logger   *slog.Logger
+	errorLog *errorLog // nil if disabled
 	session  *session
 	handlers sync.WaitGroup
 }
@@ -147,6 +155,11 @@ func (w *worker) execute(ctx context.Context, task assignment, e *execution) (en
 		end, output = failure(err, errors.Is(context.Cause(ctx), ErrLeaseExpired))
 		if errors.As(err, new(*PanicError)) {
 			w.logger.ErrorContext(ctx, "carillon: the handler panicked", "run", task.Run, "error", output)
+			return
+		}
+		expected := end.Retry != nil || end.Snooze != "" || errors.Is(ctx.Err(), context.Canceled)
+		if w.errorLog != nil && !expected && !errors.As(err, new(*DecodeError)) {
+			w.errorLog.add(ctx, task, strings.TrimSpace(output))
 		}
 	}
 	// The methods of the payload, the result and the error are application code too, and may panic.

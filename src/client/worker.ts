@@ -15,6 +15,7 @@ import { parseDuration } from '../jobs/schedule/time/duration.ts';
 import { ForeignResponseError } from './client.ts';
 import type { Launcher } from './work/attempt.ts';
 import { Attempts } from './work/attempts.ts';
+import { ExceptionLog } from './work/exception-log.ts';
 import type { Work } from './work/handler.ts';
 import { Polling } from './work/polling.ts';
 import type { PoolQueues } from './work/pool.ts';
@@ -35,9 +36,18 @@ export interface WorkOptions {
    * worker. Only the last is final. Default: a process warning, except for failed requests.
    */
   readonly onError?: ((error: Error) => void) | undefined;
+  /** Whether to print the handler's exceptions to standard error, at most ten a minute. Default: true. */
+  readonly logErrors?: boolean | undefined;
 }
 
-export const WORK_OPTIONS: readonly (keyof WorkOptions)[] = ['slots', 'tags', 'name', 'onError', 'stallTimeout'];
+export const WORK_OPTIONS: readonly (keyof WorkOptions)[] = [
+  'slots',
+  'tags',
+  'name',
+  'onError',
+  'stallTimeout',
+  'logErrors',
+];
 
 export interface CloseOptions {
   /**
@@ -80,6 +90,8 @@ export class Worker {
     this.#attempts = attempts;
     attempts.onUnserved = (reason) =>
       this.#report(new CodedError('not-found', reason), `the worker for ${job} serves only its other queues`);
+    const exceptions = new ExceptionLog(job, clock, (text) => port.logError?.(text));
+    if (port.logError && options.logErrors !== false) attempts.onException = (text) => exceptions.add(text);
     const onFailure = (error: Error): void => this.#reportFailure(error);
     const streaming =
       port.streams && new Streaming({ attempts, clock, onFailure, port: port.streams, probe: () => polling.probe() });
@@ -99,6 +111,7 @@ export class Worker {
     this.ended = Promise.race([run(), givenUp]).finally(() => {
       for (const timer of this.#closeTimers) timer.cancel();
       attempts.end();
+      exceptions.flush();
     });
     this.ended.catch((error: Error) => this.#report(error, `the worker for ${job} has stopped`));
   }

@@ -2,10 +2,8 @@
 import { pathToFileURL } from 'node:url';
 import { Worker as Thread } from 'node:worker_threads';
 import { messageOf } from '../../base/errors.ts';
-import { AttemptFailure } from '../../executors/attempt-failure.ts';
 import { Attempt } from '../work/attempt.ts';
 import { describeError } from '../work/describe-error.ts';
-import type { Work } from '../work/handler.ts';
 import { type LoadedWorker, readDefinition } from './definition.ts';
 import { killDescendants, MARKER_VARIABLE } from './descendants.ts';
 import { findLoader, LOADER_ADVICE, mayNeedLoader } from './development.ts';
@@ -81,7 +79,7 @@ class Child {
       case 'start': {
         const attempt = new Attempt(message.task, this.#onChange);
         this.#running.set(attempt.execution, attempt);
-        return void attempt.run(this.#work, message.task);
+        return void attempt.run(this.#worker.work, message.task, this.#onException);
       }
       case 'abort':
         return this.#running.get(message.execution)?.abort();
@@ -90,15 +88,8 @@ class Child {
     }
   }
 
-  readonly #work: Work = async (payload, context) => {
-    try {
-      return await this.#worker.work(payload, context);
-    } catch (error) {
-      const { attempt, run, job, signal } = context;
-      if (!(error instanceof AttemptFailure) && !signal.aborted)
-        console.error(`carillon-worker: attempt ${attempt} of run ${run} of ${job} failed: ${describeError(error)}`);
-      throw error;
-    }
+  readonly #onException = (text: string): void => {
+    if (this.#worker.logErrors) console.error(`carillon-worker: ${text}`);
   };
 
   /** Sends at once, so that the last lines before a crash or an endless loop arrive. */

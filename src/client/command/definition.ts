@@ -19,6 +19,8 @@ export interface WorkerDefinition extends Credentials, Capacity {
   readonly middleware?: readonly Middleware[];
   /** Kills a process whose event loop has been blocked for this long. Default: never. */
   readonly stallTimeout?: string | number | undefined;
+  /** Whether to print every exception of a handler to standard error. Default: true. */
+  readonly logErrors?: boolean | undefined;
   /** Called before a process is recycled or shut down, such as to flush telemetry. It has 5 s. */
   readonly onExit?: () => unknown;
 }
@@ -46,6 +48,7 @@ export interface WorkerSettings {
 export interface LoadedWorker {
   readonly settings: WorkerSettings;
   readonly work: Work;
+  readonly logErrors: boolean;
   readonly onExit: WorkerDefinition['onExit'];
 }
 
@@ -56,6 +59,7 @@ const OPTIONS: readonly (keyof WorkerDefinition)[] = [
   'name',
   'middleware',
   'stallTimeout',
+  'logErrors',
   'onExit',
   'url',
   'token',
@@ -71,7 +75,7 @@ export function readDefinition(module: {
   const definition = module.default?.default ?? module.default;
   if (definition?.queues === undefined)
     throw new TypeError('the module must have a default export such as { queues: [{ queue, handler }] }');
-  checkOptions('the default export', definition, OPTIONS);
+  checkOptions('the default export', definition, OPTIONS, 'worker');
   const {
     queues: list,
     url,
@@ -80,6 +84,7 @@ export function readDefinition(module: {
     natsCreds,
     middleware = [],
     stallTimeout,
+    logErrors = true,
     onExit,
     ...capacity
   } = definition;
@@ -89,5 +94,5 @@ export function readDefinition(module: {
   // The defaults are resolved here, since the module may have loaded environment variables from a file.
   const connection = { ...withDefaults(url, token), cluster, natsCreds };
   const settings = { connection, queues, capacity, stallMs: durationMs('stallTimeout', stallTimeout) };
-  return { settings, work: wrapHandler(middleware, work), onExit };
+  return { settings, work: wrapHandler(middleware, work), logErrors, onExit };
 }

@@ -52,8 +52,8 @@ export class Attempt {
     this.#onChange = onChange;
   }
 
-  /** Never rejects. */
-  async run(work: Work, task: Task): Promise<void> {
+  /** Never rejects. `onException` gets a report of what the handler throws, unless it was deliberate or follows an abort. */
+  async run(work: Work, task: Task, onException?: (text: string) => void): Promise<void> {
     try {
       const returned = await work(task.input ?? undefined, this.#contextOf(task));
       const bytesMax = task.max_result_bytes ?? INLINE_RESULT_BYTES_MAX;
@@ -62,7 +62,10 @@ export class Attempt {
       this.#print(note);
       this.end ??= result !== null ? WITH_RESULT + result : note === '' ? SUCCEEDED : RESULT_OMITTED;
     } catch (error) {
-      this.end ??= this.#failureOf(error);
+      this.end ??= this.#failureOf(error, (description) => {
+        if (this.#controller?.signal.aborted !== true)
+          onException?.(`attempt ${task.attempt} of run ${task.run} of ${task.job} failed: ${description}`);
+      });
     }
     this.#onChange(this);
   }
@@ -157,10 +160,12 @@ export class Attempt {
     if (this.output.length > 2 * OUTPUT_CHARACTERS_MAX) this.output = this.output.slice(-OUTPUT_CHARACTERS_MAX);
   }
 
-  #failureOf(error: unknown): string {
+  #failureOf(error: unknown, log: (description: string) => void): string {
     try {
       if (error instanceof AttemptFailure) return deliberateFailure(error);
-      this.#print(`${describeError(error)}\n`);
+      const description = describeError(error);
+      this.#print(`${description}\n`);
+      log(description);
       if (this.hasExpired) return handBack('lease-expired');
       // A thrown object would be `[object Object]`, which would put all such failures into one error group.
       const message = error instanceof Error ? messageOf(error) : format(error).replaceAll(/\s*\n\s*/g, ' ');

@@ -22,6 +22,7 @@ export class Attempts {
   onChange: (change: Change) => void = () => {};
   /** Called once for each queue that the worker cannot serve while it serves others. */
   onUnserved: (reason: string) => void = () => {};
+  onException: ((text: string) => void) | undefined;
   #unserved: readonly string[] = [];
   readonly #work: Work | Launcher;
   readonly #clock: Clock;
@@ -147,7 +148,7 @@ export class Attempts {
   #start(task: Task): void {
     const attempt = this.#add(task);
     if (attempt.isRetriedIfLost) this.#watchLease(attempt);
-    if (typeof this.#work === 'function') void attempt.run(this.#work, task);
+    if (typeof this.#work === 'function') void attempt.run(this.#work, task, this.onException);
     else this.#work.launch(attempt, task);
   }
 

@@ -23,8 +23,12 @@ export function workerPort(client: Client, note: (text: string) => void, warn: (
     throw new CodedError('outcome-unknown', `the response is not from a Carillon server (status ${reply.status})`);
   };
   const { endpoints } = client;
-  if (endpoints === undefined) return { call, note, warn };
+  if (endpoints === undefined) return { call, note, warn, logError };
   const streams = streamsOf.get(client) ?? new SocketStreams(endpoints, warn);
   streamsOf.set(client, streams);
-  return { call, note, warn, streams, heartbeat: new ThreadHeartbeat(endpoints, warn) };
+  return { call, note, warn, logError, streams, heartbeat: new ThreadHeartbeat(endpoints, warn) };
+}
+
+function logError(text: string): void {
+  console.error(`carillon: ${text}`);
 }

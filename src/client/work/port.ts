@@ -16,6 +16,8 @@ export interface WorkerPort {
   readonly note: (text: string) => void;
   /** For what the user should always see. Default: `note`. */
   readonly warn?: (text: string) => void;
+  /** For the exceptions of handlers. Without it, they are only in the output of their runs. */
+  readonly logError?: (text: string) => void;
   /** Without these two, the worker only polls, and only from its main thread. */
   readonly streams?: StreamPort;
   readonly heartbeat?: Heartbeat;
