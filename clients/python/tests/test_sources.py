@@ -14,7 +14,7 @@ LAYERS = [
     {"values": "_codec _deadline _errors _limits _options _pydantic _round_trip _schedules _types _validation"},
     {
         "transport": "_cluster _http _loop _request_stream _sequences _settings _websocket",
-        "handlers": "_context _handler _launchers _middleware _spec _variables",
+        "handlers": "_context _handler _launchers _middleware _signature _spec _variables",
     },
     {"backend interface": "_backend _batches"},
     {"producers": "_enqueuer _requests", "workers": "_session _state _worker_stream"},

@@ -5,6 +5,7 @@ from datetime import timedelta
 from typing import TypedDict
 
 from carillon import AsyncClient, AsyncQueue, Client, Context, Item, Queue
+from carillon.testing import run_handler
 
 
 @dataclass
@@ -20,6 +21,10 @@ def send(mail: Mail, context: Context) -> Receipt:
     return {"id": context.attempt}
 
 
+def send_without_context(mail: Mail) -> Receipt:
+    return {"id": 1}
+
+
 async def send_async(mail: Mail, context: Context) -> Receipt:
     return {"id": context.attempt}
 
@@ -30,6 +35,12 @@ def blocking(client: Client) -> int:
     annotated.enqueue({"id": 1})
     annotated.enqueue({"id": "1"})  # type: ignore[typeddict-item]
     mail.work(send, slots=4)
+    mail.work(send_without_context)
+    run_handler(send, Mail("ada"))
+    run_handler(send_without_context, Mail("ada"))
+    run_handler(lambda one, context: one.too, Mail("ada"))  # type: ignore[attr-defined]
+    annotated.work(send_without_context)  # type: ignore[arg-type]
+    mail.work(lambda one, context: {"id": context.attempt})
     client.work([mail.handler(send, weight=3), annotated.handler(print)], slots=4)
     annotated.handler(send)  # type: ignore[arg-type]
     mail.work(send_async)  # type: ignore[arg-type]

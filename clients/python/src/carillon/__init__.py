@@ -3,6 +3,8 @@
 `Client` blocks, `AsyncClient` is for asyncio, and `carillon.testing` replaces both in unit tests.
 """
 
+import typing as _typing
+
 from ._async import AsyncClient, AsyncQueue, AsyncRun, AsyncWorker
 from ._batches import BatchResult, FollowUp
 from ._common import Item
@@ -64,3 +66,10 @@ __all__ = [
     "Worker",
     "Workflow",
 ]
+
+# Hidden from type checkers, which would otherwise accept any name.
+if not _typing.TYPE_CHECKING:
+
+    def __getattr__(name: str) -> object:
+        hint = ": use carillon.Client(url)" if name == "connect" else ""
+        raise AttributeError(f"module 'carillon' has no attribute {name!r}{hint}")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from asyncio import wrap_future
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from datetime import datetime, timedelta
 from functools import partial
@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 from ._backend import Submission, WorkerHandle, quote_name
 from ._batches import BatchResult, FollowUp, read_batch, read_result
 from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_seconds, stop_on_signals
-from ._context import Context
 from ._middleware import EnqueueRequest, call_through
 from ._options import Duration, RunOptions, format_options
 from ._queue_handler import QueueHandler, by_queue
 from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule
 from ._selection import AsyncSelection, FailureQuery, Selector
+from ._signature import HandlerFunction
 from ._spec import WorkerSpec
 
 if TYPE_CHECKING:
@@ -270,7 +270,7 @@ class AsyncQueue(BaseQueue[P, R]):
 
     def work(
         self,
-        handler: Callable[[P, Context], Awaitable[R]],
+        handler: HandlerFunction[P, Awaitable[R]],
         *,
         slots: int = 1,
         tags: Mapping[str, str] | None = None,
@@ -280,7 +280,7 @@ class AsyncQueue(BaseQueue[P, R]):
         spec = WorkerSpec({self.name: self.handler(handler)}, slots, tags, name, asyncio.get_running_loop())
         return AsyncWorker(self._backend.work(spec))
 
-    def handler(self, function: Callable[[P, Context], Awaitable[R]], *, weight: int | None = None) -> QueueHandler:
+    def handler(self, function: HandlerFunction[P, Awaitable[R]], *, weight: int | None = None) -> QueueHandler:
         """Pairs this queue with a handler, for `AsyncClient.work` or the worker command. Starts nothing."""
         return QueueHandler(self, function, weight, is_async=True)
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from ._common import BaseQueue
 from ._middleware import hooks_of
+from ._signature import with_context
 from ._spec import WeightedHandler, check_count
 
 _QUEUES_MAX = 100
@@ -24,7 +25,7 @@ class QueueHandler(WeightedHandler):
         if weight is not None:
             check_count("weight", weight, _WEIGHT_MAX)
         hooks = hooks_of(queue._middleware, "handle", is_async)
-        super().__init__(function, queue._payload_type, queue._result_type, hooks)
+        super().__init__(with_context(function), queue._payload_type, queue._result_type, hooks)
         self.queue = queue
         self.weight = weight
         self.is_async = is_async

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import contextlib
 import logging
 import math
@@ -45,6 +46,19 @@ _FALLBACK_NOTE = (
     "the server is older, or a proxy does not forward the Upgrade and Connection headers"
 )
 
+# The workers that have neither ended nor been told to stop.
+_running: set[Session] = set()
+
+
+# Registered on import, so that it runs after an application's own hook has closed its workers.
+@atexit.register
+def _warn_about_running_workers() -> None:
+    if queues := sorted({session._queues for session in _running.copy() if not session.ended.done()}):
+        logger.warning(
+            "the process is exiting, which ends the worker for %s: call client.run_workers() to keep it running",
+            ", ".join(queues),
+        )
+
 
 class Session:
     """A running worker. Only `stop` and `ended` may be used from other threads."""
@@ -85,6 +99,8 @@ class Session:
         self._ended: Future[None] = Future()
         # A running future cannot be cancelled, as it would be along with a task that awaits it.
         self._ended.set_running_or_notify_cancel()
+        _running.add(self)
+        self._ended.add_done_callback(lambda _: _running.discard(self))
 
     @property
     def ended(self) -> Future[None]:
@@ -95,6 +111,7 @@ class Session:
         return self._ended
 
     def stop(self, timeout: float | None) -> None:
+        _running.discard(self)
         if not self.ended.done():
             self._loop.call_soon_threadsafe(self._leave, timeout)
 

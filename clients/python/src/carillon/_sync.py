@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent import futures
 from datetime import datetime, timedelta
 from functools import partial
@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 from ._backend import Submission, WorkerHandle, quote_name
 from ._batches import BatchResult, FollowUp, read_batch, read_result
 from ._common import BaseClient, BaseQueue, BaseRun, BaseWorker, Item, optional_seconds, stop_on_signals
-from ._context import Context
 from ._middleware import EnqueueRequest, call_through
 from ._options import Duration, RunOptions, format_options
 from ._queue_handler import QueueHandler, by_queue
 from ._schedules import Schedule, ScheduleOptions, ScheduleOutcome, StoredSchedule
 from ._selection import FailureQuery, Selection, Selector
+from ._signature import HandlerFunction
 from ._spec import WorkerSpec
 
 if TYPE_CHECKING:
@@ -250,7 +250,7 @@ class Queue(BaseQueue[P, R]):
 
     def work(
         self,
-        handler: Callable[[P, Context], R],
+        handler: HandlerFunction[P, R],
         *,
         slots: int = 1,
         tags: Mapping[str, str] | None = None,
@@ -259,7 +259,7 @@ class Queue(BaseQueue[P, R]):
         """Starts a worker in the background, which calls `handler` on up to `slots` threads."""
         return Worker(self._backend.work(WorkerSpec({self.name: self.handler(handler)}, slots, tags, name)))
 
-    def handler(self, function: Callable[[P, Context], R], *, weight: int | None = None) -> QueueHandler:
+    def handler(self, function: HandlerFunction[P, R], *, weight: int | None = None) -> QueueHandler:
         """Pairs this queue with a handler, for `Client.work` or the worker command. Starts nothing."""
         if inspect.iscoroutinefunction(function):
             raise TypeError("use AsyncClient for an async handler")

@@ -1,4 +1,4 @@
-"""OpenTelemetry tracing. Needs the package `opentelemetry-api`, which the extra `carillon[otel]` installs."""
+"""OpenTelemetry tracing. Needs the package `opentelemetry-api`, which the extra `otel` installs."""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -24,6 +24,7 @@ from ._handler import End, Handler, await_handler, call_handler
 from ._middleware import Middleware
 from ._options import format_fields, to_seconds
 from ._requests import run_failed
+from ._signature import HandlerFunction, with_context
 from ._spec import WorkerSpec
 from ._sync import Client
 from ._validation import check_fields, check_name
@@ -114,7 +115,7 @@ class _Inline:
 
 
 def run_handler(
-    handler: Callable[[P, Context], R],
+    handler: HandlerFunction[P, R],
     payload: P,
     *,
     attempt: int = 1,
@@ -127,16 +128,17 @@ def run_handler(
     """Runs one attempt on the calling thread. With `cancelled`, the handler finds its attempt cancelled."""
     inline = _Inline(payload, attempt, cancelled, workflow, batch, headers)
     inline.context.is_last_attempt = is_last_attempt
+    function = with_context(handler)
 
     def call(value: P, context: Context) -> R:
         inline.begin()
-        return inline.note(handler(value, context))
+        return inline.note(function(value, context))
 
     return inline.outcome(call_handler(Handler(call, type(payload)), inline.context))
 
 
 async def run_handler_async(
-    handler: Callable[[P, Context], Awaitable[R]],
+    handler: HandlerFunction[P, Awaitable[R]],
     payload: P,
     *,
     attempt: int = 1,
@@ -149,12 +151,13 @@ async def run_handler_async(
     """Like `run_handler`. With `cancelled`, the handler's task is cancelled when it first suspends."""
     inline = _Inline(payload, attempt, cancelled, workflow, batch, headers)
     inline.context.is_last_attempt = is_last_attempt
+    function = with_context(handler)
 
     async def call(value: P, context: Context) -> R:
         inline.begin()
         if cancelled:
             asyncio.get_running_loop().call_soon(task.cancel)
-        return inline.note(await handler(value, context))
+        return inline.note(await function(value, context))
 
     task = asyncio.ensure_future(await_handler(Handler(call, type(payload)), inline.context))
     return inline.outcome(await task)

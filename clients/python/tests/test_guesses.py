@@ -1,0 +1,80 @@
+"""What a new user tries before reading the manual."""
+
+import asyncio
+import functools
+import os
+import subprocess
+import sys
+import unittest
+
+import carillon
+from carillon.testing import FakeCluster, run_handler, run_handler_async
+
+from . import SOURCE
+from .server import PATIENCE, ServerTest, task
+
+
+def double(number):
+    return 2 * number
+
+
+class GuessTest(unittest.TestCase):
+    def test_names_from_other_queues_get_their_equivalent(self):
+        client = FakeCluster(strict=True).client()
+        mail = client.queue("mail")
+
+        self.assertRaisesRegex(TypeError, "'countdown'; use delay$", mail.enqueue, 1, countdown=5)
+        self.assertRaisesRegex(TypeError, "use request_id,", mail.enqueue, 1, idempotency_key="a")
+        self.assertRaisesRegex(TypeError, "'tz'; use timezone$", mail.schedule, "a", "@daily", tz="UTC")
+        self.assertRaisesRegex(carillon.CarillonError, "use retries$", client.queue, "mail", max_retries=3)
+
+    def test_connect_points_to_the_client(self):
+        self.assertRaisesRegex(AttributeError, r"carillon\.Client\(url\)", getattr, carillon, "connect")
+
+    def test_a_handler_may_omit_the_context(self):
+        async def double_async(number):
+            return 2 * number
+
+        for handler in (double, functools.partial(lambda factor, number: factor * number, 2)):
+            self.assertEqual(run_handler(handler, 21).result, 42)
+        self.assertEqual(asyncio.run(run_handler_async(double_async, 21)).result, 42)
+
+    def test_a_handler_that_can_take_the_context_gets_it(self):
+        decorated = functools.wraps(double)(lambda number, context: context.attempt)
+
+        for handler in (decorated, lambda *both: both[1].attempt, lambda number, context=None: context.attempt):
+            with self.assertNoLogs("carillon"):
+                self.assertEqual(run_handler(handler, 21, attempt=3).result, 3)
+
+    def test_a_decorator_that_hides_its_arguments_gets_the_context_with_a_warning(self):
+        with self.assertLogs("carillon", "WARNING") as logs:
+            outcome = run_handler(functools.wraps(double)(lambda *both: len(both)), 21)
+
+        self.assertEqual(outcome.result, 2)
+        self.assertIn("add the parameter context", logs.output[0])
+
+    def test_a_handler_that_cannot_be_called_is_refused_at_once(self):
+        mail = FakeCluster().client().queue("mail")
+
+        for handler in (lambda: 1, lambda to, subject, body: 1, lambda payload, *, context: 1):
+            self.assertRaisesRegex(TypeError, r"must take \(payload\) or \(payload, context\)", mail.work, handler)
+
+
+class FirstWorkerTest(ServerTest):
+    def test_a_worker_calls_a_handler_with_one_argument(self):
+        self.addCleanup(self.mail.work(double).stop, 0)
+        stream = self.server.take_stream()
+
+        stream.write_line(start=[task("a", 21)])
+
+        self.assertEqual(stream.read_end().get("result"), 42)
+
+    def test_a_script_that_ends_without_waiting_for_its_worker_is_told_so(self):
+        start = f"import carillon; worker = carillon.Client({self.server.url!r}).get_queue('mail').work(print)"
+
+        for program, is_warned in ((start, True), (f"{start}; worker.stop()", False)):
+            environment = {**os.environ, "PYTHONPATH": SOURCE}
+            command = [sys.executable, "-Bc", program]
+            ended = subprocess.run(command, env=environment, capture_output=True, timeout=PATIENCE, check=True)
+
+            self.assertEqual(b"run_workers()" in ended.stderr, is_warned, ended.stderr)
