@@ -1,8 +1,8 @@
 /** The generated passages. They state figures without judging them, so that they stay true for any result. */
 import { BEST_POOL, CARILLON_WORKERS, CELERY_WORKERS } from '../celery/celery.ts';
 import { BASELINE, FETCH, IDLE, LATENESS } from '../dkron/labels.ts';
-import { DKRON_MEMORY, type Measure } from '../figure.ts';
-import { formatNumber } from '../markdown.ts';
+import { DKRON_MEMORY } from '../figure.ts';
+import { formatNumber, table } from '../markdown.ts';
 import { CRON_LATENESS } from '../production/cron-job.ts';
 import { DELAYED } from '../queues/delayed.ts';
 import { MEMORY, rowLabel } from '../queues/queues.ts';
@@ -13,7 +13,7 @@ import { failoverLabel } from '../raft/failover.ts';
 import { dueLabel } from '../schedules/due-at-once.ts';
 import { AFTER_BURST, BURST, NOT_EXACTLY_ONCE, SAVE, STORED } from '../schedules/schedules.ts';
 import { figureOf, figuresOf, measured, originOf, type Result, type ResultName } from './results.ts';
-import { formatRatio, listOf, type Measurement, type Shown, tableOf } from './tables.ts';
+import { formatFigure, listOf, type Measurement, type Shown, tableOf } from './tables.ts';
 
 interface Passage {
   readonly from: readonly ResultName[];
@@ -22,8 +22,7 @@ interface Passage {
 
 export const PASSAGES: Readonly<Record<string, Passage>> = {
   'failover-headline': { from: ['failover'], write: failoverHeadline },
-  'jobs-headline': { from: ['lateness', 'dkron'], write: jobsHeadline },
-  'queue-headline': { from: ['queues'], write: queueHeadline },
+  speed: { from: ['lateness', 'dkron', 'queues'], write: speedTable },
   dkron: { from: ['lateness', 'dkron'], write: dkronSection },
   queues: { from: ['queues'], write: queueSection },
   schedules: { from: ['schedules'], write: scheduleSection },
@@ -57,29 +56,35 @@ function failoverHeadline(result: Result): string {
   and ${median('SIGSTOP')} ms if the leader freezes.`;
 }
 
-function jobsHeadline(lateness: Result, manual: Result): string {
-  const late = (side: string, label: string): string =>
-    formatNumber(measured(lateness, `${side}, ${label}`, 'latenessMs'));
-  const range = (side: string): string => `${late(side, LATENESS.first)} to ${late(side, LATENESS.last)} ms`;
-  const times = (label: string, measure: Measure): string =>
-    (measured(manual, `Carillon, ${label}`, measure) / measured(manual, `Dkron, ${label}`, measure)).toFixed(1);
-  const rate = formatNumber(measured(manual, 'Carillon, 32 clients', 'perSecond'));
-  return `On a new cluster of three servers and two agents sharing ${manual.machine.cores} cores,
-  100 HTTP jobs that are scheduled for the same second start ${range('Carillon')} late; with Dkron, ${range('Dkron')}.
-  In manual runs, a warmed-up cluster completes ${rate} shell jobs a second, ${times('32 clients', 'perSecond')} times as many as Dkron,
-  with ${times(DKRON_MEMORY, 'megabytes')} times the memory per server.`;
-}
+function speedTable(lateness: Result, manual: Result, queues: Result): string {
+  const dkron = (title: string, result: Result, label: string, measure: Shown): string[] => [
+    title,
+    formatFigure(result, `Carillon, ${label}`, measure),
+    `Dkron: ${formatFigure(result, `Dkron, ${label}`, measure)}`,
+  ];
+  const rate = (side: SideKey, row: Row): string => formatFigure(queues, rowLabel(side, row), 'perSecond');
+  const bullmq = (title: string, row: Row): string[] => [
+    title,
+    `${rate('cluster', row)} (one node: ${rate('node', row)})`,
+    `BullMQ: ${rate('bullmq-replicated', row)} (one Redis: ${rate('bullmq', row)})`,
+  ];
+  const loads: readonly (readonly [title: string, row: Row])[] = [
+    ['queued runs with 70-byte payloads, in steady state', 'steady'],
+    ['… from 32 separate producers', 'separate'],
+    ['… draining a backlog', 'drain'],
+  ];
+  const rows = [
+    dkron('lateness of one scheduled HTTP job', lateness, LATENESS.one, 'latenessMs'),
+    dkron('… of the last of 100 due at once', lateness, LATENESS.last, 'latenessMs'),
+    dkron('manual shell runs, 32 clients', manual, '32 clients', 'perSecond'),
+    dkron('… peak memory per server', manual, DKRON_MEMORY, 'megabytes'),
+    ...loads.filter(([, row]) => figureOf(queues, rowLabel('node', row))).map(([title, row]) => bullmq(title, row)),
+  ];
+  const { carillon, cores } = manual.machine;
+  return `Each system has three servers, which share ${cores} cores with the load. Both queues sync every run to disk on two of them;
+for that, BullMQ is made to [wait for a replica](bench/METHODS.md#the-replicated-redis).
 
-function queueHeadline(result: Result): string {
-  const rate = (side: SideKey, row: Row = 'steady'): number => measured(result, rowLabel(side, row), 'perSecond');
-  const times = (side: SideKey, other: SideKey, row?: Row): string => formatRatio(rate(side, row) / rate(other, row));
-  const otherLoad = (row: Row, condition: string): string =>
-    figureOf(result, rowLabel('node', row)) === undefined
-      ? ''
-      : `\n  ${condition}, one node reaches ${times('node', 'bullmq', row)} times BullMQ's rate.`;
-  return `On ${result.machine.cores} cores, one node processes ${formatNumber(rate('node'))} queued runs a second in steady state,
-  each synced to disk. That is ${times('node', 'bullmq')} times BullMQ's rate, with both keeping ${formatNumber(result.scale.keptResults)} results. Three servers reach
-  ${times('cluster', 'bullmq')} times BullMQ's rate on a single Redis, and ${times('cluster', 'bullmq-replicated')} times its rate on a Redis that also waits for a second synced copy.${otherLoad('separate', 'When producers cannot combine calls')}${otherLoad('drain', 'When draining a backlog')}`;
+${table(['Measurement', `Carillon ${carillon}`, 'Compared with'], rows).join('\n')}`;
 }
 
 function dkronSection(lateness: Result, manual: Result): string {

@@ -83,6 +83,11 @@ function cellOf<Side>(
         .join(', ')})`;
 }
 
-export function formatRatio(ratio: number): string {
+/** Formats one figure with its unit. */
+export function formatFigure(result: Result, label: string, measure: Shown): string {
+  return cellOf(result, { title: label, measure, label: () => label }, ['', null]) || 'not measured';
+}
+
+function formatRatio(ratio: number): string {
   return ratio.toFixed(ratio < 2 ? 2 : 1);
 }
