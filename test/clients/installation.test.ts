@@ -45,7 +45,9 @@ test('the Python client installs as a typed wheel without dependencies, and its 
   const pip = (...args: string[]) => runProgram([python, '-m', 'pip', '--disable-pip-version-check', ...args]);
   await writeFile(join(cwd, 'example.py'), (await blocksOf('python.md', 'python'))[0]);
   await runProgram(['python3', '-m', 'venv', 'venv'], { cwd });
-  await pip('wheel', '--wheel-dir', join(cwd, 'wheels'), join(ROOT, 'clients/python'));
+  const page = await readFile(join(ROOT, 'docs/clients/development.md'), 'utf8');
+  const [requirement] = /carillon @ file:[^`]+/.exec(page) ?? assert.fail('the page shows no requirement');
+  await pip('wheel', '--wheel-dir', join(cwd, 'wheels'), requirement.replace('/srv/carillon', encodeURI(ROOT)));
   const wheels = await readdir(join(cwd, 'wheels'));
   assert.equal(wheels.length, 1, wheels.join(', '));
 
