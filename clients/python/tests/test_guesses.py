@@ -53,11 +53,13 @@ class GuessTest(unittest.TestCase):
         self.assertEqual(outcome.result, 2)
         self.assertIn("add the parameter context", logs.output[0])
 
-    def test_a_handler_that_cannot_be_called_is_refused_at_once(self):
+    def test_a_handler_that_cannot_be_called_is_reported_at_once(self):
         mail = FakeCluster().client().queue("mail")
 
         for handler in (lambda: 1, lambda to, subject, body: 1, lambda payload, *, context: 1):
-            self.assertRaisesRegex(TypeError, r"must take \(payload\) or \(payload, context\)", mail.work, handler)
+            with self.assertLogs("carillon", "ERROR") as logs:
+                mail.handler(handler)
+            self.assertIn("must take (payload) or (payload, context)", logs.output[0])
 
 
 class FirstWorkerTest(ServerTest):

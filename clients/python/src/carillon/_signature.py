@@ -28,7 +28,7 @@ HandlerFunction: TypeAlias = Callable[[P, Context], R] | _PayloadHandler[P, R]
 
 
 def with_context(function: Callable[..., R]) -> Callable[[Any, Context], R]:
-    """Returns a function of the payload and the context. Raises `TypeError` if no call could succeed."""
+    """Returns a function of the payload and the context. Logs an error if no call could succeed."""
     try:
         own, wrapped = inspect.signature(function, follow_wrapped=False), inspect.signature(function)
     except (TypeError, ValueError):
@@ -46,7 +46,9 @@ def with_context(function: Callable[..., R]) -> Callable[[Any, Context], R]:
     if _takes(own, 1):
         return lambda payload, _context: function(payload)
     parameters = ", ".join(own.parameters)
-    raise TypeError(f"the handler {name}({parameters}) must take (payload) or (payload, context) by position")
+    # An exception would also stop the worker's other queues.
+    logger.error("the handler %s(%s) must take (payload) or (payload, context) by position", name, parameters)
+    return function
 
 
 def _is_variadic(signature: inspect.Signature) -> bool:
