@@ -18,6 +18,23 @@ export function echoJob(name: string, schedule = '@manually'): BenchJob {
   return { name, schedule, tags: TAGS, executor: 'shell', executor_config: { command: 'echo hello', shell: 'true' } };
 }
 
+/** A distinct command for each number. Half have a pipeline, and three in eight get a warning. */
+export function cronJob(number: number): BenchJob & { readonly defaults: number } {
+  const app = `/nonexistent/app-${number}`;
+  const commands = [
+    `${app}/sync --quiet`,
+    `cd ${app} && ./manage clearsessions >> cron.log 2>&1`,
+    `${app}/report --since "1 day ago" > /dev/null 2>&1`,
+    `test -x ${app}/rotate && ${app}/rotate`,
+    `${app}/import 2>&1 | logger -t import`,
+    `${app}/dump | gzip > ${app}/$(date +%F).gz && ${app}/upload`,
+    `${app}/dump | gzip > ${app}/$(date +%F).gz; find ${app} -name '*.gz' -mtime +7 -delete`,
+    `grep ERROR ${app}/app.log | sort | ${app}/notify`,
+  ];
+  const command = commands[number % commands.length] ?? '';
+  return { ...echoJob(`job-${number}`, '@every 24h'), defaults: 2027, executor_config: { command, shell: 'true' } };
+}
+
 /** Calls the no-op function. */
 export function noopJob(name: string, schedule = '@manually'): BenchJob {
   return { name, schedule, tags: TAGS, executor: 'function', executor_config: { module: 'noop.js', export: 'noop' } };

@@ -2,7 +2,7 @@
 import { pathToFileURL } from 'node:url';
 import type * as library from '../../src/client/connect.ts';
 import type { Baseline } from '../baseline.ts';
-import { type BenchJob, echoJob, noopJob, putJobs } from '../bench-jobs.ts';
+import { type BenchJob, cronJob, echoJob, noopJob, putJobs } from '../bench-jobs.ts';
 import { DueTooEarly } from '../due-time.ts';
 import { connectTo, type NodeProcess, pause, waitFor } from '../harness.ts';
 import { callJson, type HttpConnection } from '../http-client.ts';
@@ -39,12 +39,18 @@ export interface Load {
 export const LOADS: Readonly<Record<string, Load>> = {
   'start-up': { count: 20_000, unit: 'stored job', fill: storeJobs, run: startUp },
   save: { count: 3_000, unit: 'job', run: save },
+  'save-shell': { count: 10_000, unit: 'job', isOptional: true, run: (trial) => saveEach(trial, cronJob) },
   'job-burst': { count: 2_000, unit: 'job', flags: ['--slots', '10000'], run: jobBurst },
   'schedule-burst': { count: 4_000, unit: 'schedule', run: scheduleBurst },
   'same-second': { count: 1, unit: 'burst', isLateness: true, run: sameSecond },
   'shell-run': { count: 600, unit: 'run', run: shellRuns },
   'queued-run': { count: 4_000, unit: 'run', run: queuedRuns },
   idle: { count: 10, unit: 'second', isSimultaneous: true, run: idle },
+  'idle-shell': {
+    ...{ count: 10, unit: 'second', isSimultaneous: true, isOptional: true },
+    fill: ({ node }) => saveList(node, 10_000, cronJob),
+    run: idle,
+  },
   'idle-jobs': {
     ...{ count: 100, unit: 'second', isSimultaneous: true, isOptional: true },
     fill: (trial) => storeJobs({ ...trial, count: 10_000 }),
@@ -80,9 +86,13 @@ async function startUp({ node, count }: Trial): Promise<number> {
 }
 
 function save(trial: Trial): Promise<number> {
+  return saveEach(trial, (number) => echoJob(`job-${number}`, '@every 24h'));
+}
+
+function saveEach(trial: Trial, job: (number: number) => BenchJob): Promise<number> {
   let saved = 0;
   return withConnections(trial.node, CLIENTS, (connections) =>
-    warmCpuMs(trial, (count) => putJobs(connections, count, () => echoJob(`job-${saved++}`, '@every 24h'))),
+    warmCpuMs(trial, (count) => putJobs(connections, count, () => job(saved++))),
   );
 }
 

@@ -8,12 +8,14 @@
 import { MASK } from '../../base/text/mask.ts';
 import { LATEST_DEFAULTS } from '../fields/defaults-field.ts';
 import type { Job } from '../job.ts';
-import { parseGoBool } from '../options/option-reader.ts';
+import { exitCodeOptionIn, readExitCodes } from '../options/exit-code-lists.ts';
+import { OptionReader, parseGoBool } from '../options/option-reader.ts';
 import { endsWithEarlyReader, suitsPipefail } from '../options/pipefail-default.ts';
 import { commandToCheck, lineForShell, SIGPIPE_STATUS } from '../options/shell-syntax.ts';
 import { splitWords } from '../options/split-words.ts';
 import { withoutPlainSecrets } from '../secrets/plain-secrets.ts';
 import { checkScript, type ShellSettings } from './check-script.ts';
+import type { ProblemKind } from './findings.ts';
 
 export type ShellJob = Pick<Job, 'executor' | 'executorConfig' | 'pipefail' | 'defaults' | 'background'>;
 
@@ -28,32 +30,52 @@ export interface CommandAdvice {
 export function adviseOnCommand(job: ShellJob): CommandAdvice | undefined {
   const command = commandToCheck(job);
   if (command === '') return undefined;
-  const { problems, corrected } = checkScript(command, settingsOf(job, command));
-  if (problems.length === 0) return undefined;
+  const { problems: found, corrected } = checkScript(command, settingsOf(job, command));
+  if (found.size === 0) return undefined;
+  const shown = corrected === undefined ? undefined : describeIfSafe(job, corrected);
+  const problems = [...found].map(([kind, problem]) => (shown === undefined ? problem + (HINTS[kind] ?? '') : problem));
   const warning = problems.join('; ');
-  if (corrected === undefined || !isClean(job, corrected)) return { warning, problems };
-  if (lineForShell(command, job.executorConfig?.['shell']) === '' && splitWords(corrected)?.operator !== null)
-    return { warning, problems };
-  const [before, after] = [mask(String(job.executorConfig?.['command'])), mask(corrected)];
-  // New quotes can keep a password from being recognised, which would reveal it to viewers.
-  if (before.secrets !== after.secrets) return { warning, problems };
-  const needsBash = corrected.includes('bash') && !command.includes('bash');
-  const note = `${needsBash ? ' (needs bash)' : ''}${after.secrets === '' ? '' : ` (fill in each ${MASK})`}`;
-  return {
-    warning: `${warning}. Suggested command${note}:\n${after.text.trimEnd()}\n`,
-    problems,
-    suggested: corrected,
-  };
+  return corrected && shown
+    ? { warning: `${warning}. ${shown}`, problems, suggested: corrected }
+    : { warning, problems };
 }
 
-function settingsOf({ executorConfig, pipefail, defaults, background }: ShellJob, command: string): ShellSettings {
+/** Shown in place of a corrected command. */
+const HINTS: Partial<Record<ProblemKind, string>> = {
+  hidden: ': pass the status on, as with || exit',
+  idle: ': use if for a test, and { grep PATTERN || [ $? = 1 ]; } for a search',
+  sigpipe: ': write its producer as { PRODUCER || [ $? = 141 ]; }',
+};
+
+function describeIfSafe(job: ShellJob, corrected: string): string | undefined {
+  const command = String(job.executorConfig?.['command']);
+  // A correction would stop at a listed code, and the run would succeed with half of its work done.
+  if (successCodesOf(job).length > 0 || !isClean(job, corrected)) return undefined;
+  if (lineForShell(command, job.executorConfig?.['shell']) === '' && splitWords(corrected)?.operator !== null)
+    return undefined;
+  const { text, secrets } = mask(corrected);
+  // New quotes can keep a password from being recognised, which would reveal it to viewers.
+  if (secrets !== mask(command).secrets) return undefined;
+  const needsBash = corrected.includes('bash') && !command.includes('bash');
+  const notes = `${needsBash ? ' (needs bash)' : ''}${secrets === '' ? '' : ` (fill in each ${MASK})`}`;
+  // The last newline separates the command from a following warning.
+  return `Suggested command${notes}:\n${text.trimEnd()}\n`;
+}
+
+function successCodesOf({ executorConfig }: ShellJob): readonly number[] {
+  if (exitCodeOptionIn(executorConfig) === undefined) return [];
+  return readExitCodes(new OptionReader('shell', executorConfig ?? {})).successCodes ?? [];
+}
+
+function settingsOf(job: ShellJob, command: string): ShellSettings {
+  const { executorConfig, pipefail, defaults, background } = job;
   const option = (name: string): boolean | undefined => parseGoBool(String(executorConfig?.[name]));
   const isLatest = pipefail && defaults >= LATEST_DEFAULTS;
   const hasPipefail = isLatest ? (option('pipefail') ?? true) : pipefail || option('pipefail') === true;
   const allowsSigpipe = hasPipefail && (option('allow_sigpipe') ?? isLatest) && endsWithEarlyReader(command);
   return {
     hasPipefail,
-    accepted: allowsSigpipe ? [SIGPIPE_STATUS] : [],
+    accepted: successCodesOf(job).concat(allowsSigpipe ? [SIGPIPE_STATUS] : []),
     handlesBackground: background === 'end' || background === 'wait',
   };
 }
@@ -62,7 +84,7 @@ function settingsOf({ executorConfig, pipefail, defaults, background }: ShellJob
 function isClean(job: ShellJob, command: string): boolean {
   const derived = job.defaults >= LATEST_DEFAULTS ? suitsPipefail(command) : job.pipefail;
   return [...new Set([job.pipefail, derived])].every(
-    (pipefail) => checkScript(command, settingsOf({ ...job, pipefail }, command)).problems.length === 0,
+    (pipefail) => checkScript(command, settingsOf({ ...job, pipefail }, command)).problems.size === 0,
   );
 }
 

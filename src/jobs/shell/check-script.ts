@@ -2,10 +2,10 @@
 import { readShebang } from '../options/shell-syntax.ts';
 import { checkStatements, withOptions } from './check-statements.ts';
 import { checkBlock, checkChain, checkPipeline, checkProgram } from './check-step.ts';
-import { Findings, type Scope } from './findings.ts';
+import { Findings, type ProblemKind, type Scope } from './findings.ts';
 import { findInnerShell, PLACEHOLDERS, quote, unquote } from './inner-shell.ts';
 import { baseName, labelOf } from './programs.ts';
-import { childrenOf, findProgram, type Program, parseCommand, type Step } from './tree.ts';
+import { childrenOf, findProgram, firstWork, type Program, parseCommand, type Step } from './tree.ts';
 
 export interface ShellSettings {
   readonly hasPipefail: boolean;
@@ -15,13 +15,14 @@ export interface ShellSettings {
 }
 
 export interface ScriptCheck {
-  readonly problems: readonly string[];
+  readonly problems: ReadonlyMap<ProblemKind, string>;
   readonly corrected: string | undefined;
 }
 
 export function checkScript(command: string, { hasPipefail, accepted, handlesBackground }: ShellSettings): ScriptCheck {
   const steps = parseCommand(command);
-  if (typeof steps === 'string') return { problems: [`the command was not checked: ${steps}`], corrected: undefined };
+  if (typeof steps === 'string')
+    return { problems: new Map([['unchecked', `the command was not checked: ${steps}`]]), corrected: undefined };
   const interpreter = readShebang(command)?.join(' ').split(/\s+/) ?? [];
   const isExtended = interpreter.some((word) => EXTENDED_SHELL.test(word));
   const findings = new Findings(command);
@@ -29,13 +30,13 @@ export function checkScript(command: string, { hasPipefail, accepted, handlesBac
   if (command.includes('&') && !handlesBackground) checkBackground(steps, findings);
   if (command.includes('&>') && !isExtended && !hasPipefail) checkRedirects(steps, findings);
   checkStatements(steps, scope, true);
-  if (findings.problems.size === 0) return { problems: [], corrected: undefined };
-  if (!findings.needsPipefail) return { problems: [...findings.problems.values()], corrected: findings.corrected() };
+  const { problems } = findings;
+  if (problems.size === 0) return { problems, corrected: undefined };
+  if (!findings.needsPipefail) return { problems, corrected: findings.corrected() };
 
   const strict = withPipefail(steps, scope);
   const remedy = strict.problems.size === 0 && strict.isCorrectable ? '; set pipefail to true' : '';
   findings.problems.set('pipe', `pipefail is off: ${findings.problems.get('pipe')}${remedy}`);
-  const problems = [...findings.problems.values()];
   const text = strict.corrected();
   if (text === undefined || !command.startsWith('#!'))
     return { problems, corrected: text && `${bashFor(text)} -c ${quote(text)}` };
@@ -53,7 +54,7 @@ function check(step: Step, scope: Scope): void {
 }
 
 /** Each level can double the work, so deeper shells are not checked. */
-const INNER_SHELLS_MAX = 4;
+const INNER_SHELLS_MAX = 3;
 
 function checkInnerShell(program: Program, outer: Scope): void {
   const inner = findInnerShell(program);
@@ -128,9 +129,20 @@ function hasEchoEscapes(script: string): boolean {
 }
 
 function checkBackground(steps: readonly Step[], findings: Findings): void {
+  let started: Program | undefined;
   let left: Program | undefined;
   visit(steps, (step) => {
-    if (step.type === 'program' && step.name === 'wait') left = undefined;
+    if (step.type === 'block' && step.kind === 'background') started ??= firstWork(step.bodies.flat());
+    if (step.type === 'program' && step.name === 'wait') {
+      if (started && step.args.length === 0) {
+        findings.report(
+          'wait',
+          `wait hides the failure of ${labelOf(started)}: pass it each process ID, as in wait $!`,
+        );
+        findings.isCorrectable = false;
+      }
+      [left, started] = [undefined, undefined];
+    }
     if (step.type === 'block' && step.kind === 'background' && !findings.textOf(step).includes('>'))
       left ??= findProgram([step], ({ name }) => name !== 'cd');
   });
@@ -138,7 +150,7 @@ function checkBackground(steps: readonly Step[], findings: Findings): void {
   findings.isCorrectable = false;
   findings.report(
     'background',
-    `the run ends without waiting for ${labelOf(left)}, which its '&' starts in the background: end the command with wait, or send the output of a service elsewhere, as in > /dev/null 2>&1 &`,
+    `the run ends without waiting for ${labelOf(left)}, which its '&' starts in the background: end the command with wait $!, or send the output of a service elsewhere, as in > /dev/null 2>&1 &`,
   );
 }
 

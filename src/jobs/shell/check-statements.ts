@@ -1,7 +1,7 @@
 /** Finds failures that a later statement, or the next pass of a loop, hides. */
 import { counts, type Findings, type Scope } from './findings.ts';
-import { destroys, labelOf, mustAlwaysRun } from './programs.ts';
-import { findProgram, firstWork, isQuestion, type Program, type Step, workOf } from './tree.ts';
+import { destroys, hasFlag, isGrep, labelOf, mustAlwaysRun, PREPARATIONS, REPORTERS } from './programs.ts';
+import { findProgram, firstWork, isQuestion, isSilent, type Program, type Step, workOf } from './tree.ts';
 
 const LABELS_MAX = 3;
 const REMEMBER = 'failed=$?';
@@ -18,19 +18,19 @@ export function checkStatements(steps: readonly Step[], outer: Scope, isWholeScr
   const hasHidden = labels.length > 0;
   if (hasHidden)
     findings.report('hidden', `a later command hides the failure of ${labels.slice(0, LABELS_MAX).join(' or ')}`);
-  const lastRequired = steps.findLastIndex((step) => findProgram([step], isRequired));
+  const lastRequired = findLastRequired(statements);
   const usesErrexit = hasHidden && isWholeScript && lastRequired <= 0 && statements.every(suitsErrexit);
   if (usesErrexit) findings.insert(first.pos, findings.source.trim().includes('\n') ? 'set -e\n' : 'set -e; ');
   let remembers = false;
-  for (const [at, { step, scope, hidden }] of statements.entries()) {
-    const isLeadingCd: boolean = step.type === 'program' && step.name === 'cd' && !remembers;
+  for (const [at, { step, scope, hidden, isStatusRead }] of statements.entries()) {
+    const isLeadingCd: boolean = step.type === 'program' && step.name === 'cd' && !remembers && !isStatusRead;
     const mayExit: boolean = outer.mayExit && (at >= lastRequired || isLeadingCd);
     const isSkipped = remembers && findProgram([step], destroys) && !findProgram([step], isRequired);
     if (isSkipped) findings.insert(step.pos, `if [ -z "\${failed-}" ]; then `);
     outer.check(step, { ...scope, mayExit });
     if (isSkipped) findings.insert(step.end, '; fi');
     if (!hidden || usesErrexit) continue;
-    findings.insert(step.end, mayExit ? ' || exit' : ` || ${REMEMBER}`);
+    findings.insert(step.end, mayExit ? ' || exit' : remember(isStatusRead));
     remembers ||= !mayExit;
   }
   if (remembers) recall(findings, steps, last.end);
@@ -41,13 +41,13 @@ export function checkLoop(loop: Step, steps: readonly Step[], outer: Scope): voi
   const { findings } = outer;
   const statements = readStatements(steps, { ...outer, mayExit: false }, true);
   const work = statements.find(({ hidden }) => hidden)?.hidden;
-  const lastRequired = steps.findLastIndex((step) => findProgram([step], isRequired));
+  const lastRequired = findLastRequired(statements);
   if (work) findings.report('hidden', `the loop continues after a failure of ${labelOf(work)}, and hides it`);
   if (work) findings.insert(loop.pos, '{ ');
-  for (const [at, { step, scope, hidden }] of statements.entries()) {
+  for (const [at, { step, scope, hidden, isStatusRead }] of statements.entries()) {
     outer.check(step, scope);
     const skipsRest = at >= lastRequired && at < steps.length - 1;
-    if (hidden) findings.insert(step.end, skipsRest ? ` || { ${REMEMBER}; continue; }` : ` || ${REMEMBER}`);
+    if (hidden) findings.insert(step.end, skipsRest ? ` || { ${REMEMBER}; continue; }` : remember(isStatusRead));
   }
   if (!work) return;
   recall(findings, steps, loop.end);
@@ -71,6 +71,8 @@ interface Statement {
   readonly scope: Scope;
   /** The program whose failure is lost. */
   readonly hidden?: Program;
+  /** Whether the next statement reports `$?`. */
+  readonly isStatusRead?: boolean;
 }
 
 function readStatements(steps: readonly Step[], outer: Scope, isLoop: boolean): readonly Statement[] {
@@ -89,14 +91,13 @@ function readStatements(steps: readonly Step[], outer: Scope, isLoop: boolean): 
     const isDeliberate = scope.errexit === 'declined' || (next?.type === 'program' && next.name === 'true');
     const hidden = counts(scope) && !isDeliberate ? lostWork(step, stops) : undefined;
     if (hidden === undefined) return { step, scope: { ...scope, status: 'ignored' } };
-    // A suffix would change the status that the next command prints.
-    if (next !== undefined && readsStatus(next, scope.findings)) scope.findings.isCorrectable = false;
-    return { step, hidden, scope: { ...scope, status: 'corrected', ignoresErrexit: true } };
+    const isStatusRead = next !== undefined && readsStatus(next, scope.findings);
+    return { step, hidden, isStatusRead, scope: { ...scope, status: 'corrected', ignoresErrexit: true } };
   });
 }
 
 function lostWork(step: Step, hasErrexit: boolean): Program | undefined {
-  const work = workOf(step);
+  const work = workOf(step) ?? fileSearchOf(step);
   // `rm old; …` and `mkdir dir; …` are expected to fail at times.
   if (work === undefined || (work === step && ['rm', 'rmdir', 'mkdir'].includes(work.name))) return undefined;
   if (step.type !== 'chain') return work;
@@ -109,19 +110,45 @@ function lostWork(step: Step, hasErrexit: boolean): Program | undefined {
   return hasErrexit ? firstWork(step.steps.slice(0, -1).filter((part) => !isQuestion(part))) : work;
 }
 
+/** Returns a leading `grep`, which fails if its file is missing. */
+function fileSearchOf(step: Step | undefined): Program | undefined {
+  if (step?.type === 'pipeline') return step.isNegated ? undefined : fileSearchOf(step.steps[0]);
+  if (step?.type === 'block') return step.kind === 'assignment' ? fileSearchOf(step.bodies[0]?.[0]) : undefined;
+  return step?.type === 'program' && isGrep(step) && !isSilent(step) ? step : undefined;
+}
+
 /** Whether `next` acts on the status of `step`, or on the value that it assigned. */
 function examines(next: Step, step: Step, findings: Findings): boolean {
-  const onlyPrints = next.type === 'program' && ['echo', 'printf', 'logger', 'curl'].includes(next.name);
-  if (readsStatus(next, findings)) return !onlyPrints;
+  if (readsStatus(next, findings)) {
+    const reports = ({ name }: Program): boolean => REPORTERS.has(name) || name === 'curl';
+    const acts = findProgram([next], (program) => program.role !== 'test' && !reports(program));
+    const onlyReports = !acts && findProgram([next], reports) && !findings.textOf(next).includes('PIPESTATUS');
+    return !onlyReports || isQuestion(step);
+  }
   if (next.type === 'program') return next.name === 'exit' && next.args.length === 0;
   if (step.type !== 'block' || step.kind !== 'assignment') return false;
-  return (next.type === 'block' && next.kind === 'branch') || findProgram([next], () => true)?.role === 'test';
+  if (next.type === 'block' && next.kind === 'branch' && next.conditions.length === 0) return true;
+  const test = findProgram([next], () => true);
+  // A comparison of numbers does not expect an empty value.
+  return test?.role === 'test' && !hasFlag(test, /^-[gl][te]$/);
 }
 
 /** Only the first program of a statement sees the previous status. */
 function readsStatus(step: Step, findings: Findings): boolean {
   const { end } = findProgram([step], () => true) ?? step;
   return /\$\{?(?:\?|PIPESTATUS)/.test(findings.textOf({ pos: step.pos, end }));
+}
+
+/** Returns the position of the last statement that must run after a failure. In `dump a; dump b`, both must. */
+function findLastRequired(statements: readonly Statement[]): number {
+  const seen = new Set<string>();
+  let last = -1;
+  for (const [at, { step }] of statements.entries()) {
+    const work = workOf(step);
+    const isRepeat = work !== undefined && !PREPARATIONS.has(work.name) && seen.size === seen.add(work.name).size;
+    if (isRepeat || statements[at - 1]?.isStatusRead || findProgram([step], isRequired)) last = at;
+  }
+  return last;
 }
 
 function isRequired(program: Program): boolean {
@@ -143,6 +170,10 @@ function suitsErrexit({ step, scope, hidden }: Statement): boolean {
     counts(scope) ||
     (parts.length === 1 && !findProgram(parts, ({ role }) => role !== 'harmless'))
   );
+}
+
+function remember(keepsStatus = false): string {
+  return keepsStatus ? ` || { ${REMEMBER}; (exit $failed); }` : ` || ${REMEMBER}`;
 }
 
 function recall(findings: Findings, steps: readonly Step[], pos: number): void {

@@ -76,6 +76,10 @@ function readersToDrain(pipeline: Pipeline, scope: Scope): readonly Step[] {
   );
   const [reader] = readers;
   if (reader === undefined || producer === 'echo' || producer === 'printf') return [];
+  const handlesSigpipe = pipeline.steps.some(
+    (step) => step.type === 'block' && findProgram([step], ({ name, args }) => name === 'true' || args.includes('141')),
+  );
+  if (handlesSigpipe) return [];
   if (!scope.accepted.includes(SIGPIPE_STATUS)) {
     const problem = `${labelOf(reader)} may stop reading early, and SIGPIPE then fails its pipeline`;
     if (scope.status !== 'corrected') scope.findings.report('sigpipe', problem);

@@ -4,6 +4,7 @@ import type { Span, Step } from './tree.ts';
 export type ProblemKind =
   | 'unchecked'
   | 'background'
+  | 'wait'
   | 'pipe'
   | 'inner-pipe'
   | 'condition'

@@ -48,12 +48,16 @@ export interface Block extends Span {
 export type Step = Program | Pipeline | Chain | Block;
 
 /** Parsing blocks its thread, so a longer or deeper command is not checked. */
-const CHARACTERS_MAX = 16_000;
+const CHARACTERS_MAX = 8_000;
+/** The parser may scan the rest of the command again for each one. */
+const SUBSTITUTIONS_MAX = 64;
 const DEPTH_MAX = 30;
 
 /** Returns the statements, or the reason why there are none. The reason never quotes the command. */
 export function parseCommand(text: string, charactersMax = CHARACTERS_MAX): readonly Step[] | string {
   if (text.length > charactersMax) return `it has more than ${charactersMax} characters`;
+  if ((text.match(/[$<>]\(/g)?.length ?? 0) > SUBSTITUTIONS_MAX)
+    return `it has more than ${SUBSTITUTIONS_MAX} substitutions`;
   try {
     const script = parse(text);
     const error = script.errors?.[0];

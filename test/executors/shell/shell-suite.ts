@@ -130,6 +130,30 @@ export function testShell(launcher: LauncherName): void {
     );
   });
 
+  test('pipefail works with each way to ask for sh', async () => {
+    for (const shebang of ['/usr/bin/env sh', '/usr/bin/env -S sh -u', '/bin/dash', '/bin/sh -']) {
+      const ended = await run(shell, taskOf(shellConfig(`#!${shebang}\n(exit 7) | cat`, { pipefail: 'true' })));
+
+      assert.equal(ended.exitCode, 7, shebang);
+    }
+  });
+
+  test('pipefail with allow_sigpipe accepts status 141 only from the last pipeline', async () => {
+    for (const [command, exitCode, output] of [
+      ['(exit 141) && ls | head -1', 141, ''],
+      ['set -e\n(exit 141)\nls | head -1', 141, ''],
+      ['(sh -c "exit 141" && ls | head -1)', 141, ''],
+      ['exit $(echo 141 | head -1)', 141, ''],
+      ['true && (exit 3) | head -1', 3, ''],
+      ['trap "echo end" EXIT; true && yes | head -1 # first', 0, 'y\nend\n'],
+      ['#!/bin/sh -e\ntrue\nyes | head -1\n', 0, 'y\n'],
+    ] as const) {
+      const ended = await run(shell, taskOf(shellConfig(command, { pipefail: 'true', allow_sigpipe: 'true' })));
+
+      assert.deepEqual([ended.exitCode, textOf(ended)], [exitCode, output], command);
+    }
+  });
+
   test('with pipefail any failing command fails the pipeline, and echo behaves as in /bin/sh', async () => {
     const command = `echo 'a\\tb'; false | cat`;
 

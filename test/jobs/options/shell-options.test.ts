@@ -4,7 +4,6 @@ import { configWithLimits } from '../../../src/jobs/executor-kinds/job-limits.ts
 import { checkShellFields } from '../../../src/jobs/executor-kinds/shell-fields.ts';
 import { fullJob, type Json } from '../../../src/jobs/job.ts';
 import { readShellOptions } from '../../../src/jobs/options/shell-options.ts';
-import { shellWarnings } from '../../../src/jobs/options/shell-syntax.ts';
 
 function warningsOf(config: Readonly<Record<string, Json>>): string {
   const parsed = readShellOptions({ shell: 'true', ...config });

@@ -55,7 +55,6 @@ for (const [title, lines, defaults] of [
 
     const verdicts = await judge(standIns, lines, defaults);
 
-    console.log({ ...verdicts, right: 0, corrected: 0 });
     context.diagnostic(
       Object.entries(verdicts)
         .map(([verdict, lines]) => `${lines.length} ${verdict}`)

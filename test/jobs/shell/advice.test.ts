@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict';
+import type { Job } from '../../../src/jobs/job.ts';
+import { adviseOnCommand } from '../../../src/jobs/shell/advice.ts';
+import { test } from '../../helpers/slow.ts';
+import { shellJob } from './stand-ins.ts';
+
+function advise(command: string, options: Record<string, string> = {}, defaults: Job['defaults'] = 2027) {
+  const job = shellJob(command, defaults);
+  return adviseOnCommand({ ...job, executorConfig: { ...job.executorConfig, ...options } });
+}
+
+test('without pipefail, the warning names the producer whose failure is lost', () => {
+  for (const [command, producer] of [
+    ['pg_dump db | gzip > dump.gz', 'pg_dump'],
+    ['cd /tmp && tar c . |gzip >x', 'tar'],
+    ['X=$(curl -s host | jq .a)', 'curl'],
+    ['a |& b', 'a'],
+    ['case $x in a|b) c | d;; esac', 'c'],
+  ] as const)
+    assert.match(
+      advise(command, {}, 2026)?.warning ?? '',
+      new RegExp(`^pipefail is off: .*"${producer}".*set pipefail to true`),
+    );
+  assert.equal(advise('a | b', { pipefail: 'true' }, 2026), undefined);
+});
+
+test('correct commands get no warning', () => {
+  const commands = [
+    ...['a || b', `echo 'a | b' "c | d" e \\| f`, 'echo done | mail -s x root', 'a # b | c', 'a >| file'],
+    ...['set -o pipefail; a | b', 'set -euo pipefail\na | b', 'case $x in a|b) c;; esac', 'a || true', 'set +e; a; b'],
+    ...['cat <<EOF | mail root\na | b\nEOF\n', "cat <<'END'\n| a | b |\nEND\ntrue", 'cd || cd /\na', 'a && b || c'],
+    ...[
+      `echo 'a & b' "c & d" \\& e # f &`,
+      'server > log 2>&1 & echo started',
+      '(a; b) >> log 2>&1 &',
+      'echo $((6 & 3))',
+    ],
+    ...['a & wait $!', '#!/bin/bash\na &> b', 'dump > f && test -s f && upload', 'flock f psql -c "a; b | c"'],
+    ...['#!/usr/bin/env python3\na | b; (', 'set -o pipefail; { yes || [ $? = 141 ]; } | a && b'],
+  ];
+
+  assert.deepEqual(
+    commands.filter((command) => advise(command, {}, 2026)),
+    [],
+  );
+});
+
+test('a background command that outlives its run gets a warning, unless the job sets `background`', () => {
+  for (const [command, program] of [
+    ['cloud-proxy & ./migrate', 'cloud-proxy'],
+    ['for host in a b; do backup $host & done', 'backup'],
+    ['(cd /srv; ./server) & echo started', 'server'],
+    ['curl http://host/?a=1&b=2', 'curl'],
+    ['wait; tail -f x &', 'tail'],
+  ] as const) {
+    assert.match(advise(command)?.warning ?? '', new RegExp(`^the run ends without waiting for "${program}"`));
+    assert.equal(advise(command, { shell: 'false' }), undefined);
+    for (const background of ['end', 'wait'] as const)
+      assert.equal(adviseOnCommand({ ...shellJob(command), background }), undefined);
+  }
+});
+
+test('a correction keeps the meaning of the rest of the command, or is withheld', () => {
+  for (const [command, suggested] of [
+    ['a &>> log', 'a >> log 2>&1'],
+    ['(set -e; a; b); c', '(set -e; a || exit; b) || exit; c'],
+    ['set -e; a && b; c', 'set -e; a && b || exit; c'],
+    ['. ./env; a', '. ./env || exit; a'],
+    ['#!/bin/sh -u\na | b', '#!/usr/bin/env bash\nset -u -o pipefail\na | b'],
+    ['a | b; tail -f log | head', undefined],
+    ['ps ax | grep -q a || a | b', undefined],
+    ['app stop; a; exec app start', undefined],
+  ] as const) {
+    const advice = advise(command, {}, 2026);
+    assert.deepEqual([advice !== undefined, advice?.suggested], [true, suggested], command);
+  }
+  assert.equal(advise('sh -c "a $X | b"', { shell: 'false' }, 2026)?.suggested, "bash -o pipefail -c 'a $X | b'");
+});
+
+test('a warning contains no password, and no correction keeps one from being masked', () => {
+  assert.match(advise('mysqldump -phunter2 | gzip; b')?.warning ?? '', /\nset -e; mysqldump -p\*\*\* \| gzip; b\n$/);
+  for (const command of [
+    `mysqldump -p'hunter2' "$A" "$B" "$C" | gzip`,
+    'PGPASSWORD=hunter2 a &',
+    `su -c "a --token 'hunter2' | b"`,
+  ])
+    assert.doesNotMatch(advise(command, {}, 2026)?.warning ?? 'hunter2', /hunter2/);
+});
+
+test('a listed success code removes the warning about that code only', () => {
+  for (const command of ['grep a log | mail root', 'test -f a && b']) {
+    assert.equal(advise(command, { success_exit_codes: '1' }), undefined);
+    assert.match(advise(command, { success_exit_codes: '24' })?.warning ?? '', /nothing matches/);
+  }
+  assert.match(advise('rsync a b; c', { success_exit_codes: '24' })?.warning ?? '', /^a later command hides [^\n]*$/);
+});
+
+test('a malformed, huge or deeply nested command is reported as not checked', { slow: true }, () => {
+  const nested = (open: string, close: string): string => `${open.repeat(1_500)}a${close.repeat(1_500)}`;
+
+  for (const command of [
+    'a "b',
+    'if a; then',
+    `sh -c 'a "b'`,
+    'a;'.repeat(60_000),
+    nested('( ', ' )'),
+    nested('x=$(', ')'),
+  ])
+    assert.match(advise(command)?.warning ?? '', /was not checked/, command.slice(0, 20));
+});
