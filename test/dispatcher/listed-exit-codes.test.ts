@@ -15,7 +15,7 @@ function afterFailure(exitCode: number, changes: Partial<Finish> = {}): readonly
   server.submit({ type: 'run-job', name: 'job' });
   const { run = '', execution = '' } = server.sentTo('old', 'execute')[0]?.items[0] ?? {};
   const finish = makeFinish(execution, 'failed', { exitCode, reason: `exit status ${exitCode}`, ...changes });
-  server.from({ type: 'finish', node: 'old', finishes: [finish] });
+  server.from({ type: 'finish', node: 'old', boot: 1, finishes: [finish] });
   return [server.machine.run(run)?.phase, server.machine.execution(run, 0, 1)?.exitCode];
 }
 

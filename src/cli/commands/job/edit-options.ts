@@ -77,7 +77,7 @@ export function readEdit(flags: EditFlags): Edit {
   const shellFlag = 'command' in fields ? 'command' : Object.keys(codes)[0]?.replaceAll('_', '-');
   if (isHttp && shellFlag !== undefined)
     throw new CodedError('invalid', `--${shellFlag} cannot be used with the options of an HTTP job`);
-  const options = { ...optionsOf(fields), ...http, ...codes };
+  const options: JsonMap = { ...optionsOf(fields), ...http, ...codes };
   if (isHttp || Object.keys(codes).length > 0 || 'executor_config' in fields)
     fields['executor_config'] = 'input' in options ? { [WRITTEN_INPUT]: null, ...options } : options;
   for (const word of new Set(reset)) {
