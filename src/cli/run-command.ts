@@ -17,6 +17,7 @@ export async function runCommand(version: string): Promise<void> {
     execWithMemorySettings();
     compileEarly();
     (await import('../startup/phases.ts')).phases.starting('its code to load');
+    (await import('../base/dns/system-resolver.ts')).queueLookups();
   }
   const program = new Command('carillon')
     .description('A highly available job scheduler and queue.')

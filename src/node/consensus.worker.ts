@@ -1,6 +1,8 @@
 /** Entry point of the thread that runs Raft, the state machine and the scheduler; see `consensus-thread.ts`. */
+
 import { serveThread } from '../actors/thread-entry.ts';
 import type { BackendMessage } from '../api/state/change-feed.ts';
+import { queueLookups } from '../base/dns/system-resolver.ts';
 import { createPinoLog, type LogLevel, setLogLevel } from '../base/log/pino-log.ts';
 import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
 import { reportLoopDelay } from '../base/system-clock.ts';
@@ -15,6 +17,7 @@ import type { ConsensusThreadConfig, MetricsMessage, ThreadMessage } from './con
 import { routeFrames } from './frame-router.ts';
 import { openConsensusTransport } from './nats-connections.ts';
 
+queueLookups();
 const metrics = createPromMetrics();
 let disk: Disk | undefined;
 let moveNats: (steering?: NatsSteering) => void = () => {};

@@ -3,7 +3,7 @@
  * send error or too many metrics, packets are dropped and counted.
  */
 import { createSocket, type Socket } from 'node:dgram';
-import { lookup } from 'node:dns';
+import dns from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../errors.ts';
 import type { Log, Metrics } from '../telemetry.ts';
@@ -133,11 +133,10 @@ class Server {
     });
   }
 
-  /** One lookup at a time, since each occupies a thread that file I/O needs too. */
   #resolve(): void {
     if (this.#isResolving || performance.now() - this.#resolvedMs < RESOLVED_MS) return;
     this.#isResolving = true;
-    const { resolve = lookup, log } = this.#options;
+    const { resolve = dns.lookup, log } = this.#options;
     const { host } = this.#target;
     resolve(host, (error, address, family) => {
       this.#isResolving = false;

@@ -1,5 +1,7 @@
 /** Entry point of the function host, the child process that runs JavaScript functions for the node. */
 
+import { queueLookups } from '../../base/dns/system-resolver.ts';
+import { serveLookups } from '../../base/dns/system-thread-lookups.ts';
 import { becomeUser, type UserInfo } from '../../base/process/system-job-users.ts';
 import { openHost } from '../hosts/system-host-channel.ts';
 import { raiseOomScore } from '../hosts/system-processes.ts';
@@ -17,5 +19,6 @@ const user = JSON.parse(userJson) as UserInfo | null;
 openHost(Number(niceness), (send) => {
   // By now, the descriptors inherited from the node are closed.
   if (user !== null) becomeUser(user);
+  serveLookups(queueLookups());
   return new FunctionHost({ ...options, send });
 });

@@ -5,6 +5,7 @@ import { Writable } from 'node:stream';
 import { format, inspect } from 'node:util';
 import { getHeapStatistics } from 'node:v8';
 import { parentPort } from 'node:worker_threads';
+import { forwardLookups } from '../../base/dns/system-thread-lookups.ts';
 import { stackOf } from '../../base/errors.ts';
 import { progressOf, type WorkProgress } from '../../jobs/runs/progress.ts';
 import { AttemptFailure, failWork, snoozeWork } from '../attempt-failure.ts';
@@ -16,6 +17,8 @@ import {
   type ThreadResult,
 } from '../hosts/host-protocol.ts';
 import { type KeptResult, keepRawResult, keepResult, NO_RESULT, RawJsonResult } from '../result-limits.ts';
+
+forwardLookups();
 
 const BEAT_MS = 50;
 /** Output is flushed at this size or at the next heartbeat. */

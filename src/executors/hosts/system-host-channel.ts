@@ -1,7 +1,8 @@
 /** The child's side of a run host: a process that the node forks to run jobs, and controls over IPC. */
 
-import { closeSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { setPriority } from 'node:os';
+import { closeInheritedFiles } from '../../base/process/system-inherited-files.ts';
 import type { FromHost, ToDetachableHost, ToHost } from './host-protocol.ts';
 
 export interface Host<Work> {
@@ -66,27 +67,6 @@ export function openHost<Work>(
   // The node handles signals sent to its process group (Ctrl-C) or to all processes of its name (a reload).
   for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
   process.on('SIGTERM', () => hooks?.terminated());
-}
-
-const STDERR_FD = 2;
-/** `O_CLOEXEC`. */
-const CLOSE_ON_EXEC = 0o2000000;
-
-/**
- * Closes inherited file descriptors other than stdio. LevelDB opens its files without close-on-exec, so jobs and the
- * services they start would otherwise keep the node's state open. Node's own descriptors are close-on-exec.
- */
-function closeInheritedFiles(): void {
-  if (process.platform !== 'linux') return;
-  for (const file of readdirSync('/proc/self/fd').map(Number)) {
-    if (file <= STDERR_FD) continue;
-    try {
-      const [, flags = ''] = /^flags:\s+([0-7]+)$/m.exec(readFileSync(`/proc/self/fdinfo/${file}`, 'utf8')) ?? [];
-      if (flags !== '' && (Number.parseInt(flags, 8) & CLOSE_ON_EXEC) === 0) closeSync(file);
-    } catch {
-      // This was the descriptor used to list the directory.
-    }
-  }
 }
 
 /** Sets the niceness of this process and its future children. Does nothing without permission. */

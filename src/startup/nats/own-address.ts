@@ -1,7 +1,7 @@
 /** Finds the address that a server announces for its `nats-server`, and keeps it current. */
 import { X509Certificate } from 'node:crypto';
 import { createSocket } from 'node:dgram';
-import { lookup } from 'node:dns/promises';
+import dns from 'node:dns/promises';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
@@ -143,5 +143,5 @@ async function addressTowards(host: string): Promise<string | undefined> {
 
 /** Empty if the lookup fails or is slow. */
 function addressesOf(host: string): Promise<readonly { readonly address: string; readonly family: number }[]> {
-  return Promise.race([lookup(host, { all: true }).catch(() => []), pause(LOOKUP_MS, [], { ref: false })]);
+  return Promise.race([dns.lookup(host, { all: true }).catch(() => []), pause(LOOKUP_MS, [], { ref: false })]);
 }

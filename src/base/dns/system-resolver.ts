@@ -1,0 +1,53 @@
+/** Connects a `LookupQueue` to real helper processes. A process has slots for two queues. */
+import type { ChildProcess } from 'node:child_process';
+import { SystemClock } from '../system-clock.ts';
+import { type Answer, type Helper, LOOKUPS_PER_HELPER, LookupQueue, type Resolve } from './lookup-queue.ts';
+import { replaceLookup, resolveHere } from './system-lookup.ts';
+
+/** Queues all later lookups of this thread. */
+export function queueLookups(): Resolve {
+  const { resolve } = new LookupQueue({ clock: new SystemClock({ unref: true }), resolveHere, startHelper });
+  replaceLookup(resolve);
+  return resolve;
+}
+
+function startHelper(gone: () => void): Helper {
+  const pending = new Map<number, (answer: Answer) => void>();
+  let lastId = 0;
+  let child: ChildProcess | undefined;
+  try {
+    child = forkHelper().on('error', gone).on('exit', gone);
+    child.unref();
+  } catch {
+    // For example, out of memory.
+    setImmediate(gone);
+  }
+  child?.on('message', (message) => {
+    const [id, answer] = message as [number, Answer];
+    const answered = pending.get(id);
+    pending.delete(id);
+    if (pending.size === 0) child.channel?.unref();
+    answered?.(answer);
+  });
+  return {
+    resolve(query, answered) {
+      if (!child?.connected) return;
+      lastId += 1;
+      pending.set(lastId, answered);
+      child.channel?.ref();
+      // A failed send means that the helper has died, which `exit` reports.
+      child.send([lastId, query], () => {});
+    },
+    stop: () => void child?.kill('SIGKILL'),
+  };
+}
+
+function forkHelper(): ChildProcess {
+  return process.getBuiltinModule('node:child_process').fork(new URL('./resolver.worker.js', import.meta.url), {
+    cwd: '/',
+    execArgv: ['--max-semi-space-size=1'],
+    // libuv gives lookups half of its threads. The resolver reads variables such as `RES_OPTIONS`.
+    env: { ...process.env, NODE_OPTIONS: '', UV_THREADPOOL_SIZE: String(2 * LOOKUPS_PER_HELPER) },
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+  });
+}
