@@ -72,7 +72,7 @@ export const FEATURES = {
   'stored-receivers': [14, 'Receivers that are stored in the cluster, and dismissing undelivered notifications'],
   'stream-identities': [14, 'Jobs record their last JetStream message, and the settings of its stream and consumer'],
   'stream-ranges': [13, 'Jobs record the JetStream messages that started no run, and have `nats_encoding`'],
-  'structured-errors': [15, 'Error groups use the messages in JSON, logfmt and `make` output'],
+  'structured-errors': [15, 'Error groups use the messages in JSON, logfmt and `make` output, and missing commands'],
   'worker-stalls': [12, 'Stalled workers are recorded'],
   'worker-streams': [12, 'Servers exchange batched orders and lease renewals for workers'],
   'workflow-statistics': [12, 'Workflows record their totals, latest outcome and idle time'],

@@ -348,7 +348,8 @@ export class ChildRun implements LaunchListener {
     for (const output of this.#openOutputs) output.destroy();
     const { words, directory } = this.#options.command;
     if (exitCode === 126 || exitCode === 127) {
-      const explanation = diagnoseScript(words, directory) ?? notStartedText(exitCode, this.#options.command);
+      const explanation =
+        diagnoseScript(words, directory) ?? notStartedText(exitCode, this.#options.command, this.output.end().read());
       this.output.write(Buffer.from(`carillon: ${explanation}\n`));
     }
     if (exitCode === SIGPIPE_STATUS && this.#options.command.allowsSigpipe === false) this.#note(SIGPIPE_ADVICE);

@@ -4,6 +4,7 @@ import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } fro
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
 import { asUser, jobUsers } from '../../base/process/system-job-users.ts';
+import { missingCommand, NOT_FOUND_STATUS } from '../../jobs/runs/missing-command.ts';
 import type { ChildCommand } from '../hosts/host-protocol.ts';
 import { isExecutable } from '../hosts/system-environment.ts';
 
@@ -27,10 +28,17 @@ export function kernelKills(read: (path: string) => string = (path) => readFileS
 }
 
 /** Explains the shell's exit codes 126 and 127. */
-export function notStartedText(exitCode: number, { user, directory, environment }: ChildCommand): string {
-  const what = exitCode === 127 ? 'a command was not found' : 'a command is not executable';
+export function notStartedText(
+  exitCode: number,
+  { user, directory, environment }: ChildCommand,
+  output: Uint8Array,
+): string {
+  const missing = exitCode === NOT_FOUND_STATUS ? missingCommand(Buffer.from(output).toString()) : undefined;
+  const what = exitCode === NOT_FOUND_STATUS ? 'a command was not found' : 'a command is not executable';
   const where = `as ${user || (jobUsers()?.jobUser.environment.USER ?? ownName())} in ${directory || process.cwd()}`;
-  return `exit status ${exitCode} usually means that ${what}: the job ran ${where}, with PATH=${environment['PATH'] ?? ''}`;
+  const cause =
+    missing === undefined ? `exit status ${exitCode} usually means that ${what}` : `${missing} was not found`;
+  return `${cause}: the job ran ${where}, with PATH=${environment['PATH'] ?? ''}`;
 }
 
 function ownName(): string {

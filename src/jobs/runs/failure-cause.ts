@@ -7,6 +7,7 @@ import type { ReasonCode } from '../execution.ts';
 import { describeEnding } from './describe-outcome.ts';
 import { plainErrorLine, structuredErrorLine } from './error-line.ts';
 import { readLogRecord } from './log-record.ts';
+import { missingCommand, NOT_FOUND_STATUS } from './missing-command.ts';
 
 export interface FailedAttempt {
   readonly state: string;
@@ -52,14 +53,21 @@ export function failureCause(
     .trim()
     .split('\n');
   const ending = first.slice(0, LENGTH_MAX);
-  if (ending !== `exit code ${exitCode}` && ending !== outcome) {
+  if (ending !== `exit code ${exitCode}` && ending !== outcome && !(readsLogs && ending === 'not started')) {
     const message = readsLogs && readLogRecord(first.slice(0, RECORD_LENGTH_MAX))?.text;
     return { ending, error: ending, ...(message && { message }) };
   }
   const plain = plainErrorLine(outputTail, readsTraces);
-  const line = readsLogs ? structuredErrorLine(outputTail) : plain;
+  const line = readsLogs ? (notFoundLine(attempt) ?? structuredErrorLine(outputTail)) : plain;
   const message = line === '' ? ending : `${ending}: ${line}`;
   return { ending, error: message.slice(0, LENGTH_MAX), ...(line !== plain && { message }) };
+}
+
+/** The node's own diagnosis of an existing script is more exact than the shell's "not found". */
+function notFoundLine({ exitCode, outputTail }: FailedAttempt): string | undefined {
+  if (exitCode !== NOT_FOUND_STATUS || /^carillon: \S+ (?:needs|has Windows) /m.test(outputTail)) return undefined;
+  const command = missingCommand(outputTail);
+  return command && `${command} was not found`;
 }
 
 /** A message is shortened last, so that the length of its IDs does not move the cut. */

@@ -10,6 +10,7 @@ import { kernelKills } from '../../../src/executors/shell/system-exit-causes.ts'
 import { ShellHost, type ShellHostOptions } from '../../../src/executors/shell/system-shell-host.ts';
 import { SpawnLauncher } from '../../../src/executors/shell/system-spawn-launcher.ts';
 import { describeEnding } from '../../../src/jobs/runs/describe-outcome.ts';
+import { failureCause } from '../../../src/jobs/runs/failure-cause.ts';
 import { taskOf, textOf } from '../running.ts';
 import { ShellWorld, shellConfig } from './shell-world.ts';
 
@@ -107,10 +108,7 @@ test('a command-not-found error includes the user, directory and PATH', async ()
   const result = await world.run('no-such-command', { cwd: '/tmp' });
 
   assert.equal(result.exitCode, 127);
-  assert.match(
-    textOf(result),
-    /^carillon: exit status 127 .* a command was not found: the job ran as \S+ in \/tmp, with PATH=\//m,
-  );
+  assert.match(textOf(result), /^carillon: \S+ was not found: the job ran as \S+ in \/tmp, with PATH=\//m);
 });
 
 test('`describeEnding` reports a known cause, such as the memory limit, instead of the exit code', () => {
@@ -120,4 +118,21 @@ test('`describeEnding` reports a known cause, such as the memory limit, instead 
   assert.equal(describeEnding({ ...failure, reason: 'exit status 137' }), 'exit code 137');
   assert.equal(describeEnding({ ...failure, reason: 'node-stopped', signal: 'SIGTERM' }), 'its node stopped');
   assert.equal(describeEnding({ ...failure, reason: 'node-stopped', outcome: 'lost' }), 'its node stopped');
+});
+
+test('the cause of a failure has the command that was not found', async () => {
+  for (const [command, shell] of [
+    ['echo 0 errors; no_such_tool', 'true'],
+    ['bash -c no_such_tool', 'true'],
+    ['bash -c ./no_such_tool', 'true'],
+    ['env no_such_tool', 'true'],
+    ['#!/usr/bin/env no_such_tool\ntrue', 'true'],
+    ['no_such_tool', 'false'],
+  ] as const) {
+    const ending = await world.run(command, { shell });
+
+    const attempt = { ...ending, state: 'failed', outputTail: textOf(ending) };
+    assert.match(failureCause(attempt, attempt).error, /no_such_tool/, command);
+    assert.match(attempt.outputTail, /no_such_tool.*\n?$/, 'lists of runs show the last line');
+  }
 });
