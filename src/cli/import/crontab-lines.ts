@@ -65,9 +65,37 @@ export function readCrontabLines(text: string): CrontabLines {
     }
     const [, schedule, command = ''] = ENTRY.exec(content) ?? [];
     if (schedule === undefined) unread.push({ line, text: `no schedule with a command: ${content}` });
-    else entries.push({ line, schedule, command, variables, comment });
+    else {
+      const split = withExtraFields(schedule, command);
+      if (typeof split === 'string') unread.push({ line, text: split });
+      else entries.push({ line, ...split, variables, comment });
+    }
   }
   return { entries, unread, variables: all };
+}
+
+const DAY = '(?:[0-7]|sun|mon|tue|wed|thu|fri|sat)';
+const WEEKDAYS = new RegExp(`^(?:[*?]|${DAY})L?(?:[-,/#]${DAY}L?)*$`, 'i');
+const YEARS = /^(?:[*?]|(?:19|2\d)\d\d)(?:[-,/]\d+)*$/;
+
+/**
+ * Moves a sixth and seventh field from the command to the schedule, or returns why the line is ambiguous: a sixth field
+ * adds seconds in Quartz and Spring, but the year in Supercronic.
+ */
+function withExtraFields(schedule: string, command: string): Pick<CrontabEntry, 'schedule' | 'command'> | string {
+  if (schedule.startsWith('@')) return { schedule, command };
+  const [, sixth = '', afterSixth = '', seventh = '', rest = ''] = /^(\S*)\s*((\S*)\s*(.*))$/s.exec(command) ?? [];
+  const six = `${schedule.replace(/\s+/g, ' ')} ${sixth}`;
+  if (!WEEKDAYS.test(sixth))
+    return YEARS.test(sixth) ? { schedule: `0 ${six}`, command: afterSixth } : { schedule, command };
+  if (YEARS.test(seventh)) return { schedule: `${six} ${seventh}`, command: rest };
+  if (mayBeWeekday(sixth)) return { schedule, command };
+  return `the schedule has six fields, but cron has five: write "${six} *" if it starts with seconds, or remove the sixth`;
+}
+
+/** Whether an entry's command starts with a word such as `mon`, which may also be a program or a user. */
+export function mayBeWeekday(command: string): boolean {
+  return /^(?:sun|mon|tue|wed|thu|fri|sat)(?:\s|$)/.test(command);
 }
 
 /** Recognizes lines from systemd units and anacrontabs, which would otherwise be misread. */

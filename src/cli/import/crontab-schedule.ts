@@ -22,6 +22,7 @@ const NAMES = ['minute', 'hour', 'day of month', 'month', 'day of week'];
 
 export function readCrontabSchedule(text: string): ReadSchedule {
   if (text.startsWith('@')) return readDescriptor(text.toLowerCase());
+  if (hasSeconds(text)) return { schedule: text, notes: [`${text}: ${SEVEN_FIELDS}`] };
   const notes: string[] = [];
   const fields = text.split(/\s+/).map((field, place) => readField(field, place, notes));
   return { schedule: withBothDays(fields).join(' '), notes };
@@ -32,9 +33,15 @@ export function readCrontabSchedule(text: string): ReadSchedule {
  * Entries whose minute or hour starts with `*` follow the wall clock, as Carillon does by default.
  */
 export function hasFixedTime(text: string): boolean {
-  const [minute = '', hour = ''] = text.split(/\s+/);
+  const [minute = '', hour = ''] = text.split(/\s+/).slice(hasSeconds(text) ? 1 : 0);
   if (text.startsWith('@')) return /^@(?:yearly|annually|monthly|weekly|daily|midnight)$/i.test(text);
   return !minute.startsWith('*') && !hour.startsWith('*');
+}
+
+const SEVEN_FIELDS = 'unlike in cron, the first field is seconds and the last is the year; weekday 1 is Monday';
+
+function hasSeconds(text: string): boolean {
+  return text.split(/\s+/).length === 7;
 }
 
 function readDescriptor(text: string): ReadSchedule {

@@ -8,7 +8,7 @@ import {
   splitCommand,
   userVariableIn,
 } from './crontab-command.ts';
-import { type CrontabEntry, readCrontabLines } from './crontab-lines.ts';
+import { type CrontabEntry, mayBeWeekday, readCrontabLines } from './crontab-lines.ts';
 import { hasFixedTime, readCrontabSchedule } from './crontab-schedule.ts';
 import { documentOf, type Imported, type ImportedJob, type Note, withoutEmpty } from './import.ts';
 import { NameAllocator, nameOfCommand, slug } from './job-names.ts';
@@ -108,6 +108,7 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
   });
   const warnings = [
     ...(directory === undefined && user === undefined && isRelative ? [HOME_NEEDED] : []),
+    ...(mayBeWeekday(entry.command) ? [WEEKDAY] : []),
     ...(input === undefined ? [] : [INPUT]),
     ...(own.includes('\\\\') ? [BACKSLASHES] : []),
     ...(isTimeless && options.tags === undefined ? [EVERY_NODE] : []),
@@ -132,6 +133,8 @@ const HOME_NEEDED =
   'cron starts the command in the home directory of the user, but a node does not: set it with --home';
 const MAILS_OUTPUT =
   'MAILTO: cron mails any output, but Carillon does not mail that of a successful run: a command that reports a problem must exit with a non-zero status';
+const WEEKDAY =
+  'the word after the schedule looks like a weekday: if the line starts with seconds, add * for the year after that word';
 const EVERY_NODE = '@reboot runs on every node whose machine boots: select the nodes with --tag name=value';
 const BACKSLASHES = 'the command keeps \\\\, as cron does on Red Hat: if it comes from Debian, write one backslash';
 const INPUT =
