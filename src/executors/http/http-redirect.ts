@@ -26,6 +26,11 @@ export function nextHop(hop: Hop, first: URL, hops: number, status: number, loca
       text: `was redirected to ${JSON.stringify(location.slice(0, 200))}, which is not an HTTP URL`,
     };
   }
+  // A relative location inherits the credentials by itself, but an absolute one does not.
+  if (url.origin === hop.url.origin && url.username + url.password === '') {
+    url.username = hop.url.username;
+    url.password = hop.url.password;
+  }
   const keepsBody = REDIRECTS_WITH_BODY.has(status);
   const method = keepsBody || hop.method === 'HEAD' ? hop.method : 'GET';
   // Headers are copied from the previous request, so one that was dropped stays dropped.

@@ -112,3 +112,13 @@ test('a Location with unescaped UTF-8 is encoded once', () => {
 
   assert.equal(url.href, 'http://one.test/gr%C3%B6%C3%9Fe/%E6%9D%B1%E4%BA%AC?q=%C3%A0%20b');
 });
+
+test('credentials in the URL follow a redirect only within the origin', () => {
+  const request = requestOf({ url: new URL('https://ann:p%40ss@one.test/a') });
+  const target = (location: string): string => followRedirect(request, 307, location).url.href;
+
+  for (const same of ['/b', '//one.test/b', 'https://ONE.test:443/b'])
+    assert.equal(target(same), 'https://ann:p%40ss@one.test/b');
+  for (const other of ['http://one.test/', 'https://one.test:8443/', 'https://a.one.test/', 'https://bob@one.test/'])
+    assert.equal(target(other), other);
+});
