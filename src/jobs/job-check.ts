@@ -11,6 +11,7 @@ import { pluralize } from '../base/text/pluralize.ts';
 import { pipelineWarnings } from './defaults.ts';
 import type { ExecutorKind } from './executor-kinds/executor-kind.ts';
 import { describeRequirements, kindOf } from './executor-kinds/executor-kinds.ts';
+import { smallerLimitWarnings } from './executor-kinds/job-limits.ts';
 import { readByTable, readOptions } from './executor-kinds/read-options.ts';
 import { checkInputs, checkShellFields, configWithFields } from './executor-kinds/shell-fields.ts';
 import { fieldWarnings } from './field-warnings.ts';
@@ -89,6 +90,7 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
       : []),
     ...fieldWarnings(job),
     ...catchUpWarnings(job),
+    ...smallerLimitWarnings(job),
     ...recipientWarnings(job),
     ...processorWarnings(job),
   ];
@@ -111,7 +113,7 @@ function checkMaskedSecrets({ executorConfig, env, processors, webhookSecret }: 
   const message = 'is a masked secret, not the real value';
   return Object.entries({ executor_config: executorConfig, env, processors, webhook_secret: webhookSecret })
     .flatMap(([field, value]) => maskedSecrets(field, value))
-    .map((path) => validationError(path, MASK, 'the secret, or secret:NAME for one that is stored', message));
+    .map((path) => validationError(path, MASK, `the secret, or \${secret:NAME} for one that is stored`, message));
 }
 
 const NAME = 'lower-case letters of any alphabet, digits, _ and -; at most 255 bytes';

@@ -22,7 +22,7 @@ export function SecretsSection(): ReactNode {
     <>
       <PageHeader title="Secrets" actions={create}>
         <p>
-          Jobs refer to a secret as <code>secret:NAME</code>. Values are stored encrypted and are never shown.
+          Jobs refer to a secret as <code>{`\${secret:NAME}`}</code>. Values are stored encrypted and are never shown.
         </p>
       </PageHeader>
       <ListCard

@@ -158,7 +158,7 @@ async function refuseMaskedDefaults({ backend }: ApiContext, { name, inputs }: J
   const [secrets, placeholders] = [plainSecrets('inputs', stored), maskedSecrets('inputs', stored)];
   const field = masked.find((path) => secrets.includes(path) && !placeholders.includes(path));
   if (field === undefined) return;
-  const allowed = 'the secret, or secret:NAME for one that is stored';
+  const allowed = `the secret, or \${secret:NAME} for one that is stored`;
   throw invalid(`job ${shorten(name, 60)}`, [
     { field, value: MASK, allowed, message: 'is a masked secret, not the real value' },
   ]);

@@ -7,10 +7,13 @@ import { formatCaller } from '../../jobs/caller.ts';
 import { configWithFields } from '../../jobs/executor-kinds/shell-fields.ts';
 import type { Job } from '../../jobs/job.ts';
 import { RECORD_NAME_SYNTAX } from '../../jobs/names.ts';
+import type { ExecutorConfig } from '../../jobs/options/option-reader.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { embeddedReferences } from '../../jobs/secrets/embedded-references.ts';
 import { plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import {
   mentionsSecrets,
+  optionOf,
   SECRETS_MAX,
   secretNames,
   secretNamesIn,
@@ -107,9 +110,9 @@ export function secretWarnings(
       (name) =>
         `there is no secret ${name} yet: the webhook rejects requests until you run carillon secret set ${name}`,
     ),
-    ...unresolvedReferences(job.executor, config).map((text) => `${shorten(text, 80)} ${STAYS}`),
+    ...literalTextWarnings(job.executor, config),
     ...(mentionsSecrets(job.processors)
-      ? ['processors cannot use secrets: secret:NAME is treated as literal text there']
+      ? ['processors cannot use secrets: a reference is treated as literal text there']
       : []),
     ...(plain.length === 0
       ? []
@@ -117,8 +120,30 @@ export function secretWarnings(
   ];
 }
 
+function literalTextWarnings(executor: string, config: ExecutorConfig): readonly string[] {
+  if (!mentionsSecrets(config)) return [];
+  const warnings = Object.entries(config).flatMap(([option, value]) => {
+    const embedded = embeddedReferences(executor, { [option]: value });
+    const others = unresolvedReferences(executor, { [option]: value }).filter(
+      (text) => !embedded.some((name) => text.split(/[&@#;]/)[0] === `secret:${name}`),
+    );
+    const advice = (name: string): string =>
+      optionOf(executor, option)?.isCommandLine === true
+        ? STAYS
+        : `is treated as literal text inside a longer value: write \${secret:${name}}, in single quotes in a shell`;
+    return [
+      // The start of an invalid name, as in `secret:a/b`, is not a name.
+      ...embedded
+        .filter((name) => !others.some((text) => text.startsWith(`secret:${name}`)))
+        .map((name) => `secret:${name} ${advice(name)}`),
+      ...others.map((text) => `${shorten(text, 80)} ${STAYS}`),
+    ];
+  });
+  return [...new Set(warnings)].slice(0, SECRETS_MAX);
+}
+
 const STAYS = `is treated as literal text: a secret name has ${RECORD_NAME_SYNTAX}; pass secrets to commands through env, because other users can read a command line`;
-const ADVICE = 'store it with carillon secret set NAME and use secret:NAME instead; pass it to a command through env';
+const ADVICE = `store it with carillon secret set NAME and use '\${secret:NAME}' instead; pass it to a command through env`;
 
 function plainSecretsOf({ executorConfig, env }: Job): readonly string[] {
   const parts = { executor_config: executorConfig, env };

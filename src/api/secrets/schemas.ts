@@ -3,7 +3,7 @@ import { bool, integer, object, optional, text, time, type ValueOf } from '../..
 
 export const SECRET = object(
   {
-    name: text('the name that job options use in `secret:NAME`'),
+    name: text(`the name that job options use in \`\${secret:NAME}\``),
     created_at: time('creation time'),
     modified_at: time('last update time'),
     by: optional(text('who last set it')),

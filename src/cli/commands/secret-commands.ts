@@ -22,7 +22,7 @@ interface SetFlags extends ClientFlags {
 }
 
 export function secretCommands(): Command {
-  const secret = clientGroup('secret', 'manage secrets, which jobs refer to as secret:NAME');
+  const secret = clientGroup('secret', `manage secrets, which jobs refer to as \${secret:NAME}`);
   sessionAction<SetFlags>(
     secret
       .command('set')
@@ -43,7 +43,7 @@ export function secretCommands(): Command {
         );
       const body = JSON.stringify({ value });
       const reply = await ask({ operation: 'secret-set', name, body });
-      print(isJson ? `${reply.text}\n` : `${name} is set: jobs refer to it as secret:${name}\n`);
+      print(isJson ? `${reply.text}\n` : `${name} is set: jobs refer to it as '\${secret:${name}}'\n`);
       return 0;
     },
   );

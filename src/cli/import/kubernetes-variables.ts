@@ -50,7 +50,7 @@ export function resolveContainer(container: Fields, namespace: string): Resolved
       notes.add(`variable ${name} comes from a ConfigMap or the pod, and was dropped: add it to env`);
     }
   }
-  if (hasEnvFrom) notes.add('envFrom: its variables were dropped: add them to env, with secret:NAME for secrets');
+  if (hasEnvFrom) notes.add(`envFrom: its variables were dropped: add them to env, with \${secret:NAME} for secrets`);
   const command = wordsIn(container, 'command').map((word) => expand(word, true));
   const args = wordsIn(container, 'args').map((word) => expand(word, true));
   const known = [...values].filter(([, value]) => value !== undefined);

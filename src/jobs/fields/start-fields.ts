@@ -68,7 +68,7 @@ const webhookSecret: FieldType<string, string> = {
   read(value, field, errors) {
     const secret = text.read(value, field, errors);
     if (secret === undefined || secret === '' || secret.length >= SECRET_CHARACTERS_MIN) return secret;
-    const allowed = `at least ${SECRET_CHARACTERS_MIN} characters, or secret:NAME for one that is stored`;
+    const allowed = `at least ${SECRET_CHARACTERS_MIN} characters, or \${secret:NAME} for one that is stored`;
     errors.push({ field, value: null, allowed, message: 'is too short, and can be guessed' });
     return undefined;
   },
@@ -124,8 +124,7 @@ export const START_FIELDS = {
     kind: webhookSecret,
     standard: '',
     standardText: 'none: no webhook',
-    meaning:
-      'each `POST /v1/hooks/<job>` that presents this secret starts a run, without a token; `secret:NAME` also works',
+    meaning: `each \`POST /v1/hooks/<job>\` that presents this secret starts a run, without a token; \`\${secret:NAME}\` also works`,
   }),
   natsSubjects: field({
     json: 'nats_subjects',

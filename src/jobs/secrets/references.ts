@@ -91,7 +91,7 @@ function fillOption(executor: string, name: string, value: Json, fill: SecretRes
   if (option?.isCommandLine === true) return value;
   if (typeof value !== 'string') return mapTexts(value, (text) => fillText(text, fill, spell));
   if (option?.type === 'base64') {
-    const only = WHOLE.exec(value.trim())?.[2];
+    const only = WHOLE.exec(value.trim().replace(/^\$\{(.*)\}$/, '$1'))?.[2];
     return only === undefined ? value : Buffer.from(fill(only)).toString('base64');
   }
   return (
@@ -100,7 +100,7 @@ function fillOption(executor: string, name: string, value: Json, fill: SecretRes
   );
 }
 
-function optionOf(executor: string, name: string) {
+export function optionOf(executor: string, name: string) {
   const options = kindOf(executor)?.options ?? {};
   return Object.hasOwn(options, name) ? options[name] : undefined;
 }

@@ -73,7 +73,7 @@ function secretWarnings(job: JsonMap): WarnedJob {
     return [
       ...masked.map((path) => `${path} is masked: export with the role operator to get its value`),
       ...plain.map(
-        (path) => `${path} looks like a secret in plain text: replace it with secret:NAME before you commit`,
+        (path) => `${path} looks like a secret in plain text: replace it with \${secret:NAME} before you commit`,
       ),
     ];
   });
