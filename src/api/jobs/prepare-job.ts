@@ -8,7 +8,6 @@ import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import { type Job, type Json, shortJob } from '../../jobs/job.ts';
-import { commandToCheck } from '../../jobs/options/shell-syntax.ts';
 import { exitCodeOptionIn } from '../../jobs/options/exit-code-lists.ts';
 import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
@@ -29,6 +28,7 @@ import { readFields } from '../query.ts';
 import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
+import { checkCommand } from './check-command.ts';
 import { withJobDefaults } from './choose-defaults.ts';
 import { PUT_PARAMS } from './definitions.ts';
 import { hasLocalTimes } from './document-times.ts';
@@ -104,7 +104,7 @@ export async function prepareJob(
     readFields({ keep_next: PUT_PARAMS.keep_next }, request.query).keep_next === 'true' && isJsonMap(document);
   const anchorMs = keepsNext ? anchorOfNext(job.schedule, document['next'], checking.nowMs) : undefined;
   const notKept = anchorMs === undefined ? [] : await anchorWarnings(context);
-  const advice = commandToCheck(job) === '' ? undefined : await adviceFor(job);
+  const advice = await checkCommand(context, request, job);
   return {
     ...(notKept.length === 0 && definedFields({ anchorMs })),
     job: shortJob(job),
@@ -130,14 +130,6 @@ export async function prepareJob(
       ...(advice === undefined ? [] : [advice.warning]),
     ],
   };
-}
-
-/** Kept, because each `import()` resolves the path again. */
-let shellChecks: typeof import('../../jobs/shell/advice.ts') | undefined;
-
-async function adviceFor(job: Job): Promise<CommandAdvice | undefined> {
-  shellChecks ??= await import('../../jobs/shell/advice.ts');
-  return shellChecks.adviseOnCommand(job);
 }
 
 async function withoutInherited(

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import type { Job } from '../../../src/jobs/job.ts';
 import { adviseOnCommand } from '../../../src/jobs/shell/advice.ts';
+import { bySize } from '../../helpers/size.ts';
 import { test } from '../../helpers/slow.ts';
 import { CRON_LINES, type CronLine, MORE_LINES } from './cron-lines.ts';
 import { NEEDS_SHELLS, SHELLS, type Shell, StandIns, shellJob } from './stand-ins.ts';
+
+const SAMPLE = CRON_LINES.filter((_, at) => at % 4 === 1);
 
 async function tryDays(standIns: StandIns, job: Job, shell: Shell, [, producer, expected = {}]: CronLine) {
   const work = await standIns.run(job, shell, 'work');
@@ -43,7 +46,7 @@ async function judge(standIns: StandIns, lines: readonly CronLine[], defaults: J
 
 for (const [title, lines, defaults] of [
   ['cron lines', CRON_LINES, 2027],
-  ['imported cron lines', CRON_LINES, 2026],
+  ['imported cron lines', bySize({ quick: SAMPLE, all: SAMPLE, long: CRON_LINES }), 2026],
   ['less common lines', MORE_LINES, 2027],
 ] as const)
   test(`${title} get the right result or a warning`, {
