@@ -40,6 +40,7 @@ const CRONTAB: readonly Example[] = [
   cron('`@reboot`', '@reboot a', { warnings: [/every node.*--tag/] }),
   cron('`@reboot`', '@reboot a', { flags: ['--tag', 'at=web1'] }),
   cron('day fields', '0 9 */2 * 1 a', { fields: { schedule: '0 9 */2 * +1' } }),
+  cron('seconds, year', '0 15 3 * * * * a', { fields: { schedule: '0 15 3 * * * *' }, warnings: [/is seconds/] }),
   cron('DST', '30 2 * * * a', { fields: { clock_change: { missing: 'next', repeated: 'once' } } }),
   cron('DST', '30 * * * * true', { fields: { clock_change: undefined }, output: /^$/ }),
   cron('downtime', '@daily a', { fields: { catch_up: 'none' } }),
