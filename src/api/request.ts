@@ -348,7 +348,7 @@ export function withWarnings(answer: ApiResponse, warnings: readonly string[]): 
   return { ...answer, headers: { ...answer.headers, ...warningHeader([...warningsIn(answer), ...warnings]) } };
 }
 
-/** Reverses the encoding of `warningHeader`. */
+/** Reverses the encoding of `warningHeader`, whose text contains `%XX` exactly if it is encoded. */
 export function warningsIn({ headers }: ApiResponse): readonly string[] {
   const text = headers['Carillon-Warning'];
   return text === undefined ? [] : [/%[\dA-F]{2}/.test(text) ? decodeURIComponent(text) : text];

@@ -140,7 +140,6 @@ test("a job's page shows the corrected command once, also right after saving", a
   assert.ok((await tab.getByText('Suggested command').textContent())?.includes(`\nset -e\n${command}`));
   await tab.reload();
   assert.equal(await tab.locator('.command-warning pre').textContent(), `set -e\n${command}`);
-  await tab.screenshot({ path: '/tmp/wt/scratch-shell/p.png' });
 });
 
 test('a new schedule of a queue with the 2027 defaults is shown as inheriting', async () => {

@@ -3,10 +3,10 @@
  * as `saslPassword`, `API_KEY` and `Authorization`) and by their position in a URL.
  */
 import { depthOfJson } from '../../base/text/json-depth.ts';
-import { MASK } from '../../base/text/mask.ts';
+import { MASK } from '../../base/text/mask-sign.ts';
 import { isJsonMap, type Json } from '../values/field-types.ts';
 import { readVariables, writeVariables } from '../values/variables.ts';
-import { mentionsSecrets } from './references.ts';
+import { mentionsSecrets } from './mentions.ts';
 
 export type OnSecretFound = (path: string, secret: string) => void;
 

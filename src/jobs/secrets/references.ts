@@ -13,6 +13,9 @@ import { parseHeaders } from '../options/http-options.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
 import type { Json } from '../values/field-types.ts';
 import { isObjectText, readVariables, writeVariables } from '../values/variables.ts';
+import { mentionsSecrets } from './mentions.ts';
+
+export { mentionsSecrets };
 
 /** The most secrets per job. This many of maximum size still fit into the message that dispatches an attempt. */
 export const SECRETS_MAX = 32;
@@ -41,11 +44,6 @@ const asWritten: Spelling = (token, value) => {
   }
   return `${JSON.stringify(value.slice(0, end)).slice(0, -1)}${text}"`;
 };
-
-/** A quick pre-check: without the text `secret:`, there are no references to resolve and no escapes to remove. */
-export function mentionsSecrets(...parts: readonly unknown[]): boolean {
-  return JSON.stringify(parts).includes('secret:');
-}
 
 /** Returns the referenced secrets in order of appearance. */
 export function secretNames(executor: string, config: ExecutorConfig): readonly string[] {

@@ -5,7 +5,7 @@
  *   command ─► tree ─► check-script ─ check-statements ─ check-step ─► findings ─► advice
  *                           ▲──────────── inner-shell ───────┘
  */
-import { MASK } from '../../base/text/mask.ts';
+import { MASK } from '../../base/text/mask-sign.ts';
 import { LATEST_DEFAULTS } from '../fields/defaults-field.ts';
 import type { Job } from '../job.ts';
 import { exitCodeOptionIn, readExitCodes } from '../options/exit-code-lists.ts';
@@ -42,7 +42,7 @@ export function adviseOnCommand(job: ShellJob): CommandAdvice | undefined {
 
 /** Shown in place of a corrected command. */
 const HINTS: Partial<Record<ProblemKind, string>> = {
-  hidden: ': pass the status on, as with || exit',
+  hidden: ': save $? after it, and exit with that status after any cleanup',
   idle: ': use if for a test, and { grep PATTERN || [ $? = 1 ]; } for a search',
   sigpipe: ': write its producer as { PRODUCER || [ $? = 141 ]; }',
 };
@@ -57,9 +57,16 @@ function describeIfSafe(job: ShellJob, corrected: string): string | undefined {
   // New quotes can keep a password from being recognised, which would reveal it to viewers.
   if (secrets !== mask(command).secrets) return undefined;
   const needsBash = corrected.includes('bash') && !command.includes('bash');
-  const notes = `${needsBash ? ' (needs bash)' : ''}${secrets === '' ? '' : ` (fill in each ${MASK})`}`;
+  const stopsIn = (script: string): number => script.split(/set -e|\|\| exit|failed-/).length;
+  const notes = [
+    stopsIn(corrected) > stopsIn(command) && 'skips later commands after a failure',
+    needsBash && 'needs bash where the pipeline runs',
+    secrets !== '' && `fill in each ${MASK}`,
+  ]
+    .filter(Boolean)
+    .join(', ');
   // The last newline separates the command from a following warning.
-  return `Suggested command${notes}:\n${text.trimEnd()}\n`;
+  return `Suggested command${notes && ` (${notes})`}:\n${text.trimEnd()}\n`;
 }
 
 function successCodesOf({ executorConfig }: ShellJob): readonly number[] {

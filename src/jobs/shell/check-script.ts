@@ -67,7 +67,13 @@ function checkInnerShell(program: Program, outer: Scope): void {
     return outer.findings.report('unchecked', `the script for ${where} was not checked: ${steps}`);
   const findings = new Findings(text);
   const scope = withOptions(
-    { ...newShell(findings), depth: outer.depth + 1, status: outer.status, accepted: outer.accepted },
+    {
+      ...newShell(findings),
+      depth: outer.depth + 1,
+      status: outer.status,
+      isGuard: outer.isGuard === true,
+      accepted: outer.accepted,
+    },
     flags,
   );
   checkStatements(steps, scope, true);

@@ -1,6 +1,16 @@
 /** Finds failures that a later statement, or the next pass of a loop, hides. */
 import { counts, type Findings, type Scope } from './findings.ts';
-import { destroys, hasFlag, isGrep, labelOf, mustAlwaysRun, PREPARATIONS, REPORTERS } from './programs.ts';
+import {
+  cleansUp,
+  destroys,
+  hasFlag,
+  isGrep,
+  labelOf,
+  mayFailHarmlessly,
+  PREPARATIONS,
+  REPORTERS,
+  suspends,
+} from './programs.ts';
 import { findProgram, firstWork, isQuestion, isSilent, type Program, type Step, workOf } from './tree.ts';
 
 const LABELS_MAX = 3;
@@ -18,17 +28,25 @@ export function checkStatements(steps: readonly Step[], outer: Scope, isWholeScr
   const hasHidden = labels.length > 0;
   if (hasHidden)
     findings.report('hidden', `a later command hides the failure of ${labels.slice(0, LABELS_MAX).join(' or ')}`);
-  const lastRequired = findLastRequired(statements);
+  const required = findRequired(statements, findings);
+  const lastRequired = required.lastIndexOf(true);
   const usesErrexit = hasHidden && isWholeScript && lastRequired <= 0 && statements.every(suitsErrexit);
   if (usesErrexit) findings.insert(first.pos, findings.source.trim().includes('\n') ? 'set -e\n' : 'set -e; ');
   let remembers = false;
   for (const [at, { step, scope, hidden, isStatusRead }] of statements.entries()) {
     const isLeadingCd: boolean = step.type === 'program' && step.name === 'cd' && !remembers && !isStatusRead;
     const mayExit: boolean = outer.mayExit && (at >= lastRequired || isLeadingCd);
-    const isSkipped = remembers && findProgram([step], destroys) && !findProgram([step], isRequired);
+    const isAssignment = step.type === 'block' && step.kind === 'assignment';
+    const isSkipped =
+      remembers &&
+      !required[at] &&
+      !isAssignment &&
+      (findProgram([step], destroys) || !PREPARATIONS.has(workOf(step)?.name ?? 'cd'));
     if (isSkipped) findings.insert(step.pos, `if [ -z "\${failed-}" ]; then `);
     outer.check(step, { ...scope, mayExit });
-    if (isSkipped) findings.insert(step.end, '; fi');
+    if (isSkipped) findings.insert(step.end, hidden || step === last ? '; fi' : '; fi || true');
+    if (isSkipped && (scope.status === 'tested' || (step.type === 'block' && step.kind === 'background')))
+      findings.isCorrectable = false;
     if (!hidden || usesErrexit) continue;
     findings.insert(step.end, mayExit ? ' || exit' : remember(isStatusRead));
     remembers ||= !mayExit;
@@ -41,7 +59,9 @@ export function checkLoop(loop: Step, steps: readonly Step[], outer: Scope): voi
   const { findings } = outer;
   const statements = readStatements(steps, { ...outer, mayExit: false }, true);
   const work = statements.find(({ hidden }) => hidden)?.hidden;
-  const lastRequired = findLastRequired(statements);
+  const lastRequired = findRequired(statements, findings).lastIndexOf(true);
+  // Such a pass continues after a failure.
+  if (work && lastRequired > 0 && findProgram(steps, destroys)) findings.isCorrectable = false;
   if (work) findings.report('hidden', `the loop continues after a failure of ${labelOf(work)}, and hides it`);
   if (work) findings.insert(loop.pos, '{ ');
   for (const [at, { step, scope, hidden, isStatusRead }] of statements.entries()) {
@@ -76,6 +96,7 @@ interface Statement {
 }
 
 function readStatements(steps: readonly Step[], outer: Scope, isLoop: boolean): readonly Statement[] {
+  const lastDestroying = steps.findLastIndex((step) => findProgram([step], destroys));
   let current = outer;
   return steps.map((step, at): Statement => {
     if (step.type === 'program' && step.name === 'set') current = withOptions(current, step.args);
@@ -85,10 +106,13 @@ function readStatements(steps: readonly Step[], outer: Scope, isLoop: boolean): 
     if (next === undefined && !isLoop) return { step, scope: current };
     const scope = { ...current, accepted: [] };
     const stops = scope.errexit === 'on' && !scope.ignoresErrexit;
-    if (stops && step.type !== 'chain') return { step, scope: { ...scope, status: 'counts' } };
+    if (stops && step.type !== 'chain')
+      return { step, scope: { ...scope, status: 'counts', isGuard: at < lastDestroying } };
     if (next !== undefined && examines(next, step, scope.findings))
       return { step, scope: { ...scope, status: 'tested' } };
-    const isDeliberate = scope.errexit === 'declined' || (next?.type === 'program' && next.name === 'true');
+    const isDeliberate =
+      scope.errexit === 'declined' ||
+      (next?.type === 'program' && (next.name === 'true' || (next.name === 'exit' && steps.length === 2)));
     const hidden = counts(scope) && !isDeliberate ? lostWork(step, stops) : undefined;
     if (hidden === undefined) return { step, scope: { ...scope, status: 'ignored' } };
     const isStatusRead = next !== undefined && readsStatus(next, scope.findings);
@@ -98,8 +122,7 @@ function readStatements(steps: readonly Step[], outer: Scope, isLoop: boolean): 
 
 function lostWork(step: Step, hasErrexit: boolean): Program | undefined {
   const work = workOf(step) ?? fileSearchOf(step);
-  // `rm old; …` and `mkdir dir; …` are expected to fail at times.
-  if (work === undefined || (work === step && ['rm', 'rmdir', 'mkdir'].includes(work.name))) return undefined;
+  if (work === undefined || (work === step && mayFailHarmlessly(work))) return undefined;
   if (step.type !== 'chain') return work;
   const last = step.steps.at(-1) ?? step;
   if (findProgram([last], ({ role }) => role === 'jump')) return undefined;
@@ -139,20 +162,25 @@ function readsStatus(step: Step, findings: Findings): boolean {
   return /\$\{?(?:\?|PIPESTATUS)/.test(findings.textOf({ pos: step.pos, end }));
 }
 
-/** Returns the position of the last statement that must run after a failure. In `dump a; dump b`, both must. */
-function findLastRequired(statements: readonly Statement[]): number {
+/** Whether each statement must also run after a failure: a cleanup, a report, or the second one in `dump a; dump b`. */
+function findRequired(statements: readonly Statement[], findings: Findings): readonly boolean[] {
+  const isCorrected = statements.some(({ hidden }) => hidden);
   const seen = new Set<string>();
-  let last = -1;
-  for (const [at, { step }] of statements.entries()) {
+  let isSuspended = false;
+  return statements.map(({ step }, at) => {
+    const has = (matches: (program: Program) => boolean): boolean => findProgram([step], matches) !== undefined;
     const work = workOf(step);
-    const isRepeat = work !== undefined && !PREPARATIONS.has(work.name) && seen.size === seen.add(work.name).size;
-    if (isRepeat || statements[at - 1]?.isStatusRead || findProgram([step], isRequired)) last = at;
-  }
-  return last;
+    const isRepeat = work !== undefined && !PREPARATIONS.has(work.name) && seen.size === seen.add(labelOf(work)).size;
+    isSuspended ||= has(suspends);
+    if (!has(destroys))
+      return isRepeat || isSuspended || statements[at - 1]?.isStatusRead || has(cleansUp) || has(inspects);
+    if (isCorrected && has(cleansUp)) findings.isCorrectable = false;
+    return false;
+  });
 }
 
-function isRequired(program: Program): boolean {
-  return program.role !== 'harmless' && mustAlwaysRun(program);
+function inspects({ role, name }: Program): boolean {
+  return role === 'test' || role === 'search' || (role === 'work' && REPORTERS.has(name));
 }
 
 /** Whether `set -e` has the same effect as `|| exit` after each hidden failure. */

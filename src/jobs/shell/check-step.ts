@@ -2,7 +2,16 @@
 import { SIGPIPE_STATUS } from '../options/shell-syntax.ts';
 import { checkLoop, checkStatements } from './check-statements.ts';
 import { counts, reportFalseFailure, type Scope } from './findings.ts';
-import { baseName, failsWithoutInput, isGrep, labelOf, PREPARATIONS, REPORTERS, stopsEarly } from './programs.ts';
+import {
+  baseName,
+  failsWithoutInput,
+  hasFlag,
+  isGrep,
+  labelOf,
+  PREPARATIONS,
+  REPORTERS,
+  stopsEarly,
+} from './programs.ts';
 import {
   type Block,
   type Chain,
@@ -27,7 +36,12 @@ export function checkProgram(program: Program, scope: Scope): void {
   const isFilter = program.role === 'search' && (isProducer || (isGrep(program) && !isSilent(program)));
   if (!isFilter || scope.accepted.includes(1)) return;
   const when = program.name === 'diff' || program.name === 'cmp' ? 'the files differ' : 'nothing matches';
-  reportFalseFailure(scope, 'idle', `${program.name} exits with status 1 if ${when}, which fails the run`);
+  if (scope.isGuard) findings.isCorrectable = false;
+  reportFalseFailure(
+    scope,
+    scope.isGuard ? 'guard' : 'idle',
+    `${program.name} exits with status 1 if ${when}, which fails the run (if that is intended, append || exit 1)`,
+  );
   // Some shells also return 1 if a redirection fails, so trailing redirections stay outside the braces.
   findings.insert(program.pos, '{ ');
   findings.insert((program.words.at(-1) ?? program).end, ' || [ $? = 1 ]; }');
@@ -41,7 +55,8 @@ export function checkPipeline(pipeline: Pipeline, outer: Scope): void {
   if (first === undefined || last === undefined) return;
   if (first === last) return scope.check(last, scope);
   const isTested = scope.status === 'tested' && isQuestion(last);
-  const isAssertion = last.type === 'program' && last.role === 'search' && isSilent(last);
+  const isAssertion =
+    last.type === 'program' && last.role === 'search' && (isSilent(last) || checksResponse(first, last));
   findings.hasTestedPipeline ||= isTested;
   if (!hasPipefail && !isTested && !isAssertion) {
     const producer =
@@ -59,12 +74,18 @@ export function checkPipeline(pipeline: Pipeline, outer: Scope): void {
   const readers = hasPipefail && scope.status !== 'ignored' ? readersToDrain(pipeline, scope) : [];
   for (const step of steps) {
     const isProducer = step !== last;
-    const status = isProducer && (!hasPipefail || isAssertion) ? 'ignored' : scope.status;
+    const status = isAssertion || (isProducer && !hasPipefail) ? 'ignored' : scope.status;
     const stage: Scope = { ...scope, status, isProducer, mayExit: true };
     if (readers.includes(step)) findings.insert(step.pos, '{ ');
     scope.check(step, stage);
     if (readers.includes(step)) findings.insert(step.end, ' && cat >/dev/null; }');
   }
+}
+
+/** `curl …/health | grep OK` is meant to fail without a match. */
+function checksResponse(first: Step, search: Program): boolean {
+  const isRequest = first.type === 'program' && (first.name === 'curl' || first.name === 'wget');
+  return isRequest && isQuestion(search) && !hasFlag(search, /^-[a-zA-Z]*v/);
 }
 
 /** Returns the early readers that must consume the rest of their input, so that no producer gets SIGPIPE. */
@@ -113,7 +134,9 @@ export function checkChain(chain: Chain, scope: Scope): void {
     return checkLinks(tried, operators.slice(0, -1), { ...scope, status: 'corrected' });
   }
   const onlyReports =
-    work !== undefined && !isQuestion(before) && !findProgram([handler], ({ name }) => !REPORTERS.has(name));
+    work !== undefined &&
+    !isQuestion(before) &&
+    !findProgram([handler], (call) => !REPORTERS.has(call.name) && !hasFlag(call, /^https?:.*\/fail$/));
   if (onlyReports) findings.report('hidden', `the command after || hides the failure of ${labelOf(work)}`);
   if (onlyReports && guard >= 0) findings.isCorrectable = false;
   if (onlyReports) findings.insert(handler.pos, '{ ');
@@ -138,7 +161,7 @@ function checkLinks(steps: readonly Step[], operators: Chain['operators'], scope
     reportFalseFailure(
       scope,
       'idle',
-      'the run fails when there is nothing to do: if the test before && is false, or nothing matches',
+      'the run fails if the test before && is false or nothing matches (if that is intended, append || exit 1)',
     );
     findings.insert(guard.pos, 'if ');
     findings.replace({ pos: lastGuard.end, end: body.pos }, '; then ');
@@ -148,7 +171,14 @@ function checkLinks(steps: readonly Step[], operators: Chain['operators'], scope
     const status = isHandled || isQuestion(step) ? 'tested' : scope.status;
     if (at === steps.length - 1) scope.check(step, scope);
     else
-      scope.check(step, { ...scope, status, ignoresErrexit: true, mayExit: scope.mayExit && !isHandled, accepted: [] });
+      scope.check(step, {
+        ...scope,
+        status,
+        ignoresErrexit: true,
+        isGuard: true,
+        mayExit: scope.mayExit && !isHandled,
+        accepted: [],
+      });
   }
   if (body === undefined) return;
   const mayFail = findProgram(steps.slice(from, to), ({ role }) => role === 'search');

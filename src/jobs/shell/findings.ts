@@ -9,6 +9,7 @@ export type ProblemKind =
   | 'inner-pipe'
   | 'condition'
   | 'hidden'
+  | 'guard'
   | 'idle'
   | 'sigpipe'
   | 'redirect';
@@ -61,6 +62,8 @@ export interface Scope {
   readonly findings: Findings;
   /** Checks a nested step of any type. */
   readonly check: (step: Step, scope: Scope) => void;
+  /** Whether the step's failure keeps the next command from running, which a correction must preserve. */
+  readonly isGuard?: boolean;
   /** Whether the step writes to a pipe. */
   readonly isProducer: boolean;
   /** The number of enclosing shells. */

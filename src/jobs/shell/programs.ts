@@ -90,18 +90,30 @@ export function failsWithoutInput(call: Call): boolean {
 }
 
 const UNDOES =
-  /(?:^|[-_:/=])(?:start|restart|up|on|off|resume|enable|disable|thaw|CONT|lvremove|un(?:lock|pause|freeze)|un?mount|fusermount|p?kill)(?:$|[-_.])/;
+  /^(?:[^/]*[-_:=])?(?:start|startup|restart|up|on|off|resume|enable|disable|thaw|CONT|lvremove|un(?:lock|pause|freeze)|un?mount|fusermount|p?kill)(?:[-_.][^/]*)?$/;
+const SUSPENDS = /(?:^|[-_:])(?:stop|shutdown|down|pause|suspend|freeze)(?:$|[-_.])/;
+const TEMPORARY = /(?<![a-z])(?:lock(?:file|dir)?|pid|lck|flag|running|maintenance|te?mp(?:file|dir)?)(?![a-z])/i;
 
-/** Whether it seems to undo a preparation or to report a result, and so must also run after a failure. */
-export function mustAlwaysRun(call: Call): boolean {
-  const { name } = call;
-  if (HARMLESS.has(name)) return false;
-  if (name === 'rm' || name === 'rmdir') return hasFlag(call, /lock|\.pid|\.lck|flag|running|maintenance/i);
-  return REPORTERS.has(name) || roleOf(call) === 'test' || isGrep(call) || UNDOES.test(name) || hasFlag(call, UNDOES);
+/** Whether it seems to stop a service, which any later command may start again. */
+export function suspends(call: Call): boolean {
+  return !HARMLESS.has(call.name) && (SUSPENDS.test(call.name) || hasFlag(call, SUSPENDS));
 }
 
-/** Whether it deletes or replaces files. */
+/** Whether it seems to undo a preparation, and so must also run after a failure. */
+export function cleansUp(call: Call): boolean {
+  const { name, args } = call;
+  if (['rm', 'rmdir', 'shred'].includes(name)) return hasFlag(call, TEMPORARY);
+  return !HARMLESS.has(name) && [name, ...args].some((word) => word.length < 100 && UNDOES.test(word));
+}
+
+/** Whether it deletes or replaces files other than temporary ones. */
 export function destroys(call: Call): boolean {
-  const isRemoval = call.name === 'rm' || call.name === 'mv' || hasFlag(call, /^(?:--?delete|rm|prune|forget)$/);
-  return isRemoval && !mustAlwaysRun(call);
+  if (call.name === 'rm') return call.args.some((arg) => !arg.startsWith('-') && !TEMPORARY.test(arg));
+  return call.name === 'mv' || hasFlag(call, /^(?:--?delete|(?:\S*\/)?rm|prune|forget)$/);
+}
+
+/** `rm old` and `mkdir dir` are expected to fail at times, and a profile ends with any status. */
+export function mayFailHarmlessly(call: Call): boolean {
+  if (call.name === '.' || call.name === 'source') return hasFlag(call, /(?:profile|rc)$/);
+  return ['rm', 'rmdir', 'mkdir'].includes(call.name);
 }

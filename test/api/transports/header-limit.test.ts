@@ -21,7 +21,7 @@ test('a truncated header never contains a part of a suggested command', async ()
 
   const reply = await setup().call('POST', '/v1/jobs', { ...JOB, schedule: '@daily', command });
 
-  assert.match(String(reply.headers['carillon-warning']), /Suggested command\.\.\. \(truncated\)$/);
+  assert.match(String(reply.headers['carillon-warning']), /Suggested command \([a-z ]+\)\.\.\. \(truncated\)$/);
 });
 
 test('a long warning header is truncated, and the body keeps every warning', async () => {

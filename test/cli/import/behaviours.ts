@@ -68,8 +68,11 @@ const CRONTAB: readonly Example[] = [
     fields: { notify: { to: ['ops@example.org'] } },
     warnings: [/input:1: MAILTO: cron mails any output/],
   }),
-  ...['/a >/dev/null', '/a 2>&1 >/log', '/a; /b >/log 2>&1', '/a &>/log'].map((line) =>
+  ...['/a >/dev/null', '/a 2>&1 >/log'].map((line) =>
     cron('`MAILTO`', `${MAILTO}\n@daily ${line}`, { warnings: [MAILS] }),
+  ),
+  ...['/a; /b >/log 2>&1', '/a &>/log'].map((line) =>
+    cron('`MAILTO`', `${MAILTO}\n@daily ${line}`, { warnings: [MAILS, /hides (?:the|its) failure/] }),
   ),
   cron('`MAILTO`', `${MAILTO}\n@daily /a >/dev/null 2>&1\n@daily cd /srv && b >> /log 2>/errors\n@daily -n /c`),
   cron('local mail', 'MAILTO=root\n@daily a', { warnings: [/local mailbox/] }),

@@ -144,6 +144,8 @@ export function testShell(launcher: LauncherName): void {
       ['set -e\n(exit 141)\nls | head -1', 141, ''],
       ['(sh -c "exit 141" && ls | head -1)', 141, ''],
       ['exit $(echo 141 | head -1)', 141, ''],
+      ["bash -o pipefail -c '(exit 141) && ls | head -1'", 141, ''],
+      ["bash -o pipefail -c 'true && yes | head -1'", 0, 'y\n'],
       ['true && (exit 3) | head -1', 3, ''],
       ['trap "echo end" EXIT; true && yes | head -1 # first', 0, 'y\nend\n'],
       ['#!/bin/sh -e\ntrue\nyes | head -1\n', 0, 'y\n'],

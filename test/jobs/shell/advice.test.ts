@@ -35,6 +35,7 @@ test('correct commands get no warning', () => {
       '(a; b) >> log 2>&1 &',
       'echo $((6 & 3))',
     ],
+    ...['. ~/.profile; a', 'a; exit 0', 'curl health | grep OK', 'test -f a && b || exit 1', 'grep a log || exit 1'],
     ...['a & wait $!', '#!/bin/bash\na &> b', 'dump > f && test -s f && upload', 'flock f psql -c "a; b | c"'],
     ...['#!/usr/bin/env python3\na | b; (', 'set -o pipefail; { yes || [ $? = 141 ]; } | a && b'],
   ];
@@ -69,6 +70,15 @@ test('a correction keeps the meaning of the rest of the command, or is withheld'
     ['#!/bin/sh -u\na | b', '#!/usr/bin/env bash\nset -u -o pipefail\na | b'],
     ['a | b; tail -f log | head', undefined],
     ['ps ax | grep -q a || a | b', undefined],
+    ['grep -v old f > new && mv new f', undefined],
+    ['dump; [ -d b ] && find /b/on-site -delete', 'dump || exit; if [ -d b ]; then find /b/on-site -delete; fi'],
+    ['dump; rm -r /b/blocks', 'set -e; dump; rm -r /b/blocks'],
+    ['for d in a b; do dump $d; rm $d.old; cat log; done', undefined],
+    ['./shutdown.sh; ./go', `./shutdown.sh || failed=$?; ./go && (exit \${failed:-0})`],
+    [
+      'a; b; rm /tmp/key',
+      `a || failed=$?; if [ -z "\${failed-}" ]; then b; fi || failed=$?; rm /tmp/key && (exit \${failed:-0})`,
+    ],
     ['app stop; a; exec app start', undefined],
   ] as const) {
     const advice = advise(command, {}, 2026);

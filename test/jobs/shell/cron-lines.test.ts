@@ -19,7 +19,8 @@ async function tryDays(standIns: StandIns, job: Job, shell: Shell, [, producer, 
     (failure.status !== 0) === !expected.recovers &&
     (expected.skips === undefined || !isCalled(expected.skips)) &&
     isCalled(expected.keeps ?? '');
-  return { isRight, calls: work.calls.join() };
+  // A correction makes the same calls, except that `xargs -r` omits the one without arguments.
+  return { isRight, calls: [work.calls, idle.calls.filter((call) => call !== 'rm ')].join() };
 }
 
 async function judge(standIns: StandIns, lines: readonly CronLine[], defaults: Job['defaults']) {
