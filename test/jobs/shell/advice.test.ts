@@ -76,8 +76,8 @@ test('a correction keeps the meaning of the rest of the command, or is withheld'
     ['for d in a b; do dump $d; rm $d.old; cat log; done', undefined],
     ['./shutdown.sh; ./go', `./shutdown.sh || failed=$?; ./go && (exit \${failed:-0})`],
     [
-      'a; b; rm /tmp/key',
-      `a || failed=$?; if [ -z "\${failed-}" ]; then b; fi || failed=$?; rm /tmp/key && (exit \${failed:-0})`,
+      'a; b; rm key.tmp',
+      `a || failed=$?; if [ -z "\${failed-}" ]; then b; fi || failed=$?; rm key.tmp && (exit \${failed:-0})`,
     ],
     ['app stop; a; exec app start', undefined],
   ] as const) {
