@@ -156,7 +156,7 @@ describe('a cluster of two executing nodes that was formed with --defaults 2027'
       const { state, executions } = await run(node, 'remedy');
       return `${state} ${warnings} ${executions[0].output}`;
     };
-    assert.match(await tryOut('false | cat; echo done'), /^succeeded .*set -e/);
+    assert.match(await tryOut('false | cat; echo done'), /^succeeded .*\nset -e/);
     assert.match(await tryOut('set -e; false | cat; echo done'), /^failed {2}/);
     assert.match(await tryOut("bash -c 'false | cat'"), /^succeeded .*-o pipefail/);
     assert.match(await tryOut("bash -o pipefail -c 'false | cat'"), /^failed {2}/);
