@@ -8,9 +8,9 @@ import { levelOf } from '../base/features.ts';
 import { MASK } from '../base/text/mask.ts';
 import { withNearestName } from '../base/text/nearest-name.ts';
 import { pluralize } from '../base/text/pluralize.ts';
-import { pipelineWarnings } from './defaults.ts';
 import type { ExecutorKind } from './executor-kinds/executor-kind.ts';
 import { describeRequirements, kindOf } from './executor-kinds/executor-kinds.ts';
+import { smallerLimitWarnings } from './executor-kinds/job-limits.ts';
 import { readByTable, readOptions } from './executor-kinds/read-options.ts';
 import { checkInputs, checkShellFields, configWithFields } from './executor-kinds/shell-fields.ts';
 import { fieldWarnings } from './field-warnings.ts';
@@ -83,12 +83,12 @@ export function checkJob(job: Job, context: JobCheckContext): JobCheck {
     ...timingWarnings(job, timing, context),
     ...executor.warnings,
     ...shellWarnings(job),
-    ...pipelineWarnings(job),
     ...(job.retries > RETRIES_MADE_MAX
       ? [`retries ${job.retries}: a run is retried at most ${RETRIES_MADE_MAX} times`]
       : []),
     ...fieldWarnings(job),
     ...catchUpWarnings(job),
+    ...smallerLimitWarnings(job),
     ...recipientWarnings(job),
     ...processorWarnings(job),
   ];
@@ -111,7 +111,7 @@ function checkMaskedSecrets({ executorConfig, env, processors, webhookSecret }: 
   const message = 'is a masked secret, not the real value';
   return Object.entries({ executor_config: executorConfig, env, processors, webhook_secret: webhookSecret })
     .flatMap(([field, value]) => maskedSecrets(field, value))
-    .map((path) => validationError(path, MASK, 'the secret, or secret:NAME for one that is stored', message));
+    .map((path) => validationError(path, MASK, `the secret, or \${secret:NAME} for one that is stored`, message));
 }
 
 const NAME = 'lower-case letters of any alphabet, digits, _ and -; at most 255 bytes';

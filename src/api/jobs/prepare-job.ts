@@ -8,10 +8,12 @@ import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import { type Job, type Json, shortJob } from '../../jobs/job.ts';
+import { exitCodeOptionIn } from '../../jobs/options/exit-code-lists.ts';
 import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
+import type { CommandAdvice } from '../../jobs/shell/advice.ts';
 import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
@@ -26,6 +28,7 @@ import { readFields } from '../query.ts';
 import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
+import { checkCommand } from './check-command.ts';
 import { withJobDefaults } from './choose-defaults.ts';
 import { PUT_PARAMS } from './definitions.ts';
 import { hasLocalTimes } from './document-times.ts';
@@ -40,6 +43,7 @@ export interface PreparedJob extends DesiredJob {
   readonly warnings: readonly string[];
   /** The warnings about defaults that the cluster cannot provide. */
   readonly unsetDefaults: readonly string[];
+  readonly advice: CommandAdvice | undefined;
   readonly unknownFieldCount: number;
   /** The document has an explicit `on_pause: run`. */
   readonly runsWhilePaused: boolean;
@@ -88,6 +92,8 @@ export async function prepareJob(
     await requireFeatureLevel(context, "'problem' or 'resolved' in notify.on", levelOf('incidents'));
   if (job.executor === 'http' && /\dxx/i.test(String(job.executorConfig?.['expectCode'])))
     await requireFeatureLevel(context, 'a status class in expectCode', levelOf('job-defaults'));
+  const exitCodeOption = job.executor === 'shell' ? exitCodeOptionIn(job.executorConfig) : undefined;
+  if (exitCodeOption !== undefined) await requireFeatureLevel(context, exitCodeOption, levelOf('exit-codes'));
   // Another server may just have stored the receiver.
   if (channelWarnings(job, messages).length > 0) await messages.load().catch(() => {});
   else if (job.ownerEmail !== '') await messages.load(backend.tokens.recordsIndex()).catch(() => {});
@@ -98,10 +104,12 @@ export async function prepareJob(
     readFields({ keep_next: PUT_PARAMS.keep_next }, request.query).keep_next === 'true' && isJsonMap(document);
   const anchorMs = keepsNext ? anchorOfNext(job.schedule, document['next'], checking.nowMs) : undefined;
   const notKept = anchorMs === undefined ? [] : await anchorWarnings(context);
+  const advice = await checkCommand(context, request, job);
   return {
     ...(notKept.length === 0 && definedFields({ anchorMs })),
     job: shortJob(job),
     full: job,
+    advice,
     unsetDefaults: resolved.warnings,
     ...(resolved.assumesDefaults && { assumesDefaults: true }),
     unknownFieldCount: unknownFields(fields).length,
@@ -119,6 +127,7 @@ export async function prepareJob(
       ...resolved.warnings,
       ...notRun,
       ...notKept,
+      ...(advice === undefined ? [] : [advice.warning]),
     ],
   };
 }
@@ -155,7 +164,7 @@ async function refuseMaskedDefaults({ backend }: ApiContext, { name, inputs }: J
   const [secrets, placeholders] = [plainSecrets('inputs', stored), maskedSecrets('inputs', stored)];
   const field = masked.find((path) => secrets.includes(path) && !placeholders.includes(path));
   if (field === undefined) return;
-  const allowed = 'the secret, or secret:NAME for one that is stored';
+  const allowed = `the secret, or \${secret:NAME} for one that is stored`;
   throw invalid(`job ${shorten(name, 60)}`, [
     { field, value: MASK, allowed, message: 'is a masked secret, not the real value' },
   ]);

@@ -40,6 +40,7 @@ const CRONTAB: readonly Example[] = [
   cron('`@reboot`', '@reboot a', { warnings: [/every node.*--tag/] }),
   cron('`@reboot`', '@reboot a', { flags: ['--tag', 'at=web1'] }),
   cron('day fields', '0 9 */2 * 1 a', { fields: { schedule: '0 9 */2 * +1' } }),
+  cron('seconds, year', '0 15 3 * * * * a', { fields: { schedule: '0 15 3 * * * *' }, warnings: [/is seconds/] }),
   cron('DST', '30 2 * * * a', { fields: { clock_change: { missing: 'next', repeated: 'once' } } }),
   cron('DST', '30 * * * * true', { fields: { clock_change: undefined }, output: /^$/ }),
   cron('downtime', '@daily a', { fields: { catch_up: 'none' } }),
@@ -67,8 +68,11 @@ const CRONTAB: readonly Example[] = [
     fields: { notify: { to: ['ops@example.org'] } },
     warnings: [/input:1: MAILTO: cron mails any output/],
   }),
-  ...['/a >/dev/null', '/a 2>&1 >/log', '/a; /b >/log 2>&1', '/a &>/log'].map((line) =>
+  ...['/a >/dev/null', '/a 2>&1 >/log'].map((line) =>
     cron('`MAILTO`', `${MAILTO}\n@daily ${line}`, { warnings: [MAILS] }),
+  ),
+  ...['/a; /b >/log 2>&1', '/a &>/log'].map((line) =>
+    cron('`MAILTO`', `${MAILTO}\n@daily ${line}`, { warnings: [MAILS, /hides (?:the|its) failure/] }),
   ),
   cron('`MAILTO`', `${MAILTO}\n@daily /a >/dev/null 2>&1\n@daily cd /srv && b >> /log 2>/errors\n@daily -n /c`),
   cron('local mail', 'MAILTO=root\n@daily a', { warnings: [/local mailbox/] }),
