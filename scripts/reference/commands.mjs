@@ -18,6 +18,11 @@ const SHARED = [
     usedBy: ['job add', 'job update'],
     only: ['--http-url', '--method', '--header', '--body', '--expect-code', '--expect-body'],
   },
+  {
+    title: 'Shell job options',
+    usedBy: ['job add', 'job update'],
+    only: ['--success-exit-codes', '--no-retry-exit-codes'],
+  },
   { title: 'Job options', usedBy: ['job add', 'job update', 'job put', 'queue create', 'queue schedule'] },
   { title: 'Enqueue options', usedBy: ['job run', 'queue enqueue', 'queue schedule', 'run retry'] },
   {

@@ -41,6 +41,20 @@ describe('agent restarts', { concurrency: true }, () => {
     });
   }
 
+  test('a listed exit code is still a success after a restart', async () => {
+    const { run, gate } = await startJob('listed', { fields: { executor_config: { success_exit_codes: '7' } } });
+
+    await cluster.stop('listed');
+    await cluster.startAgent('listed');
+    await gate.open();
+
+    assert.deepEqual(await untilFinished('listed', run), {
+      outcome: 'succeeded',
+      exitCode: 7,
+      output: `${OUTPUT}after\n`,
+    });
+  });
+
   test('a job survives two restarts, and its result is reported if it finishes while the agent is down', async () => {
     const { run, gate, done } = await startJob('away');
 

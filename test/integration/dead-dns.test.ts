@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -48,7 +48,10 @@ test('dead host names delay no other job or notification', { skip: machinesSkipR
 async function runInside(t: TestContext, directory: string): Promise<void> {
   const ignored = startNameServer(t);
   const web = createServer((_request, response) => response.end('ok')).listen(80);
-  const node = await startDevNode({ args: ['--slots', '100', '--functions-dir', directory] });
+  const node = await startDevNode({
+    args: ['--slots', '100', '--functions-dir', directory],
+    environment: { PASSWORD: 'private' },
+  });
   t.after(() => node.stop('SIGKILL').finally(() => web.close()));
   const put = (name: string, executor: string, config: object, query = '') =>
     node.call('POST', `/v1/jobs${query}`, { body: { name, schedule: '@manually', executor, executor_config: config } });
@@ -61,6 +64,13 @@ async function runInside(t: TestContext, directory: string): Promise<void> {
     await put(`dead${n}`, 'http', { method: 'POST', url: `http://dead${n}` }, '?runoncreate');
   await until('all dead names are being looked up', async () => ignored.size >= DEAD_NAMES);
 
+  const children = (await readFile(`/proc/${node.pid}/task/${node.pid}/children`, 'utf8')).trim().split(' ');
+  const environments = await Promise.all(children.map((pid) => readFile(`/proc/${pid}/environ`, 'utf8')));
+  const helpers = environments.filter((text) => text.includes('UV_THREADPOOL_SIZE'));
+  assert.deepEqual(
+    helpers.map((text) => text.includes('PASSWORD')),
+    [false],
+  );
   for (const host of ['shop.corp.test', 'shop', 'shop.eu', 'localhost', 'dead-but-listed', 'typo']) {
     const { output } = await run(host.replaceAll('.', '-'), 'http', { method: 'POST', url: `http://${host}` });
     assert.match(String(output), host === 'typo' ? /ENOTFOUND typo/ : /^ok$/, host);

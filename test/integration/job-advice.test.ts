@@ -38,12 +38,15 @@ test('the advised form of a secret also works as standard input', async () => {
   await warningsOf({ ...fields, command: 'test "$(cat) $KEY" = "sample-value sample-value"' });
 
   assert.equal((await node.cli('job', 'run', 'job')).code, 0);
+  assert.match((await node.call('GET', '/v1/jobs/job')).text, /"payload": ?"secret:api"/, 'as older agents read it');
 });
 
 test('only a JSON body without a content type gets a warning', async () => {
   for (const body of ['{"a":1}', ' [1]', '{}', `{"a":${REFERENCE}}`])
     assert.match(await warningsOf(request({ body })), /Content-Type: application\/json/, body);
+  assert.match(await warningsOf(request({ url: REFERENCE, body: '{}' })), /Content-Type/);
   for (const options of [
+    { body: '{}', headers: REFERENCE },
     { body: 'a=1' },
     { body: '[2027-01-02] up' },
     { body: '{}', headers: 'content-TYPE: text/plain' },

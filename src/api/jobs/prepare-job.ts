@@ -13,6 +13,7 @@ import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
+import { withShortReferences } from '../../jobs/secrets/references.ts';
 import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
@@ -70,11 +71,13 @@ export async function prepareJob(
   const fields = isJsonMap(document) ? withFieldNames(document) : {};
   const understood = hasForeignDefaults(fields) ? { ...fields, defaults: null } : document;
   const resolved = await withJobDefaults(context, request, understood);
-  const { job, warnings } = readJobDocument(
+  const { job: given, warnings } = readJobDocument(
     resolved.document,
     checking,
     request.name === '' ? undefined : request.name,
   );
+  const executorConfig = given.executorConfig && withShortReferences(given.executor, given.executorConfig);
+  const job = executorConfig === given.executorConfig ? given : { ...given, executorConfig };
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
   if (level < levelOf('anchored-intervals') && isAnchored(job.schedule))
     await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));

@@ -6,7 +6,6 @@
  * c-ares would bypass NSS, and a larger thread pool would cost every idle node threads and memory.
  */
 import type { Clock, Timer } from '../clock.ts';
-import { lruSet } from '../lru-map.ts';
 
 export interface Query {
   readonly name: string;
@@ -30,19 +29,23 @@ export interface Helper {
 export interface LookupQueueOptions {
   readonly clock: Clock;
   readonly resolveHere: Resolve;
+  readonly isReserved: (name: string) => boolean;
   /** `gone` is called later if the helper dies or cannot start. */
   readonly startHelper: (gone: () => void) => Helper;
 }
 
 export const LOOKUPS_PER_HELPER = 64;
-/** Further lookups wait. One more helper is reserved for names that have resolved before, such as those of NATS. */
+/** Further lookups wait. One more helper may start for reserved names. */
 export const HELPERS_MAX = 8;
-/** Beyond this number of unanswered lookups, those of new names fail. */
+/** Beyond this number of unanswered lookups, only those of reserved names are accepted. */
 export const LOOKUPS_MAX = 4_096;
-const KNOWN_NAMES_MAX = 1_024;
 /** How long lookups wait before another helper starts. */
 const SPILL_MS = 200;
+/** While answers keep arriving, the queue is only busy, and waits up to this many times as long. */
+const BUSY_ROUNDS = 5;
+/** Doubles with each helper that dies, until one answers. */
 const RESTART_MS = 2_000;
+const RESTART_MS_MAX = 60_000;
 const IDLE_MS = 30_000;
 /** A lookup that hangs must not capture all later ones of its name. */
 const LOOKUP_MS_MAX = 120_000;
@@ -64,10 +67,10 @@ export class LookupQueue {
   readonly #options: LookupQueueOptions;
   readonly #unanswered = new Map<string, Lookup>();
   readonly #waiting = new Set<Lookup>();
-  /** The names whose last lookup succeeded. */
-  readonly #known = new Map<string, true>();
   readonly #lanes = new Set<Lane>();
   #isBusyHere = false;
+  #answers = 0;
+  #restartMs = RESTART_MS;
   #spill: Timer | null = null;
 
   constructor(options: LookupQueueOptions) {
@@ -79,7 +82,7 @@ export class LookupQueue {
     const key = JSON.stringify(query);
     const shared = this.#unanswered.get(key);
     if (shared !== undefined) return void shared.callers.push(answered);
-    if (this.#unanswered.size >= LOOKUPS_MAX && !this.#known.has(query.name))
+    if (this.#unanswered.size >= LOOKUPS_MAX && !this.#options.isReserved(query.name))
       return void clock.after(0, () => answered(failure(query, `was refused: ${LOOKUPS_MAX} others are unanswered`)));
     const deadline = clock.after(LOOKUP_MS_MAX, () => this.#answer(lookup, failure(query, 'timed out')));
     const lookup: Lookup = { key, query, callers: [answered], deadline };
@@ -93,7 +96,7 @@ export class LookupQueue {
     let running = lanes.reduce((sum, lane) => sum + lane.running.size, 0);
     for (const lookup of this.#waiting) {
       if (!this.#isBusyHere) this.#runHere(lookup);
-      else if (running < HELPERS_MAX * LOOKUPS_PER_HELPER || this.#known.has(lookup.query.name)) {
+      else if (running < HELPERS_MAX * LOOKUPS_PER_HELPER || this.#options.isReserved(lookup.query.name)) {
         const lane = lanes.find((one) => one.running.size < LOOKUPS_PER_HELPER);
         if (lane === undefined) return this.#spillAfter(SPILL_MS);
         this.#runIn(lane, lookup);
@@ -118,6 +121,7 @@ export class LookupQueue {
     lane.idle?.cancel();
     lane.helper.resolve(lookup.query, (answer) => {
       lane.running.delete(lookup);
+      this.#restartMs = RESTART_MS;
       this.#stopWhenIdle(lane);
       this.#answer(lookup, answer);
     });
@@ -128,17 +132,18 @@ export class LookupQueue {
       this.#unanswered.delete(lookup.key);
       this.#waiting.delete(lookup);
       lookup.deadline.cancel();
-      if ('error' in answer) this.#known.delete(lookup.query.name);
-      else lruSet(this.#known, lookup.query.name, true, KNOWN_NAMES_MAX);
+      this.#answers += 1;
       for (const answered of lookup.callers.splice(0)) answered(answer);
     }
     this.#dispatch();
   }
 
-  #spillAfter(delayMs: number): void {
+  #spillAfter(delayMs: number, round = 1): void {
     if (this.#lanes.size > HELPERS_MAX) return;
+    const answersBefore = this.#answers;
     this.#spill ??= this.#options.clock.after(delayMs, () => {
       this.#spill = null;
+      if (this.#answers > answersBefore && round < BUSY_ROUNDS) return this.#spillAfter(SPILL_MS, round + 1);
       const lane: Lane = { helper: this.#options.startHelper(() => this.#onGone(lane)), running: new Set() };
       this.#lanes.add(lane);
       this.#stopWhenIdle(lane);
@@ -163,7 +168,8 @@ export class LookupQueue {
     if (!this.#lanes.delete(lane)) return;
     for (const lookup of lane.running) if (lookup.callers.length > 0) this.#waiting.add(lookup);
     this.#cancelSpill();
-    this.#spillAfter(RESTART_MS);
+    this.#spillAfter(this.#restartMs);
+    this.#restartMs = Math.min(2 * this.#restartMs, RESTART_MS_MAX);
     this.#dispatch();
   }
 }

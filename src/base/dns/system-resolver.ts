@@ -2,11 +2,17 @@
 import type { ChildProcess } from 'node:child_process';
 import { SystemClock } from '../system-clock.ts';
 import { type Answer, type Helper, LOOKUPS_PER_HELPER, LookupQueue, type Resolve } from './lookup-queue.ts';
+import { isReserved } from './reserved-names.ts';
 import { replaceLookup, resolveHere } from './system-lookup.ts';
 
 /** Queues all later lookups of this thread. */
 export function queueLookups(): Resolve {
-  const { resolve } = new LookupQueue({ clock: new SystemClock({ unref: true }), resolveHere, startHelper });
+  const { resolve } = new LookupQueue({
+    clock: new SystemClock({ unref: true }),
+    resolveHere,
+    startHelper,
+    isReserved,
+  });
   replaceLookup(resolve);
   return resolve;
 }
@@ -42,12 +48,16 @@ function startHelper(gone: () => void): Helper {
   };
 }
 
+/** Other variables may hold credentials, and jobs can read the environment of a helper that runs as their user. */
+const RESOLVER_VARIABLE = /^(?:RES_OPTIONS$|LOCALDOMAIN$|HOSTALIASES$|RESOLV_|NSS_|SYSTEMD_NSS_|LD_)/;
+
 function forkHelper(): ChildProcess {
+  const passed = Object.entries(process.env).filter(([name]) => RESOLVER_VARIABLE.test(name));
   return process.getBuiltinModule('node:child_process').fork(new URL('./resolver.worker.js', import.meta.url), {
     cwd: '/',
     execArgv: ['--max-semi-space-size=1'],
-    // libuv gives lookups half of its threads. The resolver reads variables such as `RES_OPTIONS`.
-    env: { ...process.env, NODE_OPTIONS: '', UV_THREADPOOL_SIZE: String(2 * LOOKUPS_PER_HELPER) },
+    // libuv gives lookups half of its threads.
+    env: { ...Object.fromEntries(passed), UV_THREADPOOL_SIZE: String(2 * LOOKUPS_PER_HELPER) },
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   });
 }

@@ -18,6 +18,7 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
     [/too many arguments/, "quote a value with spaces, as in --schedule '0 3 * * *'"],
   ],
   'carillon job put': [
+    [/option '--[\w-]+-exit-codes/, 'use --executor-config success_exit_codes=CODES or no_retry_exit_codes=CODES'],
     [HTTP_OPTION, "to create an HTTP job: carillon job add NAME --http-url URL --method POST --header 'Name: value'"],
   ],
   'carillon queue enqueue': [[/too many arguments/, 'to pass a payload: carillon queue enqueue NAME --payload TEXT']],

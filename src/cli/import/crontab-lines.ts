@@ -88,6 +88,8 @@ function withExtraFields(schedule: string, command: string): Pick<CrontabEntry, 
   const six = `${schedule.replace(/\s+/g, ' ')} ${sixth}`;
   if (!WEEKDAYS.test(sixth))
     return YEARS.test(sixth) ? { schedule: `0 ${six}`, command: afterSixth } : { schedule, command };
+  if (schedule.includes('?') && /(?:^|[-,])\d/.test(sixth))
+    return `the weekday ${sixth} is ambiguous, because Quartz counts from Sunday as 1: write names, such as MON-FRI`;
   if (YEARS.test(seventh)) return { schedule: `${six} ${seventh}`, command: rest };
   if (mayBeWeekday(sixth)) return { schedule, command };
   return `the schedule has six fields, but cron has five: write "${six} *" if it starts with seconds, or remove the sixth`;

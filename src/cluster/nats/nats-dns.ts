@@ -4,6 +4,7 @@
  * result that arrives too late for its dial is cached for the next ones.
  */
 import { nodeResolveHost } from 'nats/lib/node_transport.js';
+import { reserveName } from '../../base/dns/reserved-names.ts';
 import { DIAL_MS } from './nats-endpoint.ts';
 
 interface Lookup {
@@ -33,6 +34,7 @@ export async function resolveHost(name: string): Promise<string[]> {
 }
 
 function startLookup(name: string): Lookup {
+  reserveName(name);
   const lookup: Lookup = { found: nodeResolveHost(name), isLate: false };
   lookups.set(name, lookup);
   const forget = (): void => void lookups.delete(name);

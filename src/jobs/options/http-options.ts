@@ -51,7 +51,6 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
   const url = reader.parsed('url', parseUrl, 'an address that begins with http:// or https://') ?? PLACEHOLDER_URL;
   const headers = reader.parsed('headers', parseHeaders, HEADERS_SYNTAX) ?? [];
   const body = reader.text('body');
-  if (JSON_START.test(body) && !headers.some(([name]) => /^content-type$/i.test(name))) reader.warn(UNTYPED_JSON);
   const timeoutMs = reader.parsed('timeout', parseTimeout, TIMEOUT) ?? TIMEOUT_MS;
   const codesExpected = reader.parsed('expectCode', parseStatusCodes, CODES) ?? [];
   const redirectsToGet = reader.parsed('redirectToGet', parseGoBool, BOOLEAN_SYNTAX) ?? true;
@@ -68,6 +67,13 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
   };
   const checks = { codesExpected, redirectsToGet, bodyPattern };
   return reader.result({ method, url, headers, body, timeoutMs, ...checks, isDebug, isResult, tls });
+}
+
+/** Does not need the other options, which cannot be read while they refer to secrets. */
+export function contentTypeWarnings({ body, headers = '' }: ExecutorConfig): readonly string[] {
+  if (typeof body !== 'string' || !JSON_START.test(body)) return [];
+  const isUntyped = parseHeaders(String(headers).trim())?.every(([name]) => !/^content-type$/i.test(name));
+  return isUntyped ? [UNTYPED_JSON] : [];
 }
 
 function parseMethod(text: string): string | undefined {
@@ -134,7 +140,7 @@ const HEADER_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 const INVALID_HEADER = ':';
 export const HEADERS_SYNTAX = 'lines of "Name: value", or a JSON list of them, such as ["Accept: text/plain"]';
 const TIMEOUT = 'seconds, such as 30, or a duration such as 90s; at most 24 days; 0 for no limit';
-/** Every attempt reads the options, so a large body is not parsed. */
+/** A body may become valid JSON only once its secrets are filled in. */
 const JSON_START = /^\s*(?:\{\s*["}]|\[\s*(?:[[\]{"]|(?:-?[\d.]+|true|false|null)\s*[,\]]))/;
 const UNTYPED_JSON =
   'body is JSON but has no content type, so many servers ignore or reject it: add the header "Content-Type: application/json"';

@@ -91,13 +91,27 @@ function fillOption(executor: string, name: string, value: Json, fill: SecretRes
   if (option?.isCommandLine === true) return value;
   if (typeof value !== 'string') return mapTexts(value, (text) => fillText(text, fill, spell));
   if (option?.type === 'base64') {
-    const only = WHOLE.exec(value.trim().replace(/^\$\{(.*)\}$/, '$1'))?.[2];
+    const only = WHOLE.exec(withoutBraces(value))?.[2];
     return only === undefined ? value : Buffer.from(fill(only)).toString('base64');
   }
   return (
     (name === 'env' ? fillVariables(value, fill, spell) : name === 'headers' ? fillHeaders(value, fill) : undefined) ??
     fillText(value, fill, spell)
   );
+}
+
+/** Older builds recognise only the short form of a reference in a base64 option, so that form is stored. */
+export function withShortReferences(executor: string, config: ExecutorConfig): ExecutorConfig {
+  const short = Object.entries(config).flatMap(([name, value]) =>
+    typeof value === 'string' && optionOf(executor, name)?.type === 'base64' && value.includes('{secret:')
+      ? [[name, withoutBraces(value)] as const]
+      : [],
+  );
+  return short.length === 0 ? config : { ...config, ...Object.fromEntries(short) };
+}
+
+function withoutBraces(text: string): string {
+  return text.trim().replace(/^\$\{(.*)\}$/, '$1');
 }
 
 export function optionOf(executor: string, name: string) {

@@ -15,6 +15,7 @@ function setup({ canFork = true } = {}) {
   const queue = new LookupQueue({
     clock,
     resolveHere: resolve,
+    isReserved: (name) => name === 'nats',
     startHelper(gone) {
       counts.started += 1;
       if (!canFork) clock.after(1, gone);
@@ -39,9 +40,9 @@ test('identical lookups are shared but not cached, and quick ones start no helpe
   const { lookUp, counts } = setup();
 
   lookUp(['a', 'a', 'b', 'b'], 1_000);
-  lookUp(['a'], 1_000);
+  lookUp(['a', ...Array.from({ length: 50 }, (_, index) => `shop${index}`)], 1_000);
 
-  assert.deepEqual(counts, { lookups: 3, started: 0, stopped: 0 });
+  assert.deepEqual(counts, { lookups: 53, started: 0, stopped: 0 });
 });
 
 test('a helper takes the lookups behind a slow one, and exits when it is idle', () => {
@@ -62,9 +63,8 @@ test('a new name resolves behind 500 dead ones', () => {
   assert.deepEqual([...answers], [['shop', 'ok']]);
 });
 
-test('at the limits, a known name still resolves, and others are refused or time out', { slow: true }, () => {
+test('at the limits, a reserved name still resolves, and others are refused or time out', { slow: true }, () => {
   const { lookUp, answers, counts } = setup();
-  lookUp(['nats'], 10);
   lookUp(deadNames(LOOKUPS_MAX), 10_000);
 
   lookUp(['nats', 'shop'], 300);
@@ -80,5 +80,5 @@ test('if helpers die, they are restarted slowly and no lookup is lost', () => {
 
   lookUp(['slow', 'shop'], 60_000);
 
-  assert.deepEqual([answers.get('shop'), counts.started], ['ok', 3]);
+  assert.deepEqual([answers.get('shop'), counts.started], ['ok', 2]);
 });

@@ -31,3 +31,7 @@ test('a line with six fields is skipped, and the suggested schedule is imported'
     assert.equal(read(`${suggested} /bin/a`).jobs[0]?.document['schedule'], `0 15 3 * * ${weekday} *`);
   }
 });
+
+test('a Quartz line with numeric weekdays is skipped', () => {
+  assert.match(read('0 0 9 ? * 2-6 * /bin/a').notes[0]?.text ?? '', /weekday 2-6 is ambiguous/);
+});

@@ -108,7 +108,7 @@ test('a command-not-found error includes the user, directory and PATH', async ()
   const result = await world.run('no-such-command', { cwd: '/tmp' });
 
   assert.equal(result.exitCode, 127);
-  assert.match(textOf(result), /^carillon: \S+ was not found: the job ran as \S+ in \/tmp, with PATH=\//m);
+  assert.match(textOf(result), /^carillon: no-such-command was not found: the job ran as \S+ in \/tmp, with PATH=\//m);
 });
 
 test('`describeEnding` reports a known cause, such as the memory limit, instead of the exit code', () => {
