@@ -37,7 +37,7 @@ import { previewSchedule } from './jobs/preview-schedule.ts';
 import { checkDocument, putJob } from './jobs/put-job.ts';
 import { applyList, putList } from './jobs/put-list.ts';
 import { readStarts, readTimeline } from './jobs/timeline.ts';
-import { shorten } from './json.ts';
+import { keepPayloadsOpaque, shorten } from './json.ts';
 import { NOTIFICATION_HANDLERS } from './notifications/handlers.ts';
 import { openApiDocument } from './openapi.ts';
 import { COMMON_QUERY, OPERATION_ENTRIES, type OperationName } from './operation-table.ts';
@@ -88,6 +88,7 @@ export async function dispatchRequest(
 ): Promise<ApiResponse> {
   const { name } = operation;
   const startedMs = context.clock.monotonic();
+  keepPayloadsOpaque(operation, request.body);
   const answer = withWarnings(
     await attempt(context, transport, operation, request),
     ignoredWarnings(transport, operation, request),

@@ -1,9 +1,12 @@
 /** JSON for the transports: parsing with size and depth limits, and serialising with exact integers. */
+
 import { CodedError, type ValidationError } from '../base/errors.ts';
+import { JsonText } from '../base/json/json-text.ts';
 import { decodeText, parseJsonText } from '../base/text/decode.ts';
 import { JSON_DEPTH_MAX } from '../base/text/json-depth.ts';
 import type { Json } from '../jobs/job.ts';
 import { isJsonMap } from '../jobs/values/field-types.ts';
+import { type OpaqueField, type ParsedBody, parseEnvelope } from './envelope.ts';
 
 export const BODY_BYTES_MAX = 1024 * 1024;
 /** For requests with a payload or result of 1 MiB. The transports apply the lower limit to all others. */
@@ -46,21 +49,30 @@ export function parseBody(bytes: Uint8Array): Json {
   return readBody(bytes).value;
 }
 
-/** Like `parseBody`, and also returns the source text. */
-export function readBody(bytes: Uint8Array): ParsedBody {
+/** Like `parseBody`, and also returns the source text. Only the first call for a body decides on `opaque`. */
+export function readBody(bytes: Uint8Array, opaque = OPAQUE.get(bytes)): ParsedBody {
   const known = PARSED.get(bytes);
   if (known !== undefined) return known;
   checkBodySize(bytes, LARGE_BODY_BYTES_MAX);
   const text = decodeText(bytes, 'the body');
-  const parsed = { text, value: parseJsonText(text, 'the body') as Json };
+  const parsed = (opaque && parseEnvelope(text, opaque)) ?? { text, value: parseJsonText(text, 'the body') as Json };
   PARSED.set(bytes, parsed);
   return parsed;
 }
 
-interface ParsedBody {
-  readonly text: string;
-  readonly value: Json;
+const OPAQUE_FIELDS: Readonly<Record<string, OpaqueField>> = {
+  run: { name: 'payload', isInRuns: false },
+  'run-many': { name: 'payload', isInRuns: true },
+  enqueue: { name: 'payload', isInRuns: true },
+};
+
+/** Call before anything reads the body. */
+export function keepPayloadsOpaque({ name }: { readonly name: string }, bytes: Uint8Array): void {
+  const field = OPAQUE_FIELDS[name];
+  if (field !== undefined && bytes.byteLength > 0) OPAQUE.set(bytes, field);
 }
+
+const OPAQUE = new WeakMap<Uint8Array, OpaqueField>();
 
 /** Authorization, the handler and the check for unknown fields each read the body. */
 const PARSED = new WeakMap<Uint8Array, ParsedBody>();
@@ -194,7 +206,7 @@ function findUnsafe(root: Json, protoKeys: ProtoKeys): ValidationError | undefin
         return fault(path === '' ? key : `${path}.${key}`, null, 'any other name', 'this name is not allowed');
       }
       const item = (value as Readonly<Record<string, Json>>)[key] as Json;
-      if (item === null || typeof item !== 'object') continue;
+      if (item === null || typeof item !== 'object' || item instanceof JsonText) continue;
       const field = isList ? `${path}[${key}]` : path === '' ? shorten(key, 60) : `${path}.${shorten(key, 60)}`;
       const found = visit(item, field, depth + 1);
       if (found !== undefined) return found;

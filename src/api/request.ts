@@ -14,6 +14,7 @@ import type { Job } from '../jobs/job.ts';
 import type { Role } from '../jobs/role.ts';
 import type { RunOverrides } from '../jobs/run.ts';
 import type { WorkProgress } from '../jobs/runs/progress.ts';
+import type { Gzip } from '../jobs/runs/stored-payload.ts';
 import type { WallClock } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
 import type { NotificationSubscription } from '../messages/subscriptions.ts';
@@ -81,6 +82,8 @@ export interface ApiContext {
   readonly firstSettings: Pick<ClusterSettings, 'defaults' | 'defaultTargets' | 'isAllExplicit'>;
   /** Whether payloads are literal at present, and the jobs for which a secret reference in a payload has been logged. */
   readonly payloads: { readonly isLiteral: boolean; readonly loggedJobs: Set<string> };
+  /** Compresses on another thread. Absent on a virtual clock. */
+  readonly gzip?: Gzip;
   /** Absent on a single-node cluster. */
   readonly discovered?: DiscoveredFacts;
   /** Empty for a scoped token. */

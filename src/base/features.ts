@@ -51,6 +51,7 @@ export const FEATURES = {
   'pending-jumps': [14, 'A delay, backoff or `key_for` is not shortened by an earlier clock jump'],
   'problem-acknowledgements': [13, 'An acknowledgement covers particular problems of a job'],
   'quarantined-backfills': [14, 'A quarantined job refuses backfills of its queue schedules'],
+  'payload-texts': [15, 'Orders carry a JSON payload as text'],
   'queue-history': [12, 'The history of queue activity'],
   'queue-schedules': [12, 'Queue schedules'],
   'reserved-siblings': [14, 'A join takes no substitute for an unfinished parent with a common ancestor'],

@@ -24,9 +24,21 @@ export function chunks<Item>(items: readonly Item[], size: number): (readonly It
 }
 
 export function executeBatches(items: readonly ExecuteItem[]): readonly (readonly ExecuteItem[])[] {
-  const size = ({ config, secrets, parents, workflow, batch, headers, scheduleKey, alike = [] }: ExecuteItem) =>
-    alike.reduce((bytes, [, , , payload, key = '']) => bytes + 150 + 3 * (payload.length + key.length), 600) +
-    Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch, headers, scheduleKey]));
+  const size = ({
+    config,
+    secrets,
+    parents,
+    workflow,
+    batch,
+    headers,
+    scheduleKey,
+    input = '',
+    alike = [],
+  }: ExecuteItem) =>
+    alike.reduce(
+      (bytes, [, , , payload, key = '']) => bytes + 150 + 3 * (payload.length + key.length),
+      600 + 3 * input.length,
+    ) + Buffer.byteLength(JSON.stringify([config, secrets, parents, workflow, batch, headers, scheduleKey]));
   return batches(items, size, { countMax: EXECUTES_PER_MESSAGE, bytesMax: EXECUTE_BYTES_PER_MESSAGE });
 }
 

@@ -2,7 +2,7 @@
 
 import { levelOf } from '../base/features.ts';
 import type { ParentRun, TaskWorkflow } from '../executors/executor.ts';
-import { orderedPayload } from '../executors/ordered-payload.ts';
+import { orderedPayload, passesAsText } from '../executors/ordered-payload.ts';
 import type { ExecuteItem } from '../executors/protocol.ts';
 import { lostFinish, refusedFinish } from '../executors/results/finishes.ts';
 import { type Finish, isResultOmitted } from '../jobs/execution.ts';
@@ -11,6 +11,7 @@ import { partsOfRun } from '../jobs/ids.ts';
 import { JOB_DEFAULTS } from '../jobs/job-fields.ts';
 import type { ExecutorConfig } from '../jobs/options/option-reader.ts';
 import { expandStatusClasses } from '../jobs/options/status-codes.ts';
+import { RUN_OVERRIDES_BYTES_MAX } from '../jobs/run.ts';
 import { withRunOverrides } from '../jobs/runs/payload-options.ts';
 import { isLastAttempt, isRetriedAfterStop, isSuspect } from '../jobs/runs/retry.ts';
 import { withRunOptions } from '../jobs/runs/run-options.ts';
@@ -35,8 +36,9 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const found = rowsOf(state, execution);
   if (found === undefined || found.run.isStopped === true) return undefined;
   const { row, run, job, attempt } = found;
+  const input = knownLevelOf(state, row.node) >= levelOf('payload-texts') ? payloadAsText(found) : undefined;
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
-  const { change } = run;
+  const change = input === undefined ? run.change : { ...run.change, payload: '{}' };
   const wanted = withRunOptions(withRunOverrides(job.job, change), run.options);
   const stored = change && orderedPayload(wanted, change);
   const options = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
@@ -61,6 +63,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     // Without secrets to decrypt, escapes are removed here, so that nodes of every version get the same text.
     config: readsSecrets && named.length === 0 ? resolveOptions(wanted.executor, config, () => '') : config,
     ...(stored === undefined || isTooOld ? {} : { payload: stored.payload }),
+    ...(input === undefined ? {} : { input }),
     ...(change?.event === undefined ? {} : { event: change.event }),
     ...(named.length > 0 ? { secrets: sealedSecrets(state, named.slice(0, SECRETS_MAX)) } : {}),
     graceMs: job.job.graceMs,
@@ -84,6 +87,14 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
     notBeforeMs: 0,
     startByMs: startByMsOf(row),
   };
+}
+
+/** Returns the run's payload if no input or secret has to be put into it. */
+function payloadAsText({ run: { change = {} }, job: { job } }: ExecutionRows): string | undefined {
+  const { payload = '', acceptedFor, inputValues, executorConfig } = change;
+  if (acceptedFor !== job.executor || !passesAsText(job.executor, payload)) return undefined;
+  if ((job.inputs ?? inputValues ?? executorConfig) !== undefined || overridesMentionSecrets(change)) return undefined;
+  return Buffer.byteLength(payload) <= RUN_OVERRIDES_BYTES_MAX ? payload : undefined;
 }
 
 /** An older node would reject a status class. It ignores `redirectToGet`, like every unknown option. */

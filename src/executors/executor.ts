@@ -49,6 +49,8 @@ export interface Task {
   readonly config: Readonly<Record<string, Json>>;
   /** The payload in `config` was stored separately, and may exceed the limit for a job's options. */
   readonly hasStoredPayload?: true;
+  /** For a worker or function: JSON text that replaces the option `input`. */
+  readonly input?: string;
   /** The name of the webhook event that triggered the run. */
   readonly event?: string;
   /** Secret values in `config`, to be redacted from the attempt's output. */

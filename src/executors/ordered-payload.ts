@@ -1,4 +1,5 @@
 /** Carries a stored payload (`stored-payload.ts`) in an order, and turns it into the executor's option on the node. */
+
 import { messageOf } from '../base/errors.ts';
 import { payloadOptionOf, takesJson } from '../jobs/executor-kinds/executor-kinds.ts';
 import type { Job } from '../jobs/job.ts';
@@ -8,6 +9,7 @@ import { payloadOptions, typedInputs } from '../jobs/runs/payload-options.ts';
 import { unpackPayload } from '../jobs/runs/stored-payload.ts';
 import { type InputValues, withInputFields } from '../jobs/values/inputs.ts';
 import { WRITTEN_INPUT } from '../jobs/values/raw-input.ts';
+import type { Task } from './executor.ts';
 
 export interface OrderedPayload {
   readonly id: string;
@@ -32,21 +34,34 @@ export function orderedPayload(
   return { job: { ...job, executorConfig: { ...job.executorConfig, input, [WRITTEN_INPUT]: '' } }, payload };
 }
 
+/** Parsing a shorter payload costs next to nothing. */
+const TEXT_LENGTH_MIN = 256;
+
+/** Whether the executor can get the payload unparsed, as `Task.input`. */
+export function passesAsText(executor: string, payload: string): boolean {
+  return (
+    (executor === 'worker' || executor === 'function') && payload.length >= TEXT_LENGTH_MIN && /^[[{]/.test(payload)
+  );
+}
+
 /** Call once secrets are resolved, so that the payload stays literal. Returns an error message on failure. */
 export function withPayload(
   executor: string,
   config: ExecutorConfig,
   { parts, isList, inputs }: OrderedPayload,
-): ExecutorConfig | string {
+): Pick<Task, 'config' | 'input'> | string {
   const target = payloadOptionOf(executor);
-  if (target === null) return config;
+  if (target === null) return { config };
   if (parts.length === 0) return 'the payload of the run is no longer kept';
   try {
-    const filled = { ...config, ...payloadOptions(executor, config, unpackPayload(parts, isList)) };
+    const input = unpackPayload(parts, isList);
     const before = target.isJson === true ? (config['input'] as InputValues) : {};
-    if (Object.keys(before).length === 0) return filled;
+    const hasInputs = Object.keys(before).length > 0;
+    if (!hasInputs && passesAsText(executor, input)) return { config, input };
+    const filled = { ...config, ...payloadOptions(executor, config, input) };
+    if (!hasInputs) return { config: filled };
     const after = Object.fromEntries(Object.entries(before).filter(([name]) => inputs.includes(name)));
-    return withInputFields(filled, { before, after });
+    return { config: withInputFields(filled, { before, after }) };
   } catch (error) {
     return `the payload of the run cannot be read: ${messageOf(error)}`;
   }

@@ -22,9 +22,9 @@ export function taskOfItem(item: ExecuteItem, { secretBox, isTraced = false }: T
   const { session: _session, notBeforeMs: _notBefore, startByMs: _startBy, secrets: _secrets, payload, ...rest } = item;
   const opened = openSecrets(item, secretBox);
   if (typeof opened === 'string') return opened;
-  const config = payload && withPayload(item.executor, opened.config, payload);
-  if (typeof config === 'string') return config;
-  const stored = config && { config, hasStoredPayload: true as const };
+  const filled = payload && withPayload(item.executor, opened.config, payload);
+  if (typeof filled === 'string') return filled;
+  const stored = filled && { ...filled, hasStoredPayload: true as const };
   const outputBytesMax = Math.min(OUTPUT_BYTES_MAX, item.keepOutputBytes ?? OUTPUT_BYTES_MAX);
   const traceparent = attemptTraceparent(item.execution, item.headers, isTraced);
   const trace = traceparent === undefined ? {} : { traceparent };

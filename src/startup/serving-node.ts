@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
 import { systemTurns } from '../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../api/access/denials.ts';
 import { AttentionWatch } from '../api/attention/attention-watch.ts';
@@ -260,6 +262,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     },
     leave: () => void process.kill(process.pid, 'SIGTERM'),
     makeRequestId: randomUUID,
+    gzip: promisify(gzip),
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },
     listening: { count: 0, countMax: CHANGE_STREAMS_MAX },
   };

@@ -113,6 +113,7 @@ export const AUTOMATIC_FEATURES: readonly Feature[] = [
   'schedule-bursts',
   'sequenced-requests',
   'slot-offers',
+  'payload-texts',
   'status-classes',
   'stream-identities',
   'structured-errors',

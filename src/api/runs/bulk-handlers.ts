@@ -4,6 +4,7 @@ import type { Writable } from '../../base/defined-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { sha256Hex } from '../../base/hash.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
+import { JsonText } from '../../base/json/json-text.ts';
 import { pause } from '../../base/system-clock.ts';
 import type { Json } from '../../jobs/job.ts';
 import { JOB_DEFAULTS } from '../../jobs/job-fields.ts';
@@ -12,7 +13,7 @@ import type { Intent, ListedOutcome, ManyRuns } from '../../scheduler/state/mode
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { ListOrder } from '../../scheduler/state/runs/list-order.ts';
 import { LEADER_HEADER } from '../http-constants.ts';
-import { checkJson, type JsonOut, parseBody, readBody } from '../json.ts';
+import { checkJson, type JsonOut, parseBody, RawJson, readBody, writeJson } from '../json.ts';
 import { BATCH_RUN_PARAMS } from '../operation-definition.ts';
 import { afterWrite, isRefusal } from '../partial-write.ts';
 import { invalid, problem } from '../problem.ts';
@@ -26,7 +27,7 @@ import { changeField, prepareNestedRun } from './prepare-run.ts';
 import { countRefusedRuns, listResponse } from './refused-runs.ts';
 import { releasedItem } from './released-requests.ts';
 import { tracedPart, withoutTrace } from './request-trace.ts';
-import { type Part, splitAsReleased, splitRuns } from './split-runs.ts';
+import { type Part, splitAsReleased, splitRuns, type WrittenRun } from './split-runs.ts';
 import { inlinePayload, storePayload } from './store-payload.ts';
 
 export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue };
@@ -42,8 +43,7 @@ type ListKind = Pick<ManyRuns, 'isUnbatched'>;
 
 interface WrittenList {
   readonly given: readonly Json[];
-  /** The original JSON text of each run. */
-  readonly written: readonly string[];
+  readonly written: readonly WrittenRun[];
   readonly kind: ListKind;
   readonly found: JobToRun;
   readonly followUp?: WrittenFollowUp | undefined;
@@ -87,7 +87,10 @@ async function enqueue(context: ApiContext, request: ApiRequest): Promise<ApiRes
 
 async function submitList(context: ApiContext, request: ApiRequest, kind: ListKind): Promise<SubmittedList> {
   const { given, next } = readRuns(request, kind);
-  const written = partsOf(textOf(request, 'runs'));
+  const written = partsOf(textOf(request, 'runs')).map((text, place) => ({
+    text,
+    payload: opaquePayload(given[place]),
+  }));
   const text = next === null ? '' : textOf(request, 'then');
   const followUp = next === null ? undefined : await readFollowUp(context, request, { given: next, text });
   const requestId = requestIdOf(context, request);
@@ -150,7 +153,7 @@ async function readList(
   for (const [index, one] of given.entries()) {
     if (index % RUNS_PER_YIELD === RUNS_PER_YIELD - 1) await pause();
     try {
-      const run = readRun(context, request, view, { given: checkJson(one), text: written[index] ?? '' });
+      const run = readRun(context, request, view, { given: checkJson(one), text: written[index]?.text ?? '' });
       // Submitting checks this too, but would refuse the other calls as well.
       if (kind.isUnbatched === true) context.mayRun?.(found.job, run.change);
       runs.set(index, run);
@@ -161,7 +164,7 @@ async function readList(
   // A failed upload fails the whole request, so that a repeat is split in the same way.
   for (const run of runs.values())
     run.change &&= inlinePayload(view.job, run.change) ?? (await storePayload(context, view.job, run.change));
-  return { answers, runs, parts: splitRuns([...runs.keys()], (place) => written[place] ?? '', followUp?.text ?? '') };
+  return { answers, runs, parts: splitRuns([...runs.keys()], written, followUp?.text ?? '') };
 }
 
 type Position = Pick<ManyRuns, 'batch' | 'checkedIndex' | 'isLookup'>;
@@ -199,7 +202,7 @@ function earlierSplits({ written, found, followUp, runs, parts }: RunList, numbe
   const head = followUp === undefined ? '""' : releasedItem(followUp.job, followUp.wanted);
   return [
     splitAsReleased(valid, (place) => releasedItem(job, runs.get(place) ?? {}), number === 0 ? head : ''),
-    splitRuns(rest, (place) => written[place] ?? '', number === 0 ? (followUp?.text ?? '') : ''),
+    splitRuns(rest, written, number === 0 ? (followUp?.text ?? '') : ''),
   ];
 }
 
@@ -226,7 +229,7 @@ async function sendPart(
   if (first) intent.followUp = { ...first.wanted, invalidRuns: answers.filter((one) => one !== null).length };
   const own = { by: request.by, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
   // Hash the runs as written: a time of day would resolve differently on a retry.
-  const body = JSON.stringify(places.map((index) => withoutTrace(given[index] ?? null))) + (first?.text ?? '');
+  const body = `[${places.map((index) => canonicalText(withoutTrace(given[index] ?? null))).join()}]${first?.text ?? ''}`;
   const result = expectResult(await submit(context, own, intent, { body, callerKey: request.requestId }), 'runs');
   for (const [index, outcome] of result.runs.entries()) {
     const place = places[index] as number;
@@ -236,6 +239,16 @@ async function sendPart(
     answers[place] = id === undefined ? writeOutcome(outcome) : { id };
   }
   return result.batch;
+}
+
+function opaquePayload(run: Json | undefined): JsonText | undefined {
+  return isJsonMap(run) && run['payload'] instanceof JsonText ? run['payload'] : undefined;
+}
+
+/** Equals `JSON.stringify(run)`, which would parse the payload. */
+function canonicalText(run: Json): string {
+  const payload = opaquePayload(run);
+  return payload ? writeJson({ ...(run as object), payload: new RawJson(payload.canonical) }) : JSON.stringify(run);
 }
 
 /** `next` is the field `then`, or null. */

@@ -1,7 +1,9 @@
 /** Turns an event's body, name and inputs into the overrides of its run. */
+
 import { isUtf8 } from 'node:buffer';
 import { CodedError } from '../../base/errors.ts';
 import { compactJson } from '../../base/json/json-parts.ts';
+import { scanWholeJson } from '../../base/json/json-text.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { JSON_DEPTH_MAX } from '../../base/text/json-depth.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
@@ -63,6 +65,8 @@ const STRUCTURED = /^\s*[[{]/;
 /** Returns one line of JSON: an object or array as it was written, and any other text as a string. */
 function jsonOfPayload(text: string): string {
   if (!STRUCTURED.test(text)) return JSON.stringify(text);
+  const json = scanWholeJson(text, JSON_DEPTH_MAX);
+  if (json !== undefined) return json.compact;
   try {
     const value: unknown = JSON.parse(text.replace(/^\uFEFF/, ''));
     return isDeeperThan(JSON_DEPTH_MAX, value) ? JSON.stringify(text) : compactJson(text);

@@ -2,6 +2,7 @@
 
 import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { compactJson, membersOf } from '../../base/json/json-parts.ts';
+import { JsonText } from '../../base/json/json-text.ts';
 import { optionsForCommand, yieldsToCount } from '../../jobs/defaults.ts';
 import { kindOf, takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
@@ -20,6 +21,7 @@ import { withRunOverrides } from '../../jobs/runs/payload-options.ts';
 import { storedKey } from '../../jobs/runs/repeat-key.ts';
 import { CATCH_UP_WINDOW_MS } from '../../jobs/schedule/catch-up.ts';
 import { readInstantIn, type WallClock } from '../../jobs/schedule/time/instant.ts';
+import { isJsonMap } from '../../jobs/values/field-types.ts';
 import { asWrittenVariables, readInputs } from '../../jobs/values/inputs.ts';
 import { VARIABLE_NAME, VARIABLE_NAME_SYNTAX, type Variables, writeVariables } from '../../jobs/values/variables.ts';
 import { isJsonObject, parseJson, readBody, shortenValue } from '../json.ts';
@@ -53,7 +55,18 @@ export function readRequestedOverrides({ body }: Pick<ApiRequest, 'body'>): Requ
 
 /** The payload's original JSON text, since parsing may round numbers. */
 export function payloadText({ body }: Pick<ApiRequest, 'body'>): string | undefined {
-  return body.byteLength === 0 ? undefined : membersOf(readBody(body).text).get('payload');
+  if (body.byteLength === 0) return undefined;
+  const { text, value } = readBody(body);
+  return writtenPayload(isJsonMap(value) ? value : {}, text);
+}
+
+/** `text` is the source of `run`. */
+export function writtenPayload({ payload }: RequestFields, text: string): string | undefined {
+  return payload instanceof JsonText ? payload.written : membersOf(text).get('payload');
+}
+
+export function compactPayload({ payload }: RequestFields, written: string): string {
+  return payload instanceof JsonText ? payload.compact : compactJson(written);
 }
 
 export function readBackfillTime(value: Json, { nowMs, zone }: WallClock): number {
@@ -70,7 +83,8 @@ export function parseOverrides(
   requested: RequestFields,
   written = JSON.stringify(requested['payload']),
 ): RunOverrides {
-  if (isPlainPayload(job, requested, written)) return { payload: compactJson(written), acceptedFor: job.executor };
+  if (isPlainPayload(job, requested, written))
+    return { payload: compactPayload(requested, written), acceptedFor: job.executor };
   const { payload, ...others } = requested;
   checkSize(job, others, RUN_OVERRIDES_BYTES_MAX, 'all overrides of a run');
   if (payload !== undefined && Buffer.byteLength(written) > PAYLOAD_BYTES_MAX)
@@ -95,7 +109,8 @@ export function parseOverrides(
     fail('payload', payload, 'none', `the ${executor} executor takes no payload`);
   const data = {
     // Only a JSON input can be null.
-    ...(payload !== undefined && (payload !== null || takesJson(executor)) && { payload: compactJson(written) }),
+    ...(payload !== undefined &&
+      (payload !== null || takesJson(executor)) && { payload: compactPayload(requested, written) }),
     ...readInputValues(job, inputs, faults),
   };
   const options: RunOverrides = {

@@ -2,7 +2,6 @@
  * Turns the fields of a request into a run's overrides: restores the text of numeric inputs, validates the fields, and
  * applies the payload policy. `storePayload` is a separate step, because a list validates all its runs before any upload.
  */
-import { membersOf } from '../../base/json/json-parts.ts';
 import { decodeText } from '../../base/text/decode.ts';
 import { takesJson } from '../../jobs/executor-kinds/executor-kinds.ts';
 import type { Job, Json } from '../../jobs/job.ts';
@@ -11,7 +10,7 @@ import { isJsonMap } from '../../jobs/values/field-types.ts';
 import type { InputValues } from '../../jobs/values/inputs.ts';
 import { withSuppliedTexts } from '../raw-inputs.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
-import { parseOverrides, type RequestFields } from './overrides.ts';
+import { parseOverrides, type RequestFields, writtenPayload } from './overrides.ts';
 import { admitOverrides } from './payload-policy.ts';
 
 interface RequestedRun {
@@ -52,7 +51,7 @@ export function prepareNestedRun(
 ): RunOverrides {
   const fields: Record<string, Json> = payload === undefined ? {} : { payload };
   if (inputs !== null) fields['inputs'] = inputs;
-  const run = { fields, payload: membersOf(text).get('payload'), source: () => text };
+  const run = { fields, payload: writtenPayload(fields, text), source: () => text };
   return prepareRun(context, request, job, run).change;
 }
 

@@ -2,7 +2,10 @@
  * Splits a list of runs into parts that each fit in a Raft log entry. Each part has its own stored response, so a
  * repeated request must be split in the same way, on any server and after any edit of its job.
  */
+
+import type { JsonText } from '../../base/json/json-text.ts';
 import { COMMAND_ITEMS_MAX } from '../../scheduler/state/model/command.ts';
+import { PLACEHOLDER } from '../envelope.ts';
 
 /** The positions in the request of one part's runs. */
 export type Part = readonly number[];
@@ -13,14 +16,20 @@ const ENTRY_BYTES_PER_CHARACTER_MAX = 9;
 const RELEASED_BYTES_MAX = 400_000;
 const RELEASED_CHARACTERS_MAX = 300_000;
 
-/** `textOf` returns a run as it was written. `head` is the text of a follow-up, which goes into the first part. */
-export function splitRuns(places: Part, textOf: (place: number) => string, head: string): Part[] {
-  const length = places.reduce((sum, place) => sum + textOf(place).length + 1, head.length + 1);
+/** A run's source. An opaque payload has a placeholder in `text`. */
+export interface WrittenRun {
+  readonly text: string;
+  readonly payload?: JsonText | undefined;
+}
+
+/** `head` is the text of a follow-up, which goes into the first part. */
+export function splitRuns(places: Part, written: readonly WrittenRun[], head: string): Part[] {
+  const length = places.reduce((sum, place) => sum + lengthOf(written[place] as WrittenRun) + 1, head.length + 1);
   if (places.length <= COMMAND_ITEMS_MAX && length * ENTRY_BYTES_PER_CHARACTER_MAX <= PART_BYTES_MAX) return [places];
   const parts: number[][] = [[]];
-  let bytes = head === '' ? 0 : entryBytesOf(head);
+  let bytes = head === '' ? 0 : entryBytesOf({ text: head });
   for (const place of places) {
-    const added = entryBytesOf(textOf(place));
+    const added = entryBytesOf(written[place] as WrittenRun);
     if (parts.at(-1)?.length === COMMAND_ITEMS_MAX || (bytes > 0 && bytes + added > PART_BYTES_MAX)) {
       parts.push([]);
       bytes = 0;
@@ -50,7 +59,13 @@ export function splitAsReleased(places: Part, textOf: (place: number) => string,
   return parts;
 }
 
+function lengthOf({ text, payload }: WrittenRun): number {
+  return text.length + (payload === undefined ? 0 : payload.written.length - PLACEHOLDER.length);
+}
+
 /** An upper bound: a payload's fields can be stored again as inputs, and escapes can double their length. */
-function entryBytesOf(text: string): number {
-  return Buffer.byteLength(JSON.stringify(text)) * (text.includes('$$') ? 3 : 2);
+function entryBytesOf({ text, payload }: WrittenRun): number {
+  const { written, escapes } = payload ?? { written: PLACEHOLDER, escapes: 0 };
+  const bytes = Buffer.byteLength(JSON.stringify(text)) + Buffer.byteLength(written) + escapes - PLACEHOLDER.length;
+  return bytes * (text.includes('$$') || written.includes('$$') ? 3 : 2);
 }

@@ -3,7 +3,6 @@
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { compactJson } from '../../base/json/json-parts.ts';
 import { LARGE_JUMP_MS } from '../../base/jump-guard.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { EXEC_JOB_NAME } from '../../jobs/names.ts';
@@ -31,6 +30,7 @@ import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
 import { fullJobOf, withJobToRun } from './job-to-run.ts';
 import {
+  compactPayload,
   hasForeignBody,
   parseOverrides,
   payloadText,
@@ -81,11 +81,12 @@ interface SentRun {
 }
 
 /** The fingerprint of a request, for idempotency. It depends neither on the job nor on the server's settings. */
-function hashedBody({ payload: _parsed, ...others }: RequestFields, payload = ''): string {
+function hashedBody(wanted: RequestFields, payload = ''): string {
+  const { payload: _parsed, ...others } = wanted;
   const fields = Object.entries(withoutTrace(others)).filter(
     ([, value]) => !['""', '{}'].includes(JSON.stringify(value)),
   );
-  return fields.length === 0 && payload === '' ? '' : `${JSON.stringify(fields)} ${compactJson(payload)}`;
+  return fields.length === 0 && payload === '' ? '' : `${JSON.stringify(fields)} ${compactPayload(wanted, payload)}`;
 }
 
 async function runWithOverrides(

@@ -8,7 +8,7 @@ import type { Job, Json } from '../../jobs/job.ts';
 import { INPUT_BYTES_MAX } from '../../jobs/options/function-options.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
 import { optionsOfRun } from '../../jobs/runs/payload-options.ts';
-import { EVENT_BYTES_MAX, packPayload } from '../../jobs/runs/stored-payload.ts';
+import { EVENT_BYTES_MAX, packPayload, packPayloadWith } from '../../jobs/runs/stored-payload.ts';
 import { inputText, WRITTEN_INPUT } from '../../jobs/values/raw-input.ts';
 import { withPayloadInputs } from '../../jobs/workflows/run-inputs.ts';
 import { type ApiContext, hasFeatureLevel } from '../request.ts';
@@ -33,7 +33,8 @@ export async function storePayload(
   if (bytes > EVENT_BYTES_MAX)
     throw new CodedError('too-large', `the payload has ${bytes} bytes as JSON, but the limit is ${EVENT_BYTES_MAX}`);
   const id = sha256Hex(context.makeRequestId()).slice(0, ID_LENGTH);
-  const parts = packPayload(payload);
+  const { gzip } = context;
+  const parts = gzip && bytes > RUN_OVERRIDES_BYTES_MAX ? await packPayloadWith(gzip, payload) : packPayload(payload);
   if (parts.length > 1) context.onUpload?.(name, id);
   for (const [index, data] of parts.slice(0, -1).entries()) {
     const { type } = await submit(context, {}, { type: 'stage-payload', name, id, index, data });

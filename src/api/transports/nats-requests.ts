@@ -4,7 +4,7 @@ import { CodedError, messageOf } from '../../base/errors.ts';
 import type { Log } from '../../base/telemetry.ts';
 import type { CallerPermissions } from '../access/credentials.ts';
 import { CALLER_HEADER, UNTIL_HEADER } from '../http-constants.ts';
-import { bodyBytesMaxOf, checkBodySize, parseJson, shorten, writeJson } from '../json.ts';
+import { bodyBytesMaxOf, checkBodySize, keepPayloadsOpaque, parseJson, shorten, writeJson } from '../json.ts';
 import { problem, problemOf } from '../problem.ts';
 import type { ApiContext, ApiRequest, ApiResponse, Operation } from '../request.ts';
 import { limitHeader } from './header-limit.ts';
@@ -175,6 +175,7 @@ function readNatsRequest(operation: Operation, { headers, data: body }: NatsRequ
   };
   checkBodySize(body, bodyBytesMaxOf(operation));
   if (operation.body !== undefined || body.byteLength === 0) return bare;
+  keepPayloadsOpaque(operation, body);
   const value = parseJson(body);
   if (value === null || typeof value !== 'object' || Array.isArray(value))
     throw new CodedError('invalid', 'the body is not a JSON object: send {"name": …} with any other fields');

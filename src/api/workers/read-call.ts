@@ -2,7 +2,7 @@
 
 import type { ValidationError } from '../../base/errors.ts';
 import { membersOf, partsOf } from '../../base/json/json-parts.ts';
-import { decodeText } from '../../base/text/decode.ts';
+import { JsonText } from '../../base/json/json-text.ts';
 import { keepRawResult, RESULT_BYTES_MAX } from '../../executors/result-limits.ts';
 import type { StreamLine } from '../../executors/workers/stream-messages.ts';
 import type { WorkerCall, WorkerEnd, WorkerRun } from '../../executors/workers/worker-call.ts';
@@ -13,7 +13,7 @@ import { progressOf } from '../../jobs/runs/progress.ts';
 import { RETRY_HINT_SYNTAX, readRetryHint } from '../../jobs/runs/retry.ts';
 import { parseDuration } from '../../jobs/schedule/time/duration.ts';
 import { isJsonMap } from '../../jobs/values/field-types.ts';
-import { checkJson, parseBody, shortenValue } from '../json.ts';
+import { checkJson, readBody, shortenValue } from '../json.ts';
 import { invalid, VALIDATION_ERRORS_MAX } from '../problem.ts';
 import type { HandBack } from './definitions.ts';
 
@@ -85,7 +85,7 @@ function validate<Value>(
   const wrong: Wrong = (field, found, allowed) => {
     faults.push({ field, value: shortenValue(checkJson(found ?? null)), allowed, message: `must be ${allowed}` });
   };
-  const value = read(documentOf(parseBody(bytes)), wrong, bytes);
+  const value = read(documentOf(readBody(bytes, { name: 'result', isInRuns: true }).value), wrong, bytes);
   if (faults.length > 0) throw invalid('the worker request', faults.slice(0, VALIDATION_ERRORS_MAX));
   return value;
 }
@@ -158,7 +158,7 @@ function readRuns({ runs = [] }: Document, wrong: Wrong, bytes: Uint8Array): rea
   return (runs as readonly Json[]).map((run, index) => {
     // A result is taken from the original text, since parsing may round its numbers.
     const written = (): string => {
-      texts ??= partsOf(membersOf(decodeText(bytes, 'the body')).get('runs') ?? '');
+      texts ??= partsOf(membersOf(readBody(bytes).text).get('runs') ?? '');
       return texts[index] ?? '';
     };
     return readRun(documentOf(run), written, `runs[${index}]`, wrong);
@@ -207,7 +207,7 @@ function readEnd(
 
 function readResult(result: Json | undefined, written: () => string): Pick<WorkerEnd, 'result' | 'omitted'> {
   if (result === undefined || result === null) return { result: null };
-  const text = membersOf(written()).get('result') ?? 'null';
+  const text = result instanceof JsonText ? result.written : (membersOf(written()).get('result') ?? 'null');
   if (text.length <= RESULT_BYTES_MAX) return { result: text };
   const kept = keepRawResult(text);
   return kept.result === null ? { result: null, omitted: kept } : { result: kept.result };

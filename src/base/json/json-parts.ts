@@ -29,7 +29,7 @@ export function partsOf(text: string): readonly string[] {
 }
 
 /** Returns the position of the quote that closes the string that opens at `start`. */
-function endOfString(text: string, start: number): number {
+export function endOfString(text: string, start: number): number {
   for (let at = text.indexOf('"', start + 1); at !== -1; at = text.indexOf('"', at + 1)) {
     let backslashes = 0;
     while (text[at - backslashes - 1] === '\\') backslashes += 1;
@@ -64,8 +64,8 @@ export function parseExactly(text: string): unknown {
 /** Formats like `JSON.stringify`, but preserves number literals, member order and duplicate keys. */
 export function compactJson(text: string): string {
   if (isCompact(text)) return text;
-  return text.replace(WHITESPACE, (_all, quoted: string | undefined) =>
-    quoted === undefined ? '' : JSON.stringify(JSON.parse(quoted)),
+  return text.replace(WHITESPACE, (_all, quoted: string = '') =>
+    RESPELLED.test(quoted) ? JSON.stringify(JSON.parse(quoted)) : quoted,
   );
 }
 

@@ -81,7 +81,7 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
 export function functionCallOf(task: Task): FunctionCall | string {
   const read = readFunctionOptions(task.config, task.hasStoredPayload);
   if (read.type === 'faults') return formatOptionErrors('function', read.faults, task.masked);
-  return { ...callParts(task), ...read.options };
+  return { ...callParts(task), ...read.options, input: task.input ?? read.options.input };
 }
 
 export function callParts(task: Task): Omit<FunctionCall, keyof FunctionOptions> {

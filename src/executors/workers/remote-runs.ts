@@ -171,7 +171,7 @@ export class RemoteRuns {
     });
     const terms = { ...task, timeoutMs };
     if (this.#kills) Object.assign(context, { graceMs: task.graceMs });
-    return ({ execution, run, fence, input = read.options.input, scheduleKey: ownKey }, ended) => {
+    return ({ execution, run, fence, input = task.input ?? read.options.input, scheduleKey: ownKey }, ended) => {
       const work = {
         execution,
         run,

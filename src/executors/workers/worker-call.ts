@@ -116,10 +116,11 @@ const WORK_BYTES_MAX = 400_000;
 
 /** Returns the tasks that fit in one response. The rest follow in later responses. */
 export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] {
-  if (tasks.reduce((sum, task) => sum + bytesAtMost(task), 0) <= WORK_BYTES_MAX) return tasks;
+  if (tasks.length === 1 || tasks.reduce((sum, task) => sum + bytesAtMost(task), 0) <= WORK_BYTES_MAX) return tasks;
   let bytes = 0;
   const past = tasks.findIndex((task, index) => {
-    bytes += Buffer.byteLength(JSON.stringify(task));
+    // Escapes can double the input.
+    bytes += Buffer.byteLength(JSON.stringify({ ...task, input: '' })) + 2 * Buffer.byteLength(task.input);
     return index > 0 && bytes > WORK_BYTES_MAX;
   });
   return past === -1 ? tasks : tasks.slice(0, past);

@@ -9,12 +9,22 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 export const EVENT_BYTES_MAX = 4 * 1024 * 1024;
 /** 192 KiB as base64, so that a row also fits in one step of a restore. */
 const PART_BYTES = 144 * 1024;
-/** The fastest level, since packing blocks the server's main thread. */
-const GZIP_LEVEL = 1;
+/** The fastest level, since the caller waits. Each chunk costs a round trip to the thread pool. */
+const GZIP_OPTIONS = { level: 1, chunkSize: 128 * 1024 };
+
+export type Gzip = (text: string, options: typeof GZIP_OPTIONS) => Promise<Buffer>;
 
 /** Returns at least one part, in base64. `json` must have no line breaks. */
 export function packPayload(json: string): readonly string[] {
-  const packed = gzipSync(`${json}\n`, { level: GZIP_LEVEL });
+  return splitPacked(gzipSync(`${json}\n`, { level: GZIP_OPTIONS.level }));
+}
+
+/** Like `packPayload`, without blocking the thread. */
+export function packPayloadWith(gzip: Gzip, json: string): Promise<readonly string[]> {
+  return gzip(`${json}\n`, GZIP_OPTIONS).then(splitPacked);
+}
+
+function splitPacked(packed: Buffer): readonly string[] {
   return Array.from({ length: Math.ceil(packed.length / PART_BYTES) }, (_, index) =>
     packed.toString('base64', index * PART_BYTES, (index + 1) * PART_BYTES),
   );
