@@ -8,6 +8,7 @@ const SYSTEM = [
   'integration/',
   'released/',
   'differential/differential',
+  'differential/payloads',
   'sim/',
   'chaos/chaos',
   'clients/',
