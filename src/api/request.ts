@@ -34,6 +34,7 @@ import type { JsonOut } from './json.ts';
 import type { Tested } from './notifications/schemas.ts';
 import type { OperationDefinition } from './operation-definition.ts';
 import type { Gap, OutputPiece } from './runs/output-text.ts';
+import type { UploadOrder } from './runs/upload-order.ts';
 import type { OidcClient } from './sign-in/oidc-client.ts';
 import type { writeRun } from './view-json.ts';
 import type { DeliveryRecorder } from './webhooks/delivery-recorder.ts';
@@ -83,7 +84,7 @@ export interface ApiContext {
   /** Whether payloads are literal at present, and the jobs for which a secret reference in a payload has been logged. */
   readonly payloads: { readonly isLiteral: boolean; readonly loggedJobs: Set<string> };
   /** Compresses on another thread. Absent on a virtual clock. */
-  readonly gzip?: Gzip;
+  readonly compression?: { readonly gzip: Gzip; readonly order: UploadOrder };
   /** Absent on a single-node cluster. */
   readonly discovered?: DiscoveredFacts;
   /** Empty for a scoped token. */

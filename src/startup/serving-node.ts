@@ -17,6 +17,7 @@ import {
   type SecretKey,
   WAITING_REQUESTS_MAX,
 } from '../api/request.ts';
+import { UploadOrder } from '../api/runs/upload-order.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { DiskReader } from '../api/state/disk-reader.ts';
 import { refreshAttentionMetrics } from '../api/telemetry/attention-metrics.ts';
@@ -262,7 +263,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     },
     leave: () => void process.kill(process.pid, 'SIGTERM'),
     makeRequestId: randomUUID,
-    gzip: promisify(gzip),
+    compression: { gzip: promisify(gzip), order: new UploadOrder() },
     waiting: { count: 0, countMax: WAITING_REQUESTS_MAX },
     listening: { count: 0, countMax: CHANGE_STREAMS_MAX },
   };

@@ -28,7 +28,7 @@ import { countRefusedRuns, listResponse } from './refused-runs.ts';
 import { releasedItem } from './released-requests.ts';
 import { tracedPart, withoutTrace } from './request-trace.ts';
 import { type Part, splitAsReleased, splitRuns, type WrittenRun } from './split-runs.ts';
-import { inlinePayload, storePayload } from './store-payload.ts';
+import { storeInOrder } from './store-payload.ts';
 
 export const BULK_RUN_HANDLERS = { 'run-many': runMany, enqueue };
 
@@ -162,8 +162,7 @@ async function readList(
     }
   }
   // A failed upload fails the whole request, so that a repeat is split in the same way.
-  for (const run of runs.values())
-    run.change &&= inlinePayload(view.job, run.change) ?? (await storePayload(context, view.job, run.change));
+  await storeInOrder(context, view.job, runs.values());
   return { answers, runs, parts: splitRuns([...runs.keys()], written, followUp?.text ?? '') };
 }
 

@@ -45,7 +45,7 @@ import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
 import { missingWarnings, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
-import { storePayload } from './store-payload.ts';
+import { storeInOrder, storePayload } from './store-payload.ts';
 
 export const RUN_START_HANDLERS = {
   run: runJob,
@@ -114,14 +114,15 @@ async function runWithOverrides(
   const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
   const job = fullJobOf(view);
   const { parsed, change } = prepareRun(context, request, job, { fields, payload, source: bodySource(request) });
-  const stored = await storePayload(context, job, change);
+  const stored = { change };
+  await storeInOrder(context, job, [stored]);
   const response = await awaitRun(
     context,
     request,
     {
       type: 'run-job',
       name,
-      ...changeField(stored),
+      ...changeField(stored.change),
       ...time,
       ...terms,
       ...version,
@@ -135,6 +136,7 @@ async function runWithOverrides(
 /** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */
 async function runWithoutOverrides(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
+  await context.compression?.order.wait(name);
   try {
     return await awaitRun(context, request, { type: 'run-job', name });
   } catch (error) {

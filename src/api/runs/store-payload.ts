@@ -33,7 +33,7 @@ export async function storePayload(
   if (bytes > EVENT_BYTES_MAX)
     throw new CodedError('too-large', `the payload has ${bytes} bytes as JSON, but the limit is ${EVENT_BYTES_MAX}`);
   const id = sha256Hex(context.makeRequestId()).slice(0, ID_LENGTH);
-  const { gzip } = context;
+  const gzip = context.compression?.gzip;
   const parts = gzip && bytes > RUN_OVERRIDES_BYTES_MAX ? await packPayloadWith(gzip, payload) : packPayload(payload);
   if (parts.length > 1) context.onUpload?.(name, id);
   for (const [index, data] of parts.slice(0, -1).entries()) {
@@ -43,6 +43,26 @@ export async function storePayload(
   }
   const upload = { staged: parts.length - 1, last: parts.at(-1) as string };
   return { ...others, storedPayload: { id, bytes, ...(isListed && { count: 1 }), upload } };
+}
+
+/** Replaces each run's overrides by those of `storePayload`, and waits for the uploads of the job's earlier requests. */
+export async function storeInOrder(
+  context: ApiContext,
+  job: Job,
+  runs: Iterable<{ change?: RunOverrides }>,
+): Promise<void> {
+  const large: { change?: RunOverrides }[] = [];
+  for (const run of runs) {
+    const inline = run.change && inlinePayload(job, run.change);
+    if (inline !== undefined) run.change = inline;
+    else if (run.change !== undefined) large.push(run);
+  }
+  const storeAll = async (): Promise<void> => {
+    for (const run of large) run.change &&= await storePayload(context, job, run.change);
+  };
+  const upload = large.length === 0 ? undefined : storeAll();
+  await context.compression?.order.wait(job.name, upload);
+  await upload;
 }
 
 /** Like `storePayload`, but returns undefined if the payload must be uploaded. */
