@@ -162,3 +162,22 @@ test('a manual repair that is running when the next cycle starts still completes
 
   assert.equal(joinsAfter(DIAMOND, story, 0), 'd@a2 b@a2,c@a2; d@m b@m,c@a1');
 });
+
+test('behind independent roots, a cycle is as new as the workflow run that has its steps', () => {
+  const roots = 'day, x@x1, day, y@y2, x@x2, y@y1';
+  const story = `${roots}, j@y1, b@y1, failed c@y1, j@y2, failed c@y2, manual c@m, c@m, b@y2`;
+
+  assert.equal(joinsAfter(GRAPHS['a diamond behind roots by newest run'], story, 0), 'd@m b@y2,c@m');
+});
+
+test('a manual run that is retried during the next cycle completes that one', () => {
+  const story = 'day, a@a1, c@a1, failed b@a1, manual b@m, failed b@m, manual a@n, a@n, failed b@n, retry @m, b@m, c@n';
+
+  assert.equal(joinsAfter(DIAMOND, story, 0), "d@m b@m',c@n");
+});
+
+test('expected failure: simultaneous manual repairs of two cycles are joined with each other', () => {
+  const story = 'day, a@a1, c@a1, failed b@a1, manual b@m, day, a@a2, failed c@a2, manual c@n, c@n, b@m, b@a2';
+
+  assert.equal(joinsAfter(DIAMOND, story, 0), 'd@m b@m,c@n');
+});
