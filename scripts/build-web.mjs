@@ -1,6 +1,6 @@
 // Builds the web UI into web/dist, if its sources or dependencies have changed.
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -17,6 +17,8 @@ if (!existsSync('node_modules/vite')) {
   process.exit(0);
 }
 const { build } = await import('vite');
+// The folder also holds the manual, which has its own build.
+for (const path of [STAMP, `${OUTPUT}/assets`]) rmSync(path, { recursive: true, force: true });
 await build({
   root: 'web',
   configFile: false,
@@ -25,7 +27,7 @@ await build({
   base: './',
   build: {
     outDir: 'dist',
-    emptyOutDir: true,
+    emptyOutDir: false,
     target: 'es2022',
     assetsInlineLimit: 0,
     // The compressed size of the first load is what matters; `npm run bench -- page` measures it.

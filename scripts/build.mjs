@@ -24,12 +24,14 @@ const STAMP = 'dist/built';
 const BUILD_INFO = 'dist/memory.tsbuildinfo';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-// Runs in parallel with the compiler.
+// These run in parallel with the compiler.
 const webBuild = existsSync('web') ? run('scripts/build-web.mjs') : [0];
+const manualBuild = existsSync('web') && existsSync('docs') ? run('scripts/build-manual.mjs') : [0];
+const pagesStatus = Promise.all([webBuild, manualBuild]).then(([[web], [manual]]) => (web ?? 1) || (manual ?? 1));
 const sources = digestSources();
 const [builtSourcesDigest, output] = existsSync(STAMP) ? readFileSync(STAMP, 'utf8').trim().split(' ') : [];
 const isOutputIntact = output !== undefined && output === digestOutput();
-if (isOutputIntact && builtSourcesDigest === sources) process.exit((await webBuild)[0] ?? 1);
+if (isOutputIntact && builtSourcesDigest === sources) process.exit(await pagesStatus);
 // Otherwise the first `npm start` would be silent for a while.
 process.stderr.write('compiling Carillon …\n');
 // If another tool, such as `npm run dev`, has changed the output, the incremental cache is stale.
@@ -48,7 +50,7 @@ const isDone = status === 0 && digestSources() === sources;
 // If a source was briefly missing, the cache would still list its deleted output.
 if (status === 0 && !isDone) rmSync(BUILD_INFO, { force: true });
 if (existsSync('dist')) writeFileSync(STAMP, `${isDone ? sources : 'unfinished'} ${digestOutput()}\n`);
-process.exit(status || ((await webBuild)[0] ?? 1));
+process.exit(status || (await pagesStatus));
 
 function run(...args) {
   return once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');

@@ -54,7 +54,8 @@ cpSync('web/dist', `${folder}/web/dist`, { recursive: true, filter: (file) => !f
 writeJson(`${folder}/package.json`, { name, version, description, license, type: 'module' });
 cpSync('deploy/package/carillon', `${folder}/bin/carillon`);
 const nats = addNatsServer({ folder: `${folder}/nats-server`, version: config.nats, architecture });
-const parts = [...addNode(), ...nats, ...packages.map(addLicence), ...readJson('web/dist/licences.json')];
+const browserParts = ['web/dist', 'web/dist/manual'].flatMap((site) => readJson(`${site}/licences.json`));
+const parts = [...addNode(), ...nats, ...packages.map(addLicence), ...browserParts];
 writeJson(`${folder}/sbom.json`, billOfMaterials([...parts, ...addFrozenServer()]));
 if (isProgramOnly) {
   cpSync('LICENSE', `${folder}/LICENSE`);

@@ -6,8 +6,10 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 /** These files count only for the tests that refer to them. All others are the product. */
-const NOT_PRODUCT = /^((test|bench|docs|examples|deploy|scripts(?!\/build)|\.ci|\.github)\/|[^/]+\.(md|out|txt)$)/;
+const NOT_PRODUCT =
+  /^((test|bench|docs|examples|deploy|scripts(?!\/build|\/manual)|\.ci|\.github)\/|[^/]+\.(md|out|txt)$)/;
 const BUILT_PRODUCT = ['dist/src', 'dist/format-1', 'web/dist'];
+const NOT_BUILT_PRODUCT = /\.map$|\/built$|^web\/dist\/manual\//;
 /** The runners list many tests without depending on them. */
 const RUNNER = /^scripts\/(test\.mjs|testing\/(?!test-bundle))/;
 const COMMENT = /^\s*(\/\/|\/\*|\* ).*$/gm;
@@ -36,7 +38,7 @@ export class ResultKeys {
     const built = BUILT_PRODUCT.filter((folder) => existsSync(join(root, folder))).flatMap((folder) =>
       readdirSync(join(root, folder), { recursive: true }).map((file) => join(folder, file)),
     );
-    this.#product = [...files.filter(isProduct), ...built.filter((file) => !/\.map$|\/built$/.test(file)).sort()];
+    this.#product = [...files.filter(isProduct), ...built.filter((file) => !NOT_BUILT_PRODUCT.test(file)).sort()];
   }
 
   /** The keys of the items, for the current content of their files. */

@@ -15,6 +15,7 @@ const SYSTEM = [
   'deploy/alerts',
   'deploy/metrics-page',
   'build',
+  'manual/build',
   'mutants',
   'helpers/arguments',
   'messages/email',

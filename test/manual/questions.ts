@@ -22,7 +22,7 @@ export const QUESTIONS: Readonly<Record<string, readonly string[]>> = {
   'import my crontab': [
     'jobs-in-git#import-jobs',
     'reference/imports#crontab',
-    'reference/commands#carillon-import-crontab',
+    'reference/commands#carillon-import-crontab-file',
   ],
   'prometheus metrics': ['monitoring#metrics', 'reference/metrics'],
   'set environment variables for a command': [
@@ -32,6 +32,6 @@ export const QUESTIONS: Readonly<Record<string, readonly string[]>> = {
     'reference/executors#shell-env',
   ],
   'disk is full': ['operations#low-disk-space', 'monitoring#disk-usage'],
-  'create a read-only api token': ['access', 'access#use-a-token', 'reference/commands#carillon-token-create'],
+  'create a read-only api token': ['access', 'access#use-a-token', 'reference/commands#carillon-token-create-name'],
   'kuberentes helm install': ['production#kubernetes', 'reference/nodes#the-helm-chart'],
 };

@@ -1,0 +1,33 @@
+/** Entry point of the manual's pages, which can also be read and navigated without JavaScript. */
+import '@fontsource-variable/inter/wght.css';
+import '@fontsource-variable/jetbrains-mono/wght.css';
+import '../styles/theme.css';
+import './frame.css';
+import './content.css';
+import { create, find } from './elements.ts';
+import { startSearch } from './search-dialog.ts';
+
+const COPIED_MS = 2000;
+
+startSearch();
+revealCurrentPage();
+// Browsers offer the clipboard only over HTTPS and on localhost.
+if (isSecureContext) document.querySelectorAll('.code').forEach(addCopyButton);
+
+/** `scrollIntoView` would also move the starting point of the Tab key. */
+function revealCurrentPage(): void {
+  const menu = find('.menu');
+  menu.scrollTop = (menu.querySelector<HTMLElement>('[aria-current]')?.offsetTop ?? 0) - menu.clientHeight / 2;
+}
+
+function addCopyButton(block: Element): void {
+  const code = block.textContent.trimEnd();
+  const button = block.appendChild(create('button', 'Copy'));
+  button.addEventListener('click', async () => {
+    button.textContent = await navigator.clipboard.writeText(code).then(
+      () => 'Copied',
+      () => 'Not copied',
+    );
+    setTimeout(() => button.replaceChildren('Copy'), COPIED_MS);
+  });
+}
