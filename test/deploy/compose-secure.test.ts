@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { carillon, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { assertNoGaps, describeFires, firstSecondMs, readFires } from '../helpers/fires.ts';
+import { assertServesManual } from '../manual/site.ts';
 import { type Item, SERVERS } from './compose-cluster.ts';
 import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-daemon.ts';
 import { makeSecrets } from './secrets.ts';
@@ -59,6 +60,7 @@ describe('the recommended Compose cluster', { skip: skipReason !== undefined }, 
 
     assert.equal((await cluster.list('/v1/identities')).length, 2);
     assert.match(await (await cluster.get('/ui/')).text(), /<html/);
+    await assertServesManual((path) => cluster.get(path));
     assert.equal((await cluster.get('/v1/jobs', 'not-the-admin-token')).status, 401);
     await cluster.cli('doctor', '--skip=survival,clocks,disks,backups,notifications,tokens');
   });

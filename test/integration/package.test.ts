@@ -10,6 +10,7 @@ import { carillon, startDevNode, temporaryDirectory, until } from '../helpers/de
 import { deadLinks } from '../helpers/markdown.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { assertServesManual } from '../manual/site.ts';
 
 const run = promisify(execFile);
 const INSTALL_MS_MAX = 300_000;
@@ -109,9 +110,19 @@ async function assertRunsSampleJob(program: string): Promise<void> {
   const nats = await startNatsServer();
   try {
     await assertFires(program, nats.url);
+    await assertHasManual(program);
   } finally {
     await nats.stop();
   }
+}
+
+async function assertHasManual(program: string): Promise<void> {
+  const node = await startDevNode({
+    command: [program],
+    workingDirectory: await temporaryDirectory(),
+    environment: { PATH },
+  });
+  await assertServesManual((path) => fetch(node.url + path)).finally(() => node.stop());
 }
 
 async function assertFires(program: string, natsUrl: string): Promise<void> {

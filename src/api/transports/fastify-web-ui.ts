@@ -8,31 +8,17 @@ import { gzipSync } from 'node:zlib';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { packageFile } from '../../base/process/system-package.ts';
 import { acceptsGzip } from './accept-encoding.ts';
+import { sendManual } from './fastify-manual.ts';
+import { CONTENT_TYPES, IMMUTABLE, PAGE_HEADERS } from './page-headers.ts';
 
 const FOLDER = packageFile('web/dist');
+const MANUAL = /^manual(\/|$)/;
 
 interface PageFile {
   readonly type: string;
   readonly bytes: Buffer;
   readonly zipped: Buffer | null;
 }
-
-const TYPES: Readonly<Record<string, string>> = {
-  '.css': 'text/css; charset=utf-8',
-  '.html': 'text/html; charset=utf-8',
-  '.js': 'text/javascript; charset=utf-8',
-  '.svg': 'image/svg+xml',
-  '.woff2': 'font/woff2',
-};
-
-/** Allow only the UI's own scripts and server, and forbid framing. */
-const HEADERS = {
-  'Content-Security-Policy':
-    "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'self'; form-action 'none'; frame-ancestors 'none'",
-  'Referrer-Policy': 'same-origin',
-  'X-Content-Type-Options': 'nosniff',
-  Vary: 'Accept-Encoding',
-};
 
 /** These need no token: the UI prompts for one. */
 export const WEB_UI_ROUTES = ['/', '/ui', '/ui/*'] as const;
@@ -44,10 +30,11 @@ export function addWebUi(
 ): void {
   let files: ReadonlyMap<string, PageFile> | undefined;
   const serve = (request: FastifyRequest, reply: FastifyReply): FastifyReply => {
-    files ??= readFiles(folder);
     const path = request.url.replace(/[?#].*$/s, '').replace(/^\/ui\/?/, '');
+    if (MANUAL.test(path)) return sendManual(request, reply, folder, path) ?? notFound(request, reply);
+    files ??= readFiles(folder);
     const file = path === 'index.html' ? undefined : files.get(path);
-    if (file !== undefined) return send(request, reply, file, 'public, max-age=31536000, immutable');
+    if (file !== undefined) return send(request, reply, file, IMMUTABLE);
     const index = files.get('index.html');
     // All other paths are client-side routes.
     if (index === undefined || path.startsWith('assets/')) return notFound(request, reply);
@@ -67,7 +54,7 @@ function relativeRoot(url: string): string {
 
 function send(request: FastifyRequest, reply: FastifyReply, file: PageFile, caching: string): FastifyReply {
   const isZipped = file.zipped !== null && acceptsGzip(request.headers['accept-encoding']);
-  reply.headers({ ...HEADERS, 'Content-Type': file.type, 'Cache-Control': caching });
+  reply.headers({ ...PAGE_HEADERS, 'Content-Type': file.type, 'Cache-Control': caching });
   if (isZipped) reply.header('Content-Encoding', 'gzip');
   return reply.send(isZipped ? file.zipped : file.bytes);
 }
@@ -77,8 +64,8 @@ function readFiles(folder: string): ReadonlyMap<string, PageFile> {
   const entries = readdirSync(folder, { recursive: true, encoding: 'utf8' });
   return new Map(
     entries.flatMap((name) => {
-      const type = TYPES[extname(name)];
-      if (type === undefined) return [];
+      const type = CONTENT_TYPES[extname(name)];
+      if (type === undefined || MANUAL.test(name)) return [];
       const bytes = readFileSync(join(folder, name));
       return [[name, { type, bytes, zipped: type.startsWith('font') ? null : gzipSync(bytes) }] as const];
     }),

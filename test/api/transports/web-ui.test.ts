@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { get as httpGet } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { createHttpTransport } from '../../../src/api/transports/fastify-http.ts';
 import { FakeBackend, fakeContext } from '../fake-backend.ts';
 
@@ -12,6 +14,11 @@ mkdirSync(join(FOLDER, 'assets'));
 writeFileSync(join(FOLDER, 'index.html'), '<base href="./"><p>the page');
 writeFileSync(join(FOLDER, 'assets/page-1.js'), 'run()');
 writeFileSync(join(FOLDER, 'built'), 'not for others');
+mkdirSync(join(FOLDER, 'manual/assets'), { recursive: true });
+writeFileSync(join(FOLDER, 'manual/index.html'), 'contents');
+writeFileSync(join(FOLDER, 'manual/built'), 'not for others');
+writeFileSync(join(FOLDER, 'manual/assets/search.json'), '{}');
+writeFileSync(join(FOLDER, 'manual/assets/search.json.gz'), gzipSync('{}'));
 
 function setupUi(pageFolder = FOLDER) {
   const context = fakeContext(new FakeBackend());
@@ -83,4 +90,43 @@ test('a build without the web UI responds to UI requests with a message that the
 
   assert.equal(statusCode, 404);
   assert.match(body, /the web page is not part of this build/);
+});
+
+test("the manual needs no token, has the UI's policy, and is compressed on request", async () => {
+  const get = setupUi();
+
+  const [ui, bare, index] = await Promise.all([get('/ui/'), get('/ui/manual'), get('/ui/manual/?from=help')]);
+  const plain = await get('/ui/manual/assets/search.json');
+  const zipped = await get('/ui/manual/assets/search.json', { 'accept-encoding': 'gzip' });
+
+  assert.equal(bare.headers.location, 'manual/');
+  assert.deepEqual([index.body, index.headers['cache-control']], ['contents', 'no-cache']);
+  assert.equal(index.headers['content-security-policy'], ui.headers['content-security-policy']);
+  assert.deepEqual([plain.body, plain.headers['content-encoding']], ['{}', undefined]);
+  assert.deepEqual([String(gunzipSync(zipped.rawPayload)), zipped.headers['content-encoding']], ['{}', 'gzip']);
+});
+
+test('the manual is read from disk for each request', async () => {
+  const get = setupUi();
+
+  for (const text of ['first', 'second']) {
+    writeFileSync(join(FOLDER, 'manual/page.html'), text);
+    assert.equal((await get('/ui/manual/page.html')).body, text);
+  }
+});
+
+test('any other path below the manual is not found', async (t) => {
+  const context = fakeContext(new FakeBackend());
+  const { instance } = createHttpTransport({ context, nodeName: 'alpha', version: '0.1.0', pageFolder: FOLDER });
+  // `inject` would resolve the dots before the server sees them.
+  const url = await instance.listen({ host: '127.0.0.1', port: 0 });
+  t.after(() => instance.close());
+  const paths = ['none.html', 'built', 'assets/', 'index.html/', '../index.html', '%2e%2e/index.html', 'a'.repeat(300)];
+
+  for (const path of paths) {
+    const status = await new Promise((resolve) =>
+      httpGet(url, { path: `/ui/manual/${path}`, agent: false }, (response) => resolve(response.resume().statusCode)),
+    );
+    assert.equal(status, 404, path);
+  }
 });
