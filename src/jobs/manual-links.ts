@@ -1,7 +1,6 @@
 /** Maps fields, options, problems and warnings to their sections of the manual. */
-
-/** A page of `docs/` without its extension, and optionally an anchor: `jobs#retries`. */
-export type Section = string;
+import { kindOf } from './executor-kinds/executor-kinds.ts';
+import { PROBLEM_SECTIONS, type Section, sectionPath, warningSection } from './manual-sections.ts';
 
 export type ManualTopic =
   | { readonly section: Section }
@@ -14,12 +13,16 @@ export type ManualTopic =
 
 /** Relative to the web UI's root. An unknown problem or warning, as from a newer server, leads to a general page. */
 export function manualPath(topic: ManualTopic): string {
-  return `manual/${sectionOf(topic).replace(/(?=#)|$/, '.html')}`;
+  return sectionPath(sectionOf(topic));
 }
 
 function sectionOf(topic: ManualTopic): Section {
   if ('section' in topic) return topic.section;
   if ('field' in topic) return `reference/job-fields#${topic.field.replace(/[.[].*/, '')}`;
-  if ('executor' in topic) return `reference/executors#${topic.executor}${topic.option ? `-${topic.option}` : ''}`;
-  return 'troubleshooting';
+  if ('problem' in topic) return PROBLEM_SECTIONS[topic.problem] ?? 'troubleshooting';
+  if ('warning' in topic) return warningSection(topic.warning) ?? 'troubleshooting';
+  if (kindOf(topic.executor) === undefined) return 'executors#custom-executors';
+  // The reference lists the options of an alias only once.
+  const executor = topic.executor === 'docker' ? 'container' : topic.executor;
+  return `reference/executors#${executor}${topic.option ? `-${topic.option}` : ''}`;
 }

@@ -5,6 +5,7 @@ import type { AgentIdentityAnswer, JoinTokenAnswer } from '../../src/api/agents/
 import type { Member } from '../../src/api/cluster/schemas.ts';
 import { useApi } from '../api/queries.ts';
 import { PageHeader } from '../components/card.tsx';
+import { ManualLink } from '../components/manual-link.tsx';
 import { StatusLabel } from '../components/status-icon.tsx';
 import type { Status } from '../format/status.ts';
 import { count, pairsOf } from '../format/text.ts';
@@ -41,7 +42,8 @@ export function AgentsSection(): ReactNode {
         {keyed > 0 && (
           <p className="warning">
             {count(keyed, 'agent has', 'agents have')} the cluster key instead, which gives full access. Only a key
-            rotation shuts such an agent out.
+            rotation shuts such an agent out.{' '}
+            <ManualLink section="reference/upgrade-notes#move-an-existing-cluster-to-agent-identities" />
           </p>
         )}
       </PageHeader>

@@ -4,6 +4,8 @@ import { useSyncExternalStore } from 'react';
 interface WriteWarning {
   /** The request's path, without its query. */
   readonly route: string;
+  /** A prefix with the name of what was written, or ''. */
+  readonly subject: string;
   readonly text: string;
 }
 
@@ -18,7 +20,7 @@ export function recordWarning(path: string, warning: string | null): void {
   const others = warnings.filter((earlier) => earlier.route !== route);
   const name = /^\/v1\/(?:jobs|queues|limits|secrets|tokens|calendars)\/([^/]+)/.exec(route)?.[1];
   const subject = name === undefined ? '' : `${decodeURIComponent(name)}: `;
-  publish(warning === null ? others : [{ route, text: subject + warning }, ...others].slice(0, WARNINGS_MAX));
+  publish(warning === null ? others : [{ route, subject, text: warning }, ...others].slice(0, WARNINGS_MAX));
 }
 
 export function dismissWarnings(): void {

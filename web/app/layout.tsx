@@ -10,6 +10,7 @@ import { usePermissions } from '../api/permissions.ts';
 import { FAST_POLL_MS, needsSignIn, PROBE_PATH, useApi, useStaleness } from '../api/queries.ts';
 import { dismissWarnings, useWriteWarnings } from '../api/write-warnings.ts';
 import { EmptyState } from '../components/card.tsx';
+import { ManualLink } from '../components/manual-link.tsx';
 import { useToast } from '../components/toast.ts';
 import { BulkDialogHost } from '../finder/bulk-dialog.tsx';
 import { capitalize } from '../format/text.ts';
@@ -67,6 +68,9 @@ export function Layout({ children }: { readonly children: ReactNode }) {
         </Link>
         <Menu />
         <GlobalSearch />
+        <a className="btn help" href="manual/" target="_blank" rel="noopener" aria-label="Manual" title="Manual">
+          ?
+        </a>
         <select
           aria-label="Display time zone"
           value={zone}
@@ -118,9 +122,10 @@ function WarningsBanner(): ReactNode {
       {warnings.length > 0 && (
         <>
           <div>
-            {warnings.map(({ route, text }) => (
+            {warnings.map(({ route, subject, text }) => (
               <p key={route}>
-                <b>Warning:</b> {text}
+                <b>Warning:</b> {subject}
+                {text} <ManualLink warning={text} />
               </p>
             ))}
           </div>
@@ -138,7 +143,8 @@ function StaleBanner({ staleness }: { readonly staleness: Staleness }): ReactNod
   return (
     <p className="away" role="alert">
       {capitalize(stalenessText(staleness, (atMs) => formatTimeWithZone(atMs, zone, 'second')))}.
-      {staleness.reason === 'no-leader' && ' Without a quorum, no runs start and no changes can be made.'}
+      {staleness.reason === 'no-leader' && ' Without a quorum, no runs start and no changes can be made.'}{' '}
+      <ManualLink section="troubleshooting#stale-data" />
     </p>
   );
 }
@@ -203,7 +209,7 @@ function OriginBanner() {
   if (reason === undefined) return null;
   return (
     <p className="away" role="alert">
-      Changes are disabled: {reason}.
+      Changes are disabled: {reason}. <ManualLink section="reverse-proxy" />
     </p>
   );
 }

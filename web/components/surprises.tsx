@@ -1,6 +1,7 @@
 /** The server's warnings about a repair, with the option that avoids them. */
 import type { ReactNode } from 'react';
 import { surprisesIn } from '../../src/jobs/runs/repair-surprises.ts';
+import { ManualLink } from './manual-link.tsx';
 
 interface SurprisesProps {
   readonly warnings: readonly string[];
@@ -14,7 +15,7 @@ export function Surprises({ warnings, isAvoided, isDisabled, onChange }: Surpris
     <>
       {warnings.map((warning) => (
         <p key={warning} role="note">
-          Warning: {surprisesIn(warning)[0] ?? warning}.
+          Warning: {surprisesIn(warning)[0] ?? warning}. <ManualLink warning={warning} />
         </p>
       ))}
       {(isAvoided || warnings.flatMap(surprisesIn).length > 0) && (

@@ -5,6 +5,7 @@ import type { Execution, ListedRun } from '../../src/api/runs/schemas.ts';
 import { describeRisk, findDefaultRisks, riskRemedy } from '../../src/jobs/default-risks.ts';
 import { hasUncheckedStatus } from '../../src/jobs/options/status-codes.ts';
 import { hasDefaultTargets, useSettings } from '../api/settings.ts';
+import { ManualLink } from '../components/manual-link.tsx';
 import { capitalize } from '../format/text.ts';
 
 interface DefaultWarningsProps {
@@ -30,7 +31,7 @@ export function DefaultWarnings({ job, runs, executions }: DefaultWarningsProps)
       <p key={risk} className="warning">
         <b>{capitalize(describeRisk(risk))}.</b>
         <br />
-        {before} <code>{command}</code> {after}
+        {before} <code>{command}</code> {after} <ManualLink section="defaults" />
       </p>
     );
   });

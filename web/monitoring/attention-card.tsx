@@ -10,6 +10,7 @@ import { usePermissions } from '../api/permissions.ts';
 import { useWrites } from '../api/queries.ts';
 import { Choice } from '../components/choice.tsx';
 import { useFrozenOnHover } from '../components/freeze-on-hover.ts';
+import { ManualLink } from '../components/manual-link.tsx';
 import { StatusIcon } from '../components/status-icon.tsx';
 import { showToast } from '../components/toast.ts';
 import { useUrlState } from '../components/url-state.ts';
@@ -62,13 +63,15 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
           />
         )}
       </div>
-      {ofCluster.map(({ title, why }) => (
+      {ofCluster.map(({ kind, title, why }) => (
         <div key={title} className="need">
           <StatusIcon kind="bad" />
           <b className="need-job">Cluster</b>
           <div className="need-problems">
             <Link href="/cluster">{title}</Link>
-            <p>{why}</p>
+            <p>
+              {why} <ManualLink problem={kind} />
+            </p>
           </div>
         </div>
       ))}
@@ -133,6 +136,7 @@ function JobRow({ problems, paused, isPerProblem }: JobRowProps): ReactNode {
               {problem.taken !== undefined && <p>{acknowledgementText(problem.taken, zone)}</p>}
             </div>
             <div className="act">
+              <ManualLink problem={problem.kind}>Help</ManualLink>
               {problem.kind === 'quarantined' ? (
                 <ReleaseButton job={job} />
               ) : (

@@ -45,6 +45,7 @@ export function countUnreachable({ servers }: Cluster): number {
 }
 
 interface ShownProblem {
+  readonly kind: string;
   readonly title: string;
   readonly why: string;
 }
@@ -53,22 +54,23 @@ export function clusterProblems(cluster: Cluster): readonly ShownProblem[] {
   const outage = serverProblem(cluster);
   // `serverProblem` shows these two kinds without their delay.
   const others = (cluster.problems ?? []).filter(({ kind }) => kind !== 'server-down' && kind !== 'broken-link');
-  return [...(outage ? [outage] : []), ...others.map(({ text, advice }) => ({ title: text, why: advice }))];
+  return [...(outage ? [outage] : []), ...others.map(({ kind, text, advice }) => ({ kind, title: text, why: advice }))];
 }
 
 function serverProblem(cluster: Cluster): ShownProblem | undefined {
   const unreachable = cluster.servers.filter(({ alive }) => alive === false).map(({ name }) => name);
   if (cluster.leader === null)
     return {
+      kind: 'no-quorum',
       title: 'No leader',
       why: `${capitalize(cluster.issues?.join('. ') || 'an election takes about a second')}.`,
     };
   if (unreachable.length === 0) {
     const [first] = cluster.links?.problems ?? [];
-    return first && { title: 'The loss of a server may interrupt jobs', why: `${first.detail}.` };
+    return first && { kind: 'broken-link', title: 'The loss of a server may interrupt jobs', why: `${first.detail}.` };
   }
   const title = `${unreachable.join(', ')} ${unreachable.length === 1 ? 'is' : 'are'} unreachable`;
-  return { title, why: 'Jobs keep running. Restore the cluster before another server fails.' };
+  return { kind: 'server-down', title, why: 'Jobs keep running. Restore the cluster before another server fails.' };
 }
 
 export function roleOf({ is_server: isServer, credential }: Member): 'server' | 'agent' | 'worker' {

@@ -5,6 +5,7 @@ import type { UndeliveredSummary } from '../../src/api/notifications/schemas.ts'
 import { usePermissions } from '../api/permissions.ts';
 import { useWrites } from '../api/queries.ts';
 import { ErrorMessage } from '../components/card.tsx';
+import { ManualLink } from '../components/manual-link.tsx';
 import { StatusIcon } from '../components/status-icon.tsx';
 import { count } from '../format/text.ts';
 
@@ -25,6 +26,7 @@ export function UndeliveredRow({ undelivered }: { readonly undelivered: Undelive
             <ErrorMessage error={writes.error} />
           </div>
           <div className="act">
+            <ManualLink section="notifications#test-and-inspect">Help</ManualLink>
             {may('message-dismiss') && !isLimited && (
               <button
                 type="button"

@@ -9,6 +9,7 @@ import { useApi, useWrites } from '../api/queries.ts';
 import { daysOf, type Month, monthAfter, notedDays } from '../calendars/month.ts';
 import { Card, ErrorMessage, PageHeader } from '../components/card.tsx';
 import { Dialog } from '../components/dialog.tsx';
+import { ManualLink } from '../components/manual-link.tsx';
 import { showToast } from '../components/toast.ts';
 import { count } from '../format/text.ts';
 import { formatTimeWithZone, localOf, useZone } from '../format/time.ts';
@@ -106,7 +107,12 @@ function CalendarCard({ calendar }: { readonly calendar: CalendarAnswer }) {
 
 function CalendarEnd({ name, end }: { readonly name: string; readonly end: string | null }): ReactNode {
   const [warning] = endWarnings(name, end, Date.now());
-  if (warning !== undefined) return <p className="warning">The {warning}.</p>;
+  if (warning !== undefined)
+    return (
+      <p className="warning">
+        The {warning}. <ManualLink warning={warning} />
+      </p>
+    );
   return <p>{end === null ? 'Never ends.' : `Ends on ${end}.`}</p>;
 }
 

@@ -6,6 +6,7 @@ import type { Queue } from '../../src/api/queues/schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';
+import { ManualLink } from '../components/manual-link.tsx';
 import { BulkButton } from '../finder/bulk-dialog.tsx';
 import { FAILED } from '../finder/selector.ts';
 import { count } from '../format/text.ts';
@@ -56,12 +57,13 @@ export function FailuresCard({ queue: { name } }: { readonly queue: Queue }): Re
       {dropped + expired > 0 && (
         <p className="warning backlog">
           Retention has dropped {count(dropped + expired, 'failed run')} so far: {figure(expired)} for their age,{' '}
-          {figure(dropped)} for their number.
+          {figure(dropped)} for their number. <ManualLink section="reference/queues#kept-failures" />
         </p>
       )}
       {evicted > 0 && (
         <p className="warning backlog">
-          The quota for large payloads has evicted the payload of {count(evicted, 'failed run')} so far.
+          The quota for large payloads has evicted the payload of {count(evicted, 'failed run')} so far.{' '}
+          <ManualLink section="reference/limits#large-payloads-and-results" />
         </p>
       )}
     </Card>

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { EXAMPLES } from './examples.ts';
 import { withAdvice } from './guesses.ts';
 import { COMMAND_HEADINGS, CONNECTION_HEADINGS, OPTION_HEADINGS, underHeadings } from './headings.ts';
+import { manualHelp } from './manual.ts';
 import { shortHelp } from './short-help.ts';
 
 /** With `isShort`, a request for help prints the short form. */
@@ -26,6 +27,7 @@ export function arrangeHelp(command: Command, isShort: boolean, path = command.n
   });
   const examples = EXAMPLES[path]?.map((rest) => `  ${path} ${rest}`.trimEnd());
   if (examples !== undefined) command.addHelpText('after', `\nExamples:\n${examples.join('\n')}`);
+  command.addHelpText('after', () => manualHelp(path, command.opts()));
   if (isShort) shortenHelp(command, path);
   for (const one of commands) arrangeHelp(one, isShort, `${path} ${one.name()}`);
 }

@@ -41,6 +41,16 @@ export function withScheme(url: string): string {
   return port === undefined ? url : `${port === '4222' ? 'nats' : 'http'}://${url}`;
 }
 
+/** The web UI of the first HTTP server in a list, without credentials. */
+export function webUiRoot(urls: string): string | undefined {
+  const first = withScheme(urls)
+    .split(/,\s*(?=\w+:\/\/)/)
+    .find((url) => /^https?:/.test(url) && URL.canParse(url));
+  if (first === undefined) return undefined;
+  const { origin, pathname } = new URL(first);
+  return `${origin}${pathname.replace(/\/+$/, '')}/ui/`;
+}
+
 /** Removes the credentials from a URL and returns them as a header, because `fetch` rejects URLs that contain them. */
 export function extractBasicAuth(url: URL): Readonly<Record<string, string>> {
   const { username, password } = url;

@@ -1,18 +1,23 @@
 /** Selects the server warnings that a command prints. */
 import { type ClientCall, type ClientReply, warningOf } from '../../../client/client.ts';
+import { sectionPath, warningSection } from '../../../jobs/manual-sections.ts';
 import { surprisesIn } from '../../../jobs/runs/repair-surprises.ts';
 
 /** Commands add these query fields by themselves, and also work with an older server that ignores them. */
 const IGNORED_EXTRA =
   /^unknown (?:query )?fields were ignored: (check_retry|missing|schedules|queue_schedules)(?: \([^)]*\))?$/;
 
-/** A warning that every page or step repeats is printed once. */
+/** A warning that every page or step repeats is printed once. With `uiRoot`, so is each link to the manual. */
 export function warningPrinter(
   warn: (text: string) => void,
+  uiRoot?: string,
 ): (call: ClientCall, reply: ClientReply, subject?: string) => void {
   let previous = '';
   const surprises = new Set<string>();
   const isNew = (part: string): boolean => surprisesIn(part).length === 0 || surprises.size < surprises.add(part).size;
+  const linked = new Set<string>();
+  const linkTo = (section: string | undefined): string =>
+    uiRoot && section && linked.size < linked.add(section).size ? `\n  see ${uiRoot}${sectionPath(section)}` : '';
   return ({ name, id, query = {} }, reply, subject) => {
     const parts = warningOf(reply)
       ?.split('; ')
@@ -21,7 +26,7 @@ export function warningPrinter(
     if (!parts?.length) return;
     const text = `${subject === undefined ? '' : `${subject}: `}${parts.join('; ')}`;
     const current = JSON.stringify([name, id, text]);
-    if (current !== previous) warn(text);
+    if (current !== previous) warn(text + linkTo(warningSection(parts.join('; '))));
     previous = current;
   };
 }

@@ -26,7 +26,7 @@ import { type Staleness, stalenessText } from '../../../jobs/staleness.ts';
 import { parseWholeNumber } from '../../../jobs/values/scalars.ts';
 import { CLIENT_FAILED, exitOnUsageError } from '../../exit-codes.ts';
 import { type SavedContext, selectContext } from './contexts.ts';
-import { type Address, connectionFlags, readCaPin, withScheme } from './server-address.ts';
+import { type Address, connectionFlags, readCaPin, webUiRoot, withScheme } from './server-address.ts';
 import { warningPrinter } from './server-warnings.ts';
 import { withSuggestion } from './suggestions.ts';
 import { printError, printOut } from './terminal.ts';
@@ -117,7 +117,11 @@ export async function withSession(flags: ClientFlags, action: (session: Session)
     const own = { note: reporter.note, onStale, userAgent: USER_AGENT, caller: callerName() };
     client = await openClient({ ...readOptions(flags, reporter), ...own });
     const open = client;
-    const printWarning = warningPrinter(reporter.warn);
+    // Scripts get the warnings without links.
+    const printWarning = warningPrinter(
+      reporter.warn,
+      process.stderr.isTTY && !isJson ? webUiRoot(open.url) : undefined,
+    );
     process.exitCode = await action({
       ...reporter,
       client,

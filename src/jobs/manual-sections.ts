@@ -1,0 +1,82 @@
+/** The sections of the manual that explain problems and warnings. */
+
+/** A page of `docs/` without its extension, and optionally an anchor: `jobs#retries`. */
+export type Section = string;
+
+/** Relative to the web UI's root. */
+export function sectionPath(section: Section): string {
+  return `manual/${section.replace(/(?=#)|$/, '.html')}`;
+}
+
+/** By the kind of a job's or the cluster's problem. */
+export const PROBLEM_SECTIONS: Readonly<Record<string, Section>> = {
+  quarantined: 'troubleshooting#a-job-is-quarantined',
+  'broken-source': 'nats-triggers#jetstream',
+  'failing-attempts': 'on-call#what-needs-attention',
+  'unattended-backlog': 'on-call#a-queue-is-behind',
+  'growing-backlog': 'on-call#a-queue-is-behind',
+  'slow-run': 'troubleshooting#a-job-hangs',
+  'failed-workflow': 'on-call#repair-a-workflow-run',
+  'failed-run': 'on-call#what-needs-attention',
+  'missed-deadline': 'notifications#deadlines-slas',
+  missed: 'troubleshooting#a-job-did-not-run',
+  'missed-messages': 'nats-triggers#messages-without-a-run',
+  'incomplete-backfill': 'reference/workflows#backfills',
+  'unretried-failures': 'queue#retry-failed-runs',
+  'pending-approval': 'workflows#approvals',
+  'server-down': 'disaster-recovery#recovery-scenarios',
+  'no-quorum': 'troubleshooting#no-leader',
+  'broken-link': 'troubleshooting#broken-links',
+  'low-disk': 'operations#low-disk-space',
+  'storage-low': 'operations#low-disk-space',
+  'token-expiry': 'monitoring#expiry',
+  expiry: 'monitoring#expiry',
+  'stalled-clock': 'disaster-recovery#a-clock-was-ahead',
+  'foreign-backups': 'reference/nodes#backup-ownership',
+  'archive-lag': 'backup#continuous-backup',
+  'failed-backup': 'backup#scheduled-backups',
+  damage: 'disaster-recovery#damaged-data',
+};
+
+/** Warnings have no codes in the API, so they are matched by their terms. The first match applies. */
+export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
+  [/feature level|older version/, 'reference/upgrade-notes#older-feature-levels'],
+  [/unknown fields/, 'reference/job-fields'],
+  [/has no effect on/, 'reference/job-fields#which-fields-apply-to-which-runs'],
+  [/executor_config:/, 'reference/executors'],
+  [/pipefail|\b(a|its|the) pipe| hides |fails the run|nothing to do|was not checked/, 'defaults#pipelines'],
+  [/\bsecrets?[ :]|not masked/, 'secrets#refer-to-a-secret'],
+  [/executor_config\.mem/, 'reference/job-fields#memory'],
+  [/expectCode|redirect|content.type/i, 'jobs#http-jobs'],
+  [/\b(command|shell|script)\b|exit.codes/, 'jobs#shell-jobs'],
+  [/no worker/, 'executors#workers'],
+  [/no live node|\b(tags|targets)\b/, 'jobs#tags-and-targets'],
+  [/catch_up/, 'jobs#late-and-missed-runs'],
+  [/as.scheduled|can overlap|selected times|the retry/, 'reference/queues#repairs-and-the-schedule'],
+  [/# ends:/, 'schedules#when-a-calendar-ends'],
+  [/\bcalendar /, 'reference/schedules#calendar-warnings'],
+  [/clock.change|daylight saving/, 'schedules#daylight-saving-time'],
+  [/after_match|\bjoin /, 'reference/joins'],
+  [/approv(e_|al)/, 'workflows#approvals'],
+  [/runs? (twice|again)|\brepair/, 'reference/queues#combining-repairs'],
+  [/backfill|wait.workflow/, 'on-call#backfill'],
+  [/without a token/, 'access#requests-without-a-token'],
+  [/\btoken /, 'access#scoped-tokens'],
+  [/mail-host/, 'notifications#email'],
+  [/\b(notif|receiver)/, 'notifications#per-job-notifications'],
+  [/\bprocessors? /, 'notifications#processors'],
+  [/\blimits\./, 'jobs#concurrency-limits'],
+  [/\b(stream|consumer) /, 'reference/triggers#stream-and-consumer-settings'],
+  [/pause/, 'jobs#pause-jobs'],
+  [/\bretries\b/, 'jobs#retries'],
+  [/\btimeout\b/, 'reference/job-fields#timeout'],
+  [/\bdefaults\b/, 'defaults'],
+  [/starts_at|expires_at|jitter/, 'schedules#bounds-and-jitter'],
+  [/\b(schedule|fires|zone|cron)\b|matches only/, 'schedules#syntax'],
+];
+
+export function warningSection(warning: string): Section | undefined {
+  // Quotations are the user's words.
+  const text = warning.replace(/"(?:[^"\\]|\\.)*"|\B'[^']*'/g, '');
+  return WARNING_SECTIONS.find(([terms]) => terms.test(text))?.[1];
+}
