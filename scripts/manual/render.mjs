@@ -41,7 +41,11 @@ Object.assign(markdown.renderer.rules, {
   },
   fence(tokens, index) {
     const { info: language, content } = tokens[index];
-    if (language === 'mermaid') return renderDiagram(content);
+    try {
+      if (language === 'mermaid') return renderDiagram(content);
+    } catch (error) {
+      console.error(`the manual shows a diagram as text: ${error.message}`);
+    }
     const isKnown = highlighter.getLanguage(language) !== undefined;
     const code = isKnown ? highlighter.highlight(content, { language }).value : escapeHtml(content);
     return `<div class="code"><pre tabindex="0"><code>${code}</code></pre></div>\n`;

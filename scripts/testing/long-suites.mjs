@@ -95,7 +95,7 @@ const EXTENDED = {
       ...FILES.filter((file) => (isUnit(file) ? leavesTestsToCi(file) : isListed(file, ON_OLDEST_NODE))).map((file) =>
         test(file, { node: `'${process.execPath}'` }),
       ),
-    ].map((item) => (/^(runner\/|planted\/|[^/]+$)/.test(item.file) ? { ...item, reads: EVERYTHING } : item)),
+    ].map((item) => (/^(runner\/|manual\/|planted\/|[^/]+$)/.test(item.file) ? { ...item, reads: EVERYTHING } : item)),
     debian: SYSTEM_TOOLS,
   },
   'old-releases': {

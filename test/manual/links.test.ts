@@ -143,8 +143,8 @@ test('the help links to the first HTTP server, with its path prefix and without 
   for (const [url, root] of [
     ['https://ann:pass,word@one.example/cron/,https://two.example', 'https://one.example/cron'],
     ['one.example:81,two.example:82', 'http://one.example:81'],
-    ['nats://one.example', 'http://127.0.0.1:8080'],
-    ['http://[', 'http://127.0.0.1:8080'],
+    ['nats://one.example', 'http://SERVER'],
+    ['http://[', 'http://SERVER'],
   ] as const)
     assert.equal(manualHelp('carillon job add', { url }).split(' ').at(-1), `${root}/ui/manual/jobs.html`);
 });

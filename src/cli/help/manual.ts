@@ -70,7 +70,7 @@ export const COMMAND_SECTIONS: Readonly<Record<Section, readonly string[]>> = {
 
 /** `path` is a whole command, such as `carillon job add`. */
 export function manualHelp(path: string, flags: Address): string {
-  const root = webUiRoot(serverOf(flags)) ?? webUiRoot(URL_DEFAULT);
+  const root = webUiRoot(serverOf(flags)) ?? 'http://SERVER/ui/';
   return `\nManual (on every running server):\n  ${root}${sectionPath(sectionOf(path.split(' ').slice(1)))}`;
 }
 
