@@ -16,6 +16,7 @@ const SYSTEM = [
   'deploy/alerts',
   'deploy/metrics-page',
   'build',
+  'manual/build',
   'mutants',
   'helpers/arguments',
   'messages/email',

@@ -1,5 +1,6 @@
 /** Selects the server warnings that a command prints. */
 import { type ClientCall, type ClientReply, warningOf } from '../../../client/client.ts';
+import { sectionPath, warningSection } from '../../../jobs/manual-sections.ts';
 import { surprisesIn } from '../../../jobs/runs/repair-surprises.ts';
 
 /** Commands add these query fields by themselves, and also work with an older server that ignores them. */
@@ -13,13 +14,17 @@ function wholeWarningOf(reply: ClientReply): string | undefined {
   return (JSON.parse(reply.text) as { readonly warnings?: readonly string[] }).warnings?.join('; ') ?? header;
 }
 
-/** A warning that every page or step repeats is printed once. */
+/** A warning that every page or step repeats is printed once. With `uiRoot`, so is each link to the manual. */
 export function warningPrinter(
   warn: (text: string) => void,
+  uiRoot?: string,
 ): (call: ClientCall, reply: ClientReply, subject?: string) => void {
   let previous = '';
   const surprises = new Set<string>();
   const isNew = (part: string): boolean => surprisesIn(part).length === 0 || surprises.size < surprises.add(part).size;
+  const linked = new Set<string>();
+  const linkTo = (section: string | undefined): string =>
+    uiRoot && section && linked.size < linked.add(section).size ? `\n  see ${uiRoot}${sectionPath(section)}` : '';
   return ({ operation, name, id, query = {} }, reply, subject) => {
     const parts = (operation === 'put' ? wholeWarningOf(reply) : warningOf(reply))
       ?.split('; ')
@@ -28,7 +33,7 @@ export function warningPrinter(
     if (!parts?.length) return;
     const text = `${subject === undefined ? '' : `${subject}: `}${parts.join('; ')}`;
     const current = JSON.stringify([name, id, text]);
-    if (current !== previous) warn(text);
+    if (current !== previous) warn(text + linkTo(warningSection(parts.join('; '))));
     previous = current;
   };
 }
