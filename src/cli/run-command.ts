@@ -6,6 +6,7 @@ import { execWithMemorySettings } from '../startup/system-memory-settings.ts';
 import { isClientCommand, registerClientCommand, registerClientCommands } from './commands/client-commands.ts';
 import { exitOnUsageError } from './exit-codes.ts';
 import { arrangeHelp } from './help/arrange-help.ts';
+import { unknownTopicError } from './help/unknown-topic.ts';
 
 const NODE_COMMANDS: readonly string[] = ['dev', 'server', 'agent'];
 
@@ -17,10 +18,12 @@ export async function runCommand(version: string): Promise<void> {
     execWithMemorySettings();
     compileEarly();
     (await import('../startup/phases.ts')).phases.starting('its code to load');
+    (await import('../base/dns/system-resolver.ts')).queueLookups();
   }
   const program = new Command('carillon')
     .description('A highly available job scheduler and queue.')
     .version(version)
+    .addHelpText('afterAll', unknownTopicError)
     .exitOverride(exitOnUsageError)
     .addHelpText(
       'after',

@@ -8,13 +8,13 @@ import { MASK } from '../../base/text/mask.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { inheritableWarnings } from '../../jobs/field-warnings.ts';
 import { type Job, type Json, shortJob } from '../../jobs/job.ts';
-import { commandToCheck } from '../../jobs/options/shell-syntax.ts';
 import { exitCodeOptionIn } from '../../jobs/options/exit-code-lists.ts';
 import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import type { CommandAdvice } from '../../jobs/shell/advice.ts';
+import { withShortReferences } from '../../jobs/secrets/references.ts';
 import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
@@ -29,6 +29,7 @@ import { readFields } from '../query.ts';
 import { withRawOptions } from '../raw-options.ts';
 import { type ApiContext, type ApiRequest, isPresent, requireFeatureLevel, untilLevel } from '../request.ts';
 import { secretWarnings } from '../secrets/handlers.ts';
+import { checkCommand } from './check-command.ts';
 import { withJobDefaults } from './choose-defaults.ts';
 import { PUT_PARAMS } from './definitions.ts';
 import { hasLocalTimes } from './document-times.ts';
@@ -73,11 +74,13 @@ export async function prepareJob(
   const fields = isJsonMap(document) ? withFieldNames(document) : {};
   const understood = hasForeignDefaults(fields) ? { ...fields, defaults: null } : document;
   const resolved = await withJobDefaults(context, request, understood);
-  const { job, warnings } = readJobDocument(
+  const { job: given, warnings } = readJobDocument(
     resolved.document,
     checking,
     request.name === '' ? undefined : request.name,
   );
+  const executorConfig = given.executorConfig && withShortReferences(given.executor, given.executorConfig);
+  const job = executorConfig === given.executorConfig ? given : { ...given, executorConfig };
   if (job.inputs !== null) await refuseMaskedDefaults(context, job);
   if (level < levelOf('anchored-intervals') && isAnchored(job.schedule))
     await requireFeatureLevel(context, '@every with from', levelOf('anchored-intervals'));
@@ -104,7 +107,7 @@ export async function prepareJob(
     readFields({ keep_next: PUT_PARAMS.keep_next }, request.query).keep_next === 'true' && isJsonMap(document);
   const anchorMs = keepsNext ? anchorOfNext(job.schedule, document['next'], checking.nowMs) : undefined;
   const notKept = anchorMs === undefined ? [] : await anchorWarnings(context);
-  const advice = commandToCheck(job) === '' ? undefined : await adviceFor(job);
+  const advice = await checkCommand(context, request, job);
   return {
     ...(notKept.length === 0 && definedFields({ anchorMs })),
     job: shortJob(job),
@@ -130,14 +133,6 @@ export async function prepareJob(
       ...(advice === undefined ? [] : [advice.warning]),
     ],
   };
-}
-
-/** Kept, because each `import()` resolves the path again. */
-let shellChecks: typeof import('../../jobs/shell/advice.ts') | undefined;
-
-async function adviceFor(job: Job): Promise<CommandAdvice | undefined> {
-  shellChecks ??= await import('../../jobs/shell/advice.ts');
-  return shellChecks.adviseOnCommand(job);
 }
 
 async function withoutInherited(
@@ -172,7 +167,7 @@ async function refuseMaskedDefaults({ backend }: ApiContext, { name, inputs }: J
   const [secrets, placeholders] = [plainSecrets('inputs', stored), maskedSecrets('inputs', stored)];
   const field = masked.find((path) => secrets.includes(path) && !placeholders.includes(path));
   if (field === undefined) return;
-  const allowed = 'the secret, or secret:NAME for one that is stored';
+  const allowed = `the secret, or \${secret:NAME} for one that is stored`;
   throw invalid(`job ${shorten(name, 60)}`, [
     { field, value: MASK, allowed, message: 'is a masked secret, not the real value' },
   ]);

@@ -3,7 +3,6 @@
 import { CodedError } from '../../base/errors.ts';
 import { levelOf } from '../../base/features.ts';
 import { sha256Hex } from '../../base/hash.ts';
-import { compactJson } from '../../base/json/json-parts.ts';
 import { LARGE_JUMP_MS } from '../../base/jump-guard.ts';
 import { fullJob, shortJob } from '../../jobs/job.ts';
 import { EXEC_JOB_NAME } from '../../jobs/names.ts';
@@ -31,6 +30,7 @@ import type { JobToRun } from '../state/readable-state.ts';
 import { expectResult, isReusedId, requestIdOf, submit } from '../submit.ts';
 import { fullJobOf, withJobToRun } from './job-to-run.ts';
 import {
+  compactPayload,
   hasForeignBody,
   parseOverrides,
   payloadText,
@@ -45,7 +45,7 @@ import { writeFinishedRun } from './read-handlers.ts';
 import { releasedBody } from './released-requests.ts';
 import { missingWarnings, RERUN_WARNING, UNKNOWN_RESULT_WARNING } from './repair-warnings.ts';
 import { traceHeadersOf, withoutTrace, withTrace } from './request-trace.ts';
-import { storePayload } from './store-payload.ts';
+import { storeInOrder, storePayload } from './store-payload.ts';
 
 export const RUN_START_HANDLERS = {
   run: runJob,
@@ -81,11 +81,12 @@ interface SentRun {
 }
 
 /** The fingerprint of a request, for idempotency. It depends neither on the job nor on the server's settings. */
-function hashedBody({ payload: _parsed, ...others }: RequestFields, payload = ''): string {
+function hashedBody(wanted: RequestFields, payload = ''): string {
+  const { payload: _parsed, ...others } = wanted;
   const fields = Object.entries(withoutTrace(others)).filter(
     ([, value]) => !['""', '{}'].includes(JSON.stringify(value)),
   );
-  return fields.length === 0 && payload === '' ? '' : `${JSON.stringify(fields)} ${compactJson(payload)}`;
+  return fields.length === 0 && payload === '' ? '' : `${JSON.stringify(fields)} ${compactPayload(wanted, payload)}`;
 }
 
 async function runWithOverrides(
@@ -113,14 +114,15 @@ async function runWithOverrides(
   const terms = hasTerms ? { terms: readEnqueueOptions(written, clock, view.job, request.rights) } : {};
   const job = fullJobOf(view);
   const { parsed, change } = prepareRun(context, request, job, { fields, payload, source: bodySource(request) });
-  const stored = await storePayload(context, job, change);
+  const stored = { change };
+  await storeInOrder(context, job, [stored]);
   const response = await awaitRun(
     context,
     request,
     {
       type: 'run-job',
       name,
-      ...changeField(stored),
+      ...changeField(stored.change),
       ...time,
       ...terms,
       ...version,
@@ -134,6 +136,7 @@ async function runWithOverrides(
 /** Runs a job without overrides. If the job requires inputs, the error lists all that are missing. */
 async function runWithoutOverrides(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name } = request;
+  await context.compression?.order.wait(name);
   try {
     return await awaitRun(context, request, { type: 'run-job', name });
   } catch (error) {

@@ -69,6 +69,13 @@ export function readHttpOptions(config: ExecutorConfig): OptionsRead<HttpOptions
   return reader.result({ method, url, headers, body, timeoutMs, ...checks, isDebug, isResult, tls });
 }
 
+/** Does not need the other options, which cannot be read while they refer to secrets. */
+export function contentTypeWarnings({ body, headers = '' }: ExecutorConfig): readonly string[] {
+  if (typeof body !== 'string' || !JSON_START.test(body)) return [];
+  const isUntyped = parseHeaders(String(headers).trim())?.every(([name]) => !/^content-type$/i.test(name));
+  return isUntyped ? [UNTYPED_JSON] : [];
+}
+
 function parseMethod(text: string): string | undefined {
   return TOKEN.test(text) && text.length <= METHOD_CHARACTERS_MAX ? text.toUpperCase() : undefined;
 }
@@ -133,6 +140,10 @@ const HEADER_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 const INVALID_HEADER = ':';
 export const HEADERS_SYNTAX = 'lines of "Name: value", or a JSON list of them, such as ["Accept: text/plain"]';
 const TIMEOUT = 'seconds, such as 30, or a duration such as 90s; at most 24 days; 0 for no limit';
+/** A body may become valid JSON only once its secrets are filled in. */
+const JSON_START = /^\s*(?:\{\s*["}]|\[\s*(?:[[\]{"]|(?:-?[\d.]+|true|false|null)\s*[,\]]))/;
+const UNTYPED_JSON =
+  'body is JSON but has no content type, so many servers ignore or reject it: add the header "Content-Type: application/json"';
 const ANY_STATUS =
   'expectCode is missing: the run succeeds whatever the status, 503 too; set it to the codes of a success, such as 200';
 const CODES = 'comma-separated status codes or classes, such as 200,206 or 2xx';

@@ -13,6 +13,9 @@ import { parseHeaders } from '../options/http-options.ts';
 import type { ExecutorConfig } from '../options/option-reader.ts';
 import type { Json } from '../values/field-types.ts';
 import { isObjectText, readVariables, writeVariables } from '../values/variables.ts';
+import { mentionsSecrets } from './mentions.ts';
+
+export { mentionsSecrets };
 
 /** The most secrets per job. This many of maximum size still fit into the message that dispatches an attempt. */
 export const SECRETS_MAX = 32;
@@ -41,11 +44,6 @@ const asWritten: Spelling = (token, value) => {
   }
   return `${JSON.stringify(value.slice(0, end)).slice(0, -1)}${text}"`;
 };
-
-/** A quick pre-check: without the text `secret:`, there are no references to resolve and no escapes to remove. */
-export function mentionsSecrets(...parts: readonly unknown[]): boolean {
-  return JSON.stringify(parts).includes('secret:');
-}
 
 /** Returns the referenced secrets in order of appearance. */
 export function secretNames(executor: string, config: ExecutorConfig): readonly string[] {
@@ -91,7 +89,7 @@ function fillOption(executor: string, name: string, value: Json, fill: SecretRes
   if (option?.isCommandLine === true) return value;
   if (typeof value !== 'string') return mapTexts(value, (text) => fillText(text, fill, spell));
   if (option?.type === 'base64') {
-    const only = WHOLE.exec(value.trim())?.[2];
+    const only = WHOLE.exec(withoutBraces(value))?.[2];
     return only === undefined ? value : Buffer.from(fill(only)).toString('base64');
   }
   return (
@@ -100,7 +98,21 @@ function fillOption(executor: string, name: string, value: Json, fill: SecretRes
   );
 }
 
-function optionOf(executor: string, name: string) {
+/** Older builds recognise only the short form of a reference in a base64 option, so that form is stored. */
+export function withShortReferences(executor: string, config: ExecutorConfig): ExecutorConfig {
+  const short = Object.entries(config).flatMap(([name, value]) =>
+    typeof value === 'string' && optionOf(executor, name)?.type === 'base64' && value.includes('{secret:')
+      ? [[name, withoutBraces(value)] as const]
+      : [],
+  );
+  return short.length === 0 ? config : { ...config, ...Object.fromEntries(short) };
+}
+
+function withoutBraces(text: string): string {
+  return text.trim().replace(/^\$\{(.*)\}$/, '$1');
+}
+
+export function optionOf(executor: string, name: string) {
   const options = kindOf(executor)?.options ?? {};
   return Object.hasOwn(options, name) ? options[name] : undefined;
 }

@@ -4,10 +4,12 @@ import type { Span, Step } from './tree.ts';
 export type ProblemKind =
   | 'unchecked'
   | 'background'
+  | 'wait'
   | 'pipe'
   | 'inner-pipe'
   | 'condition'
   | 'hidden'
+  | 'guard'
   | 'idle'
   | 'sigpipe'
   | 'redirect';
@@ -60,6 +62,8 @@ export interface Scope {
   readonly findings: Findings;
   /** Checks a nested step of any type. */
   readonly check: (step: Step, scope: Scope) => void;
+  /** Whether the step's failure keeps the next command from running, which a correction must preserve. */
+  readonly isGuard?: boolean;
   /** Whether the step writes to a pipe. */
   readonly isProducer: boolean;
   /** The number of enclosing shells. */

@@ -32,7 +32,9 @@ export function cycleOf(applying: ApplyContext, id: string, job: Job): Cycle | u
   });
   const shared = sharedAncestorOf(applying, id, job, [...new Set(via)]);
   const workflows = shared === undefined ? [] : [...new Set(parents.map((name) => homeOf(state, shared, name)))];
-  if (shared !== undefined && workflows.includes(id)) return { id: shared, jobs: parents, workflows };
+  // Behind a join of several roots, the cycle is the workflow run that has its steps, not one that has continued there.
+  if (shared !== undefined && workflows.includes(id))
+    return { id: workflows.length === 1 ? id : shared, jobs: parents, workflows };
   const jobs = parents.filter((name) => {
     const step = stepRow(state, id, name);
     return step === undefined ? mayReach(applying, id, name, new Set()) : step.state !== 'continued';
@@ -130,6 +132,14 @@ export function closeCycle(applying: ApplyContext, child: JobRow, slot: Slot): v
     runsInSlot(applying.state, child.uid, slot).filter((run) => !isInCycle(cycle, run)),
     null,
   );
+}
+
+/** Whether a blocked cycle is closed to all but earlier manual runs, and the workflow run `manual` is not among those. */
+export function isOvertaken(source: Rows, cycle: Cycle | null, manual?: string): boolean {
+  if (cycle?.overtakenBy === undefined) return false;
+  // A retry of the manual run is a later run.
+  const root = manual && source.get(keys.step(manual, findWorkflow(source, manual)?.job ?? ''));
+  return !root || root.sinceMs >= (findWorkflow(source, cycle.overtakenBy)?.createdMs ?? 0);
 }
 
 /** Call before a step is reset: its retry takes over, so a manual run must not start the job as well. */
