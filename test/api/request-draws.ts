@@ -187,7 +187,13 @@ export class RequestDraws {
           ),
       ],
       [2, () => ({ method: 'GET', url: `${this.#failuresUrl('')}${this.#one('', '&check_retry=true')}` })],
-      [1, () => ({ method: 'GET', url: this.#failuresUrl('').replace('/failures?', '/retrying?') })],
+      [
+        1,
+        () => ({
+          method: 'GET',
+          url: this.#failuresUrl('').replace('/failures?', '/retrying?').replace('all=', 'sample='),
+        }),
+      ],
       [2, () => ({ method: 'GET', url: `/v1/attention?${this.#one('', 'limit=1', `job=${this.#name()}`)}` })],
       [4, () => post(this.#failuresUrl(this.#one('/retry', '/discard')))],
       [2, () => post(`${this.#jobUrl()}/run?wait=false&again=${this.#runId()}`)],

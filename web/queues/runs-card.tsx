@@ -72,7 +72,7 @@ export function RunsCard({ queue }: { readonly queue: Queue }): ReactNode {
   const isRunning = state === 'running';
   const phase = state === 'pending' ? 'waiting' : state;
   const path = BY_CAUSE.has(state)
-    ? `/v1/queues/${encodeSegment(name)}/${BY_CAUSE.get(state)}${query({ group, key, limit })}`
+    ? `/v1/queues/${encodeSegment(name)}/${BY_CAUSE.get(state)}${query({ group, key, limit, sample: state === 'retrying' ? 'true' : '' })}`
     : state === '' || state === 'succeeded'
       ? `/v1/runs${query({ job: name, state, key, limit })}`
       : `/v1/runs/find${query({ job: name, phase, key, limit })}`;

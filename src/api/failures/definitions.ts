@@ -64,7 +64,14 @@ export const FAILURE_OPERATIONS = {
     role: 'viewer',
     http: ['GET /v1/queues/:job/retrying'],
     nats: 'queue.retrying',
-    query: { ...FAILURE_FILTERS, limit: param(numberUpTo(1_000), 'number of runs, at most 1000; default: 100') },
+    query: {
+      ...FAILURE_FILTERS,
+      limit: param(numberUpTo(1_000), 'number of runs, at most 1000; default: 100'),
+      sample: param(
+        yesOrNo,
+        'stop at `limit` matches, which is faster: `count` and `groups` then cover only the listed runs',
+      ),
+    },
     answer: RETRYING_RUNS,
     isRead: true,
   },

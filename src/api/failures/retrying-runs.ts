@@ -2,9 +2,11 @@
 
 import { pause } from '../../base/system-clock.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
+import { EMPTY_META } from '../../scheduler/state/core/state.ts';
 import { errorGroupOf, GROUPS_MAX } from '../../scheduler/state/failures/error-groups.ts';
 import { keysOfRun } from '../../scheduler/state/failures/kept-failures.ts';
 import type { ErrorGroup } from '../../scheduler/state/model/failure-rows.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { openRunIds, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -13,6 +15,8 @@ import { type FoundFailure, type KeptFailureFilter, matchesFailure } from './kep
 export interface RetryingQuery {
   readonly filter: KeptFailureFilter;
   readonly limit: number;
+  /** Stop at `limit` matches, instead of counting the others too. */
+  readonly isSample: boolean;
 }
 
 export interface FoundRetry extends Omit<FoundFailure, 'number'> {
@@ -38,18 +42,24 @@ const RUNS_PER_TURN = 100;
 export async function readRetrying(
   reader: DiskReader,
   uid: string,
-  { filter, limit }: RetryingQuery,
+  { filter, limit, isSample }: RetryingQuery,
 ): Promise<RetryingPage> {
   const total = findStatus(reader, uid)?.backoffRuns ?? 0;
   const groups = new Map<string, ErrorGroup>();
   const items: FoundRetry[] = [];
-  const ids = total === 0 ? [] : newestIds(reader, uid);
-  let count = 0;
-  for (const [at, id] of ids.slice(0, RUNS_MAX).entries()) {
-    if (at % RUNS_PER_TURN === RUNS_PER_TURN - 1) await pause();
+  // Saves reading the feature level for each run.
+  const source = { get: reader.get.bind(reader), meta: reader.get(keys.meta) ?? EMPTY_META };
+  // A run that moves in the index meanwhile must not be counted twice.
+  const examined = new Set<string>();
+  let [count, isCut] = [0, false];
+  for (const id of total === 0 ? [] : openRunIds(reader, uid, [SECTION.started, SECTION.pending])) {
+    if (examined.has(id)) continue;
+    isCut = examined.size === RUNS_MAX || (isSample && count === limit);
+    if (isCut) break;
+    if (examined.add(id).size % RUNS_PER_TURN === 0) await pause();
     const run = findRun(reader, id);
     if (run?.phase !== 'retrying') continue;
-    const { group, pattern, error } = errorGroupOf(reader, run);
+    const { group, pattern, error } = errorGroupOf(source, run);
     const atMs = run.attempt?.finishedMs ?? run.createdMs;
     const found = { run: id, group, error, atMs, attempts: run.attempts, retryMs: run.wait.fromMs, ...keysOfRun(run) };
     if (!matchesFailure(id, found, filter)) continue;
@@ -59,12 +69,5 @@ export async function readRetrying(
     groups.set(group, { id: group, error: pattern, count: before + 1, ...times });
   }
   const largest = [...groups.values()].sort((left, right) => right.count - left.count).slice(0, GROUPS_MAX);
-  return { total, count, groups: largest, items, isCut: ids.length > RUNS_MAX };
-}
-
-/** Read in one turn, so that a run that moves in the index is not counted twice. */
-function newestIds(reader: DiskReader, uid: string): readonly string[] {
-  const ids: string[] = [];
-  for (const id of openRunIds(reader, uid, [SECTION.started, SECTION.pending])) if (ids.push(id) > RUNS_MAX) break;
-  return ids;
+  return { total, count, groups: largest, items, isCut };
 }

@@ -80,7 +80,7 @@ export const RETRYING_RUNS = object(
     count: integer('the examined runs that match the filter'),
     groups: listOf(FAILURE_GROUP, 'the matching runs by error: the 100 largest groups, largest first'),
     items: listOf(RETRYING_RUN, 'the newest matching runs'),
-    is_cut: bool('only the newest 10,000 runs were examined'),
+    is_cut: bool('only the newest 10,000 runs were examined, or fewer with `sample`'),
   },
   'RetryingRuns',
 );

@@ -42,6 +42,7 @@ test('a queue whose attempts all fail needs attention until its retries succeed'
   } = await read();
   const retrying = (await ok('GET', `/v1/queues/mail/retrying?group=${item?.group}&limit=3`)) as RetryingRuns;
   const otherGroup = await ok('GET', '/v1/queues/mail/retrying?group=00000000');
+  const sample = (await ok('GET', '/v1/queues/mail/retrying?limit=3&sample=true')) as RetryingRuns;
   failing.clear();
   await cluster.runFor(10_000);
 
@@ -53,6 +54,7 @@ test('a queue whose attempts all fail needs attention until its retries succeed'
     [retrying.groups.map(({ count }) => count), retrying.items.length, at(otherGroup, 'count')],
     [[8], 3, 0],
   );
+  assert.deepEqual([sample.items, sample.count, sample.total, sample.is_cut], [retrying.items, 3, 8, true]);
   assert.deepEqual(await lines(), []);
 });
 
