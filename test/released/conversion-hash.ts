@@ -2,12 +2,16 @@ import assert from 'node:assert/strict';
 import type { OldState } from '../../src/format-1/contract.ts';
 import { convertState } from '../../src/format-1/conversion.ts';
 import { HASH_KEY, readRowHash } from '../../src/scheduler/state/core/overlay.ts';
-import type { Row } from '../../src/store/storage.ts';
+import type { Row, Storage } from '../../src/store/storage.ts';
 import { newDisk } from '../format-1/old-state.ts';
 import type { Checkpoint } from './replay.ts';
 
 /** Converts a state of the frozen server to data format 2, and returns the hash of the new rows. */
-export async function conversionHash({ state, clock }: Checkpoint): Promise<number> {
+export async function conversionHash(checkpoint: Checkpoint): Promise<number> {
+  return readRowHash(await convertedStorage(checkpoint));
+}
+
+export async function convertedStorage({ state, clock }: Checkpoint): Promise<Storage> {
   let rows: readonly Row[] = [];
   state.flush(assert.ifError);
   clock.advance(1_000);
@@ -26,5 +30,5 @@ export async function conversionHash({ state, clock }: Checkpoint): Promise<numb
     },
   };
   const disk = newDisk();
-  return readRowHash(await disk.openStorage(await convertState(old, disk, () => {})));
+  return disk.openStorage(await convertState(old, disk, () => {}));
 }

@@ -5,7 +5,7 @@ import { HOUR_MS } from '../../base/time-units.ts';
 import { parseRunId, timeOfRunId } from '../../jobs/ids.ts';
 import { decodeRow } from '../../scheduler/state/model/row-bytes.ts';
 import { keys, rangeOf } from '../../scheduler/state/model/row-keys.ts';
-import { historyOf, retainedRuns } from '../../scheduler/state/model/run-history.ts';
+import { historyOf, parseHistoryEntry, retainedRuns } from '../../scheduler/state/model/run-history.ts';
 import { groupOfEntry, OPEN_SECTIONS, SECTION, waitIdOfEntry } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import { isFannedOut, type RunRow, type WaitRow } from '../../scheduler/state/model/run-row.ts';
@@ -13,6 +13,7 @@ import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { ExecutionView, RunView } from '../../scheduler/state/model/views.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { failureRows } from '../state/failure-rows.ts';
+import { historyPages } from '../state/history-pages.ts';
 import { newestEntries } from '../state/merged-indexes.ts';
 import type { Page } from '../state/page.ts';
 import { type ExecutionOrder, LIST_MAX, listExecutions } from './list-executions.ts';
@@ -118,6 +119,24 @@ export async function* finishedRuns(
     const run = reader.get(keys.run(uid, row.run));
     if (run !== undefined) yield { number, run };
   }
+}
+
+/** Like `finishedRuns`, but does not read the runs whose history entries `skip` accepts. */
+export async function* finishedRunsExcept(
+  reader: DiskReader,
+  uid: string,
+  status: StatusRow,
+  before: number,
+  skip: (entry: string) => boolean,
+): ReturnType<typeof finishedRuns> {
+  for await (const entries of historyPages(reader, uid, { from: status.finishedFirst, to: before }))
+    for (const entry of entries) {
+      if (skip(entry)) continue;
+      const { number, run: key } = parseHistoryEntry(entry);
+      const run = reader.get(keys.run(uid, key));
+      if (run !== undefined) yield { number, run };
+    }
+  yield* finishedRuns(reader, uid, status, Math.min(before, status.finishedFirst));
 }
 
 /** For a run that was not found: the name of its job, if the job has dropped runs as old as this one. */

@@ -11,6 +11,7 @@ import { matchesKey } from '../../jobs/runs/run-matching.ts';
 import { padded } from '../../scheduler/state/model/key-parts.ts';
 import { executionsOf } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { isSealed, parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
 import { hasEnded, type RunRow, stateOf } from '../../scheduler/state/model/run-row.ts';
 import { entriesOf, LAST } from '../../scheduler/state/model/sorted-index.ts';
 import type { ListedRun } from '../../scheduler/state/model/views.ts';
@@ -20,7 +21,7 @@ import { hasMetadata, hasText, type JobScope, type JobScopeFields } from '../sta
 import { selectPage } from '../state/page.ts';
 import { ActiveRuns } from './active-runs.ts';
 import { delayedRuns, delayedRunsWithKey } from './delayed-runs.ts';
-import { finishedRuns, nextTryMs } from './job-runs.ts';
+import { finishedRuns, finishedRunsExcept, nextTryMs } from './job-runs.ts';
 import { withRepair } from './repair-view.ts';
 import { RUN_LISTS, type RunCursor } from './run-cursor.ts';
 import type { OmittedRuns } from './schemas.ts';
@@ -86,11 +87,16 @@ export async function listRuns(
   const isStartedOnly = filter.node !== null || !lists.includes('pending');
   const active = new ActiveRuns(reader, { uid, isStartedOnly, key, isOfWantedJob });
   let [rows, pausedAt] = [0, 0];
+  const trySkip = (): boolean => {
+    if (rows + 1 >= ROWS_MAX) return false;
+    rows += 1;
+    return true;
+  };
   for (const list of RUN_LISTS.slice(cursor === null ? 0 : RUN_LISTS.indexOf(cursor.list))) {
     if (list !== 'ended' && untilMs !== null) continue;
     if (!lists.some((state) => listOf(state) === (list === 'backlog' ? 'open' : list))) continue;
     const after = cursor?.list === list ? cursor : null;
-    const runs = runsFrom(reader, active, { ...filter, list, uid, after });
+    const runs = runsFrom(reader, active, { ...filter, list, uid, after, trySkip });
     for await (const { place, state, skipped = 0, isPassed } of runs) {
       rows += 1 + skipped;
       if (isPassed !== true && isWanted(state, filter.states) && isOfWantedJob(place.run)) {
@@ -123,6 +129,8 @@ interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key
   /** Null for all jobs. */
   readonly uid: string | null;
   readonly after: RunCursor | null;
+  /** Counts an unread run towards the page's row limit. False for the page's last run, which provides the cursor. */
+  readonly trySkip: () => boolean;
 }
 
 function isWanted(state: RunState | undefined, states: RunFilter['states']): boolean {
@@ -141,7 +149,7 @@ function runsFrom(reader: DiskReader, active: ActiveRuns, wanted: Wanted): Async
 /** Yields finished runs, newest first. Some are yielded even if they do not match, as cursors. */
 export async function* endedRuns(
   reader: DiskReader,
-  { after, sinceMs, untilMs, states }: Omit<Wanted, 'list' | 'uid'>,
+  { after, sinceMs, untilMs, states }: Omit<Wanted, 'list' | 'uid' | 'trySkip'>,
 ): AsyncIterable<Found> {
   const to = after !== null ? `${after.at}/${after.run}` : untilMs === null ? LAST : padded(untilMs + 1, 15);
   let [count, skipped] = [0, 0];
@@ -160,12 +168,17 @@ export async function* endedRuns(
 async function* endedRunsOf(
   reader: DiskReader,
   uid: string,
-  { after, sinceMs, untilMs }: Wanted,
+  { after, sinceMs, untilMs, states, trySkip }: Wanted,
 ): AsyncIterable<Found> {
   const status = reader.get(keys.status(uid));
   if (status === undefined) return;
   const before = Math.min(after === null ? status.finishedNext : Number(after.at), status.finishedNext);
-  for await (const { number, run } of finishedRuns(reader, uid, status, before)) {
+  const isTooOld = (entry: string): boolean =>
+    sinceMs !== null && (parseHistoryEntry(entry).seal?.finishedMs ?? 0) < sinceMs;
+  const runs = isWanted('succeeded', states)
+    ? finishedRuns(reader, uid, status, before)
+    : finishedRunsExcept(reader, uid, status, before, (entry) => isSealed(entry) && !isTooOld(entry) && trySkip());
+  for await (const { number, run } of runs) {
     const endedMs = run.finishedMs ?? 0;
     if (endedMs < (sinceMs ?? 0)) return;
     const place = { list: 'ended', at: padded(number, 15), run: run.id } as const;

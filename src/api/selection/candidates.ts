@@ -8,12 +8,13 @@ import { parseRunId, partsOfRun } from '../../jobs/ids.ts';
 import type { RunPhase } from '../../jobs/run.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { type RunCounts, runCounts } from '../../scheduler/state/model/run-counts.ts';
-import { parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
+import { isSealed, parseHistoryEntry } from '../../scheduler/state/model/run-history.ts';
 import { idsIn, partsOfTimer, SECTION } from '../../scheduler/state/model/run-index.ts';
 import { entriesOf } from '../../scheduler/state/model/sorted-index.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { ALL_FAILURES, failureRows } from '../state/failure-rows.ts';
+import { historyPages } from '../state/history-pages.ts';
 import { ACTIVE_PHASES, FINISHED_PHASES, type RunSelector } from './selector.ts';
 
 type ActivePhase = keyof RunCounts;
@@ -22,6 +23,10 @@ type ActivePhase = keyof RunCounts;
 const CANDIDATES_MAX = 12_000;
 /** Reading a row by its key costs about as much as this many rows of a range. */
 const LOOKUP_COST = 3;
+/** Opening a range costs about as much as this many of its rows. */
+const RANGE_COST = 30;
+/** Each step searches the history again, so the failures in a longer one are found by a range scan. */
+const HISTORY_MAX = 200_000;
 
 const SECTIONS: Readonly<Record<ActivePhase, readonly string[]>> = {
   delayed: [],
@@ -33,6 +38,7 @@ const SECTIONS: Readonly<Record<ActivePhase, readonly string[]>> = {
 interface ScanPlan {
   readonly active: readonly ActivePhase[];
   readonly hasFinished: boolean;
+  readonly hasSucceeded: boolean;
   readonly isIndexed: boolean;
   /** An estimate: the counters do not say how many kept failures are also in the job's history. */
   readonly rows: number;
@@ -45,9 +51,19 @@ export function planScan(status: StatusRow, { phases }: RunSelector): ScanPlan {
   const listed = status.finishedNext - status.finishedFirst + status.failedNext - status.failedFirst;
   const finished = Math.max(listed, status.failedRuns);
   const all = status.openRuns + status.delayedRuns + finished;
-  const wanted = active.reduce((sum, phase) => sum + counts[phase], hasFinished ? finished : 0);
-  const isIndexed = wanted <= CANDIDATES_MAX && wanted * LOOKUP_COST < all;
-  return { active, hasFinished, isIndexed, rows: isIndexed ? wanted : all };
+  const wantedActive = active.reduce((sum, phase) => sum + counts[phase], 0);
+  const wanted = wantedActive + (hasFinished ? finished : 0);
+  const isFew = isFewOf(wanted, all);
+  const hasSucceeded = isWanted('succeeded');
+  // A lower bound: no counter has the other failures in the history.
+  const failed = Math.max(status.failedNext - status.failedFirst, status.failedRuns);
+  const skipsSuccesses =
+    hasFinished && !hasSucceeded && listed <= HISTORY_MAX && isFewOf(wantedActive + failed, all + RANGE_COST);
+  return { active, hasFinished, hasSucceeded, isIndexed: isFew || skipsSuccesses, rows: isFew ? wanted : all };
+}
+
+function isFewOf(candidates: number, rangeRows: number): boolean {
+  return candidates <= CANDIDATES_MAX && candidates * LOOKUP_COST < rangeRows;
 }
 
 /** Returns the sorted keys (`<cause><key>`) of all runs that may match, or undefined if a range scan is needed. */
@@ -57,7 +73,7 @@ export async function candidatesOf(
   status: StatusRow,
   selector: RunSelector,
 ): Promise<string[] | undefined> {
-  const { active, hasFinished, isIndexed } = planScan(status, selector);
+  const { active, hasFinished, hasSucceeded, isIndexed } = planScan(status, selector);
   if (!isIndexed) return undefined;
   const found = new Set<string>();
   const appliedIndex = (): number | undefined => reader.get(keys.meta)?.appliedIndex;
@@ -71,7 +87,16 @@ export async function candidatesOf(
     // Another thread writes the state, and may have moved a run into a section that was already read.
     if (appliedIndex() !== before) return undefined;
   }
-  if (hasFinished) await addFinished(reader, uid, found);
+  if (!hasFinished) return [...found].sort();
+  // Read the lists in the order in which a run passes through them, so that none is overlooked.
+  let [listed, ended] = [0, 0];
+  for await (const entries of historyPages(reader, uid, ALL_FAILURES)) {
+    for (const entry of entries) if (hasSucceeded || !isSealed(entry)) found.add(parseHistoryEntry(entry).run);
+    if (found.size > CANDIDATES_MAX) return undefined;
+    if (listed === 0 && entries[0] !== undefined) ended = parseHistoryEntry(entries[0]).number + 1;
+    listed += entries.length;
+  }
+  if (listed < Math.max(ended, status.finishedNext)) await addOlderFailures(reader, uid, found);
   return [...found].sort();
 }
 
@@ -82,13 +107,12 @@ function* activeIds(reader: DiskReader, uid: string, phases: readonly ActivePhas
     for (const { run } of idsIn(reader, uid, { prefix })) yield run;
 }
 
-/** Reads the lists in the order in which a run passes through them, so that none is overlooked. */
-async function addFinished(reader: DiskReader, uid: string, found: Set<string>): Promise<void> {
-  for (const entry of entriesOf(reader, keys.history(uid))) found.add(parseHistoryEntry(entry).run);
+async function addOlderFailures(reader: DiskReader, uid: string, found: Set<string>): Promise<void> {
   const status = reader.get(keys.status(uid)) ?? NEW_STATUS;
   for (let number = status.failedFirst; number < status.failedNext; number += 1) {
     const row = reader.get(keys.failed(uid, number));
     if (row !== undefined) found.add(row.run);
   }
-  for await (const { row } of failureRows(reader, uid, status, ALL_FAILURES, false)) found.add(row.run);
+  for await (const { row } of failureRows(reader, uid, status, { from: 0, to: status.finishedFirst }, false))
+    found.add(row.run);
 }

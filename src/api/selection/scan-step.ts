@@ -72,7 +72,7 @@ export class ScanStep {
   readonly #search: TextSearch | undefined;
   readonly #start: ScanStart;
   readonly #loggedMs: number;
-  readonly #startedMs: number;
+  #startedMs: number;
   #pausedMs: number;
   #scanned = 0;
   /** Set only after some work, so that every step advances the cursor. */
@@ -150,6 +150,8 @@ export class ScanStep {
     }
     const [low, high] = isOldestFirst ? [first, '~'] : ['', first || '~'];
     const candidates = (await candidatesOf(reader, uid, status, selector))?.filter((key) => key >= low && key <= high);
+    // Each step of a job repeats that search. If it used up their time, they would advance by only one run.
+    if (first !== '') this.#startedMs = this.#sources.clock.monotonic();
     if (candidates !== undefined)
       return yield readEach(isOldestFirst ? candidates : candidates.reverse(), (key) => reader.get(keys.run(uid, key)));
     for await (const rows of reader.pages(

@@ -26,8 +26,10 @@ export interface Seal {
   readonly hash: number;
 }
 
+const NUMBER_LENGTH = 12;
+
 export function historyText({ number, run, seal }: Omit<HistoryEntry, 'text'>): string {
-  const text = `${prefixOf(number)}${run}`;
+  const text = `${historyPrefix(number)}${run}`;
   return seal === undefined ? text : `${text}/${seal.finishedMs}/${Number(seal.isSubmitted)}/${seal.hash}`;
 }
 
@@ -36,7 +38,7 @@ export function historyEntry(source: IndexSource, uid: string, number: number): 
     // Retention asks for the oldest several times per ended run.
     const oldest = index.first();
     const text =
-      oldest === undefined || parseHistoryEntry(oldest).number === number ? oldest : index.first(prefixOf(number));
+      oldest === undefined || parseHistoryEntry(oldest).number === number ? oldest : index.first(historyPrefix(number));
     return text === undefined ? undefined : parseHistoryEntry(text);
   });
 }
@@ -48,7 +50,7 @@ export function* retainedRuns(
   { finishedFirst, finishedNext, failedFirst, failedNext }: StatusRow,
   before = finishedNext,
 ): Iterable<{ readonly number: number; readonly run: RunRow | undefined }> {
-  const after = prefixOf(Math.min(before, finishedNext));
+  const after = historyPrefix(Math.min(before, finishedNext));
   for (const text of entriesOf(source, keys.history(uid), { isReversed: true, after })) {
     const { number, run } = parseHistoryEntry(text);
     if (number < finishedFirst) break;
@@ -72,8 +74,13 @@ export function historyOf(
   return { allMs, failuresMs: failuresSinceMs === null ? allMs : failuresSinceMs || null };
 }
 
-function prefixOf(number: number): string {
-  return `${padded(number, 12)}/`;
+export function historyPrefix(number: number): string {
+  return `${padded(number, NUMBER_LENGTH)}/`;
+}
+
+/** Much cheaper than parsing the entry. A run without a seal may have succeeded too. */
+export function isSealed(text: string): boolean {
+  return text.includes('/', NUMBER_LENGTH + 1);
 }
 
 const ENTRY = /^(\d+)\/([^/]*)(?:\/([^/]*)\/(\d)\/(\d+))?/;

@@ -68,6 +68,19 @@ export class IndexReader {
     return found !== '' && found.startsWith(prefix) ? found : undefined;
   }
 
+  /** Returns up to `count` entries of [from, to), the last first. It searches once per leaf instead of per entry. */
+  lastEntries(from: string, to: string, count: number): readonly string[] {
+    const found: string[] = [];
+    for (let end = to; ; ) {
+      const { owner, list } = this.leafOf(end);
+      for (let at = positionOf(list, end); at >= 0; at -= 1) {
+        const entry = at === 0 ? owner : (list[at - 1] as string);
+        if (entry === '' || entry < from || found.push(entry) === count) return found;
+      }
+      end = owner;
+    }
+  }
+
   /** Returns the leaf with `owner < text <= next`. */
   protected leafOf(text: string): Leaf {
     for (const leaf of this.leaves)
