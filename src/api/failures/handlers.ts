@@ -77,12 +77,9 @@ async function listFailures(context: ApiContext, request: ApiRequest): Promise<A
 
 async function listRetrying(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const { name, query } = request;
-  const { limit = LISTED_DEFAULT, sample: isSample = false } = readFields(
-    FAILURE_OPERATIONS['queue-retrying'].query,
-    query,
-  );
+  const { limit = LISTED_DEFAULT, sample } = readFields(FAILURE_OPERATIONS['queue-retrying'].query, query);
   const filter = readFilter(context, request, await jobOf(context, name));
-  const page = await context.backend.failures.retrying(name, { filter, limit, isSample });
+  const page = await context.backend.failures.retrying(name, { filter, limit, isSample: sample === 'true' });
   if (page === undefined) throw unknownJob(name);
   const items = page.items.map(({ run, group, error, attempts, atMs, retryMs, key, concurrencyKey }) => ({
     ...{ run, group, error, attempts, failed_at: writeInstant(atMs), retry_at: writeInstant(retryMs) },

@@ -40,7 +40,10 @@ test('a queue whose attempts all fail needs attention until its retries succeed'
   const {
     items: [item],
   } = await read();
-  const retrying = (await ok('GET', `/v1/queues/mail/retrying?group=${item?.group}&limit=3`)) as RetryingRuns;
+  const retrying = (await ok(
+    'GET',
+    `/v1/queues/mail/retrying?group=${item?.group}&limit=3&sample=false`,
+  )) as RetryingRuns;
   const otherGroup = await ok('GET', '/v1/queues/mail/retrying?group=00000000');
   const sample = (await ok('GET', '/v1/queues/mail/retrying?limit=3&sample=true')) as RetryingRuns;
   failing.clear();
