@@ -121,17 +121,17 @@ export async function* finishedRuns(
   }
 }
 
-/** Like `finishedRuns`, but does not read the runs whose history entries `skip` accepts. */
+/** Like `finishedRuns`, but does not read the runs whose history entries `skip` accepts. See `historyPages`. */
 export async function* finishedRunsExcept(
   reader: DiskReader,
   uid: string,
   status: StatusRow,
   before: number,
-  skip: (entry: string) => boolean,
+  skip: { readonly entry: (text: string) => boolean; readonly successes: (count: number) => boolean },
 ): ReturnType<typeof finishedRuns> {
-  for await (const entries of historyPages(reader, uid, { from: status.finishedFirst, to: before }))
+  for await (const entries of historyPages(reader, uid, { from: status.finishedFirst, to: before }, skip.successes))
     for (const entry of entries) {
-      if (skip(entry)) continue;
+      if (skip.entry(entry)) continue;
       const { number, run: key } = parseHistoryEntry(entry);
       const run = reader.get(keys.run(uid, key));
       if (run !== undefined) yield { number, run };

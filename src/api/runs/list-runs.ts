@@ -87,9 +87,9 @@ export async function listRuns(
   const isStartedOnly = filter.node !== null || !lists.includes('pending');
   const active = new ActiveRuns(reader, { uid, isStartedOnly, key, isOfWantedJob });
   let [rows, pausedAt] = [0, 0];
-  const trySkip = (): boolean => {
-    if (rows + 1 >= ROWS_MAX) return false;
-    rows += 1;
+  const trySkip = (count: number): boolean => {
+    if (rows + count >= ROWS_MAX) return false;
+    rows += count;
     return true;
   };
   for (const list of RUN_LISTS.slice(cursor === null ? 0 : RUN_LISTS.indexOf(cursor.list))) {
@@ -129,8 +129,8 @@ interface Wanted extends Pick<RunFilter, 'sinceMs' | 'untilMs' | 'states' | 'key
   /** Null for all jobs. */
   readonly uid: string | null;
   readonly after: RunCursor | null;
-  /** Counts an unread run towards the page's row limit. False for the page's last run, which provides the cursor. */
-  readonly trySkip: () => boolean;
+  /** Counts unread runs towards the page's row limit. False if they include its last run, which provides the cursor. */
+  readonly trySkip: (count: number) => boolean;
 }
 
 function isWanted(state: RunState | undefined, states: RunFilter['states']): boolean {
@@ -177,7 +177,10 @@ async function* endedRunsOf(
     sinceMs !== null && (parseHistoryEntry(entry).seal?.finishedMs ?? 0) < sinceMs;
   const runs = isWanted('succeeded', states)
     ? finishedRuns(reader, uid, status, before)
-    : finishedRunsExcept(reader, uid, status, before, (entry) => isSealed(entry) && !isTooOld(entry) && trySkip());
+    : finishedRunsExcept(reader, uid, status, before, {
+        entry: (text) => isSealed(text) && !isTooOld(text) && trySkip(1),
+        successes: (count) => sinceMs === null && trySkip(count),
+      });
   for await (const { number, run } of runs) {
     const endedMs = run.finishedMs ?? 0;
     if (endedMs < (sinceMs ?? 0)) return;

@@ -90,7 +90,8 @@ export async function candidatesOf(
   if (!hasFinished) return [...found].sort();
   // Read the lists in the order in which a run passes through them, so that none is overlooked.
   let [listed, ended] = [0, 0];
-  for await (const entries of historyPages(reader, uid, ALL_FAILURES)) {
+  const skipSuccesses = (): boolean => !hasSucceeded;
+  for await (const entries of historyPages(reader, uid, ALL_FAILURES, skipSuccesses)) {
     for (const entry of entries) if (hasSucceeded || !isSealed(entry)) found.add(parseHistoryEntry(entry).run);
     if (found.size > CANDIDATES_MAX) return undefined;
     if (listed === 0 && entries[0] !== undefined) ended = parseHistoryEntry(entries[0]).number + 1;

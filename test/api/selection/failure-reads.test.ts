@@ -64,20 +64,25 @@ test('a scan does not slow to one run per step if searching the history takes lo
   );
 });
 
-test('unread successes count towards the row limit of a page of the run list', async () => {
-  const { machine, addJob } = setup();
+test('unread successes count towards the row limit of a list, and later reads skip their history', async () => {
+  const { machine, addJob, metered } = setup();
   const { uid } = addJob({ name: 'mail' }, 2, (at) => (at === 0 ? 'failed' : 'succeeded'));
   const history = machine.state.index(keys.history(uid));
   const seal = { finishedMs: machine.nowMs, isSubmitted: true, hash: 0 };
   for (let number = 2; number <= 20_000; number += 1) history.add(historyText({ number, run: 'unread', seal }));
   patchStatus(machine.state, uid, { finishedNext: 20_001 });
   machine.put({ name: 'other' });
-  const reader = diskOf(machine);
+  const meter = metered();
+  const { reader } = meter;
 
   const first = await listRuns(reader, failureFilter('mail'));
   const second = await listRuns(reader, { ...failureFilter('mail'), cursor: first?.next ?? null });
 
   assert.deepEqual([first?.items.length, Number(first?.next?.at), second?.items.length, second?.next], [0, 1, 1, null]);
+  const coldRows = meter.rows;
+  assert.deepEqual(await listRuns(reader, failureFilter('mail')), first);
+  assert.deepEqual(await scanSteps(reader, [machine.job(uid)], 'failed'), [[second?.items[0]?.run.id]]);
+  assert.ok(coldRows < 1_000 && meter.rows - coldRows < coldRows / 4, `${coldRows}, then ${meter.rows} rows`);
 });
 
 test('a sample of retrying runs reads only the runs that it lists', async () => {
