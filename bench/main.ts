@@ -33,8 +33,10 @@ import { idle } from './idle.ts';
 import { jobs } from './jobs/jobs.ts';
 import { list } from './list.ts';
 import { describeMachine, measureSync } from './machine.ts';
+import { MEMORY_TARGETS, memory } from './memory/memory.ts';
 import { startNode } from './node.ts';
 import { page } from './page/page.ts';
+import { PAYLOAD_LOADS, PAYLOAD_TARGETS, payloads } from './payloads/payloads.ts';
 import { PRODUCTION_LOADS, PRODUCTION_TARGETS, production } from './production/production.ts';
 import { SOAK_TARGETS, soak } from './production/soak.ts';
 import { createProgress } from './progress.ts';
@@ -91,9 +93,11 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['cost', cost],
   ['dkron', dkron],
   ['queues', queues],
+  ['payloads', payloads],
   ['celery', celery],
   ['production', production],
   ['soak', soak],
+  ['memory', memory],
   ['distance', distance],
   ['agents', agents],
   ['delayed', delayed],
@@ -128,7 +132,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, () => process.exit(130));
 }
 for (const [benchmark, run] of BENCHMARKS) {
-  if (positionals.length > 0 && !positionals.includes(benchmark)) continue;
+  // `memory` takes two hours, so it runs only on request.
+  if (positionals.length > 0 ? !positionals.includes(benchmark) : run === memory) continue;
   const sync = measureSync(SYNC_MS);
   const wakeUp = await measureWakeUp(WAKE_UP_MS);
   try {
@@ -153,6 +158,7 @@ const targets = [
   ...DKRON_TARGETS,
   ...LATENESS_TARGETS,
   ...QUEUE_TARGETS,
+  ...PAYLOAD_TARGETS,
   ...CELERY_TARGETS,
   ...PRODUCTION_TARGETS,
   ...SCHEDULE_TARGETS,
@@ -161,6 +167,7 @@ const targets = [
   ...SCRUB_TARGETS,
   ...ARCHIVE_TARGETS,
   ...SOAK_TARGETS,
+  ...MEMORY_TARGETS,
   ...WORKFLOW_TARGETS,
   ...ENCRYPTION_TARGETS,
 ];
@@ -227,6 +234,7 @@ function readScale(): Scale {
     sides,
     loads: parseSelection('loads', values.loads, [
       ...QUEUE_LOADS,
+      ...Object.keys(PAYLOAD_LOADS),
       ...PRODUCTION_LOADS,
       ...DKRON_LOADS,
       ...DISTANCE_LOADS,

@@ -3,6 +3,7 @@ import { BEST_POOL, CARILLON_WORKERS, CELERY_WORKERS } from '../celery/celery.ts
 import { BASELINE, FETCH, IDLE, LATENESS } from '../dkron/labels.ts';
 import { DKRON_MEMORY } from '../figure.ts';
 import { formatNumber, table } from '../markdown.ts';
+import { LATENCY, PAYLOAD_LOADS, TEN_KILOBYTES } from '../payloads/payloads.ts';
 import { CRON_LATENESS } from '../production/cron-job.ts';
 import { DELAYED } from '../queues/delayed.ts';
 import { MEMORY, rowLabel } from '../queues/queues.ts';
@@ -17,14 +18,18 @@ import { formatFigure, listOf, type Measurement, type Shown, tableOf } from './t
 
 interface Passage {
   readonly from: readonly ResultName[];
+  /** The last argument of `write`, if it exists. */
+  readonly supplement?: ResultName;
   readonly write: (...results: Result[]) => string;
 }
 
 export const PASSAGES: Readonly<Record<string, Passage>> = {
   'failover-headline': { from: ['failover'], write: failoverHeadline },
-  speed: { from: ['lateness', 'dkron', 'queues'], write: speedTable },
+  speed: { from: ['lateness', 'dkron', 'queues'], supplement: 'payloads', write: speedTable },
   dkron: { from: ['lateness', 'dkron'], write: dkronSection },
   queues: { from: ['queues'], write: queueSection },
+  payloads: section('payloads', payloadTables),
+  'slow-disk': section('slow-disk', payloadTables),
   schedules: { from: ['schedules'], write: scheduleSection },
   celery: section('celery', celeryTables),
   delayed: section('delayed', delayedTables),
@@ -56,18 +61,20 @@ function failoverHeadline(result: Result): string {
   and ${median('SIGSTOP')} ms if the leader freezes.`;
 }
 
-function speedTable(lateness: Result, manual: Result, queues: Result): string {
+function speedTable(lateness: Result, manual: Result, queues: Result, payloads?: Result): string {
   const dkron = (title: string, result: Result, label: string, measure: Shown): string[] => [
     title,
     formatFigure(result, `Carillon, ${label}`, measure),
     `Dkron: ${formatFigure(result, `Dkron, ${label}`, measure)}`,
   ];
-  const rate = (side: SideKey, row: Row): string => formatFigure(queues, rowLabel(side, row), 'perSecond');
-  const bullmq = (title: string, row: Row): string[] => [
-    title,
-    `${rate('cluster', row)} (one node: ${rate('node', row)})`,
-    `BullMQ: ${rate('bullmq-replicated', row)} (one Redis: ${rate('bullmq', row)})`,
-  ];
+  const bullmq = (title: string, result: Result, label: string): string[] => {
+    const rate = (side: SideKey): string => formatFigure(result, `${SIDE_NAMES[side]}: ${label}`, 'perSecond');
+    return [
+      title,
+      `${rate('cluster')} (one node: ${rate('node')})`,
+      `BullMQ: ${rate('bullmq-replicated')} (one Redis: ${rate('bullmq')})`,
+    ];
+  };
   const loads: readonly (readonly [title: string, row: Row])[] = [
     ['queued runs with 70-byte payloads, in steady state', 'steady'],
     ['… from 32 separate producers', 'separate'],
@@ -78,9 +85,15 @@ function speedTable(lateness: Result, manual: Result, queues: Result): string {
     dkron('… of the last of 100 due at once', lateness, LATENESS.last, 'latenessMs'),
     dkron('manual shell runs, 32 clients', manual, '32 clients', 'perSecond'),
     dkron('… peak memory per server', manual, DKRON_MEMORY, 'megabytes'),
-    ...loads.filter(([, row]) => figureOf(queues, rowLabel('node', row))).map(([title, row]) => bullmq(title, row)),
+    ...loads
+      .filter(([, row]) => figureOf(queues, rowLabel('node', row)))
+      .map(([title, row]) => bullmq(title, queues, ROWS[row])),
   ];
   const { carillon, cores } = manual.machine;
+  if (payloads !== undefined) {
+    const version = payloads.machine.carillon === carillon ? '' : ` (version ${payloads.machine.carillon})`;
+    rows.push(bullmq(`queued runs with ${TEN_KILOBYTES}${version}`, payloads, TEN_KILOBYTES));
+  }
   return `Each system has three servers, which share ${cores} cores with the load. Both queues sync every run to disk on two of them;
 for that, BullMQ is made to [wait for a replica](bench/METHODS.md#the-replicated-redis).
 
@@ -140,6 +153,24 @@ function queueSection(result: Result): string {
       [`Three servers ÷ ${result.baselineVersion}`, 'cluster', 'baseline-cluster'],
     ]),
   ].join('\n\n');
+}
+
+function payloadTables(result: Result): string[] {
+  const rows = [
+    ...Object.values(PAYLOAD_LOADS).map(({ title }) => sideRow(title, 'perSecond')),
+    ...Object.values(LATENCY).map((title) => sideRow(title, 'latenessMs')),
+    sideRow(CRON_LATENESS, 'count', 'a job due every second, during 200 kB payloads: missed or skipped times'),
+    sideRow(CRON_LATENESS, 'maxMs', 'its greatest lateness'),
+  ];
+  const sides = ['node', 'cluster', 'bullmq', 'bullmq-replicated'] as const;
+  return [
+    `The median disk sync took ${formatNumber(Number(result.sections[0]?.sync.p50Ms))} ms.`,
+    tableOf<SideKey>(result, rows, [
+      ...sides.map((side) => [SIDE_NAMES[side], side] as const),
+      ['One node ÷ BullMQ', 'node', 'bullmq'],
+      ['Three servers ÷ replicated BullMQ', 'cluster', 'bullmq-replicated'],
+    ]),
+  ];
 }
 
 function scheduleSection(result: Result): string {

@@ -6,6 +6,7 @@ export interface Payload {
   readonly template: string;
   /** A timestamp from `nowMs`. */
   readonly submittedMs: number;
+  readonly items?: readonly object[];
 }
 
 export type Handler = (payload: Payload, signal?: AbortSignal) => void | Promise<void>;

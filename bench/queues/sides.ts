@@ -30,8 +30,8 @@ export const QUEUE_SIDES = Object.keys(SIDE_NAMES) as readonly SideKey[];
 export interface Side extends Omit<Endpoint, 'urls'> {
   readonly key: SideKey;
   readonly name: string;
-  /** The settings apply only to a Carillon cluster. */
-  start(serverSettings?: readonly string[]): Promise<SystemUnderTest>;
+  /** The settings of Carillon's cluster, and of its single node. */
+  start(serverSettings?: readonly string[], nodeSettings?: readonly string[]): Promise<SystemUnderTest>;
 }
 
 /** `missing` has a figure for each selected side that is unavailable. */
@@ -66,8 +66,10 @@ async function find(benchmark: string, key: SideKey, scale: Scale): Promise<Side
   const build = key.startsWith('baseline') ? findBaseline(scale) : { program: carillon(), library: undefined };
   if (build === undefined) return 'requires --baseline DIR';
   const { program, library } = build;
-  const start: Side['start'] = (serverSettings = []) =>
-    key.endsWith('node') ? startNode({ program }) : startCluster({ servers: 3, agents: 0, serverSettings, program });
+  const start: Side['start'] = (serverSettings = [], args = []) =>
+    key.endsWith('node')
+      ? startNode({ program, args })
+      : startCluster({ servers: 3, agents: 0, serverSettings, program });
   return { kind: 'carillon', library, start };
 }
 

@@ -8,6 +8,7 @@ import { connectTo, type NodeProcess, pause, waitFor } from '../harness.ts';
 import { callJson, type HttpConnection } from '../http-client.ts';
 import { INDEXED_LIST, ZONE_VERSION_MS } from '../jobs/restart.ts';
 import { median } from '../median.ts';
+import { orderItems } from '../payloads/order.ts';
 import { treeCpuMs } from '../processes.ts';
 import { type Payload, payloadOf } from '../queues/queue.ts';
 import { expectSuccess } from '../run-and-wait.ts';
@@ -43,7 +44,8 @@ export const LOADS: Readonly<Record<string, Load>> = {
   'schedule-burst': { count: 4_000, unit: 'schedule', run: scheduleBurst },
   'same-second': { count: 1, unit: 'burst', isLateness: true, run: sameSecond },
   'shell-run': { count: 600, unit: 'run', run: shellRuns },
-  'queued-run': { count: 4_000, unit: 'run', run: queuedRuns },
+  'queued-run': { count: 4_000, unit: 'run', run: (trial) => queuedRuns(trial, {}) },
+  'queued-10kB': { count: 1_000, unit: 'run', run: (trial) => queuedRuns(trial, { items: orderItems(10_000) }) },
   idle: { count: 10, unit: 'second', isSimultaneous: true, run: idle },
   'idle-jobs': {
     ...{ count: 100, unit: 'second', isSimultaneous: true, isOptional: true },
@@ -129,13 +131,15 @@ async function shellRuns(trial: Trial): Promise<number> {
   );
 }
 
-function queuedRuns(trial: Trial): Promise<number> {
+function queuedRuns(trial: Trial, content: Pick<Payload, 'items'>): Promise<number> {
   return withQueue(trial, (queue) => {
     const handled = new Set<number>();
     let enqueued = 0;
     queue.work(({ customer }) => void handled.add(customer), { slots: CLIENTS });
     return warmCpuMs(trial, async (count) => {
-      await share(Array.from({ length: CLIENTS }), count, () => queue.enqueue(payloadOf(enqueued++)));
+      await share(Array.from({ length: CLIENTS }), count, () =>
+        queue.enqueue({ ...payloadOf(enqueued++), ...content }),
+      );
       await until('all runs are handled', () => handled.size === enqueued);
     });
   });

@@ -20,8 +20,10 @@ import { jobs } from '../../bench/jobs/jobs.ts';
 import { Latencies } from '../../bench/latencies.ts';
 import { list } from '../../bench/list.ts';
 import { describeMachine, measureSync } from '../../bench/machine.ts';
+import { MEMORY_TARGETS, memory } from '../../bench/memory/memory.ts';
 import { startNode } from '../../bench/node.ts';
 import { page } from '../../bench/page/page.ts';
+import { PAYLOAD_TARGETS, payloads } from '../../bench/payloads/payloads.ts';
 import { PRODUCTION_TARGETS, production } from '../../bench/production/production.ts';
 import { SOAK_TARGETS, soak } from '../../bench/production/soak.ts';
 import { silentProgress } from '../../bench/progress.ts';
@@ -59,6 +61,8 @@ const BENCHMARKS: readonly (readonly [string, Benchmark])[] = [
   ['production', production],
   ['soak', (context) => soak({ ...context, scale: { ...context.scale, loadSeconds: 12 } })],
   ['agents', agents],
+  ['memory', memory],
+  ['payloads', (context) => payloads({ ...context, scale: { ...context.scale, loads: ['200kB', 'nats'] } })],
 ];
 
 const SMALL_CONTEXT: BenchContext = {
@@ -108,6 +112,8 @@ for (const [benchmark, run] of BENCHMARKS) {
       ...PRODUCTION_TARGETS_WITHOUT_BASELINE,
       ...SCHEDULE_TARGETS,
       ...SOAK_TARGETS,
+      ...MEMORY_TARGETS,
+      ...PAYLOAD_TARGETS.filter(({ label }) => label.includes('three servers')),
       ...formatSwitchTargets(SMALL_CONTEXT.scale),
     ].filter((target) => target.benchmark === benchmark);
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { fitLine } from '../../bench/memory/memory.ts';
 import { Ledger } from '../../bench/production/ledger.ts';
 import { trend } from '../../bench/production/soak.ts';
 
@@ -27,6 +28,11 @@ test('a run that executes twice does not hide a lost run in the benchmark counts
   const { isFailure, measures, note } = ledger.verdict();
   assert.deepEqual([isFailure, measures.count], [true, 3]);
   assert.equal(note, '2 accepted, 1 unfinished, 1 repeated, 1 rejected (no-leader)');
+});
+
+test('`fitLine` reports steady growth in full, and none for samples that only swing', () => {
+  assert.deepEqual(fitLine([100, 102, 104, 106]), { first: 100, last: 106 });
+  assert.deepEqual(fitLine([95, 110, 100, 90, 105]), { first: 100, last: 100 });
 });
 
 test('`trend` ignores growth in the first third of the samples, and reports later growth', () => {

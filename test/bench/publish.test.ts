@@ -6,7 +6,7 @@ import { type Figure, failureFigure } from '../../bench/figure.ts';
 import { chartsIn } from '../../bench/publish/charts.ts';
 import { fillPage, PAGES } from '../../bench/publish/pages.ts';
 import { PASSAGES } from '../../bench/publish/passages.ts';
-import { RESULT_NAMES, type Result, readResults } from '../../bench/publish/results.ts';
+import { RESULT_NAMES, type Result, readResults, SUPPLEMENTS } from '../../bench/publish/results.ts';
 import type { Section } from '../../bench/report.ts';
 import { Rounds } from '../../bench/rounds.ts';
 import { dueLabel } from '../../bench/schedules/due-at-once.ts';
@@ -23,7 +23,13 @@ function resultWith(figures: readonly Figure[]): Result {
 }
 
 test('every published benchmark has a stored result', () => {
-  assert.deepEqual(Object.keys(results), RESULT_NAMES);
+  const unmeasured: readonly string[] = SUPPLEMENTS.filter((name) =>
+    read('bench/README.md').includes(`<!-- generated: ${name} -->\n\nNo result is stored yet.\n\n<!-- end -->`),
+  );
+  assert.deepEqual(
+    Object.keys(results),
+    RESULT_NAMES.filter((name) => !unmeasured.includes(name)),
+  );
 });
 
 test('the READMEs contain every generated passage, as the stored results give it', () => {
@@ -53,6 +59,20 @@ test('results of different versions or machines are not published together', () 
     const queues = { ...dkron, machine: { ...dkron.machine, ...change } };
     assert.throws(() => fillPage('', { dkron, queues }), /not of one version and machine/);
   }
+});
+
+test('a payload result of another version says so in the speed table, and one of another machine is refused', () => {
+  const rounds = new Rounds('payloads');
+  rounds.add('Carillon, one node: 10 kB payloads', { perSecond: 300 });
+  rounds.add('BullMQ: 10 kB payloads', { perSecond: 400 });
+  const payloads = { ...resultWith(rounds.medians()), machine: { ...dkron.machine, carillon: '9.0.0' } };
+
+  const page = fillPage(PAGES.map(read).join(), { ...results, payloads });
+
+  assert.ok(page.includes('| queued runs with 10 kB payloads (version 9.0.0) | not measured (one node: 300/s) |'));
+  assert.ok(page.includes('| 10 kB payloads | 300/s | 400/s | 0.75 (0.75) |'));
+  const elsewhere = { ...payloads, machine: { ...dkron.machine, cores: 999 } };
+  assert.throws(() => fillPage('', { dkron, payloads: elsewhere }), /not of one version and machine/);
 });
 
 test('a generated table has the medians, their ratio and the ratios within rounds, and omits what was not measured', () => {
