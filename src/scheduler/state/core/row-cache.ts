@@ -27,6 +27,9 @@ export class RowCache {
   readonly #cells: Map<string, Cell>;
   /** Oldest first. May contain cells that have since been changed or removed. */
   readonly #queues = new Map((Object.keys(CAPACITY) as Kind[]).map((kind) => [kind, new Ring<Cell>()]));
+  readonly #live = this.#queues.get('live') as Ring<Cell>;
+  /** Cells that were forgotten while in the live queue, since its last sweep. */
+  #forgotten = 0;
 
   constructor(cells: Map<string, Cell>) {
     this.#cells = cells;
@@ -37,7 +40,7 @@ export class RowCache {
     // Skip a cell that is not on disk yet; `keep` is called again after its flush.
     if (cell.isDirty || cell.writing > 0) return;
     if (cell.queue === null) this.#push(cell);
-    else if (cell.queue === this.#queues.get('live') && !isLive(cell.row)) this.#forget(cell);
+    else if (cell.queue === this.#live && !isLive(cell.row)) this.#forget(cell);
   }
 
   /** After a flush. Sealed rows, and rows that were deleted without a read, are unlikely to be read again. */
@@ -48,6 +51,7 @@ export class RowCache {
   }
 
   evict(): void {
+    if (2 * this.#forgotten > this.#live.size) this.#sweepLive();
     for (const [kind, queue] of this.#queues) this.#evictFrom(queue, CAPACITY[kind]);
   }
 
@@ -58,6 +62,15 @@ export class RowCache {
   #push(cell: Cell): void {
     cell.queue = this.#queues.get(kindOf(cell)) as Ring<Cell>;
     cell.queue.push(cell);
+  }
+
+  /** Otherwise the empty cells of finished runs and deleted jobs would fill the queue, which can take days. */
+  #sweepLive(): void {
+    for (let left = this.#live.size; left > 0; left -= 1) {
+      const cell = this.#live.shift() as Cell;
+      if (this.#cells.get(cell.key) === cell) this.#live.push(cell);
+    }
+    this.#forgotten = 0;
   }
 
   /** A recently used cell gets a second chance at the back of the queue. */
@@ -74,6 +87,7 @@ export class RowCache {
 
   #forget(cell: Cell): void {
     this.#cells.delete(cell.key);
+    if (cell.queue === this.#live) this.#forgotten += 1;
     // Free the row, since the queue may reference the cell for a long time.
     cell.row = null;
     cell.bytes = undefined;
