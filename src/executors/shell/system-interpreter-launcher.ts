@@ -91,8 +91,8 @@ export class InterpreterLauncher implements Launcher {
   }
 }
 
-/** Matches `sh` and `dash`, also after `env`, and captures their flags. */
-const PLAIN_SHELL = /^(?:\S*\/env (?:-S\s*)?)?(?:\S*\/)?(?:da)?sh(\s.*|)$/;
+/** Matches the system's `sh` and `dash`, also after `env`, and captures their flags. */
+const PLAIN_SHELL = /^(?:\S*\/env (?:-S\s*)?)?(?:(?:\/usr)?\/bin\/)?(?:da)?sh(\s.*|)$/;
 const PIPEFAIL = ['-o', 'pipefail'];
 /**
  * The first shell that supports `pipefail` is used; Debian's `/bin/sh` does not. `xpg_echo` makes bash's `echo` match

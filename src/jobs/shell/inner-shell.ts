@@ -21,7 +21,7 @@ export function findInnerShell({ role, words }: Program): InnerShell | undefined
   for (const [at, { text }] of words.entries()) {
     // In `su -s /bin/sh`, the shell is an option's value.
     if (WRAPPER.test(text) || (SHELL.test(text) && !/^(?:-s|--shell)$/.test(words[at - 1]?.text ?? ''))) owner = at;
-    const [program, script] = [words[owner], words[at + 1]];
+    const [program, script] = [words[owner], words[at + (words[at + 1]?.text === '--' ? 2 : 1)]];
     if (program === undefined || script === undefined) continue;
     if (baseName(program.text) === 'ssh') return remoteShell(words.slice(at + 1));
     if (!COMMAND_FLAG.test(text)) continue;

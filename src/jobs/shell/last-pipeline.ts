@@ -1,10 +1,13 @@
 /** Limits `allow_sigpipe` to a command's last pipeline: in `script && ls | head`, status 141 may be the script's own. */
 import { findInnerShell, unquote } from './inner-shell.ts';
-import { parseCommand, type Step } from './tree.ts';
+import { findProgram, parseCommand, type Step } from './tree.ts';
+
+/** Setting a trap overwrites these parameters, and a subshell can trigger an `ERR` trap twice. */
+const OBSERVES_WRAPPING = /\$\{?(?:\?|_\b|PIPESTATUS|pipestatus)|\btrap\b[\s\S]{0,1000}\bERR\b/;
 
 /**
  * Returns a script that itself turns its last pipeline's status 141 into 0. Returns undefined if the command is only that
- * pipeline, or cannot be parsed.
+ * pipeline, cannot be parsed, or could behave differently as a result.
  */
 export function acceptingLastSigpipe(command: string, isInner = false): string | undefined {
   const steps = parseCommand(command, Number.POSITIVE_INFINITY);
@@ -12,15 +15,19 @@ export function acceptingLastSigpipe(command: string, isInner = false): string |
   const last = lastOf(steps);
   if (last === undefined) return command;
   if (last.type === 'program' && last.words.length > 0 && last.name !== 'eval') {
-    const script = findInnerShell(last)?.script;
-    if (script === undefined) return command;
-    const { text, requote } = unquote(script);
-    // Only one level, which bounds the work.
-    const inner = isInner ? undefined : acceptingLastSigpipe(text, true);
-    const word = inner && requote(inner);
-    if (word) return command.slice(0, script.pos) + word + command.slice(script.end);
+    const inner = findInnerShell(last);
+    if (inner === undefined && !command.includes('pipefail', last.pos)) return command;
+    // Only one level, which bounds the work. Wrappers keep their arguments: sudo and ssh may allow only an exact command.
+    if (inner !== undefined && inner.shell === last.words[0] && !isInner) {
+      const { text, requote } = unquote(inner.script);
+      const script = acceptingLastSigpipe(text, true);
+      const word = script && requote(script);
+      if (word) return command.slice(0, inner.script.pos) + word + command.slice(inner.script.end);
+    }
   }
-  if (last === steps[0]) return undefined;
+  if (last === steps[0] || OBSERVES_WRAPPING.test(command)) return undefined;
+  // The command's trap would miss a variable that is assigned in a subshell.
+  if (last.type !== 'pipeline' && findProgram(steps, ({ name }) => name === 'trap')) return undefined;
   // A trap in a subshell leaves `set -e`, the command's own traps and its line numbers as they are.
   const wrapped = ` ( trap '[ $? != 141 ] || exit 0' EXIT; ${command.slice(last.pos, last.end)} )`;
   return command.slice(0, last.pos) + wrapped + command.slice(last.end);

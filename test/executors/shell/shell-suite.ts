@@ -156,6 +156,35 @@ export function testShell(launcher: LauncherName): void {
     }
   });
 
+  test('allow_sigpipe changes neither the state that a pipeline sees nor the arguments of a wrapper', async () => {
+    const wrapper = join(directory, 'ssh');
+    writeFileSync(wrapper, '#!/bin/sh\necho "$*"\n', { mode: 0o755 });
+    for (const [command, exitCode, output] of [
+      ['(exit 3); (exit $?) | head -1', 3, ''],
+      ['report() { echo $?; }; (exit 3) || report | head -1', 0, '3\n'],
+      ['#!/bin/bash\n(exit 3) | cat; echo $PIPESTATUS | head -1', 0, '3\n'],
+      ['#!/bin/bash\n: a && echo $_ | head -1', 0, 'a\n'],
+      ['#!/bin/bash\nset -E; trap "echo alert" ERR\n(exit 3) | head -1', 3, 'alert\n'],
+      ["trap 'echo $first' EXIT; first=$(yes | head -1)", 0, 'y\n'],
+      [`${wrapper} host 'cd a && ls | head -1'`, 0, 'host cd a && ls | head -1\n'],
+      ["bash -o pipefail -c -- 'yes | head -1'", 0, 'y\n'],
+      ["shell=bash; $shell -o pipefail -c 'yes | head -1'", 0, 'y\n'],
+    ] as const) {
+      const ended = await run(shell, taskOf(shellConfig(command, { pipefail: 'true', allow_sigpipe: 'true' })));
+
+      assert.deepEqual([ended.exitCode, textOf(ended)], [exitCode, output], command);
+    }
+  });
+
+  test('pipefail keeps an interpreter named sh outside the system directories', async () => {
+    const interpreter = join(directory, 'sh');
+    writeFileSync(interpreter, '#!/bin/sh\necho own\n', { mode: 0o755 });
+
+    const ended = await run(shell, taskOf(shellConfig(`#!${interpreter}\ntrue | cat`, { pipefail: 'true' })));
+
+    assert.equal(textOf(ended), 'own\n');
+  });
+
   test('with pipefail any failing command fails the pipeline, and echo behaves as in /bin/sh', async () => {
     const command = `echo 'a\\tb'; false | cat`;
 
