@@ -2,7 +2,7 @@
 
 import { serveThread } from '../actors/thread-entry.ts';
 import type { BackendMessage } from '../api/state/change-feed.ts';
-import { queueLookups } from '../base/dns/system-resolver.ts';
+import { logHelperFailures, queueLookups } from '../base/dns/system-resolver.ts';
 import { createPinoLog, type LogLevel, setLogLevel } from '../base/log/pino-log.ts';
 import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
 import { reportLoopDelay } from '../base/system-clock.ts';
@@ -29,6 +29,7 @@ serveThread<ConsensusThreadConfig>({
   }),
   metrics,
   async start({ self, timing, minFreeBytes, directory, nats }, system, link) {
+    logHelperFailures(system.log);
     disk = await openSystemDisk(directory, { lock: 'shared', log: system.log });
     // Actor names are public: they are values of the `actor` label, and part of StatsD names.
     system.spawn<MetricsMessage, string>({

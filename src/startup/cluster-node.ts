@@ -1,4 +1,5 @@
 /** Process set-up shared by `server` and `agent`: logging, signals, configuration reload and metrics. */
+import { logHelperFailures } from '../base/dns/system-resolver.ts';
 import { createPinoLog } from '../base/log/pino-log.ts';
 import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
 import { logProxy } from '../base/net/system-proxy-settings.ts';
@@ -35,6 +36,7 @@ export function initProcess(
   log.info(`${kind} starts`, { version, cluster: settings.cluster, pid: process.pid });
   for (const warning of secrets.warnings) log.warn(warning);
   logProxy(log);
+  logHelperFailures(log);
   const stop = inheritedStop ?? new StopSignals(settings.drainMs, log);
   const renewal = new ConfigReloader(load, loaded, log);
   const metrics = createPromMetrics({ process: true });

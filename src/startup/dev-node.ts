@@ -6,6 +6,7 @@ import type { ApiContext } from '../api/request.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { createHttpTransport } from '../api/transports/fastify-http.ts';
 import { parseNatsAddress } from '../api/transports/nats-address.ts';
+import { logHelperFailures } from '../base/dns/system-resolver.ts';
 import { CodedError, type ErrorCode } from '../base/errors.ts';
 import { createPinoLog } from '../base/log/pino-log.ts';
 import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
@@ -48,6 +49,7 @@ export async function startDevNode(
   const log = createPinoLog({ level: settings.logLevel });
   for (const warning of secrets.warnings) log.warn(warning);
   logProxy(log);
+  logHelperFailures(log);
   phases.starting('its HTTP port');
   const socket =
     predecessor === undefined ? await reserveSocket(settings.http) : inheritedServer(settings.http, predecessor);

@@ -81,6 +81,9 @@ async function runInside(t: TestContext, directory: string): Promise<void> {
   assert.equal(notified.code, 0, notified.error);
   const expected = [{ address: '::1', family: 6 }, [{ address: '127.0.0.1', family: 4 }], 'ENOTFOUND'];
   assert.deepEqual(result, expected, String(output));
+
+  process.kill(Number(children[environments.indexOf(helpers[0] ?? '')]), 'SIGKILL');
+  await until('the failure is logged', async () => /a DNS helper process failed.*SIGKILL/.test(node.log()));
 }
 
 /** Knows `shop.corp.test` and `shop.eu.corp.test`. Returns the names that it has ignored. */

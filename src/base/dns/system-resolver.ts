@@ -1,9 +1,18 @@
 /** Connects a `LookupQueue` to real helper processes. A process has slots for two queues. */
 import type { ChildProcess } from 'node:child_process';
+import { messageOf } from '../errors.ts';
 import { SystemClock } from '../system-clock.ts';
+import type { Log } from '../telemetry.ts';
 import { type Answer, type Helper, LOOKUPS_PER_HELPER, LookupQueue, type Resolve } from './lookup-queue.ts';
 import { isReserved } from './reserved-names.ts';
 import { replaceLookup, resolveHere } from './system-lookup.ts';
+
+let helperLog: Log | undefined;
+
+/** Separate from `queueLookups`, which runs before a node has its log. */
+export function logHelperFailures(log: Log): void {
+  helperLog = log;
+}
 
 /** Queues all later lookups of this thread. */
 export function queueLookups(): Resolve {
@@ -21,12 +30,19 @@ function startHelper(gone: () => void): Helper {
   const pending = new Map<number, (answer: Answer) => void>();
   let lastId = 0;
   let child: ChildProcess | undefined;
+  const onEnded = (cause: unknown): void => {
+    if (!child?.killed)
+      helperLog?.warn('a DNS helper process failed, so lookups may be delayed', { cause: messageOf(cause) });
+    gone();
+  };
   try {
-    child = forkHelper().on('error', gone).on('exit', gone);
+    child = forkHelper()
+      .on('error', onEnded)
+      .on('exit', (code, signal) => onEnded(signal ?? `exit code ${code}`));
     child.unref();
-  } catch {
+  } catch (error) {
     // For example, out of memory.
-    setImmediate(gone);
+    setImmediate(onEnded, error);
   }
   child?.on('message', (message) => {
     const [id, answer] = message as [number, Answer];
