@@ -6,7 +6,12 @@ import { makeFinish, makeJob } from '../scheduler/machine.ts';
 import { Server } from '../scheduler/server.ts';
 
 /** Returns the run's phase and the recorded code after an agent that ignores the lists has reported a failure. */
-function afterFailure(exitCode: number, changes: Partial<Finish> = {}, command = 'rsync'): readonly unknown[] {
+function afterFailure(
+  exitCode: number,
+  changes: Partial<Finish> = {},
+  command = 'rsync',
+  retries = 1,
+): readonly unknown[] {
   const server = new Server();
   server.lead();
   server.hello('old', { knownLevel: 14 });
@@ -15,7 +20,7 @@ function afterFailure(exitCode: number, changes: Partial<Finish> = {}, command =
   server.submit({ type: 'run-job', name: 'job' });
   const { run = '', execution = '' } = server.sentTo('old', 'execute')[0]?.items[0] ?? {};
   server.advance(10, ['old']);
-  const savedAgain = makeJob({ executorConfig: { ...executorConfig, command }, retries: 1 });
+  const savedAgain = makeJob({ executorConfig: { ...executorConfig, command }, retries });
   server.submit({ type: 'put-job', job: savedAgain, runOnCreate: false });
   const finish = makeFinish(execution, 'failed', { exitCode, reason: `exit status ${exitCode}`, ...changes });
   server.from({ type: 'finish', node: 'old', boot: 1, finishes: [finish] });
@@ -36,4 +41,8 @@ test('a terminated command stays a failure although its code is listed', () => {
 
 test('lists do not apply to an attempt from before the job was changed', () => {
   assert.deepEqual(afterFailure(24, {}, 'grep'), ['retrying', 24]);
+});
+
+test('expected failure: after an unrelated edit, a listed code from an older agent is retried', () => {
+  assert.deepEqual(afterFailure(2, {}, 'rsync', 5), ['retrying', 2]);
 });

@@ -83,6 +83,7 @@ function settingsOf(job: ShellJob, command: string): ShellSettings {
   return {
     hasPipefail,
     accepted: successCodesOf(job).concat(allowsSigpipe ? [SIGPIPE_STATUS] : []),
+    hasSuccessCodes: successCodesOf(job).some((code) => code !== 0),
     handlesBackground: background === 'end' || background === 'wait',
   };
 }

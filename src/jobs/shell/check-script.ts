@@ -11,6 +11,7 @@ export interface ShellSettings {
   readonly hasPipefail: boolean;
   /** The exit statuses besides 0 that mean success. */
   readonly accepted: readonly number[];
+  readonly hasSuccessCodes: boolean;
   readonly handlesBackground: boolean;
 }
 
@@ -19,14 +20,15 @@ export interface ScriptCheck {
   readonly corrected: string | undefined;
 }
 
-export function checkScript(command: string, { hasPipefail, accepted, handlesBackground }: ShellSettings): ScriptCheck {
+export function checkScript(command: string, settings: ShellSettings): ScriptCheck {
+  const { hasPipefail, accepted, hasSuccessCodes, handlesBackground } = settings;
   const steps = parseCommand(command);
   if (typeof steps === 'string')
     return { problems: new Map([['unchecked', `the command was not checked: ${steps}`]]), corrected: undefined };
   const interpreter = readShebang(command)?.join(' ').split(/\s+/) ?? [];
   const isExtended = interpreter.some((word) => EXTENDED_SHELL.test(word));
   const findings = new Findings(command);
-  const scope = withOptions({ ...newShell(findings), hasPipefail, accepted }, interpreter);
+  const scope = withOptions({ ...newShell(findings), hasPipefail, accepted, hasSuccessCodes }, interpreter);
   if (command.includes('&') && !handlesBackground) checkBackground(steps, findings);
   if (command.includes('&>') && !isExtended && !hasPipefail) checkRedirects(steps, findings);
   checkStatements(steps, scope, true);
@@ -55,13 +57,16 @@ function check(step: Step, scope: Scope): void {
 
 /** Each level can double the work, so deeper shells are not checked. */
 const INNER_SHELLS_MAX = 3;
+const INNER_CHARACTERS_MAX = 8_000;
 
 function checkInnerShell(program: Program, outer: Scope): void {
   const inner = findInnerShell(program);
   if (inner === undefined) return;
   const { shell, flags, script } = inner;
   const { text, requote } = unquote(script);
-  const steps = outer.depth < INNER_SHELLS_MAX ? parseCommand(text) : 'it is nested too deeply';
+  outer.budget.characters -= text.length;
+  const fits = outer.depth < INNER_SHELLS_MAX && outer.budget.characters >= 0;
+  const steps = fits ? parseCommand(text) : 'it is too long or nested too deeply';
   const where = `the shell that ${labelOf(program)} starts`;
   if (typeof steps === 'string')
     return outer.findings.report('unchecked', `the script for ${where} was not checked: ${steps}`);
@@ -70,6 +75,8 @@ function checkInnerShell(program: Program, outer: Scope): void {
     {
       ...newShell(findings),
       depth: outer.depth + 1,
+      budget: outer.budget,
+      hasSuccessCodes: outer.hasSuccessCodes,
       status: outer.status,
       isGuard: outer.isGuard === true,
       accepted: outer.accepted,
@@ -90,7 +97,7 @@ function checkInnerShell(program: Program, outer: Scope): void {
     if (shell === undefined) corrected = `${bashFor(corrected)} -c ${quote(corrected)}`;
     // bash takes long options only before short ones.
     else if (isBusyBox || EXTENDED_SHELL.test(shell.text))
-      outer.findings.insert((program.words[program.words.indexOf(script) - 1] ?? script).pos, '-o pipefail ');
+      outer.findings.insert((program.words[program.words.indexOf(shell) + flags.length] ?? script).pos, '-o pipefail ');
     else outer.findings.replace(shell, bashFor(corrected));
   }
   if (corrected === text) return;
@@ -108,6 +115,8 @@ function newShell(findings: Findings): Scope {
     check,
     isProducer: false,
     depth: 0,
+    budget: { characters: INNER_CHARACTERS_MAX },
+    hasSuccessCodes: false,
     hasPipefail: false,
     errexit: 'off',
     status: 'counts',
@@ -120,7 +129,7 @@ function newShell(findings: Findings): Scope {
 /** With `pipefail`, more statuses count, so the script needs other corrections. */
 function withPipefail(steps: readonly Step[], scope: Scope): Findings {
   const findings = new Findings(scope.findings.source);
-  checkStatements(steps, { ...scope, findings, hasPipefail: true, accepted: [] }, true);
+  checkStatements(steps, { ...scope, findings, hasPipefail: true, accepted: [], hasSuccessCodes: false }, true);
   findings.isCorrectable &&= scope.findings.isCorrectable && !findings.hasTestedPipeline;
   return findings;
 }

@@ -28,6 +28,12 @@ import {
 export function checkProgram(program: Program, scope: Scope): void {
   const { findings, isProducer } = scope;
   if (!counts(scope)) return;
+  const endsEarly = scope.hasSuccessCodes && scope.status === 'counts' && scope.accepted.length === 0;
+  if (endsEarly && program.role === 'work' && !PREPARATIONS.has(program.name))
+    findings.report(
+      'skipped',
+      `if ${labelOf(program)} exits with a code in success_exit_codes, the run succeeds without the commands after it: write { COMMAND || [ $? = CODE ]; } to continue, or COMMAND || exit with an unlisted code to fail`,
+    );
   if (failsWithoutInput(program) && !scope.accepted.includes(123)) {
     reportFalseFailure(scope, 'idle', 'without -r, xargs fails the run if its input is empty');
     findings.insert((program.words.find(({ text }) => baseName(text) === 'xargs') ?? program).end, ' -r');

@@ -10,6 +10,7 @@ export type ProblemKind =
   | 'condition'
   | 'hidden'
   | 'guard'
+  | 'skipped'
   | 'idle'
   | 'sigpipe'
   | 'redirect';
@@ -68,6 +69,9 @@ export interface Scope {
   readonly isProducer: boolean;
   /** The number of enclosing shells. */
   readonly depth: number;
+  /** How much more text of inner shells may be checked. All scopes of a command share it. */
+  readonly budget: { characters: number };
+  readonly hasSuccessCodes: boolean;
   readonly hasPipefail: boolean;
   /** `set -e`; `declined` after an explicit `set +e`. */
   readonly errexit: 'on' | 'off' | 'declined';

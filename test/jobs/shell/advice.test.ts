@@ -118,3 +118,23 @@ test('a malformed, huge or deeply nested command is reported as not checked', { 
   ])
     assert.match(advise(command)?.warning ?? '', /was not checked/, command.slice(0, 20));
 });
+
+test('nested shells share one size limit', { slow: true }, () => {
+  const command = `sh -c 'sh -c "a ${'b'.repeat(1_000)}"'`;
+
+  assert.equal(advise(command), undefined);
+  assert.match(advise(Array(7).fill(command).join(' && '))?.warning ?? '', /was not checked/);
+});
+
+test('a listed success code that would skip later commands gets a warning', () => {
+  const warningFor = (command: string): string => advise(command, { success_exit_codes: '24' })?.warning ?? '';
+
+  for (const command of ['rsync a b && c', 'set -e; rsync a b; c', "sh -c 'rsync a b && c'"])
+    assert.match(warningFor(command), /^if "rsync" exits with a code in success_exit_codes/, command);
+  for (const command of ['cd a && rsync a b', 'a || exit 1; rsync a b', '{ rsync a b || [ $? = 24 ]; } && c'])
+    assert.equal(warningFor(command), '', command);
+});
+
+test('expected failure: a success code listed for grep hides the failure of its producer without a warning', () => {
+  assert.equal(advise('dump | grep a', { success_exit_codes: '1' }), undefined);
+});
