@@ -129,14 +129,18 @@ export async function* finishedRunsExcept(
   before: number,
   skip: { readonly entry: (text: string) => boolean; readonly successes: (count: number) => boolean },
 ): ReturnType<typeof finishedRuns> {
+  let oldest = before;
   for await (const entries of historyPages(reader, uid, { from: status.finishedFirst, to: before }, skip.successes))
     for (const entry of entries) {
       if (skip.entry(entry)) continue;
       const { number, run: key } = parseHistoryEntry(entry);
       const run = reader.get(keys.run(uid, key));
+      oldest = number;
       if (run !== undefined) yield { number, run };
     }
-  yield* finishedRuns(reader, uid, status, Math.min(before, status.finishedFirst));
+  // Retention may have moved failures out of the history meanwhile.
+  const latest = reader.get(keys.status(uid)) ?? status;
+  yield* finishedRuns(reader, uid, latest, Math.min(oldest, latest.finishedFirst));
 }
 
 /** For a run that was not found: the name of its job, if the job has dropped runs as old as this one. */

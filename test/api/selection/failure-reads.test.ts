@@ -1,4 +1,5 @@
 /** Finding failed and retrying runs does not read the runs that are not shown. */
+import { finishedRunsExcept } from '../../../src/api/runs/job-runs.ts';
 import assert from 'node:assert/strict';
 import { readRetrying } from '../../../src/api/failures/retrying-runs.ts';
 import { listRuns } from '../../../src/api/runs/list-runs.ts';
@@ -33,6 +34,18 @@ test('failures are found without reading the successes between them', async () =
     found,
   );
   for (const { rows } of [scan, list]) assert.ok(rows < 120, `${rows} rows`);
+});
+
+test('a failure is listed although retention removes it from the history during the read', async () => {
+  const { machine, addJob, metered } = setup();
+  const { uid } = addJob({ name: 'mail', keepRuns: 2, keepResults: 2 }, 10, (at) => (at === 1 ? 'kept' : 'succeeded'));
+  const earlier = { ...machine.status(uid), finishedFirst: 0, failedNext: 0 };
+  const skip = { entry: () => true, successes: () => true };
+
+  const numbers: number[] = [];
+  for await (const { number } of finishedRunsExcept(metered().reader, uid, earlier, 10, skip)) numbers.push(number);
+
+  assert.deepEqual(numbers, [1]);
 });
 
 test('counting owed runs opens no range, and reads no run of a healthy job', async () => {
