@@ -3,7 +3,9 @@ import { findInnerShell, unquote } from './inner-shell.ts';
 import { findProgram, parseCommand, type Step } from './tree.ts';
 
 /** Setting a trap overwrites these parameters, and a subshell can trigger an `ERR` trap twice. */
-const OBSERVES_WRAPPING = /\$\{?(?:\?|_\b|PIPESTATUS|pipestatus)|\btrap\b[\s\S]{0,1000}\bERR\b/;
+const OBSERVES_WRAPPING = /\$\{?(?:\?|_\b|(?:pipe)?status\b)|\btrap\b[\s\S]{0,1000}\bZ?ERR\b/i;
+/** The end of `{ grep x || [ $? = 1 ]; }`, which reads a status from inside its own group. */
+const OWN_STATUS = /\|\| \[ \$\? = \d+ \]; \}/g;
 
 /**
  * Returns a script that itself turns its last pipeline's status 141 into 0. Returns undefined if the command is only that
@@ -25,7 +27,9 @@ export function acceptingLastSigpipe(command: string, isInner = false): string |
       if (word) return command.slice(0, inner.script.pos) + word + command.slice(inner.script.end);
     }
   }
-  if (last === steps[0] || OBSERVES_WRAPPING.test(command)) return undefined;
+  if (last === steps[0] || OBSERVES_WRAPPING.test(command.replace(OWN_STATUS, ''))) return undefined;
+  // `exec` would discard the trap.
+  if (last.type === 'program' && last.words[0]?.text === 'exec') return undefined;
   // The command's trap would miss a variable that is assigned in a subshell.
   if (last.type !== 'pipeline' && findProgram(steps, ({ name }) => name === 'trap')) return undefined;
   // A trap in a subshell leaves `set -e`, the command's own traps and its line numbers as they are.

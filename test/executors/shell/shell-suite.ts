@@ -161,6 +161,7 @@ export function testShell(launcher: LauncherName): void {
     writeFileSync(wrapper, '#!/bin/sh\necho "$*"\n', { mode: 0o755 });
     for (const [command, exitCode, output] of [
       ['(exit 3); (exit $?) | head -1', 3, ''],
+      ["cd . && exec bash -o pipefail -c 'yes | head -1'", 0, 'y\n'],
       ['report() { echo $?; }; (exit 3) || report | head -1', 0, '3\n'],
       ['#!/bin/bash\n(exit 3) | cat; echo $PIPESTATUS | head -1', 0, '3\n'],
       ['#!/bin/bash\n: a && echo $_ | head -1', 0, 'a\n'],
@@ -174,6 +175,14 @@ export function testShell(launcher: LauncherName): void {
 
       assert.deepEqual([ended.exitCode, textOf(ended)], [exitCode, output], command);
     }
+  });
+
+  test("allow_sigpipe keeps an earlier command's status 141 before a search that may find nothing", async () => {
+    const command = '(exit 141) && ls | { grep x || [ $? = 1 ]; } | head -1';
+
+    const ended = await run(shell, taskOf(shellConfig(command, { pipefail: 'true', allow_sigpipe: 'true' })));
+
+    assert.equal(ended.exitCode, 141);
   });
 
   test('pipefail keeps an interpreter named sh outside the system directories', async () => {
