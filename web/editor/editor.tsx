@@ -19,7 +19,7 @@ import { type BaseVersion, impliedValue, optionPath } from './definition.ts';
 import { FormContext, type FormState } from './fields.tsx';
 import { type JobCheck, useJobCheck } from './job-check.ts';
 import { type JobDraft, useJobDraft } from './job-draft.ts';
-import { focusField, JobForm } from './job-form.tsx';
+import { focusField, JobForm, reportInvalidDate } from './job-form.tsx';
 import { isNewJob, type Saving, saveJob } from './job-requests.ts';
 import { JobViews } from './job-views.tsx';
 import { Problems } from './problems.tsx';
@@ -56,7 +56,8 @@ export function Editor({ page, first, name }: EditorProps): ReactNode {
     if (saveError !== null) focusField(':has(.fault)');
   }, [saveError]);
 
-  const save = (request: Saving): void =>
+  const save = (request: Saving): void => {
+    if (reportInvalidDate()) return;
     saving.mutate(request, {
       onSuccess: (result) => {
         if (result.type === 'conflict') return;
@@ -65,6 +66,7 @@ export function Editor({ page, first, name }: EditorProps): ReactNode {
         navigate(result.path);
       },
     });
+  };
   const isBlocked = saving.isPending || isCrossOrigin || isBroken || stored !== undefined;
   return (
     <FormContext value={form}>

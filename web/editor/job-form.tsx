@@ -106,6 +106,12 @@ export function focusField(selector: string): void {
   document.querySelector<HTMLElement>(`.field${selector} :is(input, textarea, select)`)?.focus();
 }
 
+/** A browser gives an incomplete or impossible date as an empty value, so saving would remove the field. */
+export function reportInvalidDate(): boolean {
+  const inputs = document.querySelectorAll<HTMLInputElement>('.field [type="datetime-local"]');
+  return [...inputs].some((input) => input.validity.badInput && !input.reportValidity());
+}
+
 const COMMON_EXECUTORS = ['shell', 'http', 'container'];
 
 function ExecutorChoice({

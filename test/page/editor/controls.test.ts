@@ -102,6 +102,33 @@ test('rows keep their values as typed, and pasted lines become rows', async () =
   assert.deepEqual(env, JSON.parse('{"A":"1,2","B":"x y","__proto__":"3"}'));
 });
 
+test('a pair that is typed into the name of a row becomes its name and value', async () => {
+  const config = { method: 'GET', url: node.url };
+  const tab = await openDraft({ executor: 'http', executor_config: config, metadata: { 'a=b': '' } });
+
+  await fillField(tab, 'Headers: name 1', 'X-Key: abc');
+  await fillField(tab, 'Headers: name 2', 'X-Id:7');
+  await fillField(tab, 'Labels: name 2', 'team=shop');
+  await tab.getByLabel('Labels: name 1').press('Tab');
+
+  const document = await documentOf(tab);
+  assert.deepEqual(document['executor_config'], { ...config, headers: 'X-Key: abc\nX-Id:7' });
+  assert.deepEqual(document['metadata'], { 'a=b': '', team: 'shop' });
+});
+
+test('a date without a time blocks saving until it is complete', async () => {
+  const tab = await openDraft({ name: 'dated', command: 'true' });
+  await addOption(tab, 'starts_at');
+  await tab.keyboard.type('03032090');
+
+  await click(tab, 'Save');
+
+  assert.equal(await tab.evaluate('document.activeElement.type'), 'datetime-local');
+  await tab.locator('.field :focus').fill('2090-03-03T09:00');
+  await click(tab, 'Save');
+  await untilSaved(tab);
+});
+
 test('rows with the same name, and a schedule without a day, are explained and not saved', async () => {
   const tab = await openDraft({ command: 'true', schedule: '0 9 * * 1' });
 
@@ -160,6 +187,16 @@ test('trying other kinds of schedule, or another interval, and going back restor
 
   const { schedule, after } = await documentOf(tab);
   assert.deepEqual([schedule, after], ['@every 6h', ['extract']]);
+});
+
+test('a time zone in the expression is kept for another kind of schedule', async () => {
+  const tab = await openDraft({ command: 'true', schedule: 'CRON_TZ=Asia/Tokyo 0 3 * * *' });
+  const placeholder = await tab.getByLabel('Time zone', { exact: true }).getAttribute('placeholder');
+
+  await click(tab, 'Days');
+
+  assert.equal((await documentOf(tab))['timezone'], 'Asia/Tokyo');
+  assert.equal(placeholder, 'Asia/Tokyo (from the schedule)');
 });
 
 test('a switch that the defaults turn on can be turned off', async () => {

@@ -48,6 +48,12 @@ test('a phrase that is only partly understood is kept as typed', () => {
   for (const phrase of phrases) assert.equal(SCHEDULE.read(phrase), phrase);
 });
 
+test('an hour without am or pm is not guessed if another time has one', () => {
+  for (const phrase of ['daily at 2 and 5pm', 'daily at 9am and 5', 'weekdays at 1:30, 3 and 5 pm'])
+    assert.equal(SCHEDULE.read(phrase), phrase);
+  assert.equal(SCHEDULE.read('daily at 06:00, 9am and 17'), '0 6,9,17 * * *');
+});
+
 test('the controls do not claim a schedule that they cannot express', () => {
   const schedules = [
     '0 9 1 * 1',

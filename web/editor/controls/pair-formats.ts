@@ -33,7 +33,10 @@ export const NUMBER_PAIRS: PairFormat = {
 
 export const HEADER_PAIRS: PairFormat = {
   read: (value) => parseHeaders(LINE.write(value).trim()),
-  write: (pairs) => pairs.map(([name, value]) => `${name.replace(/:$/, '')}: ${value}`).join('\n'),
+  write: (pairs) =>
+    pairs
+      .map(([name, value]) => (value === '' && name.includes(':') ? name : `${name.replace(/:$/, '')}: ${value}`))
+      .join('\n'),
 };
 
 /** Explains why rows cannot become an object. */

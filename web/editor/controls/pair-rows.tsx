@@ -19,6 +19,7 @@ const EMPTY: Pair = ['', ''];
 
 export function PairRows({ label, format, known = [], takesSecrets, ...control }: PairRowsProps): ReactNode {
   const box = useRef<HTMLDivElement>(null);
+  const isNameEdited = useRef(false);
   const [entered, enter] = useEntered(control, (rows: readonly Pair[]) => {
     const filled = rows.map(([name, value]): Pair => [name.trim(), value]).filter((row) => row.join('') !== '');
     return filled.length === 0 ? undefined : format.write(filled);
@@ -32,6 +33,13 @@ export function PairRows({ label, format, known = [], takesSecrets, ...control }
     if (read.type === 'fault') return;
     event.preventDefault();
     enter([...pairs, ...Object.entries(read.pairs)]);
+  };
+  /** Splits `team=shop` or `Accept: text/html` if it was typed as a name. */
+  const finishName = (at: number): void => {
+    const [name, value] = pairs[at] ?? EMPTY;
+    const read = isNameEdited.current && value === '' && /=|: /.test(name) ? readPairs(name, BY_LINE) : undefined;
+    isNameEdited.current = false;
+    if (read?.type === 'pairs') enter(pairs.toSpliced(at, 1, ...Object.entries(read.pairs)));
   };
   const remove = (at: number): void => {
     enter(pairs.toSpliced(at, 1));
@@ -51,7 +59,11 @@ export function PairRows({ label, format, known = [], takesSecrets, ...control }
                 known.map(([one]) => one),
                 name,
               )}
-              onText={(next) => enter(pairs.toSpliced(at, 1, [next, value]))}
+              onText={(next) => {
+                isNameEdited.current = true;
+                enter(pairs.toSpliced(at, 1, [next, value]));
+              }}
+              onDone={() => finishName(at)}
             />
           </div>
           {at < pairs.length && (

@@ -65,7 +65,11 @@ function readPhrase(phrase: string): Pattern | undefined {
   const every = toGoDuration(interval.replace(/^(second|minute|hour)$/, '1 $1'));
   if (every !== undefined) return { type: 'interval', every };
 
-  const times = (TIMES.exec(text)?.[1] ?? 'midnight').split(AND).map(readTime);
+  const words = (TIMES.exec(text)?.[1] ?? 'midnight').split(AND);
+  // In "2 and 5pm", the 2 could be am or pm.
+  if (words.some((word) => /[ap]m$/.test(word)) && words.some((word) => /^([1-9]|1[01])(:\d\d)?$/.test(word)))
+    return undefined;
+  const times = words.map(readTime);
   const day = text.replace(TIMES, '').trim();
   const date = /^(?:once )?(?:on )?(\d{4}-\d\d-\d\d)$/.exec(day)?.[1];
   if (date !== undefined)

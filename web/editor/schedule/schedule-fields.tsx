@@ -33,6 +33,7 @@ interface ScheduleFieldsProps {
 export function ScheduleFields({ showsParents, onParents }: ScheduleFieldsProps): ReactNode {
   const { document, zone = LOCAL_ZONE, change } = useContext(FormContext);
   const schedule = LINE.write(document['schedule']);
+  const ownZone = /^\s*(?:CRON_)?TZ=(\S+)/im.exec(schedule)?.[1];
   // An incomplete pattern is kept as its phrase, which the server rejects.
   const [entered, enter] = useEntered(
     { value: schedule, onChange: (value) => change('schedule', value) },
@@ -46,6 +47,7 @@ export function ScheduleFields({ showsParents, onParents }: ScheduleFieldsProps)
   const choose = (next: (typeof MODES)[number][0]): void => {
     if (next === mode) return;
     const earlier = leftModes.current.set(mode, document).get(next);
+    if (ownZone !== undefined) change('timezone', ownZone);
     if (next === 'after') change('schedule', '');
     else enter(initialPattern(next, pattern, zone));
     const changesParents = [mode, next].some((one) => one === 'after' || one === 'manual');
@@ -70,7 +72,7 @@ export function ScheduleFields({ showsParents, onParents }: ScheduleFieldsProps)
       <Choice label="Kind of schedule" values={MODES} value={mode} onChange={choose} />
       <div className="schedule-controls">
         {pattern !== undefined && <PatternControls pattern={pattern} onChange={enter} />}
-        <ZoneField />
+        <ZoneField scheduleZone={ownZone} />
       </div>
     </>
   );
@@ -92,15 +94,15 @@ function initialPattern(type: Pattern['type'], before: Pattern | undefined, zone
   }
 }
 
-function ZoneField(): ReactNode {
+function ZoneField({ scheduleZone }: { readonly scheduleZone: string | undefined }): ReactNode {
   const defaultZone = useSettings()?.default_zone ?? '';
   return (
-    <Field label="Time zone" path="timezone">
+    <Field label="Time zone" path="timezone" hint={scheduleZone && 'The time zone in the schedule takes precedence.'}>
       {({ attributes, value, onChange }) => (
         <Combobox
           attributes={attributes}
           text={LINE.write(value)}
-          placeholder={`${defaultZone} (cluster default)`}
+          placeholder={scheduleZone ? `${scheduleZone} (from the schedule)` : `${defaultZone} (cluster default)`}
           suggestions={suggest(ZONES, LINE.write(value))}
           onText={(text) => onChange(text || undefined)}
         />
