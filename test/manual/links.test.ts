@@ -15,6 +15,7 @@ import { JOB_FIELDS } from '../../src/jobs/job-fields.ts';
 import { type ManualTopic, manualPath } from '../../src/jobs/manual-links.ts';
 import { PROBLEM_SECTIONS, WARNING_SECTIONS, warningSection } from '../../src/jobs/manual-sections.ts';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
+import { adviseOnCommand } from '../../src/jobs/shell/advice.ts';
 import { PROBLEM_KINDS } from '../../src/messages/cluster-events.ts';
 import { commandTree } from '../helpers/command-tree.ts';
 import { projectRoot } from '../helpers/project-root.ts';
@@ -95,6 +96,8 @@ test("a job's warnings lead to the section about their subject", () => {
     [{ catchUp: 'all', concurrency: 'forbid' }, 'jobs#late-and-missed-runs'],
     [{ priority: 3 }, 'reference/job-fields#which-fields-apply-to-which-runs'],
     [{ executorConfig: { command: 'pg_dump shop | gzip >shop.gz', shell: 'true' } }, 'defaults#pipelines'],
+    [{ executorConfig: { command: 'dump; upload', shell: 'true' } }, 'defaults#pipelines'],
+    [{ executorConfig: { command: 'test -f new && upload', shell: 'true' } }, 'defaults#pipelines'],
     [{ retries: 5000 }, 'jobs#retries'],
     [{ executorConfig: { command: 'true', colour: 'red' } }, 'reference/executors'],
     [{ executorConfig: { command: 'true', cwd: '~/secret files' } }, 'jobs#shell-jobs'],
@@ -108,7 +111,7 @@ test("a job's warnings lead to the section about their subject", () => {
       executorConfig: { command: 'true' },
       ...changes,
     });
-    const { warnings } = checkJob(job, context);
+    const warnings = checkJob(job, context).warnings.concat(adviseOnCommand(job)?.warning ?? []);
     assert.deepEqual(warnings.map(warningSection), [section], JSON.stringify([changes, warnings]));
   }
 });

@@ -119,8 +119,7 @@ export function firstTasks(tasks: readonly WorkerTask[]): readonly WorkerTask[] 
   if (tasks.length === 1 || tasks.reduce((sum, task) => sum + bytesAtMost(task), 0) <= WORK_BYTES_MAX) return tasks;
   let bytes = 0;
   const past = tasks.findIndex((task, index) => {
-    // Escapes can double the input.
-    bytes += Buffer.byteLength(JSON.stringify({ ...task, input: '' })) + 2 * Buffer.byteLength(task.input);
+    bytes += Buffer.byteLength(JSON.stringify(task));
     return index > 0 && bytes > WORK_BYTES_MAX;
   });
   return past === -1 ? tasks : tasks.slice(0, past);

@@ -33,7 +33,7 @@ test('each executor has a label and labelled main options for the web UI form', 
 
   assert.deepEqual(Object.fromEntries(forms), {
     shell: 'Command: command=Command',
-    http: 'HTTP request: url=URL, method=Method, headers=Headers, body=Body, expectCode=Statuses that are a success, redirectToGet=A redirect may change the method to GET, timeout=Answered within',
+    http: 'HTTP request: url=URL, method=Method, headers=Headers, body=Body, expectCode=Statuses that are a success, redirectToGet=A redirect may change the method to GET, timeout=Request timeout',
     function: 'Function: module=Module, input=Input',
     worker: 'Worker: input=Input',
     container: 'Container: image=Image, command=Command, env=Variables, volumes=Volumes',
@@ -41,7 +41,7 @@ test('each executor has a label and labelled main options for the web UI form', 
     kubernetes: 'Kubernetes Job: image=Image, command=Command, namespace=Namespace',
     nats: 'NATS message: url=Server, subject=Subject, message=Message',
     rabbitmq: 'RabbitMQ message: url=Server, queue.name=Queue, message.body=Message',
-    kafka: 'Kafka message: brokerAddress=Brokers, topic=Topic, key=Key, message=Message',
+    kafka: 'Kafka message: brokerAddress=Brokers, topic=Topic, key=Message key, message=Message',
     grpc: 'gRPC call: url=Method, body=Request',
     gcppubsub: 'Google Pub/Sub message: project=Project, topic=Topic, data=Message in base64',
   });
