@@ -44,7 +44,7 @@ export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/unknown fields/, 'reference/job-fields'],
   [/has no effect on/, 'reference/job-fields#which-fields-apply-to-which-runs'],
   [/executor_config:/, 'reference/executors'],
-  [/pipefail|\b(a|its|the) pipe| hides |fails the run|nothing to do|was not checked/, 'defaults#pipelines'],
+  [/pipefail|\b(a|its|the) pipe| hides |fails the run|run fails if|was not checked/, 'defaults#pipelines'],
   [/\bsecrets?[ :]|not masked/, 'secrets#refer-to-a-secret'],
   [/executor_config\.mem/, 'reference/job-fields#memory'],
   [/expectCode|redirect|content.type/i, 'jobs#http-jobs'],
