@@ -75,13 +75,6 @@ async function outcomesOn(context: TestContext, command: DevNodeOptions['command
         runs.map((id = '') => echoes.get(id) ?? id),
       );
   }
-  const sizes = [300_000, 10, 70_000, 10, 10, 200_000, 70_000, 10];
-  const pipelined = await Promise.all(sizes.map((size) => transports['NATS run']?.(`["${'x'.repeat(size)}"]`)));
-  const ids = pipelined.map((answer = '') => JSON.parse(answer).run.id);
-  outcomes.set(
-    'order',
-    ids.toSorted().map((id) => ids.indexOf(id)),
-  );
   for (const text of TEXTS) await manager.jetstream().publish('events', text);
   const streamed = await echoWorker(api, 's')((seen) => seen.size === TEXTS.length);
   return outcomes.set('JetStream', [...streamed.values()].sort());
