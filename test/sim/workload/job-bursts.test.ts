@@ -9,7 +9,7 @@ test('simulated bursts reach the head start, held results, and an election durin
   slow: true,
 }, async () => {
   const paths = ['head starts', 'held results', 'deferrals', 'deferrals ended by an election'] as const;
-  const world = await healthyWorld(1, { burstJobs: 24, burstFaultShare: 1, outageMsMax: 2_000 });
+  const world = await healthyWorld(3, { burstJobs: 24, burstFaultShare: 1, outageMsMax: 2_000 });
   const bursts = new JobBursts(world, new Workload(world), new Faults(world));
   const unreached = (): readonly string[] => paths.filter((path) => bursts.counts[path] === undefined);
 
