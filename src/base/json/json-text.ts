@@ -24,7 +24,7 @@ export class JsonText {
     return this.#compact;
   }
 
-  /** What `JSON.stringify` returns for the parsed value. */
+  /** Equals `JSON.stringify` of the parsed value. */
   get canonical(): string {
     return this.#survivesParsing ? this.compact : JSON.stringify(this);
   }

@@ -1,4 +1,4 @@
-/** What can be said about a shell job without parsing its command. `jobs/shell/` has the checks that need the parser. */
+/** Shell job checks that do not parse the command. `jobs/shell/` has the checks that need the parser. */
 import type { Job } from '../job.ts';
 import { readVariables } from '../values/variables.ts';
 import { parseGoBool } from './option-reader.ts';

@@ -1,4 +1,4 @@
-/** What the exit status of a well-known program means. */
+/** Classifies well-known programs by the meaning of their exit status. */
 
 export type Role =
   /** Its failure is the job's failure. The role of every unknown program. */
