@@ -1,6 +1,15 @@
 // The mutation operators for mutation testing. Each mutation is a small edit to a built file that still parses.
 import { parseSync } from 'vite';
 
+/** The kinds of mutation that change a condition. */
+export const CONDITION_KINDS = [
+  'comparison reversed',
+  'boundary moved',
+  'and/or swapped',
+  'operand removed',
+  'branch skipped',
+  'condition negated',
+];
 const REVERSED = { '<': '>', '>': '<', '<=': '>=', '>=': '<=', '===': '!==', '!==': '===' };
 const MOVED = { '<': '<=', '<=': '<', '>': '>=', '>=': '>' };
 const OTHER_METHOD = { max: 'min', min: 'max', some: 'every', every: 'some' };
@@ -32,8 +41,8 @@ export function mutationsIn(code) {
   return { mutations, ignored };
 }
 
-/** Draws a seeded sample. Kinds are taken in round-robin order, so that the most frequent does not dominate. */
-export function choose(mutations, { count, seed }) {
+/** Draws a seeded sample. Unless it is uniform, kinds take turns, so that the most frequent does not dominate. */
+export function choose(mutations, { count, seed, isUniform = false }) {
   let state = seed;
   const random = () => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
@@ -46,7 +55,7 @@ export function choose(mutations, { count, seed }) {
     .map(({ mutation, order }) => {
       const turn = turns.get(mutation.kind) ?? 0;
       turns.set(mutation.kind, turn + 1);
-      return { mutation, order: turn + order };
+      return { mutation, order: isUniform ? order : turn + order };
     });
   return interleaved
     .sort((left, right) => left.order - right.order)

@@ -48,6 +48,11 @@ function run(script: string, ...args: readonly string[]) {
   return spawnSync(process.execPath, [join(folder, 'scripts', script), ...args], { encoding: 'utf8' });
 }
 
+function runMutants(...args: readonly string[]) {
+  const main = join(projectRoot(), 'dist/test/mutants/main.js');
+  return spawnSync(process.execPath, [main, ...args], { cwd: folder, encoding: 'utf8' });
+}
+
 test('the tests affected by a source file are listed, most direct importers first', () => {
   assert.equal(run('affected.mjs', 'src/limit.ts').stdout, 'limit\nfar\n');
   assert.equal(run('affected.mjs', 'src/main.ts').stdout, 'far\n');
@@ -56,7 +61,7 @@ test('the tests affected by a source file are listed, most direct importers firs
 test('surviving mutants are listed by line, logging is not mutated, and the build is left unchanged', () => {
   const built = readFileSync(join(folder, 'dist/src/limit.js'), 'utf8');
 
-  const { status, stdout } = run('mutants.mjs', 'src/limit.ts', '--jobs', '1');
+  const { status, stdout } = runMutants('src/limit.ts', '--jobs', '1');
 
   const [summary = '', list = ''] = stdout.split('\nSurvived:\n');
   assert.match(summary, /^1 of 3 mutants were killed/m);
@@ -70,8 +75,44 @@ test('surviving mutants are listed by line, logging is not mutated, and the buil
 });
 
 test('mutation testing rejects an unknown source file', () => {
-  const { status, stderr } = run('mutants.mjs', 'src/limits.ts');
+  const { status, stderr } = runMutants('src/limits.ts');
 
   assert.equal(status, 2);
   assert.match(stderr, /'src\/limits.ts' is not a source file/);
+});
+
+test('mutation testing rejects an unknown commit or bug, an invalid number, and an option of another mode', () => {
+  for (const [args, message] of [
+    ['--since typo', /--since is 'typo'; expected a commit/],
+    ['--planted typo', /unknown bug typo/],
+    ['--simulator --only typo', /no bug's name contains 'typo'/],
+    ['--simulator --jobs 0', /--jobs is '0'; expected a positive integer/],
+    ['--simulator --seed 2', /--seed does not apply to the simulator mode/],
+  ] as const) {
+    const { status, stderr } = runMutants(...args.split(' '));
+
+    assert.equal(status, 2, args);
+    assert.match(stderr, message);
+  }
+});
+
+test('the sample can be limited to the lines added since a commit, and to conditions', () => {
+  const git = (...args: string[]): string => execFileSync('git', args, { cwd: folder, encoding: 'utf8' }).trim();
+  const treeWithout = (text: RegExp): string => {
+    writeFileSync(join(folder, 'src/limit.ts'), PROJECT['src/limit.ts'].replace(text, ''));
+    git('add', 'src');
+    writeFileSync(join(folder, 'src/limit.ts'), PROJECT['src/limit.ts']);
+    return git('write-tree');
+  };
+  const list = (...args: string[]) =>
+    runMutants('--list', ...args)
+      .stdout.match(/\d+ {2}[^:]+/g)
+      ?.sort();
+  git('init', '--quiet');
+
+  assert.deepEqual(list('--since', treeWithout(/const MAX.*\n/)), ['3  constant changed']);
+  assert.deepEqual(list('--since', treeWithout(/const MAX(.*\n){3}/), '--conditions'), [
+    '5  boundary moved',
+    '5  comparison reversed',
+  ]);
 });

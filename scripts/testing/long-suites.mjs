@@ -192,9 +192,9 @@ const EXTENDED = {
     about: 'planted bugs that the simulator, the checkers, the tests of CI and chaos must catch',
     items: [
       ...testsOf('planted'),
-      program('simulator', 'node dist/test/sim/planted.js --jobs 2', { reads: ['test/sim'] }),
-      program('CI', 'node dist/test/planted/main.js', { reads: EVERYTHING }),
-      program('chaos', 'node dist/test/planted/main.js --chaos', { reads: EVERYTHING }),
+      program('simulator', 'node dist/test/mutants/main.js --simulator --jobs 2', { reads: ['test/sim'] }),
+      program('CI', 'node dist/test/mutants/main.js --planted', { reads: EVERYTHING }),
+      program('chaos', 'node dist/test/mutants/main.js --chaos', { reads: EVERYTHING }),
     ],
     debian: [...SYSTEM_TOOLS, ...CHAOS_TOOLS],
   },

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 const TOOLS = [
   ['sim', '../sim/main.js'],
-  ['sim:planted', '../sim/planted.js'],
+  ['test:mutants', '../mutants/main.js'],
   ['chaos', '../chaos/main.js'],
   ['bench', '../../bench/main.js'],
 ] as const;

@@ -1,7 +1,7 @@
 /** Copies of the built checkout with a planted bug. */
 import assert from 'node:assert/strict';
-import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { projectRoot } from './project-root.ts';
@@ -15,8 +15,10 @@ export interface SourceChange {
   readonly to: string;
 }
 
+type CopyFile = (from: string, to: string) => void;
+
 /** Node resolves symbolic links, so a module behind one would import the original code. */
-const HARD_LINKED = ['dist', 'scripts'];
+const COPIED = ['dist', 'scripts'];
 /** Downloads and released builds in `.build`. The rest, such as the test bundle, depends on the code. */
 const SHARED_CACHE = /^(released$|node-|nats-)/;
 
@@ -24,20 +26,7 @@ const SHARED_CACHE = /^(released$|node-|nats-)/;
 export async function buildMutant(...changes: readonly SourceChange[]): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'carillon-mutant-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-  await plantCheckout(folder, changes);
-  return join(folder, 'dist/src');
-}
-
-/** Fills a new or empty folder with a checkout that can run nodes and tests. Do not edit or build in it: its files are links. */
-export async function plantCheckout(folder: string, changes: readonly SourceChange[]): Promise<void> {
-  const root = projectRoot();
-  await mkdir(join(folder, '.build'), { recursive: true });
-  const caches = existsSync(join(root, '.build')) ? readdirSync(join(root, '.build')) : [];
-  const shared = caches.filter((name) => SHARED_CACHE.test(name)).map((name) => join('.build', name));
-  for (const name of [...readdirSync(root), ...shared]) {
-    if (HARD_LINKED.includes(name)) linkTree(join(root, name), join(folder, name));
-    else if (name !== '.build') await symlink(join(root, name), join(folder, name));
-  }
+  createCheckout(projectRoot(), folder, linkOrCopy);
   for (const change of changes) {
     const path = join(folder, 'dist/src', change.file);
     const code = applyChange(await readFile(path, 'utf8'), change);
@@ -45,6 +34,23 @@ export async function plantCheckout(folder: string, changes: readonly SourceChan
     await rm(path);
     await writeFile(path, code);
   }
+  return join(folder, 'dist/src');
+}
+
+/** Fills a new or empty folder with a checkout that can run nodes and tests. Do not build in it: most of its files are links. */
+export function createCheckout(root: string, folder: string, copyFile: CopyFile): void {
+  mkdirSync(join(folder, '.build'), { recursive: true });
+  const caches = existsSync(join(root, '.build')) ? readdirSync(join(root, '.build')) : [];
+  const shared = caches.filter((name) => SHARED_CACHE.test(name)).map((name) => join('.build', name));
+  for (const name of [...readdirSync(root), ...shared]) {
+    if (COPIED.includes(name)) copyTree(join(root, name), join(folder, name), copyFile);
+    else if (name !== '.build') symlinkSync(join(root, name), join(folder, name));
+  }
+}
+
+/** Creates a change in which `$` has no special meaning. */
+export function literalChange(file: string, from: string, to: string): SourceChange {
+  return { file, from, to: to.split('$').join('$$') };
 }
 
 export function applyChange(code: string, { file, from, to }: SourceChange): string {
@@ -56,12 +62,12 @@ export function applyChange(code: string, { file, from, to }: SourceChange): str
   return code.replace(from, to);
 }
 
-function linkTree(source: string, target: string): void {
+function copyTree(source: string, target: string, copyFile: CopyFile): void {
   mkdirSync(target);
   for (const entry of readdirSync(source, { withFileTypes: true })) {
     const [from, to] = [join(source, entry.name), join(target, entry.name)];
-    if (entry.isDirectory()) linkTree(from, to);
-    else if (!entry.name.endsWith('.map')) linkOrCopy(from, to);
+    if (entry.isDirectory()) copyTree(from, to, copyFile);
+    else if (!entry.name.endsWith('.map')) copyFile(from, to);
   }
 }
 
