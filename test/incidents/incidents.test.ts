@@ -300,3 +300,13 @@ test('a long backoff that skips scheduled times is a slow run', async () => {
 
   assert.deepEqual(scene.heard(), ['problem slow-run']);
 });
+
+test('the end of a problem says so if disabling the job has only hidden it', async () => {
+  const scene = await withoutWorker();
+  await scene.pass(2.5);
+
+  await scene.ok('POST /v1/jobs/work/toggle');
+  await scene.pass(5.5);
+
+  assert.equal(scene.sent.at(-1)?.message.reason, 'runs without a worker or node (the job is disabled)');
+});

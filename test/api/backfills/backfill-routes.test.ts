@@ -278,3 +278,13 @@ test("a check names the job's settings that shorten the period, and starts nothi
   assert.deepEqual(await check('2025-03-02 04:00', '2025-03-05 02:00'), { total: 2, warnings: [], refusal: null });
   assert.deepEqual(at(await get('/v1/backfills'), 'items'), []);
 });
+
+test("a backfill's idempotency key is refused for other times", async () => {
+  const { call } = await start();
+  const send = (time: string) => call('POST', BACKFILLS_URL, { times: [time] }, { 'idempotency-key': 'once' });
+  assert.ok((await send('2025-03-01')).status < 300);
+
+  const { status, json } = await send('2025-03-02');
+
+  assert.deepEqual([status, at(json, 'code')], [422, 'request-id-reused']);
+});

@@ -40,3 +40,24 @@ test('validating a job without saving it takes existing jobs into account', asyn
   assert.equal(at(withKnownParent.json, 'meaning'), 'after each success of tick');
   assert.deepEqual([orphan.status, at(orphan.json, 'errors.0.field')], [400, 'parent_job']);
 });
+
+test('a server that may be stale asks the leader to check the defaults of a job that specifies none', async (t) => {
+  const { call, backend } = setup();
+  const lookup = backend.jobs.lookup();
+  await call('POST', '/v1/jobs', JOB);
+  t.mock.method(backend.jobs, 'lookup', () => async (name: string) => ({ ...(await lookup(name)), mayBeStale: true }));
+
+  await call('POST', '/v1/jobs', JOB);
+  await call('PUT', '/v1/jobs', [
+    { ...JOB, name: 'listed' },
+    { ...JOB, name: 'explicit', defaults: 2026 },
+  ]);
+
+  const saved = backend.submissions.flatMap(({ intent }): readonly object[] =>
+    intent.type === 'put-jobs' ? intent.jobs : [intent],
+  );
+  assert.deepEqual(
+    saved.map((desired) => at(desired, 'assumesDefaults')),
+    [undefined, true, true, undefined],
+  );
+});

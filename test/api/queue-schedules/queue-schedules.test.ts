@@ -313,3 +313,14 @@ test('a schedule has no next time after the year 9999', async () => {
 
   assert.deepEqual([await get('', 'items.0.next'), await get('/why?key=a', 'next')], [null, null]);
 });
+
+test('the 2027 defaults add a DST rule only to a schedule that inherits from its queue', async () => {
+  const { put, get } = await setup({ defaults: 2027 });
+
+  await put([
+    { ...DAILY, inherit: false },
+    { ...DAILY, key: 'b' },
+  ]);
+
+  assert.deepEqual(pluck(await get('', 'items'), 'clock_change'), [undefined, { missing: 'next', repeated: 'once' }]);
+});

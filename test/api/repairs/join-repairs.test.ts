@@ -74,7 +74,7 @@ for (const path of [
   });
 
 /** The join has failed in the workflow run of `y`. */
-async function failedJoin(failed = 'd') {
+async function failedJoin(failed = 'd', failedRegion = 'eu') {
   const jobs = await setup({
     x: { schedule: '0 2 1 6 *', inputs: { region: { default: 'eu' } } },
     y: { schedule: '0 4 1 6 *' },
@@ -91,7 +91,7 @@ async function failedJoin(failed = 'd') {
       );
   };
   jobs.failing.add(failed);
-  await backfill('xy');
+  await backfill('xy', failedRegion);
   jobs.failing.clear();
   return { ...jobs, backfill };
 }
@@ -130,4 +130,26 @@ test('a failed join is in progress while the backfill of its last root runs', SL
 
   await cluster.runFor(25_000);
   assert.equal(runsOf('d').length, 2);
+});
+
+test('a backfill of the join itself repairs its failure only if all roots had their default inputs', SLOW, async () => {
+  for (const [region, stillOwed] of [
+    ['eu', []],
+    ['us', ['d']],
+  ] as const) {
+    const { post, owed } = await failedJoin('d', region);
+
+    await post('jobs/d/backfills', { times: ['2024-06-01T04:00:00+09:00'] });
+
+    assert.deepEqual(await owed(), stillOwed, region);
+  }
+});
+
+test('waiting for a failed run returns the state of its repair too', SLOW, async () => {
+  const { id, post, ok, runsOf } = await blockedDiamond();
+  await post(`workflows/${id}/retry`);
+
+  const response = await ok('GET', `/v1/runs/${runsOf('b')[0]?.id}?wait=1s`);
+
+  assert.equal(at(response, 'repair.state'), 'done');
 });

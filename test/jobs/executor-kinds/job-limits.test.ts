@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { configWithLimits } from '../../../src/jobs/executor-kinds/job-limits.ts';
+import { configWithLimits, smallerLimitWarnings } from '../../../src/jobs/executor-kinds/job-limits.ts';
 import { fullJob, type Job } from '../../../src/jobs/job.ts';
 
 const MINUTE = { timeoutMs: 60_000 };
@@ -23,4 +23,12 @@ test('the lower limit applies when both the job and its executor options set one
 
     assert.deepEqual(config, expected, `${executor} ${JSON.stringify(options)}`);
   }
+});
+
+test('a timeout gets a warning only if a smaller executor option overrides it', () => {
+  const warnings = (timeout: string) =>
+    smallerLimitWarnings(fullJob({ name: 'a', executor: 'shell', executorConfig: { timeout }, ...MINUTE }));
+
+  assert.match(warnings('5s').join(), /^timeout 1m has no effect/);
+  assert.deepEqual([...warnings('1m'), ...warnings('5m')], []);
 });

@@ -44,3 +44,10 @@ test('the failure cause of a command is its exit code plus the output line that 
 test('the failure cause of a missed run is the reason why it was missed', () => {
   assert.equal(failureCause({ state: 'missed', reason: 'no-target' }, undefined).error, 'missed: no-target');
 });
+
+test('a missing command is the failure cause only with exit code 127', () => {
+  const outputTail = 'sh: 1: jq: not found\nError: the disk is full\n';
+
+  assert.equal(errorOf({ exitCode: 127, outputTail }), 'exit code 127: jq was not found');
+  assert.equal(errorOf({ outputTail }), 'exit code 3: Error: the disk is full');
+});

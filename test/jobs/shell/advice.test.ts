@@ -138,3 +138,28 @@ test('a listed success code that would skip later commands gets a warning', () =
 test('expected failure: a success code listed for grep hides the failure of its producer without a warning', () => {
   assert.equal(advise('dump | grep a', { success_exit_codes: '1' }), undefined);
 });
+
+test('a correction reaches into wrapped scripts, and never skips a restart or loses a failure', () => {
+  const recalled = `&& (exit \${failed:-0})`;
+  for (const [command, suggested] of [
+    ['ssh host "a | b"', `ssh host "bash -o pipefail -c 'a | b'"`],
+    ['flock f -c "a | b"', `flock f -c "bash -o pipefail -c 'a | b'"`],
+    ['sh -c "a; b"', "sh -c 'set -e; a; b'"],
+    ['sh -c "a"; b', 'set -e; sh -c "a"; b'],
+    ['app stop; (a; b); app start', `app stop || failed=$?; (a || exit; b) || failed=$?; app start ${recalled}`],
+    ['app stop; a; app start && exit 0', undefined],
+    ['app stop; a; app start; test -f x && exit 0; b', undefined],
+  ] as const)
+    assert.equal(advise(command, {}, 2026)?.suggested, suggested, command);
+});
+
+test('with pipefail, a reader that stops early gets a warning, unless its input comes from echo', () => {
+  const isWarned = (command: string): boolean => advise(command, { pipefail: 'true' }, 2026) !== undefined;
+
+  assert.deepEqual(['a | grep -q x', 'a | head', 'echo a | head', 'printf a | head'].map(isWarned), [
+    true,
+    true,
+    false,
+    false,
+  ]);
+});

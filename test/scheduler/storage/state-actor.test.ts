@@ -326,3 +326,13 @@ test('a snapshot install, or too many changed jobs, is reported as a change to a
   assert.equal(joinChanges(manyChanges(0), manyChanges(0)).jobs.length, CHANGED_JOBS_MAX);
   assert.equal(joinChanges(manyChanges(0), manyChanges(1)).jobs, 'all');
 });
+
+test('a job with a NATS subject is flushed immediately, so that servers subscribe without delay', () => {
+  const server = leadingServer();
+  put(server, { name: 'first' });
+
+  put(server, { name: 'listener', natsSubjects: ['orders.created'] });
+  server.advance(0);
+
+  assert.equal(server.storedIndex, server.machine.state.meta.appliedIndex);
+});

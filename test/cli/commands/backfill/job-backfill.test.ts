@@ -1,6 +1,7 @@
 /** `job backfill` runs a job for past scheduled times. `stretches` are ranges of consecutive missed times. */
 import assert from 'node:assert/strict';
 import { CodedError } from '../../../../src/base/errors.ts';
+import { NOT_MISSING } from '../../../../src/jobs/runs/work-state.ts';
 import { jobView, NOW_MS } from '../../../api/fake-backend.ts';
 import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
@@ -288,4 +289,20 @@ test('`job backfill --input` gives every run the input, and a mistyped one runs 
     ({ intent }) => intent.type === 'run-job' && intent.change?.inputValues?.['CITY'],
   );
   assert.deepEqual(cities, ['Oslo', 'Oslo', 'Oslo']);
+});
+
+test('`job backfill --missing` skips a time that is no longer missing, and fails on any other refusal', async (t) => {
+  for (const [message, isSkipped] of [
+    [NOT_MISSING, true],
+    ['the job is quarantined', false],
+  ] as const) {
+    const { cli, backend } = await setup();
+    backend.missedTimes.set('a', missedTimesAt(['12:04']));
+    t.mock.method(backend, 'submit', () => Promise.reject(new CodedError('conflict', message)));
+
+    const { code, error } = await cli(['job', 'backfill', 'a', '--from', '2026-11-25T12:01Z', '--missing']);
+
+    assert.equal(code === 0, isSkipped, error);
+    assert.match(error, isSkipped ? /skipped/ : /the job is quarantined/);
+  }
 });

@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { FalseFuture } from '../../../../src/scheduler/rewind/false-future.ts';
 import { rewindRun } from '../../../../src/scheduler/rewind/rewind-runs.ts';
-import { findBackfill } from '../../../../src/scheduler/state/model/backfill-lookup.ts';
-import { workOfRun, workOfTime } from '../../../../src/scheduler/state/model/owed-work.ts';
+import { locateTime } from '../../../../src/scheduler/state/history/fires.ts';
+import { findBackfill, pendingPosition } from '../../../../src/scheduler/state/model/backfill-lookup.ts';
+import { successorOfWorkflow, workOfRun, workOfTime } from '../../../../src/scheduler/state/model/owed-work.ts';
 import { newestMiss } from '../../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../../../src/scheduler/state/model/run-lookup.ts';
@@ -378,4 +379,39 @@ test('a bulk retry that finds the root done searches for no repairs of the other
   assert.equal(result.type === 'workflow' && result.repeats?.state, 'done');
   const reads = get.mock.calls.filter(({ arguments: [key] }) => key === keys.workflow(workflow)).length;
   assert.ok(reads < children.length, `${reads} reads`);
+});
+
+test('the first time of a backfill is pending until it starts', () => {
+  const { machine, submit } = setup();
+  const times = [TIME - 2 * DAY_MS, TIME - DAY_MS];
+  const result = submit({ ...BACKFILL, times });
+  const row = findBackfill(machine.state, result.type === 'backfill' ? result.backfill : '') ?? assert.fail();
+  const positions = (started: number) => times.map((atMs) => pendingPosition(machine.state, { ...row, started }, atMs));
+
+  assert.deepEqual(positions(0), [0, 1]);
+  assert.deepEqual(positions(1), [undefined, 1]);
+});
+
+test('a time is not located in a range of the schedule history that is gone', () => {
+  const { machine, uid } = setup();
+  const locate = (atMs: number) =>
+    locateTime(machine.state, uid('a'), atMs, { firstMs: atMs, count: 1, before: null, after: null });
+
+  assert.equal(locate(TIME)?.fire.firstMs, TIME);
+  assert.equal(locate(TIME - DAY_MS), undefined);
+});
+
+test('a failed workflow run stays repaired after retention has removed its backfill', () => {
+  const { machine, end, backfill, start, workflow } = setup({ keepRuns: 1, keepResults: 0 }, { b: 'a' });
+  end('a', 'failed');
+  backfill();
+  const repair = end('a');
+  end('b');
+
+  start('a');
+  end('a');
+  end('b');
+
+  assert.equal(machine.run(repair.id), undefined);
+  assert.equal(successorOfWorkflow(machine.state, workflow, 'a')?.state, 'done');
 });
