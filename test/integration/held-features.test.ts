@@ -69,14 +69,13 @@ for (let level = FORMAT_2_LEVEL; level <= KNOWN_LEVEL; level += 1) {
       }
     });
 
-    if (level === levelOf('schedule-backfills') - 1)
-      await t.test('a backfill runs the times of jobs, and warns about those of queue schedules', () => backfill(node));
     if (level === levelOf('stream-ranges') - 1)
       await t.test('previews name the hold, and apply names it once', () => preview(node));
   });
 }
 
-async function backfill(node: HeldNode): Promise<void> {
+test('with the level held, a backfill runs the times of jobs, and warns about those of queue schedules', async (t) => {
+  const node = await startHeldNode(t, levelOf('schedule-backfills') - 1);
   await node.call('PUT', '/v1/queues/mail', { body: { on_pause: null } });
   await node.cli('job', 'pause', '--all');
   await node.cli('job', 'put', '--name', 'tick', '--schedule', '* * * * * *', '--command', 'true');
@@ -91,10 +90,10 @@ async function backfill(node: HeldNode): Promise<void> {
   const [all, named] = [await node.cli(...command, '--all'), await node.cli(...command, 'mail')];
   const keyed = await node.cli(...command, 'mail', '--key', 'tick');
 
-  assert.deepEqual([all.code, named.code, keyed.code], [0, 0, 125]);
+  assert.deepEqual([all.code, named.code, keyed.code], [0, 0, 125], all.error + named.error);
   for (const { error } of [all, named, keyed]) assert.match(error, HOLD);
   assert.match(all.out, /^\{"job":"tick","succeeded":[1-9]\d*,"failed":0,"left":0\}\n$/);
-}
+});
 
 async function preview(node: HeldNode): Promise<void> {
   const body = JSON.stringify({ name: 'files', command: 'true', nats_subjects: ['files'], nats_encoding: 'base64' });
