@@ -16,6 +16,8 @@ const REQUEST_ID_BYTES_MAX = 255;
 interface SubmitOptions {
   /** Request data beyond the operation and job. It is hashed, and a retry with the same request ID must match. */
   readonly body?: Uint8Array | string;
+  /** Instead of a large `body`, which would stay in memory until the response. */
+  readonly bodyHash?: string;
   /** See `Submission`. */
   readonly callerKey?: string | undefined;
   readonly waitMs?: number | undefined;
@@ -28,10 +30,10 @@ export async function submit(
   context: ApiContext,
   request: Pick<ApiRequest, 'requestId' | 'by'>,
   intent: Intent,
-  { body = '', waitMs, again, callerKey }: SubmitOptions = {},
+  { body = '', bodyHash = sha256Hex(body), waitMs, again, callerKey }: SubmitOptions = {},
 ): Promise<Submitted> {
   const requestId = requestIdOf(context, request);
-  const submission: Writable<Submission> = { requestId, bodyHash: sha256Hex(body), intent };
+  const submission: Writable<Submission> = { requestId, bodyHash, intent };
   if (request.by !== undefined) submission.by = request.by;
   if (callerKey !== undefined) submission.callerKey = callerKey;
   if (again !== undefined) submission.again = again;

@@ -229,9 +229,8 @@ async function sendPart(
   if (isLookup) intent.isLookup = true;
   if (first) intent.followUp = { ...first.wanted, invalidRuns: answers.filter((one) => one !== null).length };
   const own = { by: request.by, requestId: number === 0 ? requestId : sha256Hex(`${requestId} part ${number}`) };
-  // Hash the runs as written: a time of day would resolve differently on a retry.
-  const body = `[${places.map((index) => canonicalText(withoutTrace(given[index] ?? null))).join()}]${first?.text ?? ''}`;
-  const result = expectResult(await submit(context, own, intent, { body, callerKey: request.requestId }), 'runs');
+  const bodyHash = hashOfPart(given, places, first);
+  const result = expectResult(await submit(context, own, intent, { bodyHash, callerKey: request.requestId }), 'runs');
   for (const [index, outcome] of result.runs.entries()) {
     const place = places[index] as number;
     order.record(valid.get(place) ?? {}, outcome);
@@ -240,6 +239,12 @@ async function sendPart(
     answers[place] = id === undefined ? writeOutcome(outcome) : { id };
   }
   return result.batch;
+}
+
+/** Hashes the runs as written: a time of day would resolve differently on a retry. */
+function hashOfPart(given: readonly Json[], places: Part, followUp: WrittenFollowUp | undefined): string {
+  const texts = places.map((place) => canonicalText(withoutTrace(given[place] ?? null)));
+  return sha256Hex(`[${texts.join()}]${followUp?.text ?? ''}`);
 }
 
 function opaquePayload(run: Json | undefined): JsonText | undefined {

@@ -23,7 +23,7 @@ export function withInput(config: Config, input: Json, text: string): Config {
 /** Returns `input` as JSON. Ignores a stored text that no longer matches because an older client changed the value. */
 export function inputText(input: Json, written: Json | undefined): string {
   const text = JSON.stringify(input);
-  if (typeof written !== 'string') return text;
+  if (typeof written !== 'string' || written === '') return text;
   try {
     return JSON.stringify(JSON.parse(written)) === text ? written : text;
   } catch {
