@@ -1,7 +1,10 @@
 /** Starts, supervises and stops a worker thread that runs its own actor system. */
+
 import { setFlagsFromString } from 'node:v8';
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads';
 import { CodedError } from '../base/errors.ts';
+import { HEAP_GROWTH_PERCENT } from '../base/process/heap-growth.ts';
+import { systemHeap } from '../base/process/system-v8.ts';
 import { describeError } from './ask.ts';
 import { ThreadControl } from './comlink-control.ts';
 import type { ActorSystem } from './system.ts';
@@ -14,8 +17,6 @@ const STOP_DEADLINE_MS = 30_000;
 const EXIT_GRACE_MS = 5_000;
 /** Limits V8's young generation. Node 24 would otherwise let more than 130 MB of short-lived garbage accumulate. */
 const YOUNG_GENERATION_MIB = 8;
-/** Collect the old generation when it has grown by half. V8 would otherwise let it grow fourfold. */
-const OLD_GENERATION_GROWTH_PERCENT = 50;
 
 export interface WorkerThreadOptions<Config> {
   /** The thread's name, which prefixes its actors' addresses. */
@@ -48,7 +49,7 @@ export function startThreadWorker({
   const link = new MessageChannel();
   const control = new MessageChannel();
   const data: ThreadData = { thread: name, peer, linkPort: link.port2, controlPort: control.port2 };
-  setFlagsFromString(`--heap-growing-percent=${OLD_GENERATION_GROWTH_PERCENT}`);
+  systemHeap.setGrowth(HEAP_GROWTH_PERCENT);
   // A small young generation is collected in 1 or 2 ms, so waking V8's helper threads costs more than it saves.
   setFlagsFromString('--no-parallel-scavenge');
   // Otherwise full collections drop the shapes of short-lived objects, and with them the optimised code that uses them.

@@ -5,7 +5,9 @@ import type { BackendMessage } from '../api/state/change-feed.ts';
 import { logHelperFailures, queueLookups } from '../base/dns/system-resolver.ts';
 import { createPinoLog, type LogLevel, setLogLevel } from '../base/log/pino-log.ts';
 import { createPromMetrics } from '../base/metrics/prom-metrics.ts';
-import { reportLoopDelay } from '../base/system-clock.ts';
+import { HeapGrowth } from '../base/process/heap-growth.ts';
+import { systemHeap } from '../base/process/system-v8.ts';
+import { reportLoopDelay, SystemClock } from '../base/system-clock.ts';
 import type { NatsSteering } from '../cluster/nats/nats-endpoint.ts';
 import { SecretBox } from '../cluster/secret-box.ts';
 import { openZones } from '../jobs/schedule/time/system-zones.ts';
@@ -30,7 +32,9 @@ serveThread<ConsensusThreadConfig>({
   metrics,
   async start({ self, timing, minFreeBytes, directory, nats }, system, link) {
     logHelperFailures(system.log);
-    disk = await openSystemDisk(directory, { lock: 'shared', log: system.log });
+    const growth = new HeapGrowth(new SystemClock({ unref: true }), systemHeap);
+    const onAppend = (bytes: number): void => growth.onLogWrite(bytes);
+    disk = await openSystemDisk(directory, { lock: 'shared', log: system.log, onAppend });
     // Actor names are public: they are values of the `actor` label, and part of StatsD names.
     system.spawn<MetricsMessage, string>({
       name: 'metrics',

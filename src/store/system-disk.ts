@@ -13,11 +13,11 @@ import { codeOf, corruptionError, openError } from './open-error.ts';
 import type { Journal, Storage } from './storage.ts';
 import { releaseReserveToCompact } from './system-disk-reserve.ts';
 import { SystemDiskSpace } from './system-disk-space.ts';
-import { openSystemJournal } from './system-journal.ts';
+import { openSystemJournal, type SystemJournalOptions } from './system-journal.ts';
 import { type SystemLock, takeLock } from './system-lock.ts';
 import { syncDirectory } from './system-sync.ts';
 
-export interface SystemDiskOptions {
+export interface SystemDiskOptions extends SystemJournalOptions {
   /** `take` (default), or `shared` for a second thread of a process that already holds the lock. */
   readonly lock?: 'take' | 'shared';
   /** For warnings about background compaction. */
@@ -25,12 +25,12 @@ export interface SystemDiskOptions {
 }
 
 /** Opens or creates a data directory and locks it. Throws `directory-unusable` or, if transient, `storage-failed`. */
-export async function openSystemDisk(directory: string, { lock = 'take', log }: SystemDiskOptions = {}): Promise<Disk> {
+export async function openSystemDisk(directory: string, options: SystemDiskOptions = {}): Promise<Disk> {
   const path = resolve(directory);
   try {
     const firstMade = await makeDirectory(path);
     if (firstMade !== undefined) await syncDirectory(dirname(firstMade));
-    if (lock === 'shared') return new SystemDisk(path, undefined, log);
+    if (options.lock === 'shared') return new SystemDisk(path, undefined, options);
     const taken = await takeLock(join(path, 'lock'), path);
     try {
       await rotateStartMarker(path);
@@ -38,7 +38,7 @@ export async function openSystemDisk(directory: string, { lock = 'take', log }: 
       await taken.release();
       throw error;
     }
-    return new SystemDisk(path, taken, log);
+    return new SystemDisk(path, taken, options);
   } catch (error) {
     if (error instanceof CodedError) throw error;
     throw openError(`cannot use the data directory ${path}`, error);
@@ -66,17 +66,17 @@ async function makeDirectory(path: string): Promise<string | undefined> {
 class SystemDisk implements Disk {
   readonly label: string;
   readonly #lock: SystemLock | undefined;
-  readonly #log: Log | undefined;
+  readonly #options: SystemDiskOptions;
   readonly #space: SystemDiskSpace;
   readonly #opened: Pick<Storage, 'close'>[] = [];
   /** Serialises file replacements, so that the last call wins. */
   #replacing: Promise<void> = Promise.resolve();
   #isClosed = false;
 
-  constructor(path: string, lock: SystemLock | undefined, log: Log | undefined) {
+  constructor(path: string, lock: SystemLock | undefined, options: SystemDiskOptions) {
     this.label = path;
     this.#lock = lock;
-    this.#log = log;
+    this.#options = options;
     this.#space = new SystemDiskSpace(path);
   }
 
@@ -88,8 +88,8 @@ class SystemDisk implements Disk {
     await checkManifest(path);
     const storage = await openLevelStorage(path, memoryBytes, {
       freeBytes: async () => (await this.room()).freeBytes,
-      onNoSpace: (garbageBytes) => releaseReserveToCompact(this.label, garbageBytes, this.#log),
-      log: this.#log,
+      onNoSpace: (garbageBytes) => releaseReserveToCompact(this.label, garbageBytes, this.#options.log),
+      log: this.#options.log,
     });
     this.#opened.push(storage);
     // The store's directory may be new. Without this sync, a power loss could remove it with all its synced batches.
@@ -106,7 +106,7 @@ class SystemDisk implements Disk {
         `${path} was written by an earlier build, in a format that this one cannot read: ${remedy}`,
       );
     }
-    const journal = await openSystemJournal(`${path}${JOURNAL_SUFFIX}`);
+    const journal = await openSystemJournal(`${path}${JOURNAL_SUFFIX}`, this.#options);
     this.#opened.push(journal);
     await syncDirectory(this.label);
     return journal;

@@ -24,6 +24,7 @@ import { syncDirectory } from './system-sync.ts';
 export interface SystemJournalOptions {
   /** The size at which a new segment is started. Default 16 MiB. */
   readonly segmentBytes?: number;
+  readonly onAppend?: (bytes: number) => void;
 }
 
 /** Opens or creates the journal in `directory`, which must not be open already. */
@@ -36,7 +37,7 @@ export async function openSystemJournal(directory: string, options: SystemJourna
     const replay = new SegmentReplay((number) => segmentPath(path, number));
     const sizes = await readSegments(path, replay);
     const segments = await openSegments(path, replay, sizes);
-    return new SystemJournal(path, options.segmentBytes ?? SEGMENT_BYTES, replay, segments);
+    return new SystemJournal(path, options, replay, segments);
   } catch (error) {
     OPEN.delete(path);
     if (error instanceof CodedError) throw error;
@@ -95,6 +96,7 @@ async function openSegments(
 class SystemJournal extends GroupCommit implements Journal {
   damage: readonly JournalDamage[];
   readonly #segmentBytes: number;
+  readonly #onAppend: SystemJournalOptions['onAppend'];
   readonly #index: SegmentIndex;
   /** In ascending order; writes go to the last. */
   readonly #segments: SystemSegment[];
@@ -103,9 +105,10 @@ class SystemJournal extends GroupCommit implements Journal {
   /** Dropped segments are freed one at a time, and commits do not wait for that. */
   #freed = Promise.resolve();
 
-  constructor(directory: string, segmentBytes: number, replay: SegmentReplay, segments: SystemSegment[]) {
+  constructor(directory: string, options: SystemJournalOptions, replay: SegmentReplay, segments: SystemSegment[]) {
     super(directory);
-    this.#segmentBytes = segmentBytes;
+    this.#segmentBytes = options.segmentBytes ?? SEGMENT_BYTES;
+    this.#onAppend = options.onAppend;
     this.damage = replay.damage;
     this.#index = replay.index;
     this.#segments = segments;
@@ -156,6 +159,7 @@ class SystemJournal extends GroupCommit implements Journal {
     const { bytes, headerCrc } = encodeRecord(this.#sequence, this.#headerCrc, operations);
     const start = target.size;
     await target.append(bytes);
+    this.#onAppend?.(target.size - start);
     this.#sequence += 1;
     this.#headerCrc = headerCrc;
     this.#index.apply(target.number, start, operations);
