@@ -135,10 +135,20 @@ async function replayRequest(
     if (await mayDelete(later, job.name, [span.lastIndex, later.lastIndex], options))
       found = await replayBeforeDeletion(later, target, job, options);
   }
-  if (found !== undefined) return found;
+  if (found !== undefined) return requireUnbroken(found, target);
   const latest = job.liveUid === undefined ? undefined : await replay(span, target, options);
   if (latest?.state.has(keys.name(job.name))) return { ...latest, reachesDeletion: false };
   throw new CodedError('not-found', `timeline ${span.timeline.id} of the archive has no job '${job.name}'`);
+}
+
+/** As with a lag, the runs after an unreadable segment would be lost for good, although the fault may be temporary. */
+function requireUnbroken(found: BeforeDeletion, { untilIndex, untilMs }: ReplayTarget): BeforeDeletion {
+  const { appliedIndex, loggedMs } = found.state.meta;
+  if (found.problem === undefined || appliedIndex === untilIndex || loggedMs === untilMs) return found;
+  throw new CodedError(
+    'invalid',
+    `the archive cannot be read past ${formatTime(loggedMs)}, before the deletion: try again when it is repaired, or give up the later runs with --as-of entry:${appliedIndex}`,
+  );
 }
 
 function readTarget(asOf: string | undefined): ReplayTarget {

@@ -1,0 +1,62 @@
+/** Archive files that are damaged or removed after their upload. */
+import assert from 'node:assert/strict';
+import { rmSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+import { openBackup } from '../../../src/backup/backup-file.ts';
+import { openBackupArgument } from '../../../src/cli/commands/backup/backup-argument.ts';
+import { writeInstant } from '../../../src/jobs/schedule/time/instant.ts';
+import { test } from '../../helpers/slow.ts';
+import { ArchivedCluster } from './archived-cluster.ts';
+
+const SLOW = { slow: true };
+const REVIEW_TICKS = 25;
+const SILENT = { note: () => {}, warn: () => {} };
+
+test('a single-job restore gives up the runs after a damaged segment only on request', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  const readable = await archived.ship();
+  await archived.ship();
+  truncateSync(archived.files('log').at(-1) ?? '', 50);
+  const deleted = await archived.call('DELETE', 'jobs/mail');
+  await archived.tick();
+  t.mock.method(Date, 'now', () => archived.cluster.nowMs);
+  const restoredIndex = async (asOf?: string): Promise<number> => {
+    const { file } = await openBackupArgument(archived.folder, { beforeDeletionOf: { name: 'mail' }, asOf }, SILENT);
+    return (await openBackup(file)).head.index;
+  };
+  const remedy = `entry:${readable.index}`;
+
+  for (const asOf of [undefined, writeInstant(deleted.loggedMs)])
+    await assert.rejects(restoredIndex(asOf), new RegExp(`give up the later runs with --as-of ${remedy}$`));
+  for (const asOf of [remedy, writeInstant(readable.loggedMs)]) assert.equal(await restoredIndex(asOf), readable.index);
+});
+
+for (const [kind, fault, damage] of [
+  ['log', 'a truncated segment', truncateSync],
+  ['log', 'a segment that vanishes after its first check', rmSync],
+  ['base', 'a truncated base backup', truncateSync],
+] as const)
+  test(`expected failure: the leader neither reports nor replaces ${fault}`, SLOW, async (t) => {
+    const archived = await ArchivedCluster.start(t);
+    await archived.ship();
+    await archived.tick(REVIEW_TICKS);
+
+    damage(archived.files(kind).at(-1) ?? '');
+    await archived.ship();
+    await archived.tick(REVIEW_TICKS);
+
+    assert.equal(archived.archiver.problem, null);
+    await assert.rejects(archived.replayed(), { code: 'invalid' });
+  });
+
+test('expected failure: after its log is deleted, an idle archive replays to an old state', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  const last = await archived.ship();
+  await archived.tick(REVIEW_TICKS);
+
+  rmSync(join(archived.files('log')[0] ?? assert.fail(), '..'), { recursive: true });
+  await archived.tick(REVIEW_TICKS);
+
+  assert.equal(archived.archiver.problem, null);
+  assert.ok((await archived.replayed()).index < last.index);
+});
