@@ -181,6 +181,14 @@ for (const body of ['[1]', 'null', 'now=1', '{"command": ']) {
   });
 }
 
+test('expected failure: a syntax error in the payload starts the run at once, without its payload', async () => {
+  const { call, backend } = setupJob();
+
+  await call('POST', '/v1/jobs/a/run', '{"delay": "3d", "payload": {"total": NaN}}');
+
+  assert.deepEqual(backend.submissions[0]?.intent, { type: 'run-job', name: 'a' });
+});
+
 test('`exec` rejects a JSON body that is not an object', async () => {
   const { call, backend } = setupJob();
 

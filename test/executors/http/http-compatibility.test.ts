@@ -217,3 +217,11 @@ test("TLS verifies the URL's host name against the system's CAs, and picks up an
   assert.match(textOf(before), /certificate/);
   assert.deepEqual([textOf(after), textOf(withPinnedCertificate)], ['hello', 'hello']);
 });
+
+test("expected failure: an unescaped % in the URL's password fails every run", async () => {
+  rawResponse = 'HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n';
+
+  const ending = await call({ url: base.replace('//', '//ann:100%sure@') });
+
+  assert.match(textOf(ending), /URI malformed/);
+});
