@@ -16,7 +16,7 @@ const REQUEST_ID_BYTES_MAX = 255;
 interface SubmitOptions {
   /** Request data beyond the operation and job. It is hashed, and a retry with the same request ID must match. */
   readonly body?: Uint8Array | string;
-  /** Instead of a large `body`, which would stay in memory until the response. */
+  /** The SHA-256 of `body`. Avoids keeping a large body in memory until the response. */
   readonly bodyHash?: string;
   /** See `Submission`. */
   readonly callerKey?: string | undefined;
