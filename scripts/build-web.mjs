@@ -1,17 +1,18 @@
 // Builds the web UI into web/dist, if its sources or dependencies have changed.
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const OUTPUT = 'web/dist';
-/** A digest of the built sources. It is written last, so an interrupted build leaves none. */
+/** A digest, followed by the files that the UI imports from `src`. It is written last, so an interrupted build leaves none. */
 const STAMP = `${OUTPUT}/built`;
 const SETTINGS = ['package-lock.json', 'scripts/build-web.mjs'];
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const sources = digestSources();
-if (existsSync(STAMP) && readFileSync(STAMP, 'utf8') === sources) process.exit(0);
+const ownDigest = digest([...ownFiles(), ...SETTINGS]);
+const [builtDigest, ...builtImports] = existsSync(STAMP) ? readFileSync(STAMP, 'utf8').split('\n') : [];
+if (builtDigest === ownDigest + digest(builtImports)) process.exit(0);
 if (!existsSync('node_modules/vite')) {
   console.error('skipping the web UI: run `npm ci` to install its build tools');
   process.exit(0);
@@ -19,7 +20,19 @@ if (!existsSync('node_modules/vite')) {
 const { build } = await import('vite');
 // The folder also holds the manual, which has its own build.
 for (const path of [STAMP, `${OUTPUT}/assets`]) rmSync(path, { recursive: true, force: true });
+// Keeps what was read, so that an edit during the build causes another build.
+const imports = new Map();
+const recordImports = {
+  name: 'record-imports',
+  load(id) {
+    const file = relative('.', id);
+    if (!/^src[\\/]/.test(file)) return null;
+    imports.set(file, readFileSync(file, 'utf8'));
+    return imports.get(file);
+  },
+};
 await build({
+  plugins: [recordImports],
   root: 'web',
   configFile: false,
   logLevel: 'warn',
@@ -42,15 +55,16 @@ await build({
     },
   },
 });
-writeFileSync(STAMP, sources);
+const imported = [...imports.keys()];
+writeFileSync(STAMP, [ownDigest + digest(imported, (file) => imports.get(file)), ...imported].join('\n'));
 
-function digestSources() {
+function ownFiles() {
+  const entries = readdirSync('web', { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  return entries.map((entry) => join(entry.parentPath, entry.name)).filter((file) => !file.startsWith(OUTPUT));
+}
+
+function digest(files, read = (file) => (existsSync(file) ? readFileSync(file) : '')) {
   const hash = createHash('sha256');
-  // The UI imports job field definitions and response types from `src`.
-  const entries = ['web', 'src/jobs', 'src/base', 'src/api'].flatMap((folder) =>
-    readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile()),
-  );
-  const files = entries.map((entry) => join(entry.parentPath, entry.name)).filter((file) => !file.startsWith(OUTPUT));
-  for (const file of [...files.sort(), ...SETTINGS]) hash.update(`${file}\n`).update(readFileSync(file));
+  for (const file of files.toSorted()) hash.update(`${file}\n`).update(read(file));
   return hash.digest('hex');
 }

@@ -1,26 +1,26 @@
-// Compiles the sources into dist/, unless it is up to date. That is decided by content, because file times mislead after a
+// Compiles the sources that have changed into dist/. Changes are detected by content, because file times mislead after a
 // checkout or under a wrong clock. Types are checked by `npm run check`, not here: that takes several times as long.
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { ARCHIVE, MANIFEST, UNPACKED, unpackFrozenServer } from './frozen-server.mjs';
 
-/** From `web`, only the files that tests import are compiled. `build-web.mjs` builds the UI itself. */
+/** `web` is compiled for the tests that import it. `build-web.mjs` builds the UI itself. */
 const SOURCES = ['src', 'test', 'bench', 'examples', 'web'];
-/** The source and the tests. */
-const PROJECT = 'test/tsconfig.json';
+/** A temporary project that lists the files to compile. */
+const PROJECT = 'dist/changed.json';
 /** Emits the type declarations of the package's exports. */
 const TYPES = 'src/client/tsconfig.json';
 /** An optional native helper that starts shell jobs cheaply. It is built for the host platform. */
 const STARTER = 'src/executors/shell/starter.c';
-/** Other inputs that affect the output. */
-const SETTINGS = [PROJECT, TYPES, STARTER, 'tsconfig.json', 'package.json', 'package-lock.json', 'scripts/build.mjs'];
+/** Other inputs. After a change to one of them, everything is compiled again. */
+const SETTINGS = [TYPES, STARTER, 'tsconfig.json', 'package.json', 'package-lock.json', 'scripts/build.mjs'];
 const FROZEN = [ARCHIVE, MANIFEST];
-/** Digests of the sources and the output. It is written last, so an interrupted build leaves no matching stamp. */
+/** The digest of the output, then a line per input. It is written last, so an interrupted build leaves no matching stamp. */
 const STAMP = 'dist/built';
-/** The compiler's cache for incremental builds. */
+/** The compiler's cache for the declarations. */
 const BUILD_INFO = 'dist/memory.tsbuildinfo';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
@@ -28,29 +28,49 @@ process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const webBuild = existsSync('web') ? run('scripts/build-web.mjs') : [0];
 const manualBuild = existsSync('web') && existsSync('docs') ? run('scripts/build-manual.mjs') : [0];
 const pagesStatus = Promise.all([webBuild, manualBuild]).then(([[web], [manual]]) => (web ?? 1) || (manual ?? 1));
-const sources = digestSources();
-const [builtSourcesDigest, output] = existsSync(STAMP) ? readFileSync(STAMP, 'utf8').trim().split(' ') : [];
+const inputs = digestInputs();
+const [output, ...builtLines] = existsSync(STAMP) ? readFileSync(STAMP, 'utf8').split('\n') : [];
 const isOutputIntact = output !== undefined && output === digestOutput();
-if (isOutputIntact && builtSourcesDigest === sources) process.exit(await pagesStatus);
+const built = new Map(isOutputIntact ? builtLines.map((line) => line.split('\t')) : []);
+const changed = differences(built, inputs);
+if (changed.length === 0) process.exit(await pagesStatus);
 // Otherwise the first `npm start` would be silent for a while.
 process.stderr.write('compiling Carillon …\n');
-// If another tool, such as `npm run dev`, has changed the output, the incremental cache is stale.
+// Another tool, such as `npm run dev`, has changed the output.
 if (!isOutputIntact) rmSync('dist', { recursive: true, force: true });
-if (FROZEN.some((file) => existsSync(file))) unpackFrozenServer();
+const isFullBuild = !changed.every(isSource);
+if (isFullBuild && FROZEN.some((file) => existsSync(file))) unpackFrozenServer();
 const tsc = fileURLToPath(new URL('../node_modules/typescript/bin/tsc', import.meta.url));
-const flags = ['--project', PROJECT, '--noCheck', '--incremental', '--tsBuildInfoFile', BUILD_INFO];
-const types = existsSync(TYPES) ? run(tsc, '--project', TYPES) : [0];
-const { status: compileStatus } = spawnSync(process.execPath, [tsc, ...flags], { stdio: 'inherit' });
-const status = compileStatus || ((await types)[0] ?? 1);
+const needsTypes = existsSync(TYPES) && (isFullBuild || changed.some((file) => file.startsWith('src/')));
+const types = needsTypes ? run(tsc, '--project', TYPES, '--incremental', '--tsBuildInfoFile', BUILD_INFO) : [0];
+const compiled = isFullBuild ? [...inputs.keys()] : changed;
+const [compileStatus] = await compile(compiled.filter((file) => isSource(file) && inputs.has(file)));
+const [typesStatus] = await types;
+const status = (compileStatus ?? 1) || (typesStatus ?? 1);
 removeOrphans();
-if (status === 0 && existsSync(STARTER)) compileStarter();
+if (status === 0 && isFullBuild && existsSync(STARTER)) compileStarter();
 if (status === 0) chmodSync('dist/src/main.js', 0o755);
-// If compilation failed or the sources changed meanwhile, the next build must compile again.
-const isDone = status === 0 && digestSources() === sources;
+const changedMeanwhile = differences(inputs, digestInputs());
 // If a source was briefly missing, the cache would still list its deleted output.
-if (status === 0 && !isDone) rmSync(BUILD_INFO, { force: true });
-if (existsSync('dist')) writeFileSync(STAMP, `${isDone ? sources : 'unfinished'} ${digestOutput()}\n`);
+if (changedMeanwhile.length > 0) rmSync(BUILD_INFO, { force: true });
+for (const file of [...changedMeanwhile, ...(status === 0 ? [] : changed)]) inputs.set(file, 'unfinished');
+if (existsSync('dist'))
+  writeFileSync(STAMP, [digestOutput(), ...[...inputs].map((pair) => pair.join('\t'))].join('\n'));
 process.exit(status || (await pagesStatus));
+
+/** With `isolatedModules`, a file's output does not depend on its imports, so the compiler need not read them. */
+function compile(files) {
+  if (files.length === 0) return [0];
+  const project = {
+    extends: '../tsconfig.json',
+    compilerOptions: { noCheck: true, noResolve: true, types: [] },
+    include: [],
+    files: files.map((file) => `../${file}`),
+  };
+  mkdirSync('dist', { recursive: true });
+  writeFileSync(PROJECT, JSON.stringify(project));
+  return run(tsc, '--project', PROJECT).finally(() => rmSync(PROJECT, { force: true }));
+}
 
 function run(...args) {
   return once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
@@ -75,9 +95,18 @@ function removeOrphans() {
   }
 }
 
-function digestSources() {
-  const files = SOURCES.flatMap(filesIn).filter((file) => file.endsWith('.ts'));
-  return digest([...files, ...[...SETTINGS, ...FROZEN].filter((file) => existsSync(file))]);
+function isSource(file) {
+  return file.endsWith('.ts') && !/\/(node_modules\/|\.)/.test(file);
+}
+
+function digestInputs() {
+  const settings = [...SETTINGS, ...FROZEN].filter((file) => existsSync(file));
+  return new Map([...SOURCES.flatMap(filesIn).filter(isSource), ...settings].map((file) => [file, digest([file])]));
+}
+
+/** Returns the files that were added, changed or deleted. */
+function differences(before, after) {
+  return [...new Set([...before.keys(), ...after.keys()])].filter((file) => before.get(file) !== after.get(file));
 }
 
 function digestOutput() {
