@@ -1,35 +1,37 @@
 /**
  * The definitions of all job fields. These tables generate the type `Job`, the API's JSON, the stored form, the flags
- * of `carillon job put` and the table in the manual. To add a field, add one entry to the matching table and implement
- * its behaviour.
- *
- * Field order and defaults are part of the format of rows, commands and frames, because default values are omitted.
- * Always put a new field last in `JOB_FIELDS`, and never change an existing default.
+ * of `carillon job put` and the table in the manual. To add a field, define it in the matching file in `fields/`, and
+ * append its key to `FIELD_ORDER`. Never change an existing default: rows, commands and frames omit default values.
  */
 import { DEFAULTS_FIELD } from './fields/defaults-field.ts';
 import { DKRON_FIELDS } from './fields/dkron-fields.ts';
 import { EVENT_FIELDS } from './fields/event-fields.ts';
 import { type Field, field } from './fields/field.ts';
+import { FIELD_ORDER } from './fields/field-order.ts';
 import { QUEUE_FIELDS } from './fields/queue-fields.ts';
 import { RUN_FIELDS } from './fields/run-fields.ts';
 import { START_FIELDS } from './fields/start-fields.ts';
 import { WORKFLOW_FIELDS } from './fields/workflow-fields.ts';
 import { text } from './values/field-types.ts';
 
-const { approveWithinMs, ...EARLIER_WORKFLOW_FIELDS } = WORKFLOW_FIELDS;
-const { natsEncoding, ...EARLIER_EVENT_FIELDS } = EVENT_FIELDS;
-
-export const JOB_FIELDS = {
+const DEFINITIONS = {
   ...DKRON_FIELDS,
   ...RUN_FIELDS,
   ...START_FIELDS,
   ...QUEUE_FIELDS,
-  ...EARLIER_WORKFLOW_FIELDS,
-  ...EARLIER_EVENT_FIELDS,
-  approveWithinMs,
-  natsEncoding,
+  ...WORKFLOW_FIELDS,
+  ...EVENT_FIELDS,
   defaults: DEFAULTS_FIELD,
 } as const;
+
+type Fields = typeof DEFINITIONS;
+type OrderedKey = (typeof FIELD_ORDER)[number];
+type UnorderedKey = Exclude<keyof Fields, OrderedKey>;
+
+// The compiler's error for a missing property shows this instruction.
+FIELD_ORDER satisfies Record<`append ${UnorderedKey} to src/jobs/fields/field-order.ts`, never>;
+
+export const JOB_FIELDS = Object.fromEntries(FIELD_ORDER.map((key) => [key, DEFINITIONS[key]])) as Fields;
 
 /** A shorthand that is expanded to `executor` and `executor_config`, and not stored itself. */
 const COMMAND = field({
@@ -48,7 +50,6 @@ export const DOCUMENT_FIELDS = [
   ...Object.values(others),
 ] as readonly unknown[] as readonly Field<unknown>[];
 
-type Fields = typeof JOB_FIELDS;
 type ValueOf<Entry> = Entry extends Field<infer Value, infer Default> ? Value | Default : never;
 
 /** A normalised job definition: defaults filled in, strings validated, times converted to numbers. */
@@ -72,9 +73,8 @@ export const JOB_DEFAULTS = Object.fromEntries(
 ) as unknown as Job;
 
 /** New fields are always appended, so the last field of a release identifies all its fields. */
-export function fieldsUpTo(last: keyof Job): ReadonlySet<string> {
-  const keys = Object.keys(JOB_FIELDS);
-  return new Set(keys.slice(0, keys.indexOf(last) + 1));
+export function fieldsUpTo(last: OrderedKey): ReadonlySet<string> {
+  return new Set(FIELD_ORDER.slice(0, FIELD_ORDER.indexOf(last) + 1));
 }
 
 export const FIRST_RELEASE_FIELDS = fieldsUpTo('keepRuns');

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { projectRoot } from './project-root.ts';
 
 export const LATEST_RELEASE = 'b4f45f00';
+export const LATEST_RELEASE_LEVEL = 14;
 
 const STARTER = 'src/executors/shell/starter';
 const run = promisify(execFile);

@@ -20,6 +20,7 @@ import { NODE_EXIT_CODES } from '../../src/startup/exit-codes.ts';
 import { agentCommand, devCommand, serverCommand } from '../../src/startup/node-commands.ts';
 import { SETTINGS } from '../../src/startup/settings/table.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { LATEST_RELEASE, LATEST_RELEASE_LEVEL } from '../helpers/released-build.ts';
 import { responseFields } from './response-fields.ts';
 
 interface Contract {
@@ -42,9 +43,21 @@ interface OperationContract {
   readonly fields: readonly string[];
 }
 
-for (const commit of ['b34cc85', '0bc3d6cc', '9c52d5a6', '5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00']) {
-  const file = join(projectRoot(), 'test/released', commit, 'promises.json');
-  suite(commit, () => testContract(JSON.parse(readFileSync(file, 'utf8')) as Contract));
+for (const commit of ['b34cc85', '0bc3d6cc', '9c52d5a6', '5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00'])
+  suite(commit, () => testContract(readContract(commit)));
+
+test('each job field that the latest release lacks needs a higher feature level than it has', () => {
+  const { jobFields } = readContract(LATEST_RELEASE);
+
+  for (const { json, level = 1 } of DOCUMENT_FIELDS)
+    assert.ok(
+      json in jobFields || level > LATEST_RELEASE_LEVEL,
+      `${json}: add a feature above level ${LATEST_RELEASE_LEVEL} to src/base/features.ts, and set level: levelOf(feature)`,
+    );
+});
+
+function readContract(commit: string): Contract {
+  return JSON.parse(readFileSync(join(projectRoot(), 'test/released', commit, 'promises.json'), 'utf8'));
 }
 
 function testContract(contract: Contract): void {
@@ -77,6 +90,14 @@ function testContract(contract: Contract): void {
 
     const { jobFields } = contract;
     assert.deepEqual(Object.fromEntries(current.filter(([json]) => String(json) in jobFields)), jobFields);
+  });
+
+  test('the released job fields keep their order, and newer ones follow them', () => {
+    const released = Object.keys(contract.jobFields);
+
+    const moved = released.find((json, index) => DOCUMENT_FIELDS[index]?.json !== json);
+
+    assert.equal(moved, undefined, `${moved} has moved: only append to src/jobs/fields/field-order.ts`);
   });
 
   test('each released command still takes its arguments and options', async () => {
