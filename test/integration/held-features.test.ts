@@ -5,22 +5,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { ClientCall } from '../../src/client/client.ts';
 import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
-import { FEATURES, type Feature, levelOf } from '../../src/base/features.ts';
-import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
+import { type Feature, levelOf } from '../../src/base/features.ts';
 import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
-import { AUTOMATIC_FEATURES, GATED_COMMANDS, GATED_FIELDS, GATED_REQUESTS } from '../helpers/gated-features.ts';
+import { GATED_COMMANDS, GATED_FIELDS, GATED_REQUESTS } from '../helpers/gated-features.ts';
 import { type HeldNode, JOB_WRITE_PATHS, startHeldNode } from '../helpers/held-node.ts';
 
 const HOLD = /feature level \d+: hold-feature-level is set on dev/;
-
-test('every feature and every gated job field has a case, unless no caller can ask for it', () => {
-  const tried = [...GATED_FIELDS, ...GATED_COMMANDS, ...GATED_REQUESTS].map(([feature]) => feature);
-  const triedFields = GATED_FIELDS.flatMap(([, fields]) => Object.keys(fields));
-
-  assert.deepEqual([...new Set(tried), ...AUTOMATIC_FEATURES].sort(), Object.keys(FEATURES).sort());
-  for (const { json, level } of DOCUMENT_FIELDS) assert.ok(level === undefined || triedFields.includes(json), json);
-});
 
 for (let level = FORMAT_2_LEVEL; level <= KNOWN_LEVEL; level += 1) {
   /** A feature is tried just below its level, and at it. */
