@@ -38,8 +38,9 @@ const names = selectedTests()
 if (names.length === 0) fail(`no test file matches ${patterns.join(' ')}`);
 
 const startedMs = performance.now();
-// Few unit tests start a node, so bundling would not pay for them alone.
-if (!names.every(isUnit)) process.env.CARILLON_TEST_MAIN = await buildTestBundle();
+// Bundling takes seconds, which does not pay for one file after an edit, or for unit tests, few of which start a node.
+const isEditLoop = option === '--changed' || (names.length === 1 && args.length === patterns.length);
+if (!isEditLoop && !names.every(isUnit)) process.env.CARILLON_TEST_MAIN = await buildTestBundle();
 // Tests start thousands of short processes. Node 20 ignores this variable.
 process.env.NODE_COMPILE_CACHE ??= resolve('.build/compile-cache');
 const groups = groupsOf(names);
