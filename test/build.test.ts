@@ -15,12 +15,13 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { temporaryDirectory } from './helpers/dev-node.ts';
 import { projectRoot } from './helpers/project-root.ts';
 
 test('a build recompiles only if the sources or their output have changed', () => {
   const folder = mkdtempSync(join(tmpdir(), 'carillon-build-'));
   after(() => rmSync(folder, { recursive: true }));
-  for (const file of ['tsconfig.json', 'test/tsconfig.json', 'package.json', 'scripts'])
+  for (const file of ['tsconfig.json', 'package.json', 'scripts'])
     cpSync(join(projectRoot(), file), join(folder, file), { recursive: true });
   symlinkSync(join(projectRoot(), 'node_modules'), join(folder, 'node_modules'));
   mkdirSync(join(folder, 'src'));
@@ -42,13 +43,45 @@ test('a build recompiles only if the sources or their output have changed', () =
 
   assert.deepEqual([build(), build()], [true, false]);
   write('src/main.ts', 'second');
+  utimesSync(other, 0, 0);
   assert.deepEqual([build(), build()], [true, false]);
+  assert.equal(statSync(other).mtimeMs, 0);
+  // A syntax error fails every build until it is fixed, even if the fix restores the last good source.
+  write('src/main.ts', "'");
+  for (const _ of [1, 2]) assert.notEqual(spawnSync(process.execPath, [join(folder, 'scripts/build.mjs')]).status, 0);
+  write('src/main.ts', 'second');
+  assert.equal(build(), true);
   assert.match(readFileSync(main, 'utf8'), /second/);
   // Overwrite the output, as `npm run dev` does.
   writeFileSync(main, 'of other sources');
   assert.equal(build(), true);
   assert.match(readFileSync(main, 'utf8'), /second/);
+  const settings = join(folder, 'tsconfig.json');
+  writeFileSync(settings, readFileSync(settings, 'utf8').replace('"sourceMap": true', '"sourceMap": false'));
+  assert.equal(build(), true);
+  assert.doesNotMatch(readFileSync(other, 'utf8'), /sourceMappingURL/);
   rmSync(join(folder, 'src/other.ts'));
   assert.equal(build(), true);
   assert.equal(existsSync(other), false);
+});
+
+test('the web UI is rebuilt after a change to a source that it imports, but not to another', async () => {
+  const folder = await temporaryDirectory();
+  cpSync(join(projectRoot(), 'scripts'), join(folder, 'scripts'), { recursive: true });
+  symlinkSync(join(projectRoot(), 'node_modules'), join(folder, 'node_modules'));
+  for (const name of ['src/jobs', 'web']) mkdirSync(join(folder, name), { recursive: true });
+  writeFileSync(join(folder, 'package-lock.json'), '{}');
+  writeFileSync(join(folder, 'web/index.html'), '<script type="module">import "../src/jobs/used.ts";</script>');
+  const rebuildsAfter = (name: string, value: number): boolean => {
+    const page = join(folder, 'web/dist/index.html');
+    if (existsSync(page)) utimesSync(page, 0, 0);
+    writeFileSync(join(folder, `src/jobs/${name}.ts`), `console.log(${value});\n`);
+    const { status, stderr } = spawnSync(process.execPath, [join(folder, 'scripts/build-web.mjs')], {
+      encoding: 'utf8',
+    });
+    assert.equal(status, 0, stderr);
+    return statSync(page).mtimeMs > 0;
+  };
+
+  assert.deepEqual(['used', 'unused', 'used'].map(rebuildsAfter), [true, false, true]);
 });
