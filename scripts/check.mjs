@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { changedFiles, Imports } from './affected.mjs';
+import { checklists } from './testing/recipes.mjs';
 
 /** The server components that the simulator covers. */
 const SIMULATED = /^src\/(scheduler|raft|dispatcher|calls|executors)\//;
@@ -35,8 +36,8 @@ const steps = [
   ['Python and Go', () => languages.length > 0 && ['scripts/lint-languages.mjs', ...languages]],
   ['types', () => typeCheck('.', 'source')],
   ['web UI types', () => typeCheck('web', 'web')],
-  // The types of these tables require the simulator to generate every operation and job field.
-  ["the simulator's draws", () => typeCheck('test/sim', 'sim')],
+  // Their types require an entry for every write, job field and enqueue option.
+  ["the tests' tables", () => typeCheck('test/tsconfig.tables.json', 'tables')],
   ['build', () => ['scripts/build.mjs']],
   ['unit tests', () => ['scripts/test.mjs', checksAllFiles ? '--unit' : '--changed']],
   // Must follow the build, from which the affected files are determined.
@@ -54,7 +55,10 @@ for (const [index, [name, commandOf]] of steps.entries()) {
   }
   if (command[0].startsWith('dist/') && !existsSync(command[0])) fail(`${name}: ${command[0]} was not built`);
   const { status, signal, error } = spawnSync(process.execPath, command, { stdio: 'inherit' });
-  if (status !== 0) fail(`${name}: ${error?.message ?? signal ?? `exit code ${status}`}`);
+  if (status !== 0) {
+    if (command[0] !== biome) for (const checklist of checklists(changed)) console.error(`\n${checklist}`);
+    fail(`${name}: ${error?.message ?? signal ?? `exit code ${status}`}`);
+  }
   console.log(`      ${seconds(stepStartedMs)} s`);
 }
 console.log(`check: all good in ${seconds(startedMs)} s`);

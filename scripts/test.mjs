@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { changedFiles, Imports } from './affected.mjs';
 import { laneOf, slowestFirst } from './testing/file-lanes.mjs';
 import { runInLanes, WIDTH } from './testing/lanes.mjs';
+import { requiredTests } from './testing/recipes.mjs';
 import { Report } from './testing/report.mjs';
 import { isUnit, SELECTIONS } from './testing/selection.mjs';
 import { buildTestBundle } from './testing/test-bundle.mjs';
@@ -66,9 +67,9 @@ function selectedTests() {
 }
 
 function nearestTests() {
-  const affectedTests = new Imports('.')
-    .testsOf(changedFiles('.'))
-    .filter((name) => name.includes('/') && isUnit(name));
+  const changed = changedFiles('.');
+  const importers = new Imports('.').testsOf(changed).filter((name) => name.includes('/') && isUnit(name));
+  const affectedTests = [...new Set([...requiredTests(changed), ...importers])];
   if (affectedTests.length > CHANGED_MAX)
     console.log(`the change affects ${affectedTests.length} test files; running the nearest ${CHANGED_MAX}`);
   return affectedTests.slice(0, CHANGED_MAX);

@@ -31,7 +31,7 @@ type UnorderedKey = Exclude<keyof Fields, OrderedKey>;
 // The compiler's error for a missing property shows this instruction.
 FIELD_ORDER satisfies Record<`append ${UnorderedKey} to src/jobs/fields/field-order.ts`, never>;
 
-export const JOB_FIELDS = Object.fromEntries(FIELD_ORDER.map((key) => [key, DEFINITIONS[key]])) as Fields;
+export const JOB_FIELDS = Object.fromEntries(FIELD_ORDER.map((key) => [key, DEFINITIONS[key]])) as unknown as Fields;
 
 /** A shorthand that is expanded to `executor` and `executor_config`, and not stored itself. */
 const COMMAND = field({

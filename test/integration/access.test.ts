@@ -47,13 +47,8 @@ test('a scoped token sees no jobs outside its scope on any server, and its revoc
     workflows: JSON.parse((await firstServer.call('GET', '/v1/workflows')).text).items[0].id,
   });
 
-  for (const { name, http, isRead, isStream } of API) {
-    if (
-      isRead !== true ||
-      isStream === true ||
-      ['token-list', 'join-token-list', 'node-identities', 'job-restores', 'version'].includes(name)
-    )
-      continue;
+  for (const { name, http, role, isRead, isStream } of API) {
+    if (isRead !== true || isStream === true || role === 'admin' || name === 'version') continue;
     for (const route of http) {
       const id = ids.find(([resource]) => route.includes(resource))?.[1] ?? run;
       const path = route

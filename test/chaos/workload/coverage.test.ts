@@ -1,12 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Coverage, EXEMPT_OPERATIONS, WRITE_OPERATIONS } from './coverage.ts';
+import { ID_SOURCES, READ_OPERATIONS } from './reads.ts';
 import { STEPS } from './steps/all-steps.ts';
 
 test('every write operation is either drawn by a chaos step or exempted with a reason', () => {
   const drawn = new Set(Object.values(STEPS).flatMap(({ operations = [] }) => operations));
 
   assert.deepEqual([...drawn, ...Object.keys(EXEMPT_OPERATIONS)].sort(), WRITE_OPERATIONS.toSorted());
+});
+
+test('the workload can find an ID for every read that takes one', () => {
+  for (const [name, { http }] of READ_OPERATIONS)
+    if (http[0]?.includes(':id'))
+      assert.ok(name in ID_SOURCES, `add ${name} to ID_SOURCES in test/chaos/workload/reads.ts`);
 });
 
 test('an operation is covered only by an accepted request to its route or subject', () => {

@@ -14,7 +14,7 @@ export const READ_OPERATIONS = OPERATION_ENTRIES.filter(([name, { isRead }]) => 
 const RUNS = ['/v1/runs/find?job=:job', 'id'] as const;
 const BATCHES = ['/v1/runs/count?job=:job&by=batch', 'value'] as const;
 /** For each route with `:id`: the list, and the field of its entries, that supplies the values. */
-const ID_SOURCES: Readonly<Partial<Record<OperationName, readonly [path: string, field: string]>>> = {
+export const ID_SOURCES: Readonly<Partial<Record<OperationName, readonly [path: string, field: string]>>> = {
   'run-get': RUNS,
   logs: RUNS,
   batch: BATCHES,
