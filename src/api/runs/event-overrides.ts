@@ -34,6 +34,7 @@ export async function eventOverrides(
   context: ApiContext,
   job: Job,
   { payload, inputs }: { readonly payload: Uint8Array; readonly inputs: RequestFields },
+  store: typeof storePayload = storePayload,
 ): Promise<RunOverrides> {
   const text = payloadText(job, payload);
   const json = text === undefined ? undefined : jsonOfPayload(text);
@@ -49,7 +50,7 @@ export async function eventOverrides(
   };
   const faults = !isListed && fitsInRow(job, change) ? checkAsOptions(job, change) : [];
   if (faults.length > 0) throw invalid(`the run of job ${job.name}`, faults);
-  return storePayload(context, job, change, isListed);
+  return store(context, job, change, isListed);
 }
 
 /** Returns undefined if there is no payload. A zero in the first two bytes is data, not a sign of UTF-16. */

@@ -16,6 +16,7 @@ import { expectResult, submit } from '../submit.ts';
 import { eventOverrides, messageOverrides } from './event-overrides.ts';
 import type { RequestFields } from './overrides.ts';
 import { changeField } from './prepare-run.ts';
+import { storeOneInOrder } from './store-payload.ts';
 import { discardUpload } from './unused-uploads.ts';
 
 type Started = Extract<Submitted, { readonly type: 'run' }>;
@@ -42,7 +43,7 @@ const KEY_HASH_LENGTH = 16;
 export async function startByWebhook(context: ApiContext, job: Job, delivery: WebhookEvent): Promise<Started> {
   const { name, gatherMs } = job;
   const { payload, event, inputs, id, isIdSigned, by, headers } = delivery;
-  const change = await eventOverrides(context, job, delivery);
+  const change = await eventOverrides(context, job, delivery, storeOneInOrder);
   const named = event === undefined ? change : { ...change, event };
   // Deliveries with different inputs ask for different work, so they are neither duplicates nor gathered together.
   const hash = Object.keys(inputs).length === 0 ? '' : sha256Hex(JSON.stringify(inputs)).slice(0, KEY_HASH_LENGTH);

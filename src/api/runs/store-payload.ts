@@ -50,19 +50,37 @@ export async function storeInOrder(
   context: ApiContext,
   job: Job,
   runs: Iterable<{ change?: RunOverrides }>,
+  isListed = false,
 ): Promise<void> {
   const large: { change?: RunOverrides }[] = [];
   for (const run of runs) {
-    const inline = run.change && inlinePayload(job, run.change);
+    const inline = isListed ? undefined : run.change && inlinePayload(job, run.change);
     if (inline !== undefined) run.change = inline;
     else if (run.change !== undefined) large.push(run);
   }
   const storeAll = async (): Promise<void> => {
-    for (const run of large) run.change &&= await storePayload(context, job, run.change);
+    for (const run of large) run.change &&= await storePayload(context, job, run.change, isListed);
   };
   const upload = large.length === 0 ? undefined : storeAll();
   await context.compression?.order.wait(job.name, upload);
   await upload;
+}
+
+/** Like `storeInOrder`, for one payload. */
+export async function storeOneInOrder(
+  context: ApiContext,
+  job: Job,
+  change: RunOverrides,
+  isListed = false,
+): Promise<RunOverrides> {
+  // A small item of a gathered array is packed at once, so later requests need not wait for it.
+  if (isListed && Buffer.byteLength(change.payload ?? '') <= RUN_OVERRIDES_BYTES_MAX) {
+    await context.compression?.order.wait(job.name);
+    return storePayload(context, job, change, isListed);
+  }
+  const run = { change };
+  await storeInOrder(context, job, [run], isListed);
+  return run.change;
 }
 
 /** Like `storePayload`, but returns undefined if the payload must be uploaded. */

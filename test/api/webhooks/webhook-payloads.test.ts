@@ -6,7 +6,7 @@ import { taskOfItem } from '../../../src/executors/task-of-item.ts';
 import { EVENT_BYTES_MAX } from '../../../src/jobs/runs/stored-payload.ts';
 import { STORED_PAYLOADS_MAX } from '../../../src/scheduler/state/events/stored-payloads.ts';
 import { MINUTE_MS } from '../../scheduler/machine.ts';
-import { BEARER, FUNCTION, githubHeaders, inputOf, noise, REFERENCE, webhookFixture } from '../webhook-job.ts';
+import { BEARER, FUNCTION, githubHeaders, INPUTS, inputOf, noise, REFERENCE, webhookFixture } from '../webhook-job.ts';
 
 test('a signed webhook body of the maximum size reaches the command intact, and is stored in log entries within the size limit', async () => {
   const hook = webhookFixture();
@@ -240,4 +240,15 @@ test('retrying a workflow run passes the original webhook payload and event to i
 
   const { config, event } = hook.start(hook.machine.openRuns(hook.uid)[0]?.id ?? '');
   assert.ok(event === 'push' && config['payload'] === Buffer.from(body).toString('base64'));
+});
+
+test('expected failure: an accepted payload of nearly 64 KiB cannot run once its job gains inputs', async () => {
+  const hook = webhookFixture(FUNCTION);
+  const inRow = await hook.deliver(`{"text":"${'x'.repeat(65_520)}"}`);
+  const stored = await hook.deliver(`{"text":"${'x'.repeat(70_000)}"}`);
+
+  hook.put({ ...FUNCTION, inputs: INPUTS });
+
+  assert.equal(JSON.parse(inputOf(hook.start(stored.run))).env, 'staging');
+  assert.throws(() => inputOf(hook.start(inRow.run)), /input .* is too large/);
 });
