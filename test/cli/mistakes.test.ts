@@ -146,8 +146,6 @@ for (const [what, args, input, expected] of [
     /^carillon: there is no command 'job remove': carillon job delete NAME deletes .*\n$/,
   ],
   ['the nonexistent command job kill', ['job', 'kill', 'a'], '', /'job kill': carillon job stop NAME/],
-  ['help for a guessed command', ['help', 'queues'], '', /'carillon queues': carillon queue list/],
-  ['help for a guessed subcommand', ['job', 'help', 'kill'], '', /'job kill': carillon job stop NAME/],
   ['help for a mistyped command', ['help', 'qeue'], '', /unknown command qeue \(did you mean queue\?\)\n$/],
   ['help for a mistyped subcommand', ['job', 'help', 'lsit'], '', /did you mean list\?/],
   ['edit without its group', ['edit', 'a'], '', /carillon job update NAME/],
@@ -222,4 +220,14 @@ test('all validation errors in a job document are reported together', async () =
   assert.equal(code, 125);
   assert.match(error, /timezone/);
   assert.match(error, /retries/);
+});
+
+test('help for a guessed command shows the real one, and exits with status 0', async () => {
+  const { cli } = await serve();
+
+  const [queues, kill] = [await cli(['help', 'queues']), await cli(['job', 'help', 'kill'])];
+
+  assert.deepEqual([queues.code, kill.code], [0, 0]);
+  assert.match(queues.out, /'carillon queues': carillon queue list/);
+  assert.match(kill.out, /'job kill': carillon job stop NAME/);
 });

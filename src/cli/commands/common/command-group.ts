@@ -34,6 +34,6 @@ export function addSuggestions(group: Command, suggestions: Readonly<Record<stri
       .allowExcessArguments()
       .action(() => fail(error()));
     // `help WORD` would otherwise print a usage line for it.
-    command.help = (): never => command.error(`carillon: ${error().message}`);
+    command.helpInformation = (): string => `${error().message}\n`;
   }
 }
