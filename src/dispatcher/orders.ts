@@ -27,6 +27,7 @@ import type { ExecutionRow, JobRow, NodeRow } from '../scheduler/state/model/row
 import { findAttempt, findRun } from '../scheduler/state/model/run-lookup.ts';
 import { numberOfAttempt, type RunRow } from '../scheduler/state/model/run-row.ts';
 import type { ParentRunEnd } from '../scheduler/state/model/status-row.ts';
+import { withoutIgnoredLists } from './listed-exit-codes.ts';
 
 /** Minimum time for an order to reach its node and start, even if its start deadline is about to pass. */
 const START_WINDOW_MS_MIN = 1_000;
@@ -39,7 +40,7 @@ export function executeItem(state: State, execution: string): ExecuteItem | unde
   const input = knownLevelOf(state, row.node) >= levelOf('payload-texts') ? payloadAsText(found) : undefined;
   // A retry or a queued run uses the job's current definition, plus the run's own overrides.
   const change = input === undefined ? run.change : { ...run.change, payload: '{}' };
-  const wanted = withRunOptions(withRunOverrides(job.job, change), run.options);
+  const wanted = withRunOptions(withRunOverrides(withoutIgnoredLists(job), change), run.options);
   const stored = change && orderedPayload(wanted, change);
   const options = withLiteralKeys(configWithLimits(stored?.job ?? wanted));
   const config = wanted.executor === 'http' ? httpConfigFor(knownLevelOf(state, row.node), options) : options;

@@ -9,8 +9,7 @@ import { Server } from '../scheduler/server.ts';
 function afterFailure(
   exitCode: number,
   changes: Partial<Finish> = {},
-  command = 'rsync',
-  retries = 1,
+  edits: readonly Record<string, string>[] = [{}],
 ): readonly unknown[] {
   const server = new Server();
   server.lead();
@@ -20,8 +19,10 @@ function afterFailure(
   server.submit({ type: 'run-job', name: 'job' });
   const { run = '', execution = '' } = server.sentTo('old', 'execute')[0]?.items[0] ?? {};
   server.advance(10, ['old']);
-  const savedAgain = makeJob({ executorConfig: { ...executorConfig, command }, retries });
-  server.submit({ type: 'put-job', job: savedAgain, runOnCreate: false });
+  for (const edit of edits) {
+    const job = makeJob({ executorConfig: { ...executorConfig, ...edit }, retries: 1 });
+    server.submit({ type: 'put-job', job, runOnCreate: false });
+  }
   const finish = makeFinish(execution, 'failed', { exitCode, reason: `exit status ${exitCode}`, ...changes });
   server.from({ type: 'finish', node: 'old', boot: 1, finishes: [finish] });
   return [server.machine.run(run)?.phase, server.machine.execution(run, 0, 1)?.exitCode];
@@ -39,10 +40,39 @@ test('a terminated command stays a failure although its code is listed', () => {
     assert.deepEqual(afterFailure(137, stop), ['retrying', 137], stop.reason);
 });
 
-test('lists do not apply to an attempt from before the job was changed', () => {
-  assert.deepEqual(afterFailure(24, {}, 'grep'), ['retrying', 24]);
+test('a code that was added or removed during the attempt does not apply to it', () => {
+  const edit = { command: 'grep', success_exit_codes: '1' };
+
+  assert.deepEqual(afterFailure(1, {}, [edit, { ...edit, cwd: '/srv' }]), ['retrying', 1]);
+  assert.deepEqual(afterFailure(24, {}, [edit]), ['retrying', 24]);
 });
 
-test('expected failure: after an unrelated edit, a listed code from an older agent is retried', () => {
-  assert.deepEqual(afterFailure(2, {}, 'rsync', 5), ['retrying', 2]);
+test('a code that stays listed applies after edits during the attempt', () => {
+  const edits = [{ cwd: '/srv' }, { no_retry_exit_codes: '2,3' }];
+
+  assert.deepEqual(afterFailure(2, {}, edits), ['failed', 2]);
+  assert.deepEqual(afterFailure(24, {}, edits), ['succeeded', 24]);
+});
+
+test('lists that were stored at level 14 stay ignored until the job is saved again', () => {
+  const server = new Server();
+  const { machine } = server;
+  const executorConfig = { command: 'rsync', success_exit_codes: '24', no_retry_exit_codes: 'any' };
+  machine.state.meta = { ...machine.state.meta, featureLevel: 14 };
+  machine.put({ executorConfig });
+  machine.state.meta = { ...machine.state.meta, featureLevel: 15 };
+  server.lead();
+  server.hello('agent');
+  const exitWith24 = (): readonly unknown[] => {
+    server.submit({ type: 'run-job', name: 'job' });
+    const { run, execution, config } = server.sentTo('agent', 'execute').at(-1)?.items[0] ?? assert.fail();
+    const finish = makeFinish(execution, 'failed', { exitCode: 24, reason: 'exit status 24' });
+    server.from({ type: 'finish', node: 'agent', boot: 1, finishes: [finish] });
+    server.advance(1_000, ['agent']);
+    return [config, machine.run(run)?.phase];
+  };
+
+  assert.deepEqual(exitWith24(), [{ command: 'rsync' }, 'failed']);
+  server.submit({ type: 'put-job', job: makeJob({ executorConfig }), runOnCreate: false });
+  assert.deepEqual(exitWith24(), [executorConfig, 'succeeded']);
 });

@@ -27,6 +27,11 @@ export function exitCodeOptionIn(config: ExecutorConfig | null): string | undefi
   return [SUCCESS, NO_RETRY].find((option) => String(config?.[option] ?? '').trim() !== '');
 }
 
+export function withoutExitCodes(config: ExecutorConfig | null): ExecutorConfig {
+  const { [SUCCESS]: _success, [NO_RETRY]: _noRetry, ...rest } = config ?? {};
+  return rest;
+}
+
 /** Returns the `reason` of an attempt that succeeds only because its code is listed, or else ''. */
 export function listedSuccess({ successCodes }: ExitCodeLists, code: number | null): string {
   return code && successCodes?.includes(code) ? `exit code ${code} is in ${SUCCESS}` : '';

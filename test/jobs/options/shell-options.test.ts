@@ -43,6 +43,6 @@ test('job fields that the executor does not support are rejected with an error t
   assert.deepEqual(checkShellFields({ ...JOB, executor: 'http' }), []);
 });
 
-test('expected failure: an invalid exit code list that 0.14.0 stored and ignored fails every run', () => {
+test('expected failure: an invalid exit code list that 0.14.0 accepted and ignored cannot be saved again', () => {
   assert.notEqual(readShellOptions({ command: 'true', success_exit_codes: 'any' }).type, 'options');
 });

@@ -7,6 +7,7 @@ import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { uidOf } from '../../../jobs/ids.ts';
 import { fullJob, type Job, jobOfAllLevels, shortJob } from '../../../jobs/job.ts';
+import { exitCodeOptionIn } from '../../../jobs/options/exit-code-lists.ts';
 import { releasesHeldRuns } from '../../../jobs/pause.ts';
 import { unknownLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
@@ -151,7 +152,7 @@ function putOne(
 
   const uid = known?.uid ?? uidOf(position, index);
   if (known === undefined) openJob(applying, uid, job, opening);
-  else if (!isNoOp && closing !== null) reopenJob(applying, uid, job, closing, opening, levelFlags(job));
+  else if (!isNoOp && closing !== null) reopenJob(applying, uid, job, closing, opening, savedFlags(state, job));
   if (!isNoOp && statusRow(state, uid).isSpent) patchStatus(state, uid, { isSpent: false });
   const row = jobRow(state, uid) as JobRow;
   if (firstRun !== null) runOnCreate(applying, row, firstRun);
@@ -159,6 +160,12 @@ function putOne(
   const view = jobView(state, row);
   const hasReleasedRuns = before !== undefined && releasesHeldRuns(before.job, job, view, applying.loggedMs);
   return { type: 'job', job: hasReleasedRuns ? { ...view, hasReleasedRuns } : view, change };
+}
+
+/** `isUnchanged` ignores `readsExitCodes`, so that applying an unchanged file does not activate older lists. */
+function savedFlags(state: State, job: Job): LevelFlags {
+  const hasLists = job.executor === 'shell' && exitCodeOptionIn(job.executorConfig) !== undefined;
+  return { ...levelFlags(job), ...(hasLists && hasFeature(state, 'exit-codes') && { readsExitCodes: true }) };
 }
 
 /** Optimistic concurrency check; skipped if `expectedIndex` is undefined. */
@@ -269,7 +276,7 @@ function openJob(applying: ApplyContext, uid: string, job: Job, opening: Opening
     createdMs: loggedMs,
     modifiedIndex: index,
     openedMs: loggedMs,
-    ...levelFlags(job),
+    ...savedFlags(state, job),
     ...signature,
   });
   const children = adoptOrphans(applying, job.name);
