@@ -129,6 +129,9 @@ for (const [graph, story, expected] of [
   [THIRD, 'day, a@a1, g@a1, failed b@a1, c@a1, day, a@a2, g@a2, b@a2, c@a2, x@x1', 'd@x1 b@a2,c@a2,x@x1'],
   [THIRD, `${EARLY}, failed g@a1, c@a1, x@x1`, ''],
   [DIAMOND, 'day, a@a1, failed b@a1, day, manual b@m, failed a@a2, b@m, c@a1', 'd@m b@m,c@a1'],
+  [LONGER, 'day, a@a1, c@a1, manual b@m, b@m, cancelled g@a1', 'd@m b@m,c@a1'],
+  [LONGER, 'day, a@a1, c@a1, manual b@m, failed g@a1, b@m', 'd@m b@m,c@a1'],
+  [DIAMOND, 'day, manual b@m, b@m, cancelled a@a1, manual c@n, c@n', 'd@n b@m,c@n'],
   [ROOTS, 'day, x@x1, y@y1', 'd@y1 x@x1,y@y1'],
   [THIRD, 'day, a@a1, x@x1, g@a1, failed b@a1, c@a1, manual b@m, b@m', 'd@m b@m,c@a1,x@x1'],
   [SPLIT, 'day, x@x1, y@y1, c@x1, manual b@m, b@m, b@y1, manual b@n, b@n', 'd@y1 b@y1,c@x1'],
@@ -155,6 +158,10 @@ test('a manual run stands in for the step that it overlapped, unless it is from 
   const joins = (start: string) => joinsAfter(DIAMOND, `${start}, a@a1, c@a1, b@m`, 0, 'b');
 
   assert.deepEqual([joins('day, manual b@m'), joins('manual b@m, day')], ['d@m b@m,c@a1', '']);
+});
+
+test('a manual run does not bypass an upstream run that started after it', () => {
+  assert.equal(joinsAfter(LONGER, 'day, manual b@m, b@m, a@a1, c@a1, failed g@a1', 0), '');
 });
 
 test('a manual repair that is running when the next cycle starts still completes its own', () => {

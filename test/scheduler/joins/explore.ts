@@ -72,7 +72,7 @@ function factsOf({ world: { runs, pools, flows, day, paused }, interventions, fa
     if (pool.runs.length > 0 || pool.blocked)
       facts.push(`${key} ${pool.runs} ${pool.blocked?.cycle} ${pool.blocked?.overtakenBy}`);
   for (const [at, flow] of flows.entries()) {
-    facts.push(`${at} ${flow.id} ${flow.day} ${flow.follows} ${flow.isRetried} ${flow.isCancelled}`);
+    facts.push(`${at} ${flow.id} ${flow.day} ${flow.follows} ${flow.upstream} ${flow.isRetried} ${flow.isCancelled}`);
     for (const [job, step] of Object.entries(flow.steps))
       if (step.state !== 'undecided') facts.push(`${at} ${job} ${step.continuedIn ?? step.state}`);
   }

@@ -39,6 +39,8 @@ export interface Flow {
   readonly kind: 'scheduled' | 'manual' | 'backfill';
   /** The workflow runs in which its root job had started or ended when its own root's run was created. */
   follows: readonly string[];
+  /** The runs upstream of its root job in the other workflow runs at that time. */
+  upstream?: readonly string[];
   /** The newest workflow run at that time. */
   newest?: string;
   readonly steps: Record<string, Step>;
@@ -96,7 +98,13 @@ export class Model {
     const begun = this.world.flows.filter(
       ({ steps }) => ![...WAITING, 'continued'].includes(steps[job]?.state ?? 'undecided'),
     );
-    if (flow.kind === 'manual' && parents.length === 0) flow.follows = begun.map(({ id }) => id);
+    if (flow.kind === 'manual' && parents.length === 0) {
+      flow.follows = begun.map(({ id }) => id);
+      flow.upstream = Object.entries(this.world.runs)
+        .filter(([, run]) => !flow.follows.includes(run.flow) && this.withDescendants([run.job]).includes(job))
+        .map(([id]) => id)
+        .sort();
+    }
     if (parents.length === 0) flow.newest = (this.world.flows.at(-1) as Flow).id;
     const earlier = Object.values(this.world.runs).filter((run) => run.job === job && run.flow === flow.id);
     for (const run of earlier) run.isSettled = true;
@@ -275,7 +283,16 @@ export class Model {
   }
 
   #mayStandIn(run: string, { blocked }: Pool): boolean {
-    return blocked?.flows.some((id) => this.flow(this.#run(run).flow).follows.includes(id)) ?? true;
+    const { follows, upstream = [], steps: own } = this.flow(this.#run(run).flow);
+    const bypasses = ({ steps }: Pick<Flow, 'steps'>, job: string): boolean =>
+      steps[job]?.state === 'upstream-failed' &&
+      this.#parents(job).every((name) => {
+        const { state = 'succeeded', run: cause = '' } = steps[name] ?? {};
+        return state === 'succeeded' || upstream.includes(cause) || bypasses({ steps }, name);
+      });
+    return (
+      blocked?.flows.some((id) => follows.includes(id) || bypasses(this.flow(id), Object.keys(own)[0] ?? '')) ?? true
+    );
   }
 
   #cycleOf(flow: Flow, job: string): Flow | undefined {

@@ -107,7 +107,8 @@ export function mayStandIn(
   if (cycle === null || !cycle.jobs.includes(job)) return true;
   const root = findWorkflow(source, workflow)?.job ?? job;
   const createdMs = (name: string): number => source.get(keys.step(workflow, name))?.sinceMs ?? atMs;
-  const original = source.get(keys.step(homeOf(source, cycle.id, root), root));
+  const home = homeOf(source, cycle.id, root);
+  const original = source.get(keys.step(home, root));
   // The manual run itself may have caused the overlap.
   if (original === undefined || original.reason === 'overlap') {
     const row = findWorkflow(source, cycle.id);
@@ -118,7 +119,29 @@ export function mayStandIn(
     );
   }
   if (original.state === 'waiting') return false;
-  return createdMs(root) >= (original.run === undefined ? (original.endedMs ?? 0) : original.sinceMs);
+  if (createdMs(root) >= (original.run === undefined ? (original.endedMs ?? 0) : original.sinceMs)) return true;
+  return original.state === 'upstream-failed' && hadCausesStarted(source, home, original, createdMs(root));
+}
+
+const UPSTREAM_STEPS_MAX = 200;
+
+/** Whether only runs that existed at `atMs` have held the step back. A refused approval is no run, so it is never bypassed. */
+function hadCausesStarted(source: Rows, id: string, { after }: StepRow, atMs: number): boolean {
+  const upstream = new Set(after);
+  let hasCause = false;
+  for (const job of upstream) {
+    if (upstream.size > UPSTREAM_STEPS_MAX) return false;
+    const step = source.get(keys.step(id, job));
+    if (step === undefined || step.state === 'succeeded') continue;
+    if (step.state === 'upstream-failed') {
+      for (const parent of step.after ?? []) upstream.add(parent);
+      continue;
+    }
+    const hasRun = step.run !== undefined && step.mark?.as !== 'rejected' && step.reason !== 'unapproved';
+    if (!hasRun || isUnfinished(step) || step.sinceMs > atMs) return false;
+    hasCause = true;
+  }
+  return hasCause;
 }
 
 /** Removes the slot's blocked cycle, with its runs. */
