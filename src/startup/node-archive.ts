@@ -33,6 +33,7 @@ export function createArchiver({
     ...options,
     cluster: settings.cluster,
     uuid: node.self.clusterUuid,
+    keep: settings.backupKeep,
     keepMs: settings.backupLogKeepMs,
     store: backups.store,
     scheduled: () => backups.catalog.list(),

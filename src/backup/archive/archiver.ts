@@ -3,7 +3,7 @@
  *
  *   ship    every 3 s: upload the new entries, if any
  *   base    after a gap, or when a replay would take too long: take a base backup
- *   review  every minute: check that the files are still there, and apply the retention
+ *   review  every minute: check that the files are still there and of this history, and apply the retention
  *
  * Nothing else waits for these tasks. Unshipped entries stay in the Raft log, up to its own limit.
  */
@@ -12,7 +12,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { SeriesSets } from '../../base/telemetry.ts';
 import { type BaseOptions, storeBase } from './base-backup.ts';
 import { applyRetention, type RetentionOptions } from './retention.ts';
-import { openShipper, type Shipper, type ShipperOptions } from './shipper.ts';
+import { openBranch, openShipper, type Shipper, type ShipperOptions } from './shipper.ts';
 import { listTimelines } from './timeline.ts';
 
 export interface ArchiverOptions extends ShipperOptions, BaseOptions, RetentionOptions {
@@ -187,8 +187,13 @@ export class Archiver {
     }
   }
 
-  async #review({ dueMs, ending }: Leadership, shipper: Shipper): Promise<void> {
+  async #review(leadership: Leadership, shipper: Shipper): Promise<void> {
+    const { dueMs, ending } = leadership;
     dueMs.review = this.#options.clock.monotonic() + REVIEW_MS;
+    if (await shipper.hasDiverged()) {
+      leadership.shipper = await openBranch(this.#options, this.#options.clock.now());
+      return;
+    }
     const { baseIndex } = shipper;
     // A copy of this cluster may have branched off, which changes the bases that readers use.
     const timeline =

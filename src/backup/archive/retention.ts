@@ -7,6 +7,8 @@ import { type Base, listTimelines, type Timeline } from './timeline.ts';
 
 export interface RetentionOptions {
   readonly store: TreeStore;
+  /** The number of scheduled backups to keep. */
+  readonly keep: number;
   /** Shortens the retention; null if only the scheduled backups limit it. */
   readonly keepMs: number | null;
   /** The clusters from which this one was recovered. */
@@ -23,14 +25,15 @@ interface Contents {
 }
 
 export async function applyRetention(
-  { store, keepMs, formerUuids, clock }: RetentionOptions,
+  { store, keep, keepMs, formerUuids, clock }: RetentionOptions,
   { timeline, bases, scheduled, onFloor }: Contents,
   signal: AbortSignal,
 ): Promise<void> {
   const lineage = [timeline.name.uuid, ...formerUuids()];
-  // A backup that cannot be read may be this cluster's.
+  // A backup that cannot be read may be this cluster's. It is never deleted, so it counts only until it would have been.
   const unreadable = scheduled.others.filter(({ head }) => head === undefined);
-  const times = [...scheduled.own, ...unreadable].map(({ head, atMs }) => head?.loggedMs ?? atMs);
+  const newest = [...scheduled.own, ...unreadable].sort((left, right) => right.atMs - left.atMs).slice(0, keep);
+  const times = [...scheduled.own, ...newest].map(({ head, atMs }) => head?.loggedMs ?? atMs);
   const oldestMs = times.length === 0 ? 0 : Math.min(...times);
   const fromMs = Math.max(oldestMs, clock.now() - (keepMs ?? Infinity));
   const floor = bases.findLast(({ loggedMs }) => loggedMs <= fromMs);

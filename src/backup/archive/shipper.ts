@@ -29,13 +29,20 @@ const SEGMENTS_PER_FOLDER = 1_000;
 
 /** Continues where the archive ends. `startedMs` is when this server started. */
 export async function openShipper(options: ShipperOptions, startedMs: number): Promise<Shipper> {
-  const { store, cluster, uuid, log } = options;
+  const { store, cluster, uuid } = options;
   const timelines = (await listTimelines(store)).filter(({ name }) => name.uuid === uuid).reverse();
   for (const timeline of timelines.length > 0 ? timelines : [new Timeline(store, { cluster, uuid })]) {
     const shipper = await resume(options, timeline, timelines.length > 1);
     if (shipper !== undefined) return shipper;
   }
-  const fromMs = Math.max(startedMs - (startedMs % 1_000), (timelines[0]?.name.fromMs ?? 0) + 1);
+  return openBranch(options, startedMs - (startedMs % 1_000));
+}
+
+/** Starts another timeline with the same UUID. */
+export async function openBranch(options: ShipperOptions, atMs: number): Promise<Shipper> {
+  const { store, cluster, uuid, log } = options;
+  const latest = (await listTimelines(store)).findLast(({ name }) => name.uuid === uuid);
+  const fromMs = Math.max(Math.floor(atMs), (latest?.name.fromMs ?? 0) + 1);
   const branch = new Timeline(store, { cluster, uuid, fromMs });
   log.warn(
     `the archive has another history of this cluster, as after a start from a copy of its data: starting timeline ${branch.id}`,
@@ -78,12 +85,16 @@ export class Shipper {
   #folder: { readonly first: number; count: number } | undefined;
   /** The last index of each segment that `checkUploads` has yet to find, by folder. */
   readonly #unchecked = new Map<number, number[]>();
+  readonly #firstIndex: number;
+  /** The sizes of the recent segments that are known to be of this history, by name. */
+  readonly #ownBytes = new Map<string, number>();
   #upload: Upload | undefined;
 
   constructor(options: ShipperOptions, timeline: Timeline, index: number) {
     this.#options = options;
     this.timeline = timeline;
     this.index = index;
+    this.#firstIndex = index;
     this.unbrokenAfter = index;
   }
 
@@ -102,6 +113,7 @@ export class Shipper {
     const folder = this.#folder;
     await this.timeline.folder(folder.first).put(segmentName(first, last), Readable.from([bytes]), signal);
     folder.count += 1;
+    this.#ownBytes.set(segmentName(first, last), bytes.length);
     this.#unchecked.set(folder.first, [...(this.#unchecked.get(folder.first) ?? []), last]);
     this.#upload = undefined;
     this.index = last;
@@ -119,6 +131,24 @@ export class Shipper {
       if (later.length > 0) this.#unchecked.set(folder, later);
       else this.#unchecked.delete(folder);
     }
+  }
+
+  /** Whether another history continues this timeline. A copy of an idle server does, as it cannot tell that it is one. */
+  async hasDiverged(): Promise<boolean> {
+    const files = (await this.timeline.lastSegments()).filter(({ last }) => last > this.#firstIndex);
+    const names = new Set(files.map(({ name }) => name));
+    for (const name of this.#ownBytes.keys()) if (!names.has(name)) this.#ownBytes.delete(name);
+    for (const file of files.filter(({ name, bytes }) => this.#ownBytes.get(name) !== bytes)) {
+      const segment = await this.timeline.unpack(file, await download(file));
+      // The segment may be from this leader's successor.
+      await this.#options.catchUp();
+      const own = await this.#options.exportLog(file.last);
+      if (own.type === 'export-pending') continue;
+      if (file.last > own.appliedIndex) return true;
+      if (segment && own.type === 'exported' && own.chainBefore !== segment.entries.at(-1)?.chain) return true;
+      this.#ownBytes.set(file.name, file.bytes);
+    }
+    return false;
   }
 
   async #collect(): Promise<boolean> {

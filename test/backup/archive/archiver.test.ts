@@ -203,6 +203,51 @@ test('an unreadable scheduled backup does not shorten the retention', SLOW, asyn
   assert.deepEqual(await archived.replayed({ untilMs: early.loggedMs }), early);
 });
 
+test('an unreadable scheduled backup holds the log only until it would have rotated', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  writeFileSync(join(archived.folder, await archived.takeScheduled()), '');
+  await archived.ship();
+  await archived.takeScheduled();
+  const last = await archived.ship();
+
+  await archived.tick(REVIEW_TICKS, archived.newArchiver({ keep: 2 }));
+  assert.equal(archived.files('log').length, 2);
+  await archived.tick(REVIEW_TICKS, archived.newArchiver({ keep: 1 }));
+
+  assert.deepEqual([archived.files('log').length, await archived.replayed()], [1, last]);
+});
+
+for (const entries of [0, 3])
+  test(
+    `a cluster leaves the timeline that a copy has continued, after ${entries} entries of its own`,
+    SLOW,
+    async (t) => {
+      const [original, copy] = [await ArchivedCluster.start(t), await ArchivedCluster.start(t)];
+      copy.archiver = copy.newArchiver({ store: original.store });
+      await copy.ship('other');
+      assert.equal((await listTimelines(original.store)).length, 1);
+      for (let count = 0; count < entries; count += 1) await original.enqueue();
+
+      await original.tick(2 * REVIEW_TICKS);
+      const last = await original.ship();
+
+      const [, branch = assert.fail('no new timeline'), ...more] = await listTimelines(original.store);
+      assert.deepEqual([await original.replayed({}, branch.id), more], [last, []]);
+      await assert.rejects(original.replayed(), /several timelines/);
+    },
+  );
+
+test("another leader's segments of the same history start no timeline", SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.enqueue();
+  await archived.tick(1, archived.newArchiver());
+  await archived.ship();
+
+  await archived.tick(REVIEW_TICKS);
+
+  assert.deepEqual([archived.files('log').length, (await listTimelines(archived.store)).length], [2, 1]);
+});
+
 test('constant gaps start base backups at growing intervals', SLOW, async (t) => {
   const archived = await ArchivedCluster.start(t);
 
