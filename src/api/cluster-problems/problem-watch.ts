@@ -83,7 +83,9 @@ export class ProblemWatch {
     const open = [...current.list(), ...lasting].filter((one) => one.text !== null && !hasEnded(one, findings, facts));
     current.replace([...new Map(open.map((one) => [problemKey(one), one])).values()]);
     // A leader of level 14 fails on an episode of a kind that it does not know.
-    return lasting.filter(({ kind }) => kind !== 'broken-link' || hasFeature({ meta }, 'broken-links'));
+    return lasting
+      .filter(({ kind }) => kind !== 'broken-link' || hasFeature({ meta }, 'broken-links'))
+      .filter(({ kind }) => kind !== 'archive-lag' || hasFeature({ meta }, 'backup-problems'));
   }
 
   async #submit(note: ProblemNote | null): Promise<void> {
@@ -109,7 +111,7 @@ export class ProblemWatch {
       loggedAheadMs: loggedMs - clock.now(),
       // An older leader fails on an episode whose kind it does not know.
       foreignBackups: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.foreignBackups() : null,
-      archiveLag: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.archiveLag() : null,
+      archiveLag: this.#options.archiveLag(),
       backupFailure: backupFailure(),
       mayBeInUse: (token) => mayBeInUse(reader, token, clock.now()),
     };

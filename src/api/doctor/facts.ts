@@ -9,7 +9,7 @@ import { about, type Result, unknown } from './findings.ts';
 import type { NodeReport, ServerReport } from './node-report.ts';
 
 export interface Facts {
-  readonly cluster: Pick<Cluster, 'leader' | 'settled' | 'feature_level' | 'issues' | 'links'> & {
+  readonly cluster: Pick<Cluster, 'leader' | 'settled' | 'feature_level' | 'issues' | 'links' | 'problems'> & {
     readonly servers: readonly Pick<Cluster['servers'][number], 'name' | 'node' | 'role' | 'alive' | 'wounded'>[];
   };
   /** The highest feature level of the responding server. */

@@ -1,5 +1,6 @@
 /** Collects the facts for `carillon doctor` from this server's state, the leader, and a survey of all nodes. */
 
+import { levelOf } from '../../base/features.ts';
 import { isQueue, type Job } from '../../jobs/job.ts';
 import { isAtLeast } from '../../jobs/role.ts';
 import { CLUSTER_PROBLEMS, unreportedJobProblems } from '../../messages/coverage.ts';
@@ -75,6 +76,7 @@ const ALL_JOBS = { metadata: {}, text: '', status: null, disabled: null, sort: '
 
 async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'unreadJobs' | 'hasJobs'>> {
   const subscriptions = context.doctor?.subscriptions() ?? [];
+  const hasIncidents = context.backend.cluster.facts().level >= levelOf('incidents');
   const jobs: JobFacts[] = [];
   let total = 1;
   for (let start = 0; start < Math.min(total, JOBS_MAX); start += PAGE) {
@@ -93,7 +95,7 @@ async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'un
         isQueue: isQueue(job),
         hasTimeLimit: hasTimeLimit(job),
         onFailure,
-        unreported: onFailure === 'notified' ? unreportedFor(job, subscriptions) : [],
+        unreported: onFailure === 'notified' ? unreportedFor(job, subscriptions, hasIncidents) : [],
         defaultRisks: risks.get(name) ?? [],
         hasQueueSchedules: queueSchedules !== undefined,
       });
@@ -111,10 +113,18 @@ export function whoHears(
   return notify?.on?.includes('failed') === false ? 'chosen' : 'nobody';
 }
 
-function unreportedFor(job: Job, subscriptions: readonly NotificationSubscription[]): readonly string[] {
+function unreportedFor(
+  job: Job,
+  subscriptions: readonly NotificationSubscription[],
+  hasIncidents: boolean,
+): readonly string[] {
   if (job.notify?.on !== undefined) return [];
   const notified = { ...job, labels: job.metadata ?? {} };
-  return unreportedJobProblems((happening) => matchingSubscriptions(subscriptions, { happening }, notified).length > 0);
+  return unreportedJobProblems(
+    (happening) =>
+      (hasIncidents || happening !== 'problem') &&
+      matchingSubscriptions(subscriptions, { happening }, notified).length > 0,
+  );
 }
 
 /** The executors that send one request, which has a time limit by default. */

@@ -1,5 +1,6 @@
 /** The rules for the items of the go-live checklist that a server can verify. */
 
+import { levelOf } from '../../base/features.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { describeTimeAhead, TIME_AHEAD_REMEDY } from '../../scheduler/leader/time-ahead.ts';
@@ -144,6 +145,9 @@ function checkBackups(facts: Facts): readonly Result[] {
     // The advice to create a job would prevent a restore.
     ...(foreign?.isProblem === true && !facts.hasJobs ? [] : about(lacking, describeLack)),
     ...(foreign === undefined ? [] : [(foreign.isProblem ? failed : warning)(foreign.text, foreign.advice)]),
+    ...(facts.cluster.problems ?? []).flatMap(({ kind, text, advice }) =>
+      kind === 'archive-lag' ? failed(text, advice) : [],
+    ),
     ...silentServers(facts),
   ];
   const ageMs = Math.max(0, ...recent.map((server) => Number(server.ageMs)));
@@ -204,8 +208,10 @@ function unreportedProblems(facts: Facts): readonly Result[] {
   const jobs = facts.jobs.filter(({ unreported }) => unreported?.length);
   const problems = [...new Set(jobs.flatMap(({ unreported = [] }) => unreported))].join(', ');
   const advice = 'Run carillon notification update NAME --on all-problems, or add all-problems to the on of a rule.';
+  const level = levelOf('incidents');
+  const ofLevel = (facts.cluster.feature_level ?? level) < level ? ` Some of these need feature level ${level}.` : '';
   return [
-    ...about(jobs, (names) => warning(`for ${names}, nobody is notified of: ${problems}`, advice)),
+    ...about(jobs, (names) => warning(`for ${names}, nobody is notified of: ${problems}`, advice + ofLevel)),
     ...(facts.hasUnreportedClusterProblems ? [warning('nobody is notified of cluster problems', advice)] : []),
   ];
 }

@@ -121,6 +121,14 @@ test('a lagging archive is a problem until a leader knows that it has caught up'
   assert.deepEqual(await world.pass(60), ['-archive-lag']);
 });
 
+test('at level 14, a lagging archive is shown but not recorded', async () => {
+  const world = new World();
+  world.machine.state.meta = { ...world.machine.state.meta, featureLevel: 14 };
+  world.archiveLag = 'the store is slow';
+
+  assert.deepEqual([await world.pass(60), world.current.list().map(problemKey)], [[], ['archive-lag']]);
+});
+
 test('rolling restarts are not reported', async () => {
   const world = new World();
 

@@ -62,6 +62,15 @@ const CASES: readonly (readonly [keyof typeof GO_LIVE_RULES, string, Facts, RegE
   ['backups', 'passes with a recent backup', factsOf(onAllServers(backups({ ageMs: 25 * HOUR_MS }))), /^ok/],
   [
     'backups',
+    'fails if the archive lags',
+    factsOf(
+      {},
+      { cluster: { problems: [{ kind: 'archive-lag', subject: '', text: 'it is behind', advice: 'Fix it.' }] } },
+    ),
+    /^failed: it is behind$/,
+  ],
+  [
+    'backups',
     'fails if a backup is overdue',
     factsOf(onAllServers(backups({ ageMs: 25 * HOUR_MS + 1 }))),
     /^failed: there is no recent backup .* s1, s2, s3$/,
