@@ -300,3 +300,31 @@ test('a long backoff that skips scheduled times is a slow run', async () => {
 
   assert.deepEqual(scene.heard(), ['problem slow-run']);
 });
+
+test('deleting a job ends its incident once, and sends nothing for a healthy job', async () => {
+  const scene = await withoutWorker();
+  await scene.job({}, 'healthy');
+  await scene.pass(2.5);
+
+  for (const name of ['work', 'healthy']) await scene.ok(`DELETE /v1/jobs/${name}`);
+  await scene.pass(0.2);
+
+  assert.deepEqual(scene.heard(), [UNATTENDED, 'resolved unattended-backlog']);
+  assert.equal(scene.sent.at(-1)?.message.reason, 'runs without a worker or node (the job is deleted)');
+});
+
+test('doctor lists the problems that are not sent below feature level 15', async () => {
+  for (const level of [14, 15]) {
+    const scene = await Scene.start({ level });
+    const { context, state } = scene.cluster;
+    Object.assign(context, { doctor: { subscriptions: () => state.meta.wishes, survey: async () => new Map() } });
+    await scene.job();
+
+    const { text } = await scene.call('GET /v1/doctor');
+
+    assert.equal(
+      /for work, nobody is notified of: .*hung or slow runs.*need feature level 15/.test(text),
+      level === 14,
+    );
+  }
+});

@@ -1,9 +1,10 @@
 /** Records the problems that the leader has found, so that each is notified once, whichever leader reports it. */
 
+import { ATTENTION_KINDS, ATTENTION_TITLES } from '../../../jobs/attention.ts';
 import type { Happening } from '../../../jobs/happening.ts';
 import { endAcknowledgement } from '../core/acknowledgements.ts';
 import { type Applied, type ApplyContext, jobRow } from '../core/apply-context.ts';
-import { containUnlessSuspended } from '../core/quarantine.ts';
+import { contain, containUnlessSuspended } from '../core/quarantine.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type { AttentionNote } from '../model/notification-rows.ts';
 import type { JobRow } from '../model/rows.ts';
@@ -16,6 +17,18 @@ export function noteAttention(applying: ApplyContext, notes: readonly AttentionN
   for (const note of hasFeature(applying.state, 'attention-notifications') ? notes : [])
     containUnlessSuspended(applying, note.uid, () => applyNote(applying, note));
   return { result: { type: 'noted' }, answer: { type: 'noted' } };
+}
+
+/** Call before the job is deleted, after which the leader no longer watches it. Incidents exist from feature level 15. */
+export function endIncidents(applying: ApplyContext, row: JobRow): void {
+  const { uid } = row;
+  const { incidents = {} } = notificationStateOf(applying.state, uid);
+  const open = ATTENTION_KINDS.filter((kind) => incidents[kind] === 'open');
+  // The problems of the job's runs are one incident.
+  for (const kind of open.filter((one) => !isOfRuns(one) || one === open.find(isOfRuns))) {
+    const text = `${ATTENTION_TITLES[kind]} (the job is deleted)`;
+    contain(applying, undefined, () => notify(applying, row, 'resolved', { uid, kind, text }));
+  }
 }
 
 function applyNote(applying: ApplyContext, note: AttentionNote): void {

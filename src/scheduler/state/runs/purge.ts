@@ -24,6 +24,7 @@ import { type HistoryEntry, historyEntry } from '../model/run-history.ts';
 import { firstIn, waitIdOfEntry } from '../model/run-index.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { hasEnded, type RunRow, stateOf } from '../model/run-row.ts';
+import { endIncidents } from '../notifications/attention-notes.ts';
 import { takeChecks } from '../notifications/checks.ts';
 import { countInBatch } from '../queue/batches.ts';
 import { endTargetWait } from '../queue/job-queue.ts';
@@ -45,6 +46,7 @@ export function removeJob(applying: ApplyContext, row: JobRow): void {
   const { uid } = row;
   const status = statusRow(state, uid);
   endQuarantine(applying, uid);
+  endIncidents(applying, row);
   takeChecks(state, uid, () => true);
   setRetentionTimer(applying, uid, null);
   detachSchedules(applying, uid);
