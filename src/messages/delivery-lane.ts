@@ -4,7 +4,7 @@
  * 1. Order. The notifications of one subject (a job, or a cluster problem) are sent one at a time, oldest first. Subjects
  *    take turns. Only in a long backlog do routine events of different runs overlap.
  * 2. Pace. `Retry-After` pauses the whole lane. After that, and while the receiver is overloaded, requests are a second
- *    apart; each success halves the gap.
+ *    apart; each success halves the gap. A notification that keeps causing pauses while others are accepted only backs off.
  * 3. Retries back off, and use at most one slot.
  * 4. Overtaking. When a notification has kept failing and fails again, a later one is tried at once. If the receiver
  *    accepts that, the earlier ones are set aside: they are still retried, but block nothing.
@@ -26,6 +26,8 @@ export interface Ordered {
 
 const SLOTS = 4;
 const PAUSE_MS_MAX = 10 * MINUTE_MS;
+const PAUSES_PER_ENTRY = 2;
+const TOO_MANY_REQUESTS = 429;
 const GAP_MS = { min: 100, first: 1_000, max: 10_000 };
 const BACKOFF_MS = { first: 2_000, maxIfBlocking: MINUTE_MS, max: HOUR_MS };
 /** How long a failing notification blocks its subject. Without a response, an outage is the likelier cause. */
@@ -46,6 +48,8 @@ interface Entry<Item> {
   readonly subject: Subject<Item>;
   readonly queuedMs: number;
   failures: number;
+  /** How often it has paused the lane, and the lane's successes before the first time. */
+  pauses?: { count: number; readonly successes: number };
   /** Excludes attempts to overtake, which must not delay the entry's own turn. */
   failedMs: { readonly first: number; readonly last: number } | null;
 }
@@ -62,6 +66,7 @@ export class DeliveryLane<Item extends Ordered> {
   #pausedUntilMs = 0;
   #startedMs = 0;
   #gapMs = 0;
+  #successes = 0;
   #failuresInRow = 0;
   #lastError = '';
   #retryGap = { lengthMs: 0, untilMs: 0 };
@@ -142,6 +147,7 @@ export class DeliveryLane<Item extends Ordered> {
   /** Removes the item, and returns the earlier ones that must now be abandoned. */
   succeed(item: Item): readonly Item[] {
     this.#sending.delete(item);
+    this.#successes += 1;
     this.#failuresInRow = 0;
     this.#gapMs = this.#gapMs / 2 < GAP_MS.min ? 0 : this.#gapMs / 2;
     const entry = this.#entries.get(item);
@@ -162,7 +168,8 @@ export class DeliveryLane<Item extends Ordered> {
 
   /** Returns false if the receiver only asked for a short pause, which is not worth reporting. */
   fail(item: Item, failure: DeliveryFailure, nowMs: number): boolean {
-    const { pauseMs, isFinal } = failure;
+    const { isFinal } = failure;
+    const pauseMs = this.#admitPause(item, failure);
     this.#sending.delete(item);
     if (!isFinal) this.#failuresInRow += 1;
     this.#lastError = failure.error;
@@ -185,6 +192,15 @@ export class DeliveryLane<Item extends Ordered> {
     if (subject.aside.has(entry)) this.#offer(entry);
     this.#advance(subject);
     return pauseMs === undefined || pauseMs > GAP_MS.max || this.error !== undefined;
+  }
+
+  /** Returns the pause for the whole lane, unless the failure seems to concern only this item. A rate limit never does. */
+  #admitPause(item: Item, { pauseMs, status }: DeliveryFailure): number | undefined {
+    const entry = this.#entries.get(item);
+    if (entry === undefined || pauseMs === undefined || status === TOO_MANY_REQUESTS) return pauseMs;
+    entry.pauses ??= { count: 0, successes: this.#successes };
+    entry.pauses.count += 1;
+    return entry.pauses.count > PAUSES_PER_ENTRY && this.#successes > entry.pauses.successes ? undefined : pauseMs;
   }
 
   get #openMs(): number {

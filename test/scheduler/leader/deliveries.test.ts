@@ -168,6 +168,27 @@ test('Retry-After pauses all jobs of a receiver, for at most ten minutes', () =>
   }
 });
 
+test('a notification that alone keeps getting Retry-After stops pausing its receiver, except with 429', {
+  slow: true,
+}, () => {
+  for (const [status, expected] of [
+    [503, [2, 1, 3]],
+    [429, [2]],
+  ] as const) {
+    const { server, queue, got } = setup(({ number }) => number === 0 && { ...refusal(status), pauseMs: MINUTE_MS });
+    queue('sync');
+    queue('sync', 'recovered');
+    server.advance(SECOND_MS);
+    queue('other');
+    server.advance(5.5 * MINUTE_MS);
+
+    queue('other');
+    server.advance(2 * SECOND_MS);
+
+    assert.deepEqual(got(), expected);
+  }
+});
+
 test('a refused failure blocks only its job, for a limited time, and never follows the recovery', {
   slow: true,
 }, () => {
