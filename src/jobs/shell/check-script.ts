@@ -2,7 +2,7 @@
 import { readShebang } from '../options/shell-syntax.ts';
 import { checkStatements, withOptions } from './check-statements.ts';
 import { checkBlock, checkChain, checkPipeline, checkProgram } from './check-step.ts';
-import { Findings, type ProblemKind, type Scope } from './findings.ts';
+import { counts, Findings, type ProblemKind, type Scope } from './findings.ts';
 import { findInnerShell, PLACEHOLDERS, quote, unquote } from './inner-shell.ts';
 import { baseName, labelOf } from './programs.ts';
 import { childrenOf, findProgram, firstWork, type Program, parseCommand, type Step } from './tree.ts';
@@ -52,7 +52,22 @@ function check(step: Step, scope: Scope): void {
   if (step.type === 'chain') return checkChain(step, scope);
   if (step.type === 'block') return checkBlock(step, scope);
   checkInnerShell(step, scope);
+  checkCall(step, scope);
   checkProgram(step, scope);
+}
+
+/** Reports failures that a function loses. Its other callers may rely on that, so no correction is suggested. */
+function checkCall({ name }: Program, outer: Scope): void {
+  const body = outer.functions.get(name);
+  if (body === undefined || !counts(outer) || outer.depth >= INNER_SHELLS_MAX) return;
+  outer.functions.delete(name);
+  const findings = new Findings(outer.findings.source);
+  checkStatements(body, { ...outer, findings, depth: outer.depth + 1 });
+  outer.findings.needsPipefail ||= findings.needsPipefail;
+  for (const [kind, problem] of findings.problems) {
+    outer.findings.report(kind, problem);
+    outer.findings.isCorrectable = false;
+  }
 }
 
 /** Each level can double the work, so deeper shells are not checked. */
@@ -115,6 +130,7 @@ function newShell(findings: Findings): Scope {
     check,
     isProducer: false,
     depth: 0,
+    functions: new Map(),
     budget: { characters: INNER_CHARACTERS_MAX },
     hasSuccessCodes: false,
     hasPipefail: false,

@@ -148,7 +148,7 @@ function examines(next: Step, step: Step, findings: Findings): boolean {
     const onlyReports = !acts && findProgram([next], reports) && !findings.textOf(next).includes('PIPESTATUS');
     return !onlyReports || isQuestion(step);
   }
-  if (next.type === 'program') return next.name === 'exit' && next.args.length === 0;
+  if (next.type === 'program') return ['exit', 'return'].includes(next.name) && next.args.length === 0;
   if (step.type !== 'block' || step.kind !== 'assignment') return false;
   if (next.type === 'block' && next.kind === 'branch' && next.conditions.length === 0) return true;
   const test = findProgram([next], () => true);

@@ -194,6 +194,7 @@ function checkLinks(steps: readonly Step[], operators: Chain['operators'], scope
 export function checkBlock(block: Block, scope: Scope): void {
   const { kind, conditions, bodies } = block;
   const { findings } = scope;
+  if (block.name !== undefined) scope.functions.set(block.name, bodies.flat());
   for (const condition of conditions) {
     scope.check(condition, { ...scope, status: 'tested', ignoresErrexit: true, accepted: [] });
     for (const part of condition.type === 'chain' ? condition.steps : [condition]) {

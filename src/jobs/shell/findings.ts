@@ -67,8 +67,10 @@ export interface Scope {
   readonly isGuard?: boolean;
   /** Whether the step writes to a pipe. */
   readonly isProducer: boolean;
-  /** The number of enclosing shells. */
+  /** The number of enclosing shells and function calls. */
   readonly depth: number;
+  /** The bodies of the shell's functions that have not been checked for a call yet. */
+  readonly functions: Map<string, readonly Step[]>;
   /** How much more text of inner shells may be checked. All scopes of a command share it. */
   readonly budget: { characters: number };
   readonly hasSuccessCodes: boolean;

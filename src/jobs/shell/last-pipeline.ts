@@ -4,6 +4,8 @@ import { findProgram, parseCommand, type Step } from './tree.ts';
 
 /** Setting a trap overwrites these parameters, and a subshell can trigger an `ERR` trap twice. */
 const OBSERVES_WRAPPING = /\$\{?(?:\?|_\b|(?:pipe)?status\b)|\btrap\b[\s\S]{0,1000}\bZ?ERR\b/i;
+/** With these, text from before the last pipeline can run inside or after it. */
+const DEFERS_CODE = /\(\s*\)|\b(?:function|trap|eval|alias)\b/;
 /** The end of `{ grep x || [ $? = 1 ]; }`, which reads a status from inside its own group. */
 const OWN_STATUS = /\|\| \[ \$\? = \d+ \]; \}/g;
 
@@ -27,7 +29,8 @@ export function acceptingLastSigpipe(command: string, isInner = false): string |
       if (word) return command.slice(0, inner.script.pos) + word + command.slice(inner.script.end);
     }
   }
-  if (last === steps[0] || OBSERVES_WRAPPING.test(command.replace(OWN_STATUS, ''))) return undefined;
+  const affected = DEFERS_CODE.test(command) ? command : command.slice(last.pos);
+  if (last === steps[0] || OBSERVES_WRAPPING.test(affected.replace(OWN_STATUS, ''))) return undefined;
   // `exec` would discard the trap.
   if (last.type === 'program' && last.words[0]?.text === 'exec') return undefined;
   // The command's trap would miss a variable that is assigned in a subshell.

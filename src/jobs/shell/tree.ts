@@ -40,6 +40,8 @@ export interface Block extends Span {
   readonly type: 'block';
   /** `each` loops over items; `repeat` is any other loop. An `assignment` has the status of its `$(…)`. */
   readonly kind: 'group' | 'subshell' | 'assignment' | 'background' | 'branch' | 'each' | 'repeat' | 'function';
+  /** Only a function has one. */
+  readonly name?: string;
   readonly conditions: readonly Step[];
   readonly bodies: readonly (readonly Step[])[];
   readonly redirects: readonly Redirection[];
@@ -186,6 +188,7 @@ function readStep(node: PipelineNode | AndOr | CompoundList, depth: number, read
       return block(node, isEach ? 'each' : 'repeat', [readList(node.body, depth)], conditions);
     }
     case 'Function':
+      return { ...block(node, 'function', [[readStep(node.body, depth + 1)]]), name: node.name.text };
     case 'Coproc':
       return block(node, 'function', [[readStep(node.body, depth + 1)]]);
     case 'CompoundList':

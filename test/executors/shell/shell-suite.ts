@@ -143,6 +143,7 @@ export function testShell(launcher: LauncherName): void {
       ['(exit 141) && ls | head -1', 141, ''],
       ['set -e\n(exit 141)\nls | head -1', 141, ''],
       ['(sh -c "exit 141" && ls | head -1)', 141, ''],
+      ['(exit 141) || exit $?; ls | head -1', 141, ''],
       ['exit $(echo 141 | head -1)', 141, ''],
       ["bash -o pipefail -c '(exit 141) && ls | head -1'", 141, ''],
       ["bash -o pipefail -c 'true && yes | head -1'", 0, 'y\n'],

@@ -138,3 +138,23 @@ test('a listed success code that would skip later commands gets a warning', () =
 test('expected failure: a success code listed for grep hides the failure of its producer without a warning', () => {
   assert.equal(advise('dump | grep a', { success_exit_codes: '1' }), undefined);
 });
+
+test('a function is checked where its status counts', () => {
+  const backup = 'backup() { dump > f; upload f; }';
+
+  assert.match(advise(`${backup}; backup`)?.warning ?? '', /^a later command hides the failure of "dump"/);
+  assert.match(advise('f() { dump | gzip; }; f', {}, 2026)?.warning ?? '', /^pipefail is off: .*"dump"/);
+  for (const command of [
+    `set -e; ${backup}; backup`,
+    `${backup}; backup || true`,
+    'f() { dump || return; upload; }; f',
+    'f() { dump; return; }; f',
+    'log() { date; echo "$1"; }; work && log done',
+    'f() { work || f; }; f',
+  ])
+    assert.equal(advise(command), undefined, command);
+});
+
+test("expected failure: a failure in an argument's command substitution gets no warning", () => {
+  assert.equal(advise('upload "$(dump)"'), undefined);
+});

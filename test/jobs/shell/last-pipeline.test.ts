@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { acceptingLastSigpipe } from '../../../src/jobs/shell/last-pipeline.ts';
+
+test('reading $? before the last pipeline does not keep status 141 from being limited to it', () => {
+  assert.match(acceptingLastSigpipe('work || exit $?; ls | head') ?? '', /^work \|\| exit \$\?; +\( trap /);
+});
+
+test('expected failure: any status 141 is a success if the last pipeline may read $?, or with an ERR trap or no parse', () => {
+  for (const command of [
+    'work && echo $? | head',
+    'report() { echo $?; }; work && report | head',
+    'trap alert ERR; work && ls | head',
+    `work ${'$(date) '.repeat(65)} && ls | head`,
+  ])
+    assert.equal(acceptingLastSigpipe(command), undefined, command);
+});
