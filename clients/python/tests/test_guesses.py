@@ -53,6 +53,12 @@ class GuessTest(unittest.TestCase):
         self.assertEqual(outcome.result, 2)
         self.assertIn("add the parameter context", logs.output[0])
 
+    def test_expected_failure_a_one_argument_handler_fails_behind_a_forwarding_decorator(self):
+        with self.assertLogs("carillon", "WARNING"):
+            outcome = run_handler(functools.wraps(double)(lambda *arguments: double(*arguments)), 21)
+
+        self.assertIsInstance(outcome.exception, TypeError)
+
     def test_a_handler_that_cannot_be_called_is_reported_at_once(self):
         mail = FakeCluster().client().queue("mail")
 
