@@ -247,6 +247,19 @@ test('the problems that reach nobody are named, and one command widens a receive
   await node.stop();
 });
 
+test("notification update --all-jobs removes a receiver's labels", async () => {
+  const node = await startDevNode();
+  await node.call('PUT', '/v1/receivers/ops', { body: { type: 'slack', url: hook.url, labels: { team: 'a' } } });
+
+  const both = await node.call('PATCH', '/v1/receivers/ops', { body: { all_jobs: true, labels: { team: 'b' } } });
+  const kept = await node.call('PATCH', '/v1/receivers/ops', { body: { all_jobs: false } });
+  const cleared = await node.cli('notification', 'update', 'ops', '--all-jobs', '--json');
+  await node.stop();
+
+  assert.match(both.text, /all_jobs.*cannot be used with labels/);
+  assert.deepEqual([JSON.parse(kept.text).labels, JSON.parse(cleared.out).labels], [{ team: 'a' }, {}]);
+});
+
 test("an owner who cannot be emailed is pointed out, until a receiver's SMTP server sends owners their problems", async () => {
   const node = await startDevNode();
   const smtp = { type: 'email', to: 'ops@example.org', mail_host: '127.0.0.1', mail_port: mails.port, on: 'none' };

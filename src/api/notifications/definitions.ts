@@ -72,7 +72,7 @@ export const MESSAGE_OPERATIONS = {
     role: 'admin',
     http: ['PATCH /v1/receivers/:receiver'],
     nats: 'receiver.update',
-    fields: ROUTE_FIELDS,
+    fields: { ...ROUTE_FIELDS, all_jobs: param(oneOf('true', 'false'), '`true`: removes its `labels`') },
     answer: RECEIVER,
     changes: 'cluster',
     level: levelOf('stored-receivers'),

@@ -16,7 +16,7 @@ const BODY_BYTES_MAX = 16 * 1024;
 /** Labels are copied into the cluster's meta row, which must stay small. */
 const LABEL_BYTES_MAX = 256;
 const ERRORS_MAX = 10;
-const UPDATABLE = ['on', 'labels', 'mail_owners'];
+const UPDATABLE = ['on', 'labels', 'all_jobs', 'mail_owners'];
 
 export interface ReceiverDefinition {
   readonly route: ReceiverRoute;
@@ -69,8 +69,13 @@ function updated({ route, options }: ReceiverDefinition, given: Record<string, J
   const others = Object.keys(given).filter((name) => !UPDATABLE.includes(name));
   if (others.length > 0) fail(others.map((name) => error(shorten(name, 60), 'cannot be updated', allowed)));
   if (Object.keys(given).length === 0) fail([error('', 'has nothing to update', allowed)]);
-  const { type, on, labels, mailsOwners = false } = route;
-  return { ...options, type, on: on.join() || 'none', labels, mail_owners: mailsOwners, ...given };
+  const { all_jobs: allJobs = false, ...changes } = given;
+  const text = textOf(allJobs).toLowerCase();
+  if (text !== 'true' && text !== 'false') fail([error('all_jobs', 'is not valid', 'true, false')]);
+  if (text === 'true' && 'labels' in given) fail([error('all_jobs', 'cannot be used with labels', 'one of them')]);
+  const { type, on, mailsOwners = false } = route;
+  const labels = text === 'true' ? {} : route.labels;
+  return { ...options, type, on: on.join() || 'none', labels, mail_owners: mailsOwners, ...changes };
 }
 
 function readMailOwners(

@@ -19,6 +19,7 @@ type TextFlag = 'payload' | 'secretFile' | `mail${'Host' | 'Port' | 'From' | 'Us
 interface UpdateFlags extends ClientFlags {
   readonly on?: string;
   readonly label?: readonly string[];
+  readonly allJobs?: true;
   readonly mailOwners?: boolean;
 }
 
@@ -78,11 +79,12 @@ export function addReceiverCommands(group: Command): void {
       .argument('<name>', 'receiver name')
       .option('--on <events>', ON)
       .option('--label <name=value>', 'only jobs with this label; replaces its labels (repeatable)', collect)
+      .option('--all-jobs', 'remove its labels')
       .option('--mail-owners', MAIL_OWNERS)
       .option('--no-mail-owners', 'email: stop emailing job owners')
       .addHelpText('after', '\nExamples:\n  carillon notification update ops --on all-problems'),
     async (session, flags, name = '') => {
-      const body = JSON.stringify(routeOf(flags));
+      const body = JSON.stringify({ ...routeOf(flags), all_jobs: flags.allJobs });
       printSaved(session, answerOf(await session.ask({ operation: 'receiver-update', name, body })));
       return 0;
     },
