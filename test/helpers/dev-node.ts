@@ -26,6 +26,8 @@ export interface DevNodeOptions {
   /** Default: `MAIN_COMMAND`. */
   readonly command?: readonly [string, ...string[]];
   readonly workingDirectory?: string;
+  /** False for an earlier build whose responses lack fields of this build's schemas. Default: true. */
+  readonly checksSchemas?: boolean;
 }
 
 export interface ProcessResult {
@@ -108,7 +110,7 @@ export async function spawnNode(
   const { args = [], workingDirectory } = options;
   const directory = options.directory ?? (await temporaryDirectory());
   responseSchemas ??= loadResponseSchemas();
-  const schemas = await responseSchemas;
+  const schemas = options.checksSchemas === false ? [] : await responseSchemas;
   const [program, ...commandArgs] = options.command ?? MAIN_COMMAND;
   const argv = [...commandArgs, command, '--data-dir', directory, ...args];
   const running = run(program, argv, options.environment, workingDirectory);

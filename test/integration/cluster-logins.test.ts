@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { carillon, temporaryDirectory, until } from '../helpers/dev-node.ts';
-import { API, request, startTokenCluster } from '../helpers/token-cluster.ts';
+import { API, request, startForLogins } from '../helpers/token-logins.ts';
 
 const NAMES = ['s1', 's2', 's3'];
 const TOKENS = 200;
 
 test('API tokens work as NATS logins on every server of an encrypted cluster', async (t) => {
-  const fixture = await startTokenCluster(NAMES, 'required');
+  const fixture = await startForLogins(NAMES, 'required');
   t.after(() => fixture.close());
   const { cluster } = fixture;
   await fixture.putJob({ name: 'order', executor: 'worker', nats_subjects: ['orders.*'] });
@@ -21,7 +21,7 @@ test('API tokens work as NATS logins on every server of an encrypted cluster', a
 
   await t.test('no message is lost or duplicated while other tokens are created', async () => {
     // At start-up, a reload can interrupt a server's own login, which NATS logs as an account error. The server retries.
-    const logs = [...cluster.nodes.values()].map((node) => ({ node, from: node.log().length }));
+    const logs = [...cluster.servers.values()].map((node) => ({ node, from: node.log().length }));
     let [sent, isCreating] = [0, true];
     const sending = connections.map(async (connection) => {
       while (isCreating) {
@@ -71,6 +71,7 @@ test('API tokens work as NATS logins on every server of an encrypted cluster', a
       ignoreClusterUpdates: true,
     });
 
+    await cluster.stop('s1');
     await fixture.start('s1');
 
     assert.equal(
@@ -78,21 +79,21 @@ test('API tokens work as NATS logins on every server of an encrypted cluster', a
         .status,
       200,
     );
-    assert.doesNotMatch(cluster.nodes.get('s1')?.log() ?? '', /authentication error/);
+    assert.doesNotMatch(cluster.node('s1').log(), /authentication error/);
   });
 
   await t.test('a cluster restored with a different cluster key still accepts an existing token', async () => {
     const file = join(await temporaryDirectory(), 'backup.jsonl.gz');
     await carillon(['backup', file], {
-      CARILLON_URL: cluster.nodes.get('s2')?.url ?? '',
+      CARILLON_URL: cluster.node('s2').url,
       CARILLON_TOKEN: fixture.admin,
     });
     await fixture.close();
-    const restoredCluster = await startTokenCluster(['s1']);
+    const restoredCluster = await startForLogins(['s1']);
     t.after(() => restoredCluster.close());
 
     const environment = {
-      CARILLON_URL: restoredCluster.cluster.nodes.get('s1')?.url ?? '',
+      CARILLON_URL: restoredCluster.cluster.node('s1').url,
       CARILLON_TOKEN: restoredCluster.admin,
     };
     const { code, error } = await carillon(['restore', file], environment);

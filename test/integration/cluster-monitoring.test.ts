@@ -5,29 +5,20 @@ import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from 'node:tls';
+import { startForAgents } from '../helpers/agent-identities.ts';
 import { alertCounters } from '../helpers/alert-counters.ts';
+import { secretFile } from '../helpers/cluster.ts';
 import { carillon, type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
-import { IdentityCluster, secretFile } from '../helpers/identity-cluster.ts';
 
-const cluster = await IdentityCluster.start(3, 3_800);
-const flags = [
-  '--cluster-key-file',
-  cluster.keyFile,
-  '--job-metrics',
-  '10',
-  '--backup-dir',
-  await temporaryDirectory(),
-];
+const cluster = await startForAgents(3);
+const flags = ['--job-metrics', '10', '--backup-dir', await temporaryDirectory()];
 flags.push('--public-url', 'https://ui.example.com', '--tls-names', 'lb.example.com');
-for (const name of ['s1', 's2', 's3']) {
-  await cluster.stopServer(name);
-  await (await cluster.spawnServer(name, flags)).up;
-}
+for (const name of ['s1', 's2', 's3']) await cluster.restart(name, flags);
 const created = await cluster.call('POST', '/v1/tokens/prometheus', { body: { role: 'metrics' }, status: 201 });
 const token = String(created.body['token']);
 const headers = { Authorization: `Bearer ${token}` };
 const agentFlags = ['--http-addr', '127.0.0.1:0', '--api-token-file', await secretFile(token)];
-const agent = await cluster.startAgent('a1', '--join-token', await cluster.createToken(), ...agentFlags);
+const agent = await cluster.startAgent('a1', ['--join-token', await cluster.createJoinToken(), ...agentFlags]);
 
 async function scrape(node: DevNode): Promise<string[]> {
   const { status, text } = await node.call('GET', '/metrics', { headers });
@@ -73,7 +64,7 @@ test('server certificates are valid for the hosts in `public-url` and `tls-names
     await once(secure, 'secureConnect').finally(() => secure.destroy());
   };
 
-  for (const url of [cluster.servers.get('s1')?.url ?? '', `nats://${cluster.peers[0]}`]) {
+  for (const url of [cluster.node('s1').url, `nats://${cluster.peers[0]}`]) {
     for (const name of ['ui.example.com', 'lb.example.com']) await handshake(url, name);
     await assert.rejects(handshake(url, 'other.example.com'), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
   }
@@ -88,7 +79,7 @@ test('an agent with a per-agent identity serves /metrics only with the token fro
 test('job metric series move to a new leader, and disappear when the job is deleted', async () => {
   const leaderSeries =
     /^carillon_(job_status.*"отчёт".*"failed"|queue_paused.*"mail"|node_up.*"a1"|backup_late_seconds)/;
-  await cluster.untilMember('a1');
+  await cluster.untilAlive('a1');
   await cluster.call('PUT', '/v1/queues/mail');
   await cluster.call('POST', '/v1/jobs', {
     body: { name: 'отчёт', command: 'false', schedule: '@manually' },
@@ -132,13 +123,13 @@ test('a revoked agent has no metric series, so that no alert asks to restart it'
 });
 
 test('a metrics token works without a leader, also on a restarted server', async () => {
-  for (const name of ['s2', 's3']) await cluster.stopServer(name, 'SIGKILL');
+  for (const name of ['s2', 's3']) await cluster.stop(name, 'SIGKILL');
   await untilSeries(/^carillon_raft_leader 0$/, 1);
   await untilSeries(/^carillon_node_up/, 0);
 
-  await cluster.stopServer('s1', 'SIGKILL');
-  await (await cluster.spawnServer('s1', flags)).up;
+  await cluster.stop('s1', 'SIGKILL');
+  await cluster.startServer('s1', flags);
 
   await untilSeries(/^carillon_raft_leader 0$/, 1);
-  await cluster.stopServer('s1', 'SIGKILL');
+  await cluster.stop('s1', 'SIGKILL');
 });

@@ -6,12 +6,12 @@ import { test } from 'node:test';
 import { connect } from '../../src/client/connect.ts';
 import { carillon, startDevNode, until } from '../helpers/dev-node.ts';
 import { findPromtool } from '../helpers/promtool.ts';
-import { request, startTokenCluster } from '../helpers/token-cluster.ts';
+import { request, startForLogins } from '../helpers/token-logins.ts';
 
 test('any server warns about tokens that are used through another one, over HTTP, WebSocket or NATS', async (context) => {
-  const { cluster, servers, admin, createToken, logIn, putJob, close } = await startTokenCluster(['s1', 's2', 's3']);
+  const { cluster, servers, admin, createToken, logIn, putJob, close } = await startForLogins(['s1', 's2', 's3']);
   context.after(close);
-  const urlOf = (name: string): string => cluster.nodes.get(name)?.url ?? '';
+  const urlOf = (name: string): string => cluster.node(name).url;
   const get = (path: string, token: string) =>
     fetch(urlOf('s2') + path, { headers: { Authorization: `Bearer ${token}` } });
   const tokenOf = (name: string) => createToken(name, { role: 'operator', expires: '1h' });

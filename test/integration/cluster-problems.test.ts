@@ -11,7 +11,7 @@ import { detectMachine } from '../chaos/cluster/machine.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { SmallDisks } from '../helpers/small-disks.ts';
-import { startTokenCluster } from '../helpers/token-cluster.ts';
+import { startForLogins } from '../helpers/token-logins.ts';
 import { startWebReceiver } from '../helpers/web-receiver.ts';
 
 const NAMES = ['s1', 's2', 's3'];
@@ -129,7 +129,7 @@ async function startCluster(context: TestContext) {
 }
 
 async function overNats(context: TestContext): Promise<void> {
-  const { cluster, servers, createToken, logIn, start, close } = await startTokenCluster(
+  const { cluster, servers, createToken, logIn, start, close } = await startForLogins(
     NAMES,
     'off',
     CLUSTER_EVENT_NAMES,
@@ -150,10 +150,7 @@ async function overNats(context: TestContext): Promise<void> {
   const [scoped, unscoped] = [await listen('team', { jobs: ['cluster-*'] }), await listen('ops', {})];
   const expect = expecter(() => unscoped);
 
-  for (const name of ['s2', 's3']) {
-    await cluster.nodes.get(name)?.stop();
-    cluster.nodes.delete(name);
-  }
+  for (const name of ['s2', 's3']) await cluster.stop(name);
   await expect('+no-quorum');
   await start('s2');
   await expect('-no-quorum', '+server-down s3');

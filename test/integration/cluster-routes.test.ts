@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { portOf } from '../../src/cluster/links/system-route-probe.ts';
 import { routeAddress } from '../../src/startup/nats/managed-nats-config.ts';
+import { Cluster } from '../helpers/cluster.ts';
 import { carillon, MAIN_COMMAND, temporaryDirectory, until } from '../helpers/dev-node.ts';
-import { JoinedCluster } from '../helpers/joined-cluster.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
 import { releasedMain } from '../helpers/released-build.ts';
 import { startWebReceiver } from '../helpers/web-receiver.ts';
@@ -30,7 +30,7 @@ describe('routes', { concurrency: 2 }, () => {
 
 async function lostRoute(context: TestContext): Promise<void> {
   const { cluster, flags } = await setup(context, ['s1', 's2']);
-  const [port1 = 0, port2 = 0] = [...cluster.addresses.values()].map((address) => portOf(routeAddress(address)));
+  const [port1 = 0, port2 = 0] = cluster.peers.map((address) => portOf(routeAddress(address)));
   // A dial that reaches its own server is dropped for good, like one that finds the route pool full.
   let dropped = 0;
   const mirror = createServer((socket) => {
@@ -39,14 +39,14 @@ async function lostRoute(context: TestContext): Promise<void> {
     socket.pipe(back).pipe(socket);
   }).unref();
   await once(mirror.listen(port2, '127.0.0.1'), 'listening');
-  const starting = cluster.start('s1', flags('old'));
+  const starting = cluster.startServer('s1', flags('old'));
   await until('s1 has dropped its dial', async () => dropped > 0 || undefined, WAIT_MS);
   await once(mirror.close(), 'close');
 
-  await Promise.all([starting, cluster.start('s2', flags('old'), await withoutDials())]);
+  await Promise.all([starting, cluster.startServer('s2', flags('old'), await withoutDials())]);
 
   await untilLinked(cluster);
-  assert.match(cluster.nodes.get('s1')?.log() ?? '', /a route is missing although its port is open/);
+  assert.match(cluster.node('s1').log(), /a route is missing although its port is open/);
 }
 
 async function brokenLink(context: TestContext): Promise<void> {
@@ -56,10 +56,10 @@ async function brokenLink(context: TestContext): Promise<void> {
   const command = await withoutDials();
   const shown = async (name: string, token: unknown = TOKEN): Promise<unknown> => {
     const headers = { Authorization: `Bearer ${token}` };
-    return (await cluster.nodes.get(name)?.call('GET', '/v1/cluster', { headers }))?.body['problems'];
+    return (await cluster.node(name).call('GET', '/v1/cluster', { headers })).body['problems'];
   };
 
-  await Promise.all(NAMES.map((name) => cluster.start(name, flags('old'), command)));
+  await Promise.all(NAMES.map((name) => cluster.startServer(name, flags('old'), command)));
   for (const name of NAMES)
     assert.match(JSON.stringify(await until(`${name} shows it`, () => shown(name), WAIT_MS)), /broken-link/);
   const scoped = await cluster.call('POST', '/v1/tokens/team', { body: { role: 'viewer', jobs: ['a'] }, status: 201 });
@@ -71,7 +71,7 @@ async function brokenLink(context: TestContext): Promise<void> {
     'it is recorded',
     async () => (await cluster.call('GET', '/v1/messages?consistent=true')).body['waiting'] === 0 || undefined,
   );
-  for (const name of NAMES) await cluster.start(name, flags('old'));
+  for (const name of NAMES) await cluster.restart(name);
   await until('the recovery arrives', async () => receiver.requests[1], WAIT_MS);
 
   assert.deepEqual(
@@ -84,17 +84,22 @@ async function brokenLink(context: TestContext): Promise<void> {
 /** With `release`, s2 runs that build throughout. */
 async function rotate(context: TestContext, encryption: string, release?: Command): Promise<void> {
   const { cluster, flags } = await setup(context, NAMES);
-  const start = (name: string, key: string, otherKey?: string): Promise<void> =>
-    cluster.start(name, [...flags(key, otherKey), '--encryption', encryption], name === 's2' ? release : undefined);
+  const start = (name: string, key: string, otherKey?: string): Promise<unknown> =>
+    cluster.startServer(
+      name,
+      [...flags(key, otherKey), '--encryption', encryption],
+      name === 's2' ? release : undefined,
+    );
   await Promise.all(NAMES.map((name) => start(name, 'old')));
 
   for (const [key, otherKey] of [['old', 'new'], ['new', 'old'], ['new']] as const)
     for (const name of NAMES) {
+      await cluster.stop(name);
       await start(name, key, otherKey);
 
       await untilLinked(cluster);
       if (release !== undefined) continue;
-      for (const { directory, log } of cluster.nodes.values()) {
+      for (const { directory, log } of cluster.servers.values()) {
         const routes: string[] = JSON.parse(await readFile(join(directory, 'nats.conf'), 'utf8')).cluster.routes;
         assert.equal(routes.filter((url) => !url.includes('?repair')).length, NAMES.length);
         if (key === 'old') assert.doesNotMatch(log(), /Authorization Violation|authentication error/);
@@ -105,11 +110,9 @@ async function rotate(context: TestContext, encryption: string, release?: Comman
 async function setup(context: TestContext, names: readonly string[]) {
   const folder = await temporaryDirectory();
   for (const key of ['old', 'new']) await carillon(['cluster', 'key', join(folder, key)]);
-  await writeFile(join(folder, 'token'), TOKEN, { mode: 0o600 });
-  const cluster = await JoinedCluster.create(names, TOKEN);
+  const cluster = await Cluster.create({ join: names, expect: names.length, token: TOKEN });
   context.after(() => cluster.close());
   const flags = (key: string, otherKey?: string): string[] => [
-    ...['--slots', '0', '--bootstrap-expect', String(names.length), '--api-token-file', join(folder, 'token')],
     ...['--cluster-key-file', join(folder, key)],
     ...(otherKey === undefined ? [] : ['--other-cluster-key-file', join(folder, otherKey)]),
   ];
@@ -127,8 +130,8 @@ exec '${await findNatsServer()}' --config "$2.copy"`;
 }
 
 /** Queries every server, because the others may still have a restarted server's earlier report. */
-async function untilLinked(cluster: JoinedCluster): Promise<void> {
-  for (const [name, { url }] of cluster.nodes) {
+async function untilLinked(cluster: Cluster): Promise<void> {
+  for (const [name, { url }] of cluster.servers) {
     const isLinked = async (): Promise<true | undefined> => {
       const response = await fetch(`${url}/v1/cluster`, { headers: { Authorization: `Bearer ${TOKEN}` } });
       return (await response.text()).includes('"links":{"status":"ok"') || undefined;

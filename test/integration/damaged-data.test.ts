@@ -17,10 +17,10 @@ test('after a bit flips on the leader of three, it hands over, heals and reports
   await cluster.stop('s1');
   await cluster.recover('s1');
 
-  alterStoredText(cluster.directoryOf('s1'), MARKER);
+  alterStoredText(await cluster.directoryOf('s1'), MARKER);
   await assert.rejects(cluster.backUp('s1'), /s1 has exited with 7/);
-  const { exit } = cluster.server('s1');
-  await cluster.call('s2', 'POST', '/v1/jobs/s2/run');
+  const exit = cluster.exits.get('s1');
+  await cluster.callOn('s2', 'POST', '/v1/jobs/s2/run');
   const logs = await cluster.recover('s1');
 
   assert.match(exit?.error ?? '', /the state is damaged.*transferring leadership.*The next start verifies it/s);
@@ -28,12 +28,12 @@ test('after a bit flips on the leader of three, it hands over, heals and reports
   assert.equal(await cluster.countRuns(), 3);
   await until(
     'the old state is removed',
-    async () => !existsSync(join(cluster.directoryOf('s1'), 'state')) || undefined,
+    async () => !existsSync(join(await cluster.directoryOf('s1'), 'state')) || undefined,
   );
-  assert.match((await cluster.call('s1', 'GET', '/readyz?verbose')).text, /the state was damaged \(found at /);
-  assert.match((await cluster.call('s1', 'GET', '/metrics')).text, /^carillon_damaged\{part="state"\} 0$/m);
+  assert.match((await cluster.callOn('s1', 'GET', '/readyz?verbose')).text, /the state was damaged \(found at /);
+  assert.match((await cluster.callOn('s1', 'GET', '/metrics')).text, /^carillon_damaged\{part="state"\} 0$/m);
   assert.match(
-    (await cluster.call('s2', 'GET', '/v1/doctor')).text,
+    (await cluster.callOn('s2', 'GET', '/v1/doctor')).text,
     /on s1, the state was damaged \(row .* is intact again/,
   );
 });

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { runProgram } from '../clients/programs.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
-import { startTokenCluster } from '../helpers/token-cluster.ts';
+import { startForLogins } from '../helpers/token-logins.ts';
 
 const EXAMPLES: Readonly<Record<string, readonly [string, ...string[]]>> = {
   go: ['./run-job'],
@@ -27,7 +27,7 @@ async function install(): Promise<string> {
 
 test('the plain NATS examples run a job once, although their server dies and they are started again', async (t) => {
   const cwd = await install();
-  const fixture = await startTokenCluster(['s1', 's2', 's3'], 'required');
+  const fixture = await startForLogins(['s1', 's2', 's3'], 'required');
   t.after(() => fixture.close());
   const command = `cd ${cwd}; name=$(cat); echo $name >> started; until [ -e go-on ]; do sleep 0.2; done; echo hello $name`;
   await fixture.putJob({ name: 'invoice', command, tags: { host: 's3' } });
@@ -49,11 +49,11 @@ test('the plain NATS examples run a job once, although their server dies and the
   for (const refusal of refusals) assert.match(refusal, /token shop may not access/);
 
   // The clients choose a server at random, so leave them only s1.
-  await fixture.cluster.nodes.get('s2')?.stop();
+  await fixture.cluster.stop('s2');
   const running = runAll('invoice', fixture.servers.slice(0, 2));
   await until('all runs have started', async () => (await started()).length === 3 || undefined);
   await fixture.start('s2');
-  await fixture.cluster.nodes.get('s1')?.stop('SIGKILL');
+  await fixture.cluster.stop('s1', 'SIGKILL');
   await writeFile(join(cwd, 'go-on'), '');
   const outputs = await running;
 

@@ -1,28 +1,29 @@
 /** An autoscaled fleet of real agents, whose machines are replaced under recurring names. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FLEET_TOKEN, startForAgents, untilWorking } from '../helpers/agent-identities.ts';
+import { secretFile } from '../helpers/cluster.ts';
 import { until } from '../helpers/dev-node.ts';
-import { FLEET_TOKEN, IdentityCluster, secretFile } from '../helpers/identity-cluster.ts';
 import { bySize } from '../helpers/size.ts';
 
 const SMALL = { servers: 1, agents: 2, rounds: 1 };
 const { servers, agents, rounds } = bySize({ quick: SMALL, all: SMALL, long: { servers: 3, agents: 5, rounds: 40 } });
 
 test(`${agents * rounds} agent replacements that reuse names leave no stale identity or node`, async () => {
-  const cluster = await IdentityCluster.start(servers, 3_700);
-  const token = ['--join-token-file', await secretFile(await cluster.createToken(FLEET_TOKEN))];
+  const cluster = await startForAgents(servers);
+  const token = ['--join-token-file', await secretFile(await cluster.createJoinToken(FLEET_TOKEN))];
   const names = Array.from({ length: agents }, (_, index) => `web${index}`);
   const list = async (path: string) => (await cluster.call('GET', `${path}?consistent=true`)).items;
   const start = async (name: string) => {
     cluster.wipe(name);
-    const agent = await cluster.startAgent(name, ...token);
-    await cluster.untilMember(name);
+    const agent = await cluster.startAgent(name, token);
+    await cluster.untilAlive(name);
     return agent;
   };
   const killLeader = async (): Promise<void> => {
     const leader = String((await cluster.call('GET', '/v1/leader')).body['Name']);
-    await cluster.stopServer(leader, 'SIGKILL');
-    await (await cluster.spawnServer(leader)).up;
+    await cluster.stop(leader, 'SIGKILL');
+    await cluster.startServer(leader);
   };
 
   const replacing = names.map(async (name, index) => {
@@ -35,7 +36,7 @@ test(`${agents * rounds} agent replacements that reuse names leave no stale iden
   });
   await Promise.all(replacing);
 
-  await cluster.untilWorking(...names);
+  await untilWorking(cluster, ...names);
   assert.deepEqual(
     (await list('/v1/identities')).map((identity) => [identity['name'], identity['is_online']]),
     names.map((name) => [name, true]),

@@ -3,30 +3,38 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import {
+  credentialsFile,
+  credentialsOf,
+  FLEET_TOKEN,
+  restartServers,
+  startForAgents,
+  untilWorking,
+} from '../helpers/agent-identities.ts';
+import { secretFile } from '../helpers/cluster.ts';
 import { type DevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
-import { FLEET_TOKEN, IdentityCluster, secretFile } from '../helpers/identity-cluster.ts';
 
 const TIMEOUT_MS = 90_000;
-const cluster = await IdentityCluster.start(1, 3_701);
-const tokenFile = await secretFile(await cluster.createToken({ ...FLEET_TOKEN, max_offline: '5s' }));
+const cluster = await startForAgents(1);
+const tokenFile = await secretFile(await cluster.createJoinToken({ ...FLEET_TOKEN, max_offline: '5s' }));
 const token = ['--join-token-file', tokenFile];
 const backup = join(await temporaryDirectory(), 'backup.jsonl.gz');
-const web = await cluster.startAgent('web', ...token, '--http-addr', '127.0.0.1:0');
-const revoked = await cluster.startAgent('revoked', ...token);
+const web = await cluster.startAgent('web', [...token, '--http-addr', '127.0.0.1:0']);
+const revoked = await cluster.startAgent('revoked', token);
 
 const untilLogged = (agent: DevNode, line: RegExp) =>
   until(String(line), async () => line.exec(agent.log()) ?? undefined, TIMEOUT_MS);
 const list = async (path: string) => (await cluster.call('GET', path)).items;
 
 async function restore(keys?: string[]): Promise<void> {
-  await cluster.restartServers(keys, true);
+  await restartServers(cluster, keys, true);
   const { code, error } = await cluster.cli('restore', backup);
   assert.equal(code, 0, error);
   assert.match(error, /revoked after the backup are valid again/);
 }
 
 test('an agent whose identity expired while it was suspended rejoins, and a revoked one does not', async () => {
-  await cluster.untilWorking('revoked', 'web');
+  await untilWorking(cluster, 'revoked', 'web');
   for (const { pid } of [web, revoked]) process.kill(pid, 'SIGSTOP');
   await cluster.call('POST', '/v1/nodes/revoked/revoke');
   await until('both are forgotten', async () => (await list('/v1/members')).length === 1 || undefined, TIMEOUT_MS);
@@ -35,22 +43,20 @@ test('an agent whose identity expired while it was suspended rejoins, and a revo
   for (const { pid } of [web, revoked]) process.kill(pid, 'SIGCONT');
 
   await untilLogged(revoked, /cannot rejoin: this node ID has been revoked/);
-  await cluster.untilWorking('web');
+  await untilWorking(cluster, 'web');
 });
 
 test('after a restore with the same cluster key all agents reconnect, even if they joined or renewed their key since the backup', async () => {
-  await (await cluster.startAgent('db', '--join-token', await cluster.createToken())).stop();
+  const stopped = await cluster.startAgent('db', ['--join-token', await cluster.createJoinToken()]);
+  await stopped.stop();
   assert.equal((await cluster.cli('backup', backup)).code, 0);
-  await writeFile(
-    cluster.credentialsFile('db'),
-    JSON.stringify({ ...(await cluster.credentialsOf('db')), sinceMs: 0 }),
-  );
-  const [db] = await Promise.all([cluster.startAgent('db', ...token), cluster.startAgent('late', ...token)]);
+  await writeFile(credentialsFile(stopped), JSON.stringify({ ...(await credentialsOf(stopped)), sinceMs: 0 }));
+  const [db] = await Promise.all([cluster.startAgent('db', token), cluster.startAgent('late', token)]);
   await untilLogged(db, /has renewed its key/);
 
   await restore();
 
-  await cluster.untilWorking('db', 'late', 'web');
+  await untilWorking(cluster, 'db', 'late', 'web');
   assert.match(db.log(), /know only an earlier key/);
 });
 
@@ -58,9 +64,9 @@ test('after a restore with a new cluster key all agents reconnect once their tok
   await restore(['--cluster-key-file', await secretFile()]);
   const states = (await list('/v1/join-tokens')).map(({ state }) => state);
 
-  await writeFile(tokenFile, await cluster.createToken(FLEET_TOKEN));
+  await writeFile(tokenFile, await cluster.createJoinToken(FLEET_TOKEN));
 
-  await cluster.untilWorking('db', 'late', 'web');
+  await untilWorking(cluster, 'db', 'late', 'web');
   assert.deepEqual(states, ['used', 'expired']);
   for (const agent of [web, revoked]) assert.equal((await agent.stop()).code, 0);
 });

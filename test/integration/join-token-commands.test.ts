@@ -7,22 +7,21 @@ import { agentSubject } from '../../src/cluster/agents/agent-subjects.ts';
 import { dialNats } from '../../src/cluster/nats/nats-dial.ts';
 import { account } from '../../src/startup/nats-logins.ts';
 import { readKey } from '../../src/startup/secret-bytes.ts';
-import { carillon, until } from '../helpers/dev-node.ts';
-import { CLUSTER, IdentityCluster } from '../helpers/identity-cluster.ts';
+import { CLUSTER, startForAgents } from '../helpers/agent-identities.ts';
+import { until } from '../helpers/dev-node.ts';
 
 test('an admin creates a join token, sees the agent that joined with it, and revokes both', async (t) => {
-  const cluster = await IdentityCluster.start(1, 3_500);
-  t.after(() => cluster.stopServer('s1'));
-  const environment = { CARILLON_URL: cluster.servers.get('s1')?.url ?? '', CARILLON_TOKEN: cluster.token };
-  const cli = (line: string) => carillon(line.split(' '), environment);
-  await cluster.createToken({ any_tags: true, expires: 'never', uses: 'unlimited' });
+  const cluster = await startForAgents(1);
+  t.after(() => cluster.stop('s1'));
+  const cli = (line: string) => cluster.cli(...line.split(' '));
+  await cluster.createJoinToken({ any_tags: true, expires: 'never', uses: 'unlimited' });
 
   const created = await cli('join-token create --tag role=web --uses 2 --description rack-7');
   const [token = '', id = ''] = /^carillon_join_(\w{12})_\w{48}_\w{64}(?=\n$)/.exec(created.out) ?? [];
   const command = `carillon agent --join ${cluster.peers[0]} --cluster ${CLUSTER} --join-token-file join-token\n`;
   assert.ok(created.error.endsWith(command), created.error);
   assert.ok(!created.error.includes(token));
-  const agent = await cluster.startAgent('web1', '--join-token', token);
+  const agent = await cluster.startAgent('web1', ['--join-token', token]);
   t.after(() => agent.stop('SIGKILL'));
   await until('the agent is listed', async () => (await cluster.call('GET', '/v1/members')).items[1]);
 
@@ -42,9 +41,9 @@ test('an admin creates a join token, sees the agent that joined with it, and rev
 });
 
 test('with encryption off, a server creates no join token and does not listen for unsigned frames', async (t) => {
-  const cluster = await IdentityCluster.start(1, 3_501, 'off');
-  t.after(() => cluster.stopServer('s1'));
-  const { nodeId } = JSON.parse(await readFile(join(cluster.servers.get('s1')?.directory ?? '', 'node.json'), 'utf8'));
+  const cluster = await startForAgents(1, 'off');
+  t.after(() => cluster.stop('s1'));
+  const { nodeId } = JSON.parse(await readFile(join(cluster.node('s1').directory, 'node.json'), 'utf8'));
   const key = readKey(await readFile(cluster.keyFile));
   assert.ok(typeof key === 'object');
   const client = await dialNats({ servers: cluster.peers, ...account('node', key.value) }, 'test');

@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
 import { test } from 'node:test';
+import { SERVERS } from '../helpers/cluster.ts';
 import { damageFile, filesByKind, HARMS } from '../helpers/damage/files.ts';
-import { SERVERS, SupervisedCluster } from '../helpers/damage/supervised-cluster.ts';
+import { SupervisedCluster } from '../helpers/damage/supervised-cluster.ts';
 import { pick, SEED, testRandom } from '../helpers/seed.ts';
 
 const COUNT = Number(process.env['CARILLON_DAMAGES'] ?? 100);
@@ -19,7 +20,7 @@ test(`a server recovers from each of ${COUNT} damages, and runs nothing altered 
   const random = testRandom();
   const cluster = await SupervisedCluster.start();
   t.after(() => cluster.close());
-  await cluster.call('s1', 'POST', '/v1/tokens/reader', { body: { role: 'viewer' }, status: 201 });
+  await cluster.callOn('s1', 'POST', '/v1/tokens/reader', { body: { role: 'viewer' }, status: 201 });
   for (const name of SERVERS) {
     // A restart moves the rows into tables.
     await cluster.leadAndRun(name);
@@ -32,7 +33,7 @@ test(`a server recovers from each of ${COUNT} damages, and runs nothing altered 
     if (trial === Math.ceil(COUNT / 3)) await outgrowLog(cluster);
     const name = pick(random, SERVERS);
     await cluster.stop(name);
-    const cases = [...filesByKind(cluster.directoryOf(name))].flatMap(([kind, paths]) => {
+    const cases = [...filesByKind(await cluster.directoryOf(name))].flatMap(([kind, paths]) => {
       const harms = paths.some((path) => statSync(path).size > 0) ? HARMS : (['remove'] as const);
       return KINDS.test(kind) ? harms.map((harm) => ({ title: `${harm} ${kind}`, harm, paths })) : [];
     });
@@ -48,7 +49,7 @@ test(`a server recovers from each of ${COUNT} damages, and runs nothing altered 
     await t.test(`${trial}: ${title} at ${offset} on ${name}`, async (step) => {
       const logs = await cluster.recover(name);
 
-      for (const server of SERVERS) assert.equal(cluster.server(server).exit, undefined);
+      for (const server of SERVERS) assert.equal(cluster.exits.get(server), undefined);
       step.diagnostic(`${logs.length - 1} exits; ${[...new Set(logs.join().match(REACTIONS))].join('; ')}`);
       hasPassed = true;
     });
@@ -59,7 +60,7 @@ test(`a server recovers from each of ${COUNT} damages, and runs nothing altered 
 async function outgrowLog(cluster: SupervisedCluster): Promise<void> {
   for (let version = 0; version < 300; version += 1) {
     const body = { name: 'filler', schedule: '@manually', command: `true ${version} ${'x'.repeat(30_000)}` };
-    await cluster.call('s1', 'POST', '/v1/jobs', { body, status: 201 });
+    await cluster.callOn('s1', 'POST', '/v1/jobs', { body, status: 201 });
   }
-  await cluster.call('s1', 'DELETE', '/v1/jobs/filler');
+  await cluster.callOn('s1', 'DELETE', '/v1/jobs/filler');
 }

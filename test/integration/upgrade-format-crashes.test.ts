@@ -20,7 +20,7 @@ const SCENARIOS: readonly Scenario[] = [
   {
     title: 'a mixed-version cluster fails over from an upgraded leader, and from the last server on the old release',
     async steps({ cluster, load, attempts }) {
-      await cluster.restart(['s1', 's2']);
+      await cluster.rollingRestart(['s1', 's2']);
       await attempts.start(['s1', 's2']);
       for (const name of ['s2', 's3']) {
         await cluster.makeLeader(name);
@@ -35,18 +35,18 @@ const SCENARIOS: readonly Scenario[] = [
       'a server killed while preparing to convert a large state can be rolled back, and the cluster converts later',
     async steps({ cluster, load, attempts }) {
       await load.enlargeState();
-      await cluster.restart(['s1', 's2']);
+      await cluster.rollingRestart(['s1', 's2']);
       await attempts.start(['s1', 's2']);
       await cluster.stop('s3');
       await cluster.makeLeader('s2');
-      const isPreparing = async () => cluster.server('s2').log().includes('preparing the switch') || undefined;
+      const isPreparing = async () => cluster.node('s2').log().includes('preparing the switch') || undefined;
       await Promise.all([
         until('s2 prepares', isPreparing, WAIT_MS).then(() => cluster.kill('s2')),
         cluster.start('s3'),
       ]);
       await cluster.start('s2', 'released');
       await checkStaysInFormat1({ cluster, load });
-      await cluster.restart(['s2']);
+      await cluster.rollingRestart(['s2']);
       await untilFormat(cluster, 2);
       for (const [name, server] of cluster.servers) {
         const rowsAt = (step: string) => Number(new RegExp(`"rows":(\\d+).*"msg":"${step} `).exec(server.log())?.[1]);
@@ -106,13 +106,13 @@ async function upgradeAndKill(
   role: 'leader' | 'follower',
   stage: 'converting' | 'converted',
 ): Promise<string> {
-  await cluster.restart(['s1', 's2']);
+  await cluster.rollingRestart(['s1', 's2']);
   await attempts.start(['s1', 's2']);
   await cluster.stop('s3');
   const leader = await cluster.leader();
   const victim = { leader, follower: leader === 's1' ? 's2' : 's1' }[role];
   const isConverted = (): boolean => dataFormatOf(cluster.path(victim)) === 2;
-  const isConverting = (): boolean => cluster.server(victim).log().includes('converting the state to data format 2');
+  const isConverting = (): boolean => cluster.node(victim).log().includes('converting the state to data format 2');
   const isReached = { converting: isConverting, converted: isConverted }[stage];
   const reached = until(`${victim} is ${stage}`, async () => isReached() || undefined, WAIT_MS);
   await Promise.all([reached.then(() => cluster.kill(victim)), cluster.start('s3')]);

@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect, type NatsConnection, headers as natsHeaders } from 'nats';
 import { OPERATIONS } from '../../src/api/operation-table.ts';
+import { SERVERS } from '../helpers/cluster.ts';
 import { dataFormatOf } from '../helpers/data-format.ts';
 import { NEWEST_LEVEL, until } from '../helpers/dev-node.ts';
-import { CLUSTER, eventually, MixedCluster, SERVERS, WAIT_MS } from '../helpers/format-upgrade/mixed-cluster.ts';
+import { CLUSTER, eventually, MixedCluster, WAIT_MS } from '../helpers/format-upgrade/mixed-cluster.ts';
 
 const INTERVAL_MS = 50;
 /** Clients start with `health`, and do not retry it. A consistent read needs a leader. */
@@ -17,12 +18,12 @@ const REQUESTS = [
 
 for (const nats of ['external', 'built-in'] as const) {
   test(`with ${nats} NATS, every request is answered and every message starts one run during the format conversion`, async (t) => {
-    const cluster = await MixedCluster.create(nats);
+    const cluster = await MixedCluster.withNats(nats);
     t.after(() => cluster.close());
     await cluster.form();
     const job = { name: 'order', executor: 'worker', targets: 1, nats_subjects: ['orders.*'] };
     await cluster.call('POST', '/v1/jobs', { body: job, status: 201 });
-    await cluster.restart(['s1', 's2']);
+    await cluster.rollingRestart(['s1', 's2']);
     await cluster.stop('s3');
     const connection = await connect({ ...cluster.natsLogin('s1'), reconnect: false });
     t.after(() => connection.close());
@@ -58,11 +59,11 @@ for (const nats of ['external', 'built-in'] as const) {
 }
 
 test('a write with a message ID that is in flight during the format conversion takes effect once, with no error other than a timeout', async (t) => {
-  const cluster = await MixedCluster.create('external');
+  const cluster = await MixedCluster.withNats('external');
   t.after(() => cluster.close());
   await cluster.form();
   await cluster.call('PUT', '/v1/queues/order', { body: {} });
-  await cluster.restart(['s1', 's2']);
+  await cluster.rollingRestart(['s1', 's2']);
   await cluster.stop('s3');
   const connection = await connect({ ...cluster.natsLogin('s1'), reconnect: false });
   t.after(() => connection.close());

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { rm, statfs, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { TinyDisk } from '../chaos/cluster/tiny-disk.ts';
+import { SERVERS } from '../helpers/cluster.ts';
 import { carillon } from '../helpers/dev-node.ts';
-import { SERVERS } from '../helpers/format-upgrade/mixed-cluster.ts';
 import { checkStaysInFormat1, runScenario, type Scenario, untilFormat } from '../helpers/format-upgrade/scenario.ts';
 
 /** The defaults of a queue's `lease` and of `--min-free-mib`. */
@@ -17,9 +17,9 @@ const SCENARIOS: readonly Scenario[] = [
       'when the leader is upgraded first, attempts keep running beyond their lease time after the format conversion',
     async steps({ cluster, load, attempts }) {
       await cluster.makeLeader('s1');
-      await cluster.restart(['s1', 's2']);
+      await cluster.rollingRestart(['s1', 's2']);
       await attempts.start(['s1', 's2']);
-      await cluster.restart(['s3']);
+      await cluster.rollingRestart(['s3']);
       await untilFormat(cluster, 2);
       await load.untilProgress(LEASE_SECONDS);
     },
@@ -31,7 +31,7 @@ const SCENARIOS: readonly Scenario[] = [
       for (const name of SERVERS) {
         if (name === 's3') await attempts.start(['s1', 's2']);
         await cluster.makeLeader('s3');
-        await cluster.restart([name]);
+        await cluster.rollingRestart([name]);
       }
     },
   },
@@ -39,23 +39,23 @@ const SCENARIOS: readonly Scenario[] = [
     title: 'a cluster with built-in NATS, encryption and an agent identity is upgraded',
     nats: 'built-in',
     async steps({ cluster, attempts }) {
-      await cluster.restart(['s1', 's2']);
+      await cluster.rollingRestart(['s1', 's2']);
       await attempts.start(['s1', 's2']);
-      await cluster.restart(['s3']);
+      await cluster.rollingRestart(['s3']);
     },
   },
   {
     title: 'a server can be rolled back before the format conversion, which then waits until it is upgraded again',
     async steps({ cluster, load, attempts }) {
-      await cluster.restart(['s1', 's2']);
+      await cluster.rollingRestart(['s1', 's2']);
       await cluster.makeLeader('s2');
       await load.untilProgress();
-      await cluster.restart(['s2'], 'released');
-      await cluster.restart(['s3']);
+      await cluster.rollingRestart(['s2'], 'released');
+      await cluster.rollingRestart(['s3']);
       await attempts.start(['s1', 's3']);
       await cluster.makeLeader('s1');
       await checkStaysInFormat1({ cluster, load });
-      await cluster.restart(['s2']);
+      await cluster.rollingRestart(['s2']);
     },
   },
   {
@@ -63,19 +63,19 @@ const SCENARIOS: readonly Scenario[] = [
     format: 1,
     async steps({ cluster, load, attempts }) {
       await attempts.start([]);
-      await cluster.restart(SERVERS, 'switch-off');
+      await cluster.rollingRestart(SERVERS, 'switch-off');
       await checkStaysInFormat1({ cluster, load });
-      await cluster.restart(SERVERS, 'released');
+      await cluster.rollingRestart(SERVERS, 'released');
     },
   },
   {
     title: 'new servers can join both a mixed-version cluster and a cluster that has converted to the new format',
     async steps({ cluster, attempts }) {
-      await cluster.restart(['s1']);
+      await cluster.rollingRestart(['s1']);
       await cluster.add('s4');
       await untilFormat(cluster, 1);
       await attempts.start(['s1', 's4']);
-      await cluster.restart(['s2', 's3']);
+      await cluster.rollingRestart(['s2', 's3']);
       await untilFormat(cluster, 2);
       await cluster.add('s5');
       await cluster.makeLeader('s5');
@@ -88,16 +88,16 @@ const SCENARIOS: readonly Scenario[] = [
       t.after(() => disk.unmount());
     },
     async steps({ cluster, load, attempts }) {
-      await cluster.restart(['s1', 's2']);
+      await cluster.rollingRestart(['s1', 's2']);
       await attempts.start(['s1', 's2']);
       const filler = cluster.path('s2', 'filler');
       const { bavail, bsize } = await statfs(cluster.path('s2'));
       await writeFile(filler, Buffer.alloc(bavail * bsize - MIN_FREE_BYTES));
       await cluster.untilLogged('s2', 'cannot convert to data format 2');
-      await cluster.restart(['s3']);
+      await cluster.rollingRestart(['s3']);
       await checkStaysInFormat1({ cluster, load });
       const health = await carillon(['health'], {
-        CARILLON_URL: cluster.server('s2').url,
+        CARILLON_URL: cluster.node('s2').url,
         CARILLON_TOKEN: cluster.token,
       });
       assert.equal(health.code, 0, health.error);

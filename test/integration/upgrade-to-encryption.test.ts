@@ -1,41 +1,36 @@
 /** The manual's migration to a secure cluster, starting from the last release without encryption. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { caPinOf } from '../../src/cluster/tls/cluster-ca.ts';
 import { fetchPinnedCa } from '../../src/cluster/tls/system-pinned-ca.ts';
 import { KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
-import { temporaryDirectory, until } from '../helpers/dev-node.ts';
+import { credentialsOf } from '../helpers/agent-identities.ts';
+import { Cluster, SERVERS, secretFile } from '../helpers/cluster.ts';
+import { until } from '../helpers/dev-node.ts';
 import { assertNoGaps, describeFires, firstSecondMs } from '../helpers/fires.ts';
-import { JoinedCluster } from '../helpers/joined-cluster.ts';
 import { releasedMain } from '../helpers/released-build.ts';
 import { stopSchedule } from '../helpers/stop-schedule.ts';
 
-const SERVERS = ['s1', 's2', 's3'] as const;
-
 test('a running --join cluster moves to encryption, agent identities and a new key, and a job due every second misses nothing', async (t) => {
-  const folder = await temporaryDirectory();
-  const [oldKey = '', newKey = '', tokenFile = ''] = ['old', 'new', 'token'].map((name) => join(folder, name));
-  for (const file of [oldKey, newKey, tokenFile])
-    await writeFile(file, randomBytes(32).toString('hex'), { mode: 0o600 });
-  const cluster = await JoinedCluster.create(SERVERS, await readFile(tokenFile, 'utf8'));
+  const token = randomBytes(32).toString('hex');
+  const cluster = await Cluster.create({ join: SERVERS, token, serverArgs: [], checksSchemas: false });
+  const [oldKey, newKey] = [cluster.keyFile, await secretFile()];
   t.after(() => cluster.close());
   const releasedCommand = [process.execPath, await releasedMain('9c52d5a6')] as const;
-  const flagsOf = (name: string, key: string, ...extra: readonly string[]): string[] => [
-    ...['--cluster-key-file', key, ...extra],
-    ...(name === 'a1' ? [] : ['--api-token-file', tokenFile]),
-  ];
   const restartAll = async (names: readonly string[], key: string, ...extra: readonly string[]): Promise<void> => {
     for (const name of names) {
-      await cluster.start(name, flagsOf(name, key, ...extra));
+      await cluster.restart(name, ['--cluster-key-file', key, ...extra]);
       await cluster.untilHealthy();
     }
     await until('all links work', async () => (await cluster.linkStatus()) === 'ok' || undefined, 60_000);
   };
   const all = [...SERVERS, 'a1'];
-  await Promise.all(all.map((name) => cluster.start(name, flagsOf(name, oldKey), releasedCommand)));
+  await Promise.all([
+    ...SERVERS.map((name) => cluster.startServer(name, [], releasedCommand)),
+    cluster.startAgent('a1', ['--cluster-key-file', oldKey], releasedCommand),
+  ]);
   await cluster.untilHealthy();
   const body = {
     name: 'tick',
@@ -51,20 +46,18 @@ test('a running --join cluster moves to encryption, agent identities and a new k
   for (const name of SERVERS)
     await until(
       `${name} encrypts routes`,
-      async () => cluster.nodes.get(name)?.log().includes('new routes use TLS') || undefined,
+      async () => cluster.node(name).log().includes('new routes use TLS') || undefined,
     );
   const required = ['--encryption', 'required'];
   await until('the cluster is at the newest feature level', async () => {
     return (await cluster.call('GET', '/v1/cluster')).body['feature_level'] === KNOWN_LEVEL || undefined;
   });
-  const { body: created } = await cluster.call('POST', '/v1/join-tokens', { status: 201, body: {} });
-  await cluster.start('a1', flagsOf('a1', oldKey, '--join-token', String(created['token'])));
-  await cluster.start('a1', []);
+  await cluster.restart('a1', ['--cluster-key-file', oldKey, '--join-token', await cluster.createJoinToken()]);
+  const agent = await cluster.restart('a1', []);
   await cluster.untilHealthy();
   await restartAll(SERVERS, oldKey, ...required);
   await restartAll(SERVERS, oldKey, ...required, '--other-cluster-key-file', newKey);
-  const credentials = join(cluster.nodes.get('a1')?.directory ?? '', 'agent-credentials.json');
-  const trustsBoth = async () => JSON.parse(await readFile(credentials, 'utf8')).authorities.length === 2 || undefined;
+  const trustsBoth = async () => (await credentialsOf(agent)).authorities.length === 2 || undefined;
   await until('the agent trusts both CAs', trustsBoth, 60_000);
   await restartAll(SERVERS, newKey, ...required, '--other-cluster-key-file', oldKey);
   await restartAll(SERVERS, newKey, ...required);

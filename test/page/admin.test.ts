@@ -1,21 +1,22 @@
 /** The admin area, in a real browser on a server that agents can join. */
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
-import { IdentityCluster } from '../helpers/identity-cluster.ts';
+import { startForAgents } from '../helpers/agent-identities.ts';
+import type { Cluster } from '../helpers/cluster.ts';
 import { accessibilityViolations } from './accessibility.ts';
 import { type Browser, type Locator, startBrowser, type Tab } from './browser.ts';
 
 let browser: Browser;
-let cluster: IdentityCluster;
+let cluster: Cluster;
 
 before(async () => {
-  cluster = await IdentityCluster.start(1, 3_600);
+  cluster = await startForAgents(1);
   browser = await startBrowser();
 });
 
 after(async () => {
   await browser?.close();
-  await cluster?.stopServer('s1');
+  await cluster?.stop('s1');
 });
 
 async function open(t: TestContext, path: string, { token = cluster.token, width = 1_280 } = {}): Promise<Tab> {
@@ -143,8 +144,8 @@ test('an agent joins with the command that the page shows, and an admin revokes 
 
   const [program, command, ...flags] = (await copyAndPaste(tab, 'command')).split(' ');
   const agents = await Promise.all([
-    cluster.startAgent('web1', ...flags.slice(flags.indexOf('--join-token'))),
-    cluster.startAgent('old1', '--cluster-key-file', cluster.keyFile, '--encryption', 'required'),
+    cluster.startAgent('web1', flags.slice(flags.indexOf('--join-token'))),
+    cluster.startAgent('old1', ['--cluster-key-file', cluster.keyFile, '--encryption', 'required']),
   ]);
   t.after(() => Promise.all(agents.map((agent) => agent.stop('SIGKILL'))));
 
@@ -194,7 +195,8 @@ test('every admin page fits a phone, and long lists can be filtered', async (t) 
   const long = 'x'.repeat(63);
   await cluster.call('POST', `/v1/tokens/${long}`, { body: { role: 'runner', jobs: [long] }, status: 201 });
   await cluster.call('PUT', `/v1/secrets/${long}`, { body: { value: 'a long value' } });
-  for (let rack = 0; rack < 11; rack += 1) await cluster.createToken({ description: `rack ${rack}`, tags: { long } });
+  for (let rack = 0; rack < 11; rack += 1)
+    await cluster.createJoinToken({ description: `rack ${rack}`, tags: { long } });
   const tab = await open(t, 'admin', { width: 360 });
 
   for (const name of ['Tokens', 'Secrets', 'Agents', 'Join tokens']) {

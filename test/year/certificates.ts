@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { connect } from 'node:tls';
-import { SERVERS, type YearCluster } from './year-cluster.ts';
+import { SERVERS } from '../helpers/cluster.ts';
+import type { YearCluster } from './year-cluster.ts';
 
 const HOST = '127.0.0.1';
 const ROUTE_PORT_OFFSET = 2_000;
@@ -13,7 +14,7 @@ export async function certificateExpiries(cluster: YearCluster): Promise<Readonl
   const ca = readFileSync(cluster.path('ca.pem'));
   const expiries = new Map<string, number>();
   for (const name of SERVERS) {
-    const nats = Number(cluster.joined.addresses.get(name)?.split(':')[1]);
+    const nats = Number(cluster.addresses.get(name)?.split(':')[1]);
     const ports = { https: Number(new URL(cluster.node(name).url).port), nats, routes: nats + ROUTE_PORT_OFFSET };
     for (const [listener, port] of Object.entries(ports))
       expiries.set(`${name} ${listener}`, await expiryOf(port, ca, listener === 'nats'));

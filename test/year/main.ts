@@ -4,6 +4,7 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'no
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readBackupName } from '../../src/backup/backup-store.ts';
+import { SERVERS } from '../helpers/cluster.ts';
 import { until } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { startWebReceiver } from '../helpers/web-receiver.ts';
@@ -15,7 +16,7 @@ import { Ledger } from './ledger.ts';
 import { measure, type Sample, verifyBackupFile } from './measure.ts';
 import { CUSTOMERS, expectedOutcomes, JOBS, type Outcome } from './schedules.ts';
 import { STEPS, setUp, submitDay } from './workload.ts';
-import { AGENT, BACKUPS_KEPT, SERVERS, YearCluster } from './year-cluster.ts';
+import { AGENT, BACKUPS_KEPT, YearCluster } from './year-cluster.ts';
 
 const DAYS = Number(process.env['CARILLON_YEAR_DAYS'] ?? 366);
 assert.ok(Number.isInteger(DAYS) && DAYS >= 14, 'CARILLON_YEAR_DAYS must be a whole number, at least 14');
@@ -36,7 +37,7 @@ interface Year {
 test(`a cluster runs for ${DAYS} days without an operator`, async (context) => {
   rmSync(DIRECTORY, { recursive: true, force: true });
   mkdirSync(DIRECTORY, { recursive: true });
-  const cluster = await YearCluster.create(DIRECTORY, START_MS);
+  const cluster = await YearCluster.inFolder(DIRECTORY, START_MS);
   const receiver = await startWebReceiver(({ path }) => (path === '/gone' ? [410, 'gone'] : [200, 'ok']));
   context.after(() => Promise.all([cluster.close(), receiver.close()]));
   const webhook = (path: string) => ({ type: 'webhook', url: receiver.url + path });
@@ -54,7 +55,7 @@ test(`a cluster runs for ${DAYS} days without an operator`, async (context) => {
     if (day % 7 === 0 || day === DAYS) await checkWeek(year, day);
     if (day % 7 !== 2) continue;
     await untilIdle(cluster, day);
-    if (day % 28 === 9) await cluster.restart(RESTARTED[Math.floor(day / 28) % 3] ?? '', signalOf(day % 56 === 9));
+    if (day % 28 === 9) await cluster.restartWith(RESTARTED[Math.floor(day / 28) % 3] ?? '', signalOf(day % 56 === 9));
     await cluster.replaceWorker(`worker-${day}`, signalOf(day % 56 === 23));
   }
 

@@ -25,7 +25,7 @@ export async function measure(cluster: YearCluster, day: number): Promise<Sample
     add(`${kind} rows`, rows);
     add(`${kind} bytes`, bytes);
   }
-  for (const [name, { directory, pid }] of cluster.joined.nodes) {
+  for (const [name, { directory, pid }] of [...cluster.servers, ...cluster.agents]) {
     add(`${name} descriptors`, readdirSync(`/proc/${pid}/fd`).length);
     for (const [path, bytes] of filesIn(directory)) {
       const folder = `${name}/${path.includes('/') ? path.split('/')[0] : ''}`;

@@ -42,7 +42,7 @@ const releasedClient: { readonly connect: typeof connect } = await import(
 );
 
 export async function runScenario(scenario: Scenario, t: TestContext): Promise<void> {
-  const cluster = await MixedCluster.create(scenario.nats ?? 'external');
+  const cluster = await MixedCluster.withNats(scenario.nats ?? 'external');
   const logs = join(projectRoot(), '.build/test-output/upgrade-format', scenario.title.replace(/\W+/g, '-'));
   await rm(logs, { recursive: true, force: true });
   t.diagnostic(`node logs: ${logs}`);
@@ -50,7 +50,7 @@ export async function runScenario(scenario: Scenario, t: TestContext): Promise<v
   await scenario.prepare?.(cluster, t);
   await cluster.form();
   const endpoints = scenario.transport === 'nats' ? [cluster.nats] : [...cluster.servers.values()];
-  const url = endpoints.map((endpoint) => endpoint?.url).join();
+  const url = endpoints.map((endpoint) => endpoint.url).join();
   const client = await releasedClient.connect(url, { cluster: CLUSTER, token: cluster.token });
   const load = new Load(cluster, client);
   const attempts = new LongAttempts(cluster, client);

@@ -19,23 +19,23 @@ import { outputMessage } from '../../../src/executors/protocol.ts';
 import { UNKNOWN_FINISH } from '../../../src/jobs/execution.ts';
 import { createSeed, publicKeyOf } from '../../../src/startup/agents/agent-credentials.ts';
 import { account } from '../../../src/startup/nats-logins.ts';
+import { CLUSTER, credentialsOf, startForAgents } from '../../helpers/agent-identities.ts';
 import { type DevNode, temporaryDirectory, until } from '../../helpers/dev-node.ts';
-import { CLUSTER, IdentityCluster } from '../../helpers/identity-cluster.ts';
 
 const PREFIX = `carillon.${CLUSTER}`;
 const NO_KEY = new Uint8Array(0);
 
-const cluster = await IdentityCluster.start(1, 3_100);
+const cluster = await startForAgents(1);
 const joinAs = async (name: string) =>
-  cluster.startAgent(name, '--join-token', await cluster.createToken({ tags: { role: name } }));
+  cluster.startAgent(name, ['--join-token', await cluster.createJoinToken({ tags: { role: name } })]);
 const identityOf = async ({ directory }: DevNode): Promise<Identity> =>
   JSON.parse(await readFile(join(directory, 'node.json'), 'utf8'));
 const [webNode, dbNode] = await Promise.all([joinAs('web'), joinAs('db')]);
-await Promise.all([cluster.untilMember('web'), cluster.untilMember('db')]);
+await Promise.all([cluster.untilAlive('web'), cluster.untilAlive('db')]);
 await webNode.stop();
 const [web, db, server] = await Promise.all([webNode, dbNode, ...cluster.servers.values()].map(identityOf));
 assert.ok(web && db && server);
-const { seed, authorities } = await cluster.credentialsOf('web');
+const { seed, authorities } = await credentialsOf(webNode);
 const boot = web.boot + 1;
 
 const endpoint = { servers: cluster.peers, tls: { ca: authorities } };
@@ -295,7 +295,7 @@ test("an agent's machine cannot reconnect, or stay connected, once it is revoked
   await until('NATS disconnects it', async () => denials.find((text) => /authorization violation/i.test(text)));
   await assert.rejects(dialNats({ ...endpoint, nkeySeed: () => seed }, 'again'), AuthorizationError);
   assert.doesNotMatch(
-    await readFile(join(cluster.servers.get('s1')?.directory ?? '', 'nats.conf'), 'utf8'),
+    await readFile(join(cluster.node('s1').directory, 'nats.conf'), 'utf8'),
     new RegExp(publicKeyOf(seed)),
   );
 });

@@ -6,9 +6,9 @@ import { after, before, test } from 'node:test';
 import type { Msg, NatsConnection } from 'nats';
 import { sha256Hex } from '../../../src/base/hash.ts';
 import { carillon, until } from '../../helpers/dev-node.ts';
-import { API, type Login, request, startTokenCluster, type TokenCluster } from '../../helpers/token-cluster.ts';
+import { API, type Login, request, startForLogins, type TokenLogins } from '../../helpers/token-logins.ts';
 
-let fixture: TokenCluster;
+let fixture: TokenLogins;
 let shopLogin: Login;
 let shop: NatsConnection;
 let bank: NatsConnection;
@@ -16,7 +16,7 @@ let client: NatsConnection;
 let firstResponse: unknown;
 
 before(async () => {
-  fixture = await startTokenCluster(['s1']);
+  fixture = await startForLogins(['s1']);
   client = await fixture.dial({ user: 'client', pass: fixture.admin });
   firstResponse = await request(client, `${API}.job.list`).then(({ status }) => status, String);
   shopLogin = await fixture.createToken('shop', { role: 'runner', labels: { team: 'shop' } });
@@ -163,7 +163,7 @@ test('the buffered messages of a revoked token cannot start runs', async () => {
 });
 
 test('nobody can log in to NATS with a stored hash of a token', async () => {
-  const config = await readFile(join(fixture.cluster.nodes.get('s1')?.directory ?? '', 'nats.conf'), 'utf8');
+  const config = await readFile(join(fixture.cluster.node('s1').directory, 'nats.conf'), 'utf8');
   const [, stored = ''] = /"user":"shop","password":"([^"]+)"/.exec(config) ?? [];
 
   assert.match(stored, /^\$2b\$/);

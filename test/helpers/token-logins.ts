@@ -2,8 +2,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type ConnectionOptions, connect, headers as createHeaders, type NatsConnection } from 'nats';
+import { Cluster } from './cluster.ts';
 import { carillon, temporaryDirectory, until } from './dev-node.ts';
-import { JoinedCluster } from './joined-cluster.ts';
 
 export const API = 'carillon.demo.api';
 
@@ -12,10 +12,10 @@ export interface Login {
   readonly pass: string;
 }
 
-export type TokenCluster = Awaited<ReturnType<typeof startTokenCluster>>;
+export type TokenLogins = Awaited<ReturnType<typeof startForLogins>>;
 
 /** Returns as soon as every server is ready. `on` selects the events that are published on NATS. */
-export async function startTokenCluster(
+export async function startForLogins(
   names: readonly string[],
   encryption: 'off' | 'required' = 'off',
   on?: readonly string[],
@@ -26,18 +26,15 @@ export async function startTokenCluster(
   await writeFile(rulesFile, JSON.stringify({ receivers: { bus: { type: 'nats' } }, rules: [{ to: ['bus'], on }] }));
   if (encryption !== 'off') await writeFile(caFile, (await carillon(['cluster', 'ca', keyFile])).out);
   const admin = (await carillon(['cluster', 'token', keyFile])).out.trim();
-  const cluster = await JoinedCluster.create(names, admin);
-  const flags = ['--cluster', 'demo', '--cluster-key-file', keyFile, '--messages-file', rulesFile];
-  flags.push('--encryption', encryption, '--bootstrap-expect', String(names.length));
-  const start = async (name: string): Promise<void> => {
-    await cluster.start(name, [...flags, '--tag', `host=${name}`]);
-    await until(
-      `${name} is ready`,
-      async () => (await fetch(`${cluster.nodes.get(name)?.url}/readyz`)).ok || undefined,
-    );
+  const serverArgs = ['--messages-file', rulesFile, '--encryption', encryption];
+  const options = { name: 'demo', join: names, expect: names.length, keyFile, serverArgs };
+  const cluster = await Cluster.create({ ...options, headers: { Authorization: `Bearer ${admin}` } });
+  const start = async (server: string): Promise<void> => {
+    const { url } = await cluster.startServer(server, ['--tag', `host=${server}`]);
+    await until(`${server} is ready`, async () => (await fetch(`${url}/readyz`)).ok || undefined);
   };
   await Promise.all(names.map(start));
-  const servers = [...cluster.addresses.values()];
+  const servers = cluster.peers;
   const connections: NatsConnection[] = [];
   const dial = async (options: ConnectionOptions): Promise<NatsConnection> => {
     const tls = encryption === 'off' ? {} : { tls: { caFile } };
