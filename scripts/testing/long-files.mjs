@@ -22,6 +22,7 @@ export const LONG = {
     'integration/cluster-problems',
     'integration/cluster-quarantine',
     'integration/cluster-disk-space',
+    'integration/cluster-replicated-streams',
     'integration/cluster-routes',
     'integration/cluster-secrets',
     'integration/cluster-server-removal',

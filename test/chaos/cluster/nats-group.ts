@@ -3,7 +3,10 @@
 import { randomBytes } from 'node:crypto';
 import { connect, type NatsConnection } from 'nats';
 import { freePort } from '../../helpers/free-port.ts';
-import { type NatsServer, startNatsServer } from '../../helpers/nats-server.ts';
+import { type NatsServer, type NatsServerOptions, startNatsServer } from '../../helpers/nats-server.ts';
+
+/** Additional settings for the server with this number. */
+type OptionsOf = (number: number) => Pick<NatsServerOptions, 'binary' | 'config'>;
 
 export class NatsGroup {
   readonly #host: string;
@@ -11,22 +14,24 @@ export class NatsGroup {
   readonly #ports: readonly number[];
   readonly #routes: readonly number[];
   readonly #servers: (NatsServer | null)[];
+  readonly #optionsOf: OptionsOf;
 
-  private constructor(host: string, ports: readonly number[], routes: readonly number[]) {
+  private constructor(host: string, ports: readonly number[], routes: readonly number[], optionsOf: OptionsOf) {
     this.#host = host;
     this.#ports = ports;
     this.#routes = routes;
     this.#servers = ports.map(() => null);
+    this.#optionsOf = optionsOf;
   }
 
-  static async start(host: string, count: number): Promise<NatsGroup> {
+  static async start(host: string, count: number, optionsOf: OptionsOf = () => ({})): Promise<NatsGroup> {
     const ports: number[] = [];
     const routes: number[] = [];
     for (let number = 0; number < count; number += 1) {
       ports.push(await freePort(host));
       routes.push(await freePort(host));
     }
-    const group = new NatsGroup(host, ports, routes);
+    const group = new NatsGroup(host, ports, routes, optionsOf);
     await Promise.all(ports.map((_port, number) => group.start(number)));
     return group;
   }
@@ -54,9 +59,10 @@ export class NatsGroup {
   }
 
   async start(number: number): Promise<void> {
-    const config = this.count === 1 ? '' : this.#clusterConfig(number);
+    const options = this.#optionsOf(number);
+    const config = `${this.count === 1 ? '' : this.#clusterConfig(number)}\n${options.config ?? ''}`;
     const port = this.#ports[number] ?? 0;
-    this.#servers[number] = await startNatsServer({ host: this.#host, port, token: this.#token, config });
+    this.#servers[number] = await startNatsServer({ ...options, host: this.#host, port, token: this.#token, config });
   }
 
   async kill(number: number): Promise<void> {
