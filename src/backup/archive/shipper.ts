@@ -5,7 +5,7 @@ import type { ExportAnswer } from '../../raft/model/raft-protocol.ts';
 import type { TreeStore } from '../backup-store.ts';
 import type { BackupListing } from '../catalog.ts';
 import { estimateReplayMs, packSegment, SEGMENT_BYTES } from './segment.ts';
-import { download, listTimelines, segmentName, Timeline } from './timeline.ts';
+import { download, listTimelines, type SegmentFile, segmentName, Timeline } from './timeline.ts';
 
 export interface ShipperOptions {
   readonly cluster: string;
@@ -83,8 +83,10 @@ export class Shipper {
   replayMs = 0;
   readonly #options: ShipperOptions;
   #folder: { readonly first: number; count: number } | undefined;
-  /** The last index of each segment that `checkUploads` has yet to find, by folder. */
-  readonly #unchecked = new Map<number, number[]>();
+  /** This leader's segments since the newest base backup, by folder. The first folder was checked longest ago. */
+  readonly #uploaded = new Map<number, Pick<SegmentFile, 'last' | 'bytes'>[]>();
+  /** The folders with uploads since their last check. */
+  readonly #unchecked = new Set<number>();
   readonly #firstIndex: number;
   /** The sizes of the recent segments that are known to be of this history, by name. */
   readonly #ownBytes = new Map<string, number>();
@@ -114,22 +116,27 @@ export class Shipper {
     await this.timeline.folder(folder.first).put(segmentName(first, last), Readable.from([bytes]), signal);
     folder.count += 1;
     this.#ownBytes.set(segmentName(first, last), bytes.length);
-    this.#unchecked.set(folder.first, [...(this.#unchecked.get(folder.first) ?? []), last]);
+    this.#uploaded.set(folder.first, [...(this.#uploaded.get(folder.first) ?? []), { last, bytes: bytes.length }]);
+    this.#unchecked.add(folder.first);
     this.#upload = undefined;
     this.index = last;
     this.replayMs += replayMs;
     return isComplete;
   }
 
-  /** Finds recent segments that have vanished, as when a volume was unmounted for a while. */
+  /** Finds segments that have vanished or shrunk. Lists the folders with new uploads, and the others in turn. */
   async checkUploads(): Promise<void> {
-    for (const [folder, uploaded] of [...this.#unchecked]) {
-      const stored = new Set((await this.timeline.segments(folder)).map(({ last }) => last));
-      const lost = uploaded.findLast((last) => last > this.baseIndex && !stored.has(last));
-      if (lost !== undefined) this.#recordGap(lost, 'a segment has vanished from the archive');
-      const later = this.#unchecked.get(folder)?.slice(uploaded.length) ?? [];
-      if (later.length > 0) this.#unchecked.set(folder, later);
-      else this.#unchecked.delete(folder);
+    const neededIn = (folder: number): Pick<SegmentFile, 'last' | 'bytes'>[] =>
+      (this.#uploaded.get(folder) ?? []).filter(({ last }) => last > Math.max(this.baseIndex, this.unbrokenAfter));
+    for (const folder of new Set([...[...this.#uploaded.keys()].slice(0, 1), ...this.#unchecked])) {
+      this.#unchecked.delete(folder);
+      const expected = neededIn(folder);
+      const stored = new Set((await this.timeline.segments(folder)).map(({ last, bytes }) => `${last} ${bytes}`));
+      const lost = expected.findLast(({ last, bytes }) => !stored.has(`${last} ${bytes}`));
+      if (lost !== undefined) this.#recordGap(lost.last, 'a segment of the archive has vanished or changed');
+      const needed = neededIn(folder);
+      this.#uploaded.delete(folder);
+      if (needed.length > 0) this.#uploaded.set(folder, needed);
     }
   }
 

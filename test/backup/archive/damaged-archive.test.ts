@@ -1,7 +1,6 @@
 /** Archive files that are damaged or removed after their upload. */
 import assert from 'node:assert/strict';
 import { rmSync, truncateSync } from 'node:fs';
-import { join } from 'node:path';
 import { openBackup } from '../../../src/backup/backup-file.ts';
 import { openBackupArgument } from '../../../src/cli/commands/backup/backup-argument.ts';
 import { writeInstant } from '../../../src/jobs/schedule/time/instant.ts';
@@ -31,32 +30,34 @@ test('a single-job restore gives up the runs after a damaged segment only on req
   for (const asOf of [remedy, writeInstant(readable.loggedMs)]) assert.equal(await restoredIndex(asOf), readable.index);
 });
 
-for (const [kind, fault, damage] of [
-  ['log', 'a truncated segment', truncateSync],
-  ['log', 'a segment that vanishes after its first check', rmSync],
-  ['base', 'a truncated base backup', truncateSync],
+for (const [fault, damage] of [
+  ['is truncated', truncateSync],
+  ['vanishes', rmSync],
 ] as const)
-  test(`expected failure: the leader neither reports nor replaces ${fault}`, SLOW, async (t) => {
+  test(`a base backup replaces a segment that ${fault} after its first check`, SLOW, async (t) => {
     const archived = await ArchivedCluster.start(t);
-    await archived.ship();
+    const last = await archived.ship();
     await archived.tick(REVIEW_TICKS);
 
-    damage(archived.files(kind).at(-1) ?? '');
+    damage(archived.files('log').at(-1) ?? '');
+    await archived.tick(REVIEW_TICKS);
+
+    assert.deepEqual(await archived.replayed(), last);
+  });
+
+for (const [kind, file] of [
+  ['log', "an earlier leader's segment"],
+  ['base', 'a base backup'],
+] as const)
+  test(`expected failure: the leader does not notice that ${file} is truncated`, SLOW, async (t) => {
+    const archived = await ArchivedCluster.start(t);
     await archived.ship();
+    archived.archiver = archived.newArchiver();
+    await archived.ship();
+
+    truncateSync(archived.files(kind)[0] ?? '');
     await archived.tick(REVIEW_TICKS);
 
     assert.equal(archived.archiver.problem, null);
     await assert.rejects(archived.replayed(), { code: 'invalid' });
   });
-
-test('expected failure: after its log is deleted, an idle archive replays to an old state', SLOW, async (t) => {
-  const archived = await ArchivedCluster.start(t);
-  const last = await archived.ship();
-  await archived.tick(REVIEW_TICKS);
-
-  rmSync(join(archived.files('log')[0] ?? assert.fail(), '..'), { recursive: true });
-  await archived.tick(REVIEW_TICKS);
-
-  assert.equal(archived.archiver.problem, null);
-  assert.ok((await archived.replayed()).index < last.index);
-});
