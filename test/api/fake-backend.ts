@@ -276,6 +276,7 @@ export class FakeBackend implements Backend {
       this.runFilter = filter;
       return this.listed && { ...this.listed, index: this.index };
     },
+    mayHaveDropped: async () => false,
     jobOfExpired: async () => undefined,
     ofJob: async (job) =>
       this.stored.has(job) ? this.#page([...this.finished.values()].map((finishedRun) => finishedRun.run)) : undefined,

@@ -155,6 +155,13 @@ export function jobOfExpiredRun(reader: DiskReader, run: string): string | undef
   return isRecent ? undefined : reader.get(keys.job(parts.uid))?.job.name;
 }
 
+/** Whether retention has shortened the job's history so far that it no longer covers the time since `sinceMs`. */
+export function mayHaveDroppedRuns(reader: DiskReader, uid: string, sinceMs: number | null): boolean {
+  const status = reader.get(keys.status(uid));
+  const oldestMs = status === undefined ? null : historyOf(reader, uid, status).allMs;
+  return oldestMs !== null && oldestMs >= (sinceMs ?? 0);
+}
+
 /** Pending retries examined per run. */
 const WAITS_MAX = 1_000;
 

@@ -16,7 +16,7 @@ import type { Page } from '../state/page.ts';
 import type { Indexed, StoredState } from '../state/stored-state.ts';
 import { type BatchRange, readBatch } from './batch-results.ts';
 import { LATE_MS } from './execution-reads.ts';
-import { jobOfExpiredRun, listJobRuns, nextTryMs, type RunsWanted } from './job-runs.ts';
+import { jobOfExpiredRun, listJobRuns, mayHaveDroppedRuns, nextTryMs, type RunsWanted } from './job-runs.ts';
 import { listNewestRuns, listRuns, type RunFilter, type RunsPage } from './list-runs.ts';
 import { countOmitted } from './omitted-runs.ts';
 import { withRepair } from './repair-view.ts';
@@ -95,5 +95,6 @@ export function runReads(state: StoredState, { calls, schedules, clock, waiting,
     },
     /** For a run that was not found: the name of its job, if retention has probably removed the run. */
     jobOfExpired: async (run: string) => jobOfExpiredRun(reader, run),
+    mayHaveDropped: async (uid: string, sinceMs: number | null) => mayHaveDroppedRuns(reader, uid, sinceMs),
   };
 }

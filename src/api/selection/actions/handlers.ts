@@ -8,7 +8,7 @@ import { levelOf } from '../../../base/features.ts';
 import type { RunPhase } from '../../../jobs/run.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { appliesTo, type BulkAction } from '../../../scheduler/state/model/bulk-action.ts';
-import type { ListedRun } from '../../../scheduler/state/model/views.ts';
+import type { JobView, ListedRun } from '../../../scheduler/state/model/views.ts';
 import { shareOfEntry } from '../../../scheduler/state/runs/settle-failures.ts';
 import { droppedFailures } from '../../failures/replay-runs.ts';
 import { startReview } from '../../failures/start-review.ts';
@@ -116,8 +116,25 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     until: isPreview ? writeInstant(Math.min(untilMs, given.nowMs)) : undefined,
     ...(dropped.length > 0 && { dropped }),
   };
-  const headers = warningHeader([...periodWarnings(selection), ...(review?.warnings ?? [])]);
+  const undone = sparesCancelled ? [] : views.flatMap((found) => found?.job ?? []);
+  const gaps = await readAfterWrite(retentionWarnings(context, undone, sinceMs));
+  const headers = warningHeader([...periodWarnings(selection), ...gaps, ...(review?.warnings ?? [])]);
   return { status: 200, headers, body: { ...own, ...writeProgress(progress) } };
+}
+
+/** Cancelled runs are not kept or counted like failures, so undoing a cancellation can be incomplete. */
+async function retentionWarnings(
+  { backend }: ApiContext,
+  jobs: readonly JobView[],
+  sinceMs: number | null,
+): Promise<readonly string[]> {
+  const names: string[] = [];
+  for (const { uid, job } of jobs) if (await backend.runs.mayHaveDropped(uid, sinceMs)) names.push(job.name);
+  if (names.length === 0) return [];
+  const which = `job ${names[0]}${names.length > 1 ? ` and ${names.length - 1} more` : ''}`;
+  return [
+    `retention may have dropped cancelled runs of ${which} in this period, which cannot be retried: see keep_runs, keep_results and keep_results_for`,
+  ];
 }
 
 type Scan = (step: Selection, visit: (match: Match) => boolean) => Promise<ScanProgress>;
