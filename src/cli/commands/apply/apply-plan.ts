@@ -139,7 +139,8 @@ async function applyPaused(session: Session, document: Document, save: Save): Pr
 async function remove(session: Session, job: RemovedJob): Promise<CodedError | undefined> {
   try {
     const reply = await session.ask({ operation: 'delete', name: job.name, ifMatch: `"${job.modified_index}"` });
-    await noteUndo(session, job.name, reply);
+    // A job file can bring back the definition, so only lost work needs the archive.
+    if (reply.header('Carillon-Warning') !== undefined) await noteUndo(session, job.name);
   } catch (error) {
     if (error instanceof CodedError && error.code === 'not-found') return undefined;
     if (error instanceof CodedError && isRequestError(error)) return error;

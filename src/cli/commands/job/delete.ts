@@ -6,7 +6,6 @@ import { isScheduledJob } from '../../../jobs/job.ts';
 import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { confirm, describeContents, isInteractive, readContents } from '../common/confirm.ts';
 import { answerOf, type ClientFlags, forEachItem, itemsOf, type Session, sessionAction } from '../common/session.ts';
-import type { Reply } from '../common/typed-calls.ts';
 import { storedJob } from './stored-jobs.ts';
 
 /** For the groups `job` and `queue`. */
@@ -39,15 +38,14 @@ export function addDelete(group: Command): void {
         print(isJson ? `${reply.text}\n` : `${noun} ${name} is deleted\n`);
         const lost = describeContents(before);
         if (lost !== '' && !isJson) session.note(`deleted with it: ${lost}`);
-        await noteUndo(session, name, reply);
+        await noteUndo(session, name);
         if (nodes.length > 0) warn(`running attempts continue until they finish, on ${nodes.join(', ')}`);
       }),
   );
 }
 
-/** Prints the command that undoes a deletion, if the server has warned of lost work and has an archive. */
-export async function noteUndo({ ask, note, where }: Session, name: string, deleted: Reply<'delete'>): Promise<void> {
-  if (deleted.header('Carillon-Warning') === undefined) return;
+/** Prints the command that undoes a deletion, if the server has an archive. */
+export async function noteUndo({ ask, note, where }: Session, name: string): Promise<void> {
   // The deletion has succeeded, even if this request fails.
   const reply = await ask({ operation: 'cluster' }).catch(() => undefined);
   const { archive, feature_level: level = 0 } = reply === undefined ? {} : answerOf(reply);

@@ -7,6 +7,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { isNoBacklog } from '../../../client/pagination.ts';
 import { parentsIn } from '../../../jobs/dependencies.ts';
 import { metadataQuery } from '../common/name-values.ts';
+import { relativeTime } from '../common/output.ts';
 import { fetchList, fetchPages } from '../common/pages.ts';
 import { isPaused, pausedSuffix, pauseText } from '../common/pause-text.ts';
 import {
@@ -123,7 +124,7 @@ async function jobOutcome(
   { noun, name }: Readonly<Record<'noun' | 'name', string>>,
   job: Job,
 ): Promise<string> {
-  const text = jobText(`${noun} ${name}`, job);
+  const text = jobText(`${noun} ${name}`, job, session.where);
   if (operation === 'resume') return `${text}${resumeAdvice(job.paused, session.where)}\n`;
   const isOnDemand = job.executor === 'worker' || (job.schedule === '@manually' && parentsIn(job).length === 0);
   if ((noun === 'queue' || isOnDemand) && job.on_pause !== 'hold' && !(job.paused?.hold || job.paused?.hold_until)) {
@@ -157,10 +158,13 @@ async function unmatchedLabelText(ask: Ask, label: string | undefined): Promise<
 }
 
 /** Describes the pause that applies to a job: its own, or a shared one (of all jobs or of those with a label). */
-function jobText(subject: string, job: Job): string {
+function jobText(subject: string, job: Job, where: string): string {
   const { paused, zone, on_pause: onPause } = job;
-  if ((onPause === 'hold' || parentsIn(job).length > 0) && !isPaused(paused, Date.now()))
-    return `${subject} is resumed`;
+  if (!isPaused(paused, Date.now())) {
+    if (job.disabled) return `${subject} is resumed, but stays disabled until: carillon job enable ${job.name}${where}`;
+    const isScheduled = relativeTime(job.next, 0) !== '-';
+    if (onPause === 'hold' || parentsIn(job).length > 0 || !isScheduled) return `${subject} is resumed`;
+  }
   const label = paused?.label;
   return `${subject}${label === undefined ? '' : ':'} ${pauseText(paused, zone)}`;
 }
