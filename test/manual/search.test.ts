@@ -35,3 +35,11 @@ test('the search finds inflected, unfinished and misspelt words, and marks them 
   for (const query of ['keep_runs', '--keep-runs']) assert.deepEqual(marked(query), ['keep_runs'], query);
   for (const query of ['', '(*', 'constructor', 'zebra']) assert.deepEqual(search(query), [], query);
 });
+
+test('expected failure: "point in time" does not find point-in-time recovery', { slow: true }, () => {
+  const search = loadIndex(read(FILES.find((file) => file.endsWith('search.json')) ?? ''));
+  const finds = (query: string): boolean =>
+    search(query).some(({ id }, rank) => rank < 3 && id === 'backup.html#continuous-backup');
+
+  assert.deepEqual([finds('continuous backup'), finds('point in time')], [true, false]);
+});
