@@ -6,6 +6,7 @@ import { makeRuns } from '../../../api/repairs/failing-queue.ts';
 import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 import { virtualCli } from '../../virtual-cli.ts';
+import { statusOf } from '../../../calls/membership-status.ts';
 
 const SLOW = { slow: true } as const;
 const UNDO = 'run retry --job mail --phase cancelled --as-scheduled --since';
@@ -63,6 +64,7 @@ test('`job resume` says that a job runs on its schedule only if it does', SLOW, 
 test('with a continuous backup, deleting an idle job prints the command that undoes it', async () => {
   const { cli, backend, context } = await serve();
   Object.assign(context, { archiveLocation: '/mnt/backups' });
+  backend.membershipAnswer = { type: 'done', status: statusOf([]), leader: 'a' };
   backend.stored.set('a', jobView('a'));
 
   assert.equal((await cli(['job', 'delete', 'a'])).error, 'to undo this: carillon restore /mnt/backups --job a\n');
