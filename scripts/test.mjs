@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { changedFiles, Imports } from './affected.mjs';
 import { laneOf, slowestFirst } from './testing/file-lanes.mjs';
 import { runInLanes, WIDTH } from './testing/lanes.mjs';
+import { requiredTests } from './testing/recipes.mjs';
 import { Report } from './testing/report.mjs';
 import { isUnit, SELECTIONS } from './testing/selection.mjs';
 import { buildTestBundle } from './testing/test-bundle.mjs';
@@ -38,8 +39,9 @@ const names = selectedTests()
 if (names.length === 0) fail(`no test file matches ${patterns.join(' ')}`);
 
 const startedMs = performance.now();
-// Few unit tests start a node, so bundling would not pay for them alone.
-if (!names.every(isUnit)) process.env.CARILLON_TEST_MAIN = await buildTestBundle();
+// Bundling takes seconds, which does not pay for one file after an edit, or for unit tests, few of which start a node.
+const isEditLoop = option === '--changed' || (names.length === 1 && args.length === patterns.length);
+if (!isEditLoop && !names.every(isUnit)) process.env.CARILLON_TEST_MAIN = await buildTestBundle();
 // Tests start thousands of short processes. Node 20 ignores this variable.
 process.env.NODE_COMPILE_CACHE ??= resolve('.build/compile-cache');
 const groups = groupsOf(names);
@@ -65,9 +67,9 @@ function selectedTests() {
 }
 
 function nearestTests() {
-  const affectedTests = new Imports('.')
-    .testsOf(changedFiles('.'))
-    .filter((name) => name.includes('/') && isUnit(name));
+  const changed = changedFiles('.');
+  const importers = new Imports('.').testsOf(changed).filter((name) => name.includes('/') && isUnit(name));
+  const affectedTests = [...new Set([...requiredTests(changed), ...importers])];
   if (affectedTests.length > CHANGED_MAX)
     console.log(`the change affects ${affectedTests.length} test files; running the nearest ${CHANGED_MAX}`);
   return affectedTests.slice(0, CHANGED_MAX);

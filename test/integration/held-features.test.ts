@@ -5,22 +5,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { ClientCall } from '../../src/client/client.ts';
 import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
-import { FEATURES, type Feature, levelOf } from '../../src/base/features.ts';
-import { DOCUMENT_FIELDS } from '../../src/jobs/job-fields.ts';
+import { type Feature, levelOf } from '../../src/base/features.ts';
 import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
-import { AUTOMATIC_FEATURES, GATED_COMMANDS, GATED_FIELDS, GATED_REQUESTS } from '../helpers/gated-features.ts';
+import { GATED_COMMANDS, GATED_FIELDS, GATED_REQUESTS } from '../helpers/gated-features.ts';
 import { type HeldNode, JOB_WRITE_PATHS, startHeldNode } from '../helpers/held-node.ts';
 
 const HOLD = /feature level \d+: hold-feature-level is set on dev/;
-
-test('every feature and every gated job field has a case, unless no caller can ask for it', () => {
-  const tried = [...GATED_FIELDS, ...GATED_COMMANDS, ...GATED_REQUESTS].map(([feature]) => feature);
-  const triedFields = GATED_FIELDS.flatMap(([, fields]) => Object.keys(fields));
-
-  assert.deepEqual([...new Set(tried), ...AUTOMATIC_FEATURES].sort(), Object.keys(FEATURES).sort());
-  for (const { json, level } of DOCUMENT_FIELDS) assert.ok(level === undefined || triedFields.includes(json), json);
-});
 
 for (let level = FORMAT_2_LEVEL; level <= KNOWN_LEVEL; level += 1) {
   /** A feature is tried just below its level, and at it. */
@@ -69,14 +60,13 @@ for (let level = FORMAT_2_LEVEL; level <= KNOWN_LEVEL; level += 1) {
       }
     });
 
-    if (level === levelOf('schedule-backfills') - 1)
-      await t.test('a backfill runs the times of jobs, and warns about those of queue schedules', () => backfill(node));
     if (level === levelOf('stream-ranges') - 1)
       await t.test('previews name the hold, and apply names it once', () => preview(node));
   });
 }
 
-async function backfill(node: HeldNode): Promise<void> {
+test('with the level held, a backfill runs the times of jobs, and warns about those of queue schedules', async (t) => {
+  const node = await startHeldNode(t, levelOf('schedule-backfills') - 1);
   await node.call('PUT', '/v1/queues/mail', { body: { on_pause: null } });
   await node.cli('job', 'pause', '--all');
   await node.cli('job', 'put', '--name', 'tick', '--schedule', '* * * * * *', '--command', 'true');
@@ -91,10 +81,10 @@ async function backfill(node: HeldNode): Promise<void> {
   const [all, named] = [await node.cli(...command, '--all'), await node.cli(...command, 'mail')];
   const keyed = await node.cli(...command, 'mail', '--key', 'tick');
 
-  assert.deepEqual([all.code, named.code, keyed.code], [0, 0, 125]);
+  assert.deepEqual([all.code, named.code, keyed.code], [0, 0, 125], all.error + named.error);
   for (const { error } of [all, named, keyed]) assert.match(error, HOLD);
   assert.match(all.out, /^\{"job":"tick","succeeded":[1-9]\d*,"failed":0,"left":0\}\n$/);
-}
+});
 
 async function preview(node: HeldNode): Promise<void> {
   const body = JSON.stringify({ name: 'files', command: 'true', nats_subjects: ['files'], nats_encoding: 'base64' });

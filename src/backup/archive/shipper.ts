@@ -5,7 +5,7 @@ import type { ExportAnswer } from '../../raft/model/raft-protocol.ts';
 import type { TreeStore } from '../backup-store.ts';
 import type { BackupListing } from '../catalog.ts';
 import { estimateReplayMs, packSegment, SEGMENT_BYTES } from './segment.ts';
-import { download, listTimelines, segmentName, Timeline } from './timeline.ts';
+import { download, listTimelines, type SegmentFile, segmentName, Timeline } from './timeline.ts';
 
 export interface ShipperOptions {
   readonly cluster: string;
@@ -29,13 +29,20 @@ const SEGMENTS_PER_FOLDER = 1_000;
 
 /** Continues where the archive ends. `startedMs` is when this server started. */
 export async function openShipper(options: ShipperOptions, startedMs: number): Promise<Shipper> {
-  const { store, cluster, uuid, log } = options;
+  const { store, cluster, uuid } = options;
   const timelines = (await listTimelines(store)).filter(({ name }) => name.uuid === uuid).reverse();
   for (const timeline of timelines.length > 0 ? timelines : [new Timeline(store, { cluster, uuid })]) {
     const shipper = await resume(options, timeline, timelines.length > 1);
     if (shipper !== undefined) return shipper;
   }
-  const fromMs = Math.max(startedMs - (startedMs % 1_000), (timelines[0]?.name.fromMs ?? 0) + 1);
+  return openBranch(options, startedMs - (startedMs % 1_000));
+}
+
+/** Starts another timeline with the same UUID. */
+export async function openBranch(options: ShipperOptions, atMs: number): Promise<Shipper> {
+  const { store, cluster, uuid, log } = options;
+  const latest = (await listTimelines(store)).findLast(({ name }) => name.uuid === uuid);
+  const fromMs = Math.max(Math.floor(atMs), (latest?.name.fromMs ?? 0) + 1);
   const branch = new Timeline(store, { cluster, uuid, fromMs });
   log.warn(
     `the archive has another history of this cluster, as after a start from a copy of its data: starting timeline ${branch.id}`,
@@ -76,14 +83,20 @@ export class Shipper {
   replayMs = 0;
   readonly #options: ShipperOptions;
   #folder: { readonly first: number; count: number } | undefined;
-  /** The last index of each segment that `checkUploads` has yet to find, by folder. */
-  readonly #unchecked = new Map<number, number[]>();
+  /** This leader's segments since the newest base backup, by folder. The first folder was checked longest ago. */
+  readonly #uploaded = new Map<number, Pick<SegmentFile, 'last' | 'bytes'>[]>();
+  /** The folders with uploads since their last check. */
+  readonly #unchecked = new Set<number>();
+  readonly #firstIndex: number;
+  /** The sizes of the recent segments that are known to be of this history, by name. */
+  readonly #ownBytes = new Map<string, number>();
   #upload: Upload | undefined;
 
   constructor(options: ShipperOptions, timeline: Timeline, index: number) {
     this.#options = options;
     this.timeline = timeline;
     this.index = index;
+    this.#firstIndex = index;
     this.unbrokenAfter = index;
   }
 
@@ -102,23 +115,47 @@ export class Shipper {
     const folder = this.#folder;
     await this.timeline.folder(folder.first).put(segmentName(first, last), Readable.from([bytes]), signal);
     folder.count += 1;
-    this.#unchecked.set(folder.first, [...(this.#unchecked.get(folder.first) ?? []), last]);
+    this.#ownBytes.set(segmentName(first, last), bytes.length);
+    this.#uploaded.set(folder.first, [...(this.#uploaded.get(folder.first) ?? []), { last, bytes: bytes.length }]);
+    this.#unchecked.add(folder.first);
     this.#upload = undefined;
     this.index = last;
     this.replayMs += replayMs;
     return isComplete;
   }
 
-  /** Finds recent segments that have vanished, as when a volume was unmounted for a while. */
+  /** Finds segments that have vanished or shrunk. Lists the folders with new uploads, and the others in turn. */
   async checkUploads(): Promise<void> {
-    for (const [folder, uploaded] of [...this.#unchecked]) {
-      const stored = new Set((await this.timeline.segments(folder)).map(({ last }) => last));
-      const lost = uploaded.findLast((last) => last > this.baseIndex && !stored.has(last));
-      if (lost !== undefined) this.#recordGap(lost, 'a segment has vanished from the archive');
-      const later = this.#unchecked.get(folder)?.slice(uploaded.length) ?? [];
-      if (later.length > 0) this.#unchecked.set(folder, later);
-      else this.#unchecked.delete(folder);
+    const neededIn = (folder: number): Pick<SegmentFile, 'last' | 'bytes'>[] =>
+      (this.#uploaded.get(folder) ?? []).filter(({ last }) => last > Math.max(this.baseIndex, this.unbrokenAfter));
+    for (const folder of new Set([...[...this.#uploaded.keys()].slice(0, 1), ...this.#unchecked])) {
+      this.#unchecked.delete(folder);
+      const expected = neededIn(folder);
+      const stored = new Set((await this.timeline.segments(folder)).map(({ last, bytes }) => `${last} ${bytes}`));
+      const lost = expected.findLast(({ last, bytes }) => !stored.has(`${last} ${bytes}`));
+      if (lost !== undefined) this.#recordGap(lost.last, 'a segment of the archive has vanished or changed');
+      const needed = neededIn(folder);
+      this.#uploaded.delete(folder);
+      if (needed.length > 0) this.#uploaded.set(folder, needed);
     }
+  }
+
+  /** Whether another history continues this timeline. A copy of an idle server does, as it cannot tell that it is one. */
+  async hasDiverged(): Promise<boolean> {
+    const files = (await this.timeline.lastSegments()).filter(({ last }) => last > this.#firstIndex);
+    const names = new Set(files.map(({ name }) => name));
+    for (const name of this.#ownBytes.keys()) if (!names.has(name)) this.#ownBytes.delete(name);
+    for (const file of files.filter(({ name, bytes }) => this.#ownBytes.get(name) !== bytes)) {
+      const segment = await this.timeline.unpack(file, await download(file));
+      // The segment may be from this leader's successor.
+      await this.#options.catchUp();
+      const own = await this.#options.exportLog(file.last);
+      if (own.type === 'export-pending') continue;
+      if (file.last > own.appliedIndex) return true;
+      if (segment && own.type === 'exported' && own.chainBefore !== segment.entries.at(-1)?.chain) return true;
+      this.#ownBytes.set(file.name, file.bytes);
+    }
+    return false;
   }
 
   async #collect(): Promise<boolean> {

@@ -17,3 +17,17 @@ test('status 141 is accepted only from the last pipeline, also inside a group or
 test('a command that cannot be parsed is not rewritten', () => {
   assert.equal(acceptingLastSigpipe('a; b | "head'), undefined);
 });
+
+test('reading $? before the last pipeline does not keep status 141 from being limited to it', () => {
+  assert.match(acceptingLastSigpipe('work || exit $?; ls | head') ?? '', /^work \|\| exit \$\?; +\( trap /);
+});
+
+test('expected failure: any status 141 is a success if the last pipeline may read $?, or with an ERR trap or no parse', () => {
+  for (const command of [
+    'work && echo $? | head',
+    'report() { echo $?; }; work && report | head',
+    'trap alert ERR; work && ls | head',
+    `work ${'$(date) '.repeat(65)} && ls | head`,
+  ])
+    assert.equal(acceptingLastSigpipe(command), undefined, command);
+});
