@@ -328,3 +328,13 @@ test('doctor lists the problems that are not sent below feature level 15', async
     );
   }
 });
+
+test('the end of a problem says so if disabling the job has only hidden it', async () => {
+  const scene = await withoutWorker();
+  await scene.pass(2.5);
+
+  await scene.ok('POST /v1/jobs/work/toggle');
+  await scene.pass(5.5);
+
+  assert.equal(scene.sent.at(-1)?.message.reason, 'runs without a worker or node (the job is disabled)');
+});
