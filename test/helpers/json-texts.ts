@@ -1,4 +1,5 @@
 /** JSON texts in the spellings that parsing would change, and damaged ones. */
+import type { Arbitrary } from 'fast-check';
 import { fc } from './seed.ts';
 
 const NUMBERS = `0 -0 7 10 -12 1.0 1.5 19.90 0.1 0.0000001 1e3 1E+2 1e21 1e+21 1e999 123456789012345 9007199254740993
@@ -14,10 +15,10 @@ const FRAGMENTS = [
   ',"p\\u0061yload":[]',
 ];
 
-const rarely = <Value>(rare: fc.Arbitrary<Value>, usual: fc.Arbitrary<Value>, weight: number) =>
+const rarely = <Value>(rare: Arbitrary<Value>, usual: Arbitrary<Value>, weight: number) =>
   fc.oneof({ arbitrary: usual, weight }, rare);
 const space = rarely(fc.constantFrom(' ', '\n', '\t', '\r\n'), fc.constant(''), 30);
-const spaced = (text: fc.Arbitrary<string>) => fc.tuple(space, text, space).map((parts) => parts.join(''));
+const spaced = (text: Arbitrary<string>) => fc.tuple(space, text, space).map((parts) => parts.join(''));
 const string = fc.array(fc.constantFrom(' ', ...CHARACTERS), { maxLength: 3 }).map((parts) => `"${parts.join('')}"`);
 const key = rarely(
   fc.constantFrom('"__proto__"', '"\\u005f_proto__"'),
@@ -26,7 +27,7 @@ const key = rarely(
 );
 const scalar = fc.oneof(string, fc.constantFrom(...NUMBERS, 'true', 'false', 'null'));
 
-function container(levels: number): fc.Arbitrary<string> {
+function container(levels: number): Arbitrary<string> {
   const value = spaced(levels === 1 ? scalar : rarely(container(levels - 1), scalar, 2));
   const member = fc.tuple(spaced(key), value).map((parts) => parts.join(':'));
   return fc.oneof(

@@ -35,7 +35,8 @@ test('adopting the defaults shows it, and keeps the command', async () => {
   await node.call('PUT', '/v1/jobs/old', { body: { schedule: '@manually', command: COMMAND } });
 
   assert.deepEqual(await suggestions('job', 'update', 'old', '--defaults', '2027'), [`set -e\n${COMMAND}`]);
-  assert.equal((await node.call('GET', '/v1/jobs/old?consistent=true')).body.executor_config.command, COMMAND);
+  const { body } = await node.call('GET', '/v1/jobs/old?consistent=true');
+  assert.equal((body['executor_config'] as { command: string }).command, COMMAND);
 });
 
 test('an import shows it', async () => {
@@ -50,6 +51,7 @@ test('a check returns it as a separate value', async () => {
 
   const { body } = await node.call('POST', '/v1/check', { body: job });
 
-  assert.equal(body.command_advice.suggested, `set -e\n${COMMAND}`);
-  assert.deepEqual(body.warnings, [body.command_advice.warning]);
+  const advice = body['command_advice'] as { suggested: string; warning: string };
+  assert.equal(advice.suggested, `set -e\n${COMMAND}`);
+  assert.deepEqual(body['warnings'], [advice.warning]);
 });

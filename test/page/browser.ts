@@ -46,6 +46,7 @@ export interface Tab extends Omit<Locator, 'first' | 'filter' | 'waitFor' | 'tex
   };
   goto(url: string): Promise<unknown>;
   reload(): Promise<unknown>;
+  setViewportSize(size: { width: number; height: number }): Promise<void>;
   url(): string;
   setExtraHTTPHeaders(headers: Readonly<Record<string, string>>): Promise<void>;
   locator(selector: string, options?: { readonly hasText: string }): Locator;

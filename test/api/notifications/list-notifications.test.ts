@@ -69,7 +69,8 @@ test('abandoned notifications are listed newest first, and are gone after eight 
 test('dismissed notifications do not hide later ones', async () => {
   const { machine, read, settle } = setup();
   settle();
-  const notifications = { list: read, receivers: async () => [], dismissedMs: async () => machine.nowMs - 1 };
+  const list = async (filter: NotificationFilter) => ({ ...(await read(filter)), index: 0 });
+  const notifications = { list, receivers: async () => [], dismissedMs: async () => machine.nowMs - 1 };
 
   assert.equal((await undismissed({ notifications }, { isGivenUp: false, limit: 2 })).length, 1);
 });

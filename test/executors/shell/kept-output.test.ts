@@ -153,7 +153,7 @@ test('old output from before a restart is removed after an hour, unless its atte
   const outputStore = new KeptOutputs(oldDirectory);
 
   await outputStore.takeOver(new Set(['running']));
-  assert.notEqual(await outputStore.read({ execution: 'ended', from: 0, bytesMax: 4 }), null);
+  assert.notEqual(await outputStore.read({ execution: 'ended', from: 0, bytesMax: 4, waitMs: 0 }), null);
   context.mock.timers.tick(3_600_000);
 
   await until('the old output is removed', async () => !existsSync(join(oldDirectory, 'ended')) || undefined);

@@ -13,7 +13,7 @@ import { SECOND_MS } from '../machine.ts';
 import { Server } from '../server.ts';
 
 const MINUTE_MS = 60 * SECOND_MS;
-const SAMPLE = sampleNotification();
+const { isForPrograms: _unset, ...SAMPLE } = sampleNotification();
 
 interface Request {
   readonly receiver: string;

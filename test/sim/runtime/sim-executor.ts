@@ -4,7 +4,7 @@ import type { Ending, Executor, Task } from '../../../src/executors/executor.ts'
 /** The simulated duration and result of an attempt. */
 export interface AttemptBehaviour {
   readonly runMs: number;
-  readonly outcome: 'succeeded' | 'failed';
+  readonly outcome: 'succeeded' | 'failed' | 'timed-out';
   readonly outputBytes: number;
   /** Repeated to fill `outputBytes`. */
   readonly output?: string;
