@@ -26,6 +26,7 @@ interface Upload {
 }
 
 const SEGMENTS_PER_FOLDER = 1_000;
+const OVERLAPS_CHECKED_MAX = 20;
 
 /** Continues where the archive ends. `startedMs` is when this server started. */
 export async function openShipper(options: ShipperOptions, startedMs: number): Promise<Shipper> {
@@ -41,18 +42,22 @@ export async function openShipper(options: ShipperOptions, startedMs: number): P
 /** Starts another timeline with the same UUID. */
 export async function openBranch(options: ShipperOptions, atMs: number): Promise<Shipper> {
   const { store, cluster, uuid, log } = options;
-  const latest = (await listTimelines(store)).findLast(({ name }) => name.uuid === uuid);
-  const fromMs = Math.max(Math.floor(atMs), (latest?.name.fromMs ?? 0) + 1);
+  const timelines = (await listTimelines(store)).filter(({ name }) => name.uuid === uuid);
+  const ends = await Promise.all(timelines.map(async (timeline) => (await timeline.lastSegments())[0]?.last ?? 0));
+  const fromMs = Math.max(Math.floor(atMs), (timelines.at(-1)?.name.fromMs ?? 0) + 1);
   const branch = new Timeline(store, { cluster, uuid, fromMs });
   log.warn(
     `the archive has another history of this cluster, as after a start from a copy of its data: starting timeline ${branch.id}`,
   );
-  return new Shipper(options, branch, options.appliedIndex());
+  const index = options.appliedIndex();
+  // Ship the last entry at once, as proof for the next leader, unless a history that is ahead may share that entry.
+  return new Shipper(options, branch, Math.max(...ends) > index ? index : index - 1);
 }
 
 /** Returns undefined if the timeline is another history, or with `needsProof`, if it may be one. */
 async function resume(options: ShipperOptions, timeline: Timeline, needsProof: boolean): Promise<Shipper | undefined> {
-  const [file] = await timeline.lastSegments();
+  const files = await timeline.lastSegments();
+  const [file] = files;
   const segment = file && (await timeline.unpack(file, await download(file)));
   const baseIndex = (await timeline.bases((await options.scheduled()).own)).at(-1)?.index ?? -1;
   // Otherwise a deposed leader would take its successor's segments for another history.
@@ -63,6 +68,7 @@ async function resume(options: ShipperOptions, timeline: Timeline, needsProof: b
   const isSame =
     own.type === 'exported' && segment !== undefined ? own.chainBefore === segment.entries.at(-1)?.chain : !needsProof;
   if (!isSame || Math.max(index, baseIndex) > own.appliedIndex) return undefined;
+  if (await hasForeignOverlap(options, timeline, files)) return undefined;
   // A base backup may have closed a gap after the last segment.
   const after = own.type === 'exported' ? index : Math.max(index, baseIndex);
   const shipper = new Shipper(options, timeline, after < 0 ? own.appliedIndex : after);
@@ -70,6 +76,28 @@ async function resume(options: ShipperOptions, timeline: Timeline, needsProof: b
   shipper.unbrokenAfter = after === index && segment !== undefined ? segment.unbrokenAfter : shipper.index;
   shipper.replayMs = segment?.replayMs ?? 0;
   return shipper;
+}
+
+/** Whether an earlier leader has shipped past a segment of another history. `files` are sorted newest first. */
+async function hasForeignOverlap(
+  options: ShipperOptions,
+  timeline: Timeline,
+  files: readonly SegmentFile[],
+): Promise<boolean> {
+  let laterFirst = Infinity;
+  const overlapping = files.filter(({ first, last }, at) => {
+    const overlaps = last >= laterFirst || first <= (files[at + 1]?.last ?? -1);
+    laterFirst = Math.min(laterFirst, first);
+    return overlaps;
+  });
+  for (const file of overlapping.slice(0, OVERLAPS_CHECKED_MAX)) {
+    const own = await options.exportLog(file.last);
+    if (own.type !== 'exported') continue;
+    // An unreadable old segment must not stop the shipping.
+    const segment = await timeline.unpack(file, await download(file).catch(() => new Uint8Array()));
+    if (segment !== undefined && own.chainBefore !== segment.entries.at(-1)?.chain) return true;
+  }
+  return false;
 }
 
 export class Shipper {

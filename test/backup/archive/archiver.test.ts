@@ -237,6 +237,41 @@ for (const entries of [0, 3])
     },
   );
 
+for (const [when, ticks] of [
+  ['before a review has noticed', 1],
+  ['while the new timeline is idle', REVIEW_TICKS],
+] as const)
+  test(`a new leader avoids a timeline with a copy's earlier segment, ${when}`, SLOW, async (t) => {
+    const [original, copy] = [await ArchivedCluster.start(t), await ArchivedCluster.start(t)];
+    copy.archiver = copy.newArchiver({ store: original.store });
+    await copy.ship('other');
+    await original.enqueue();
+    await original.ship();
+    await original.ship();
+    await original.tick(ticks);
+
+    for (const _ of [1, 2]) {
+      original.archiver = original.newArchiver();
+      await original.tick(2);
+    }
+    const last = await original.ship();
+
+    const [, branch = assert.fail('no new timeline'), ...more] = await listTimelines(original.store);
+    assert.deepEqual([await original.replayed({}, branch.id), more], [last, []]);
+  });
+
+test('a restarted copy does not follow an idle cluster to its new timeline', SLOW, async (t) => {
+  const [original, copy] = [await ArchivedCluster.start(t), await ArchivedCluster.start(t)];
+  copy.archiver = copy.newArchiver({ store: original.store });
+  await copy.ship('other');
+  await original.tick(REVIEW_TICKS);
+
+  copy.archiver = copy.newArchiver({ store: original.store });
+  const last = await copy.ship('other');
+
+  assert.deepEqual(await original.replayed({}, CLUSTER_UUID), last);
+});
+
 test("another leader's segments of the same history start no timeline", SLOW, async (t) => {
   const archived = await ArchivedCluster.start(t);
   await archived.enqueue();
