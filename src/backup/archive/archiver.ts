@@ -3,17 +3,18 @@
  *
  *   ship    every 3 s: upload the new entries, if any
  *   base    after a gap, or when a replay would take too long: take a base backup
- *   review  every minute: check that the files are still there and of this history, and apply the retention
+ *   review  every minute: check that the files are still intact and of this history, and apply the retention
  *
  * Nothing else waits for these tasks. Unshipped entries stay in the Raft log, up to its own limit.
  */
 import { pauseOn, type Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { SeriesSets } from '../../base/telemetry.ts';
+import { verifyStored } from '../verify-stored.ts';
 import { type BaseOptions, storeBase } from './base-backup.ts';
 import { applyRetention, type RetentionOptions } from './retention.ts';
 import { openBranch, openShipper, type Shipper, type ShipperOptions } from './shipper.ts';
-import { listTimelines } from './timeline.ts';
+import { type Base, listTimelines, pathOf } from './timeline.ts';
 
 export interface ArchiverOptions extends ShipperOptions, BaseOptions, RetentionOptions {
   /** This server's term while it leads a cluster that has something to back up; otherwise null. */
@@ -48,6 +49,8 @@ interface Leadership {
   /** Everything applied before this monotonic time can be restored. */
   safeMs?: number;
   baseRetryMs: number;
+  /** The path and size of the base backup that a review has last verified. */
+  verifiedBase?: string;
 }
 
 export class Archiver {
@@ -200,8 +203,12 @@ export class Archiver {
       (await listTimelines(this.#options.store)).find(({ id }) => id === shipper.timeline.id) ?? shipper.timeline;
     const scheduled = await this.#options.scheduled();
     const bases = await timeline.bases(scheduled.own);
-    if (shipper.baseIndex === baseIndex) shipper.baseIndex = bases.at(-1)?.index ?? -1;
+    const intactIndex = await this.#verifyNewest(leadership, bases);
+    if (shipper.baseIndex === baseIndex) shipper.baseIndex = intactIndex;
+    // Retention must keep what precedes a damaged base backup.
+    if (intactIndex < 0) return;
     await shipper.checkUploads();
+    await shipper.checkInherited();
     // Where scheduled backups are no bases, retention needs a base backup for each of them.
     const { uuid, loggedMs = 0 } = scheduled.own[0]?.head ?? {};
     if (
@@ -214,6 +221,26 @@ export class Archiver {
       shipper.unbrokenAfter = Math.max(shipper.unbrokenAfter, index);
     };
     await applyRetention(this.#options, { timeline, bases, scheduled, onFloor }, ending.signal);
+  }
+
+  /** Returns the newest base backup's index, or -1 if it is damaged. Reads it again only if its size changes. */
+  async #verifyNewest(leadership: Leadership, bases: readonly Base[]): Promise<number> {
+    const { clock, log } = this.#options;
+    const idOf = (base: Base): string => `${pathOf(base)} ${base.bytes}`;
+    const newest = bases.filter(({ index }) => index === bases.at(-1)?.index);
+    const verified = newest.find((base) => idOf(base) === leadership.verifiedBase);
+    if (verified !== undefined) return verified.index;
+    for (const base of newest) {
+      const problem = await verifyStored({ store: base.store, clock }, base.name, leadership.ending.signal);
+      if (problem === undefined) {
+        leadership.verifiedBase = idOf(base);
+        return base.index;
+      }
+      // S3 refuses a ranged read of an empty object.
+      if (!problem.isDamaged && base.bytes > 0) throw new Error(`${pathOf(base)}: ${problem.message}`);
+      log.warn(`continuous backup cannot use ${pathOf(base)}: ${problem.message}`);
+    }
+    return -1;
   }
 }
 

@@ -4,6 +4,7 @@ import type { Log } from '../../base/telemetry.ts';
 import type { ExportAnswer } from '../../raft/model/raft-protocol.ts';
 import type { TreeStore } from '../backup-store.ts';
 import type { BackupListing } from '../catalog.ts';
+import { BrokenLog, readLog } from './read-log.ts';
 import { estimateReplayMs, packSegment, SEGMENT_BYTES } from './segment.ts';
 import { download, listTimelines, type SegmentFile, segmentName, Timeline } from './timeline.ts';
 
@@ -27,6 +28,8 @@ interface Upload {
 
 const SEGMENTS_PER_FOLDER = 1_000;
 const OVERLAPS_CHECKED_MAX = 20;
+/** Limits what one check reads of earlier leaders' segments, by `estimateReplayMs`: at most 200 files. */
+const CHECKED_REPLAY_MS = 2_000;
 
 /** Continues where the archive ends. `startedMs` is when this server started. */
 export async function openShipper(options: ShipperOptions, startedMs: number): Promise<Shipper> {
@@ -118,6 +121,8 @@ export class Shipper {
   readonly #firstIndex: number;
   /** The sizes of the recent segments that are known to be of this history, by name. */
   readonly #ownBytes = new Map<string, number>();
+  /** Earlier leaders' segments were readable up to this entry. */
+  #checkedIndex = 0;
   #upload: Upload | undefined;
 
   constructor(options: ShipperOptions, timeline: Timeline, index: number) {
@@ -165,6 +170,24 @@ export class Shipper {
       const needed = neededIn(folder);
       this.#uploaded.delete(folder);
       if (needed.length > 0) this.#uploaded.set(folder, needed);
+    }
+  }
+
+  /** Reads the earlier leaders' segments that a replay needs once, a few with each call. Their sizes are not known. */
+  async checkInherited(): Promise<void> {
+    const after = Math.max(this.#checkedIndex, this.baseIndex, this.unbrokenAfter);
+    if (after >= this.#firstIndex) return;
+    let replayMs = 0;
+    try {
+      for await (const entries of readLog(this.timeline, after, this.#firstIndex)) {
+        this.#checkedIndex = entries.at(-1)?.index ?? after;
+        const bytes = entries.reduce((sum, { data }) => sum + data.length, 0);
+        replayMs += estimateReplayMs({ entries: entries.length, bytes });
+        if (replayMs >= CHECKED_REPLAY_MS) return;
+      }
+    } catch (error) {
+      if (!(error instanceof BrokenLog)) throw error;
+      this.#recordGap(this.#firstIndex, error.message);
     }
   }
 

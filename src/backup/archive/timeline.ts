@@ -29,6 +29,7 @@ export interface ArchiveFile {
 }
 
 export interface Base extends ArchiveFile, Pick<BackupHead, 'index' | 'loggedMs'> {
+  readonly bytes: number;
   readonly isScheduled: boolean;
 }
 
@@ -75,15 +76,15 @@ export class Timeline {
   async bases(scheduled: readonly StoredBackup[]): Promise<readonly Base[]> {
     const { uuid, fromMs = 0, untilMs = Infinity } = this.name;
     const bases: Base[] = [];
-    for (const { name } of await this.baseStore.list('carillon-')) {
+    for (const { name, bytes } of await this.baseStore.list('carillon-')) {
       const [index, loggedMs] = numbersIn(name, 'jsonl');
       if (index !== undefined && loggedMs !== undefined)
-        bases.push({ store: this.baseStore, name, index, loggedMs, isScheduled: false });
+        bases.push({ store: this.baseStore, name, bytes, index, loggedMs, isScheduled: false });
     }
     // Once a UUID has branched, a scheduled backup may be of either history.
-    for (const { name, atMs, head } of fromMs === 0 ? scheduled : [])
+    for (const { name, bytes, atMs, head } of fromMs === 0 ? scheduled : [])
       if (head?.uuid === uuid && head.dataFormat === 2 && !head.isJobsOnly && atMs < untilMs)
-        bases.push({ store: this.#root, name, index: head.index, loggedMs: head.loggedMs, isScheduled: true });
+        bases.push({ store: this.#root, name, bytes, index: head.index, loggedMs: head.loggedMs, isScheduled: true });
     return bases.sort((left, right) => left.index - right.index);
   }
 

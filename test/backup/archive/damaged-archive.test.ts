@@ -49,15 +49,38 @@ for (const [kind, file] of [
   ['log', "an earlier leader's segment"],
   ['base', 'a base backup'],
 ] as const)
-  test(`expected failure: the leader does not notice that ${file} is truncated`, SLOW, async (t) => {
+  test(`a base backup is taken after ${file} is truncated`, SLOW, async (t) => {
     const archived = await ArchivedCluster.start(t);
     await archived.ship();
     archived.archiver = archived.newArchiver();
-    await archived.ship();
+    const last = await archived.ship();
 
     truncateSync(archived.files(kind)[0] ?? '');
     await archived.tick(REVIEW_TICKS);
 
     assert.equal(archived.archiver.problem, null);
-    await assert.rejects(archived.replayed(), { code: 'invalid' });
+    assert.deepEqual(await archived.replayed(), last);
   });
+
+test("an idle cluster's base backup is replaced if it shrinks after its first check", SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.tick(REVIEW_TICKS);
+  const last = await archived.replayed();
+
+  truncateSync(archived.files('base')[0] ?? '', 200);
+  await archived.tick(REVIEW_TICKS);
+
+  assert.deepEqual(await archived.replayed(), last);
+});
+
+test("each review reads a further part of the earlier leaders' segments", SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  for (let count = 0; count < 45; count += 1) await archived.ship('x'.repeat(60_000));
+  truncateSync(archived.files('log').at(-2) ?? '', 50);
+  archived.archiver = archived.newArchiver();
+
+  for (const bases of [1, 2]) {
+    await archived.tick(REVIEW_TICKS);
+    assert.equal(archived.files('base').length, bases);
+  }
+});
