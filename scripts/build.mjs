@@ -3,7 +3,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { ARCHIVE, MANIFEST, UNPACKED, unpackFrozenServer } from './frozen-server.mjs';
 
@@ -15,6 +15,7 @@ const PROJECT = 'dist/changed.json';
 const TYPES = 'src/client/tsconfig.json';
 /** An optional native helper that starts shell jobs cheaply. It is built for the host platform. */
 const STARTER = 'src/executors/shell/starter.c';
+const STARTER_OUTPUT = `dist/${STARTER.slice(0, -'.c'.length)}-${process.platform}-${process.arch}`;
 /** Other inputs. After a change to one of them, everything is compiled again. */
 const SETTINGS = [TYPES, STARTER, 'tsconfig.json', 'package.json', 'package-lock.json', 'scripts/build.mjs'];
 const FROZEN = [ARCHIVE, MANIFEST];
@@ -28,12 +29,16 @@ process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const webBuild = existsSync('web') ? run('scripts/build-web.mjs') : [0];
 const manualBuild = existsSync('web') && existsSync('docs') ? run('scripts/build-manual.mjs') : [0];
 const pagesStatus = Promise.all([webBuild, manualBuild]).then(([[web], [manual]]) => (web ?? 1) || (manual ?? 1));
+const changeTimes = mapInputs(changeTimeOf);
 const inputs = digestInputs();
 const [output, ...builtLines] = existsSync(STAMP) ? readFileSync(STAMP, 'utf8').split('\n') : [];
 const isOutputIntact = output !== undefined && output === digestOutput();
 const built = new Map(isOutputIntact ? builtLines.map((line) => line.split('\t')) : []);
 const changed = differences(built, inputs);
-if (changed.length === 0) process.exit(await pagesStatus);
+if (changed.length === 0) {
+  if (!existsSync(STARTER_OUTPUT) && compileStarter()) writeStamp();
+  process.exit(await pagesStatus);
+}
 // Otherwise the first `npm start` would be silent for a while.
 process.stderr.write('compiling Carillon …\n');
 // Another tool, such as `npm run dev`, has changed the output.
@@ -48,15 +53,19 @@ const [compileStatus] = await compile(compiled.filter((file) => isSource(file) &
 const [typesStatus] = await types;
 const status = (compileStatus ?? 1) || (typesStatus ?? 1);
 removeOrphans();
-if (status === 0 && isFullBuild && existsSync(STARTER)) compileStarter();
+if (status === 0 && (isFullBuild || !existsSync(STARTER_OUTPUT))) compileStarter();
 if (status === 0) chmodSync('dist/src/main.js', 0o755);
-const changedMeanwhile = differences(inputs, digestInputs());
+// Only its change time reveals a source that was changed and changed back.
+const changedMeanwhile = [...differences(inputs, digestInputs()), ...differences(changeTimes, mapInputs(changeTimeOf))];
 // If a source was briefly missing, the cache would still list its deleted output.
 if (changedMeanwhile.length > 0) rmSync(BUILD_INFO, { force: true });
 for (const file of [...changedMeanwhile, ...(status === 0 ? [] : changed)]) inputs.set(file, 'unfinished');
-if (existsSync('dist'))
-  writeFileSync(STAMP, [digestOutput(), ...[...inputs].map((pair) => pair.join('\t'))].join('\n'));
+if (existsSync('dist')) writeStamp();
 process.exit(status || (await pagesStatus));
+
+function writeStamp() {
+  writeFileSync(STAMP, [digestOutput(), ...[...inputs].map((pair) => pair.join('\t'))].join('\n'));
+}
 
 /** With `isolatedModules`, a file's output does not depend on its imports, so the compiler need not read them. */
 function compile(files) {
@@ -76,14 +85,14 @@ function run(...args) {
   return once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
 }
 
-/** Links statically if possible, so that the binary runs on any Linux distribution. */
+/** Links statically if possible, so that the binary runs on any Linux distribution. Returns whether it was built. */
 function compileStarter() {
-  const output = `dist/${STARTER.slice(0, -'.c'.length)}-${process.platform}-${process.arch}`;
-  if (process.platform !== 'linux') return;
+  if (process.platform !== 'linux' || !existsSync(STARTER)) return false;
   for (const flags of [['-static'], []]) {
-    const args = ['-O2', '-Wall', '-Wextra', ...flags, '-o', output, STARTER];
-    if (spawnSync('cc', args, { stdio: 'ignore' }).status === 0) return;
+    const args = ['-O2', '-Wall', '-Wextra', ...flags, '-o', STARTER_OUTPUT, STARTER];
+    if (spawnSync('cc', args, { stdio: 'ignore' }).status === 0) return true;
   }
+  return false;
 }
 
 /** Removes the output of deleted sources, which the compiler leaves behind. */
@@ -99,9 +108,17 @@ function isSource(file) {
   return file.endsWith('.ts') && !/\/(node_modules\/|\.)/.test(file);
 }
 
+function changeTimeOf(file) {
+  return statSync(file).ctimeMs;
+}
+
 function digestInputs() {
+  return mapInputs((file) => digest([file]));
+}
+
+function mapInputs(read) {
   const settings = [...SETTINGS, ...FROZEN].filter((file) => existsSync(file));
-  return new Map([...SOURCES.flatMap(filesIn).filter(isSource), ...settings].map((file) => [file, digest([file])]));
+  return new Map([...SOURCES.flatMap(filesIn).filter(isSource), ...settings].map((file) => [file, read(file)]));
 }
 
 /** Returns the files that were added, changed or deleted. */

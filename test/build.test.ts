@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { temporaryDirectory } from './helpers/dev-node.ts';
 import { projectRoot } from './helpers/project-root.ts';
@@ -84,4 +84,54 @@ test('the web UI is rebuilt after a change to a source that it imports, but not 
   };
 
   assert.deepEqual(['used', 'unused', 'used'].map(rebuildsAfter), [true, false, true]);
+});
+
+/** A project whose compiler copies `src/main.ts`, and whose `PATH` is only its own `bin`. */
+async function stubbedProject(compiler = 'emit();') {
+  const folder = await temporaryDirectory();
+  cpSync(join(projectRoot(), 'scripts'), join(folder, 'scripts'), { recursive: true });
+  const write = (file: string, text: string): void => {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    writeFileSync(join(folder, file), text, { mode: 0o755 });
+  };
+  write('src/main.ts', 'A');
+  write(
+    'node_modules/typescript/bin/tsc',
+    `const fs = require('node:fs');
+    fs.mkdirSync('dist/src/executors/shell', { recursive: true });
+    const emit = () => fs.copyFileSync('src/main.ts', 'dist/src/main.js');
+    ${compiler}`,
+  );
+  const build = (): string => {
+    const options = { encoding: 'utf8', env: { PATH: join(folder, 'bin') } } as const;
+    const { status, stderr } = spawnSync(process.execPath, [join(folder, 'scripts/build.mjs')], options);
+    assert.equal(status, 0, stderr);
+    return stderr;
+  };
+  return { write, build, output: (file: string): string => readFileSync(join(folder, 'dist/src', file), 'utf8') };
+}
+
+test('a source that is changed and changed back during a build is compiled again', async () => {
+  const { build, output } = await stubbedProject(`
+    if (!fs.existsSync('dist/built')) fs.writeFileSync('src/main.ts', 'B');
+    emit();
+    fs.writeFileSync('src/main.ts', 'A');`);
+  build();
+  assert.equal(output('main.js'), 'B');
+
+  build();
+
+  assert.equal(output('main.js'), 'A');
+});
+
+test('the native starter is built once there is a C compiler', { skip: process.platform !== 'linux' }, async () => {
+  const { write, build, output } = await stubbedProject();
+  write('src/executors/shell/starter.c', '');
+  build();
+  assert.equal(build(), '');
+
+  write('bin/cc', '#!/bin/sh\nwhile [ "$1" != -o ]; do shift; done\necho built >>"$2"\n');
+
+  assert.deepEqual([build(), build()], ['', '']);
+  assert.equal(output(`executors/shell/starter-linux-${process.arch}`), 'built\n');
 });
