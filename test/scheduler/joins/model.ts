@@ -192,8 +192,13 @@ export class Model {
   #decide(flow: Flow, job: string, step: Step, reached: readonly Step[]): void {
     if (reached.length === 0) return this.launch(flow, job, []);
     const here = reached.filter(({ state }) => state !== 'continued');
-    if (here.length === 0)
-      return void Object.assign(step, { state: 'continued', continuedIn: reached[0]?.continuedIn });
+    if (here.length === 0) {
+      Object.assign(step, { state: 'continued', continuedIn: reached[0]?.continuedIn });
+      // Rule 3: like any step outside a cycle, it supersedes the manual runs from before the blocked cycle.
+      if (this.#parents(job).length === 1) return;
+      const pool = this.#open(flow, job, true);
+      return this.#fill(pool, job, this.#current(pool));
+    }
     const own = here.flatMap(({ state, run }) => (state === 'succeeded' ? [run as string] : []));
     const kept = step.parents?.filter((run) => !here.includes(flow.steps[this.#run(run).job] as Step)) ?? [];
     if (own.length + kept.length === this.#parents(job).length) return this.#startCycle(flow, job, [...own, ...kept]);
@@ -202,7 +207,7 @@ export class Model {
     if (this.#parents(job).length === 1) return;
     if (this.#cycleOf(flow, job)) return this.#joinCycle(flow, job);
     const [pool, { state, run = '' }] = [this.#open(flow, job, true), here[0] as Step];
-    const others = pool.runs.filter((other) => this.#offered(pool).includes(other) || this.#mayStandIn(other, pool));
+    const others = this.#current(pool);
     // Exception: outside a cycle, only a failure withdraws an earlier success.
     if (state !== 'succeeded' && state !== 'failed') return this.#fill(pool, job, others);
     const rootOf = ({ steps }: Flow) => Object.keys(steps)[0];
@@ -333,6 +338,8 @@ export class Model {
   }
 
   #offered = ({ runs, blocked }: Pool): string[] => runs.filter((run) => blocked?.flows.includes(this.#run(run).flow));
+  #current = (pool: Pool): string[] =>
+    pool.runs.filter((run) => this.#offered(pool).includes(run) || this.#mayStandIn(run, pool));
   #pools = (job: string): Pool[] =>
     Object.entries(this.world.pools).flatMap(([key, pool]) => (key.startsWith(`${job} `) ? pool : []));
   #isNewer = (one: string, other: string): boolean =>

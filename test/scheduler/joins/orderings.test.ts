@@ -6,7 +6,7 @@ import { test } from '../../helpers/slow.ts';
 import { checkState } from '../invariants.ts';
 import { compare, randomOrdering } from './explore.ts';
 import type { Graph } from './model.ts';
-import { type Event, GRAPHS, textOf } from './orderings.ts';
+import { type Event, firstPosition, GRAPHS, positionAfter, textOf } from './orderings.ts';
 import { Replay, type Seen } from './replay.ts';
 
 /** What must hold whatever the model says. */
@@ -38,3 +38,19 @@ for (const [name, graph] of Object.entries(GRAPHS)) {
     }
   });
 }
+
+test('a manual run from before a blocked cycle is superseded when a second root continues in the next', () => {
+  const graph = GRAPHS['a diamond with a second root in one branch'] as Graph;
+  const story = 'manual b@manual1, succeeded b@manual1, day, failed x@x1, succeeded y@y1, day, succeeded x@x2';
+  const events = story.split(', ').map((text): Event => {
+    const [type, job = '', flow = ''] = text.split(/[ @]/);
+    return { type: type as Event['type'], job, flow };
+  });
+  const replay = new Replay(graph);
+
+  for (const event of events) replay.apply(event);
+
+  assert.ok(replay.seen().steps.includes('d@manual1 skipped '));
+  const position = events.reduce((before, event) => positionAfter(graph, before, event), firstPosition(graph, 1));
+  compare(graph, replay, events, position);
+});
