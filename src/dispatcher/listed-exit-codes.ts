@@ -28,10 +28,12 @@ export function withListedExitCodes(state: State, finish: Finish): Finish {
   if (finish.outcome !== 'failed' || !finish.exitCode) return finish;
   const uid = uidOfExecution(finish.execution);
   const stored = uid === undefined ? undefined : jobRow(state, uid);
-  if (stored?.readsExitCodes !== true) return finish;
+  if (stored?.exitCodesSinceMs === undefined) return finish;
+  const assignedMs = findAttempt(state, finish.execution)?.row.assignedMs ?? 0;
+  if (assignedMs < stored.exitCodesSinceMs) return finish;
   const failure = withReasonCode(finish);
   if (wasTerminated(failure)) return finish;
-  const lists = listsSince(state, stored, findAttempt(state, finish.execution)?.row.assignedMs ?? 0);
+  const lists = listsSince(state, stored, assignedMs);
   const reason = listedSuccess(lists, finish.exitCode);
   if (reason === '') return withListedRetry(failure, lists, finish.exitCode);
   const { retryInMs: _retry, ...rest } = finish;
@@ -39,8 +41,9 @@ export function withListedExitCodes(state: State, finish: Finish): Finish {
 }
 
 /** Below feature level 15, options with these names were stored but had no meaning. */
-export function withoutIgnoredLists({ job, readsExitCodes }: JobRow): Job {
-  if (readsExitCodes || job.executor !== 'shell' || exitCodeOptionIn(job.executorConfig) === undefined) return job;
+export function withoutIgnoredLists({ job, exitCodesSinceMs }: JobRow): Job {
+  if (exitCodesSinceMs !== undefined || job.executor !== 'shell' || exitCodeOptionIn(job.executorConfig) === undefined)
+    return job;
   return { ...job, executorConfig: withoutExitCodes(job.executorConfig) };
 }
 

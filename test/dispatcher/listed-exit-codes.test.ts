@@ -54,25 +54,53 @@ test('a code that stays listed applies after edits during the attempt', () => {
   assert.deepEqual(afterFailure(24, {}, edits), ['succeeded', 24]);
 });
 
-test('lists that were stored at level 14 stay ignored until the job is saved again', () => {
+const STORED = { command: 'rsync', success_exit_codes: '24', no_retry_exit_codes: 'any' };
+const CHANGED = { no_retry_exit_codes: '2' };
+
+/** A job whose lists were stored at level 14. `exitWith24` returns the options in the order, and the run's phase. */
+function upgraded() {
   const server = new Server();
   const { machine } = server;
-  const executorConfig = { command: 'rsync', success_exit_codes: '24', no_retry_exit_codes: 'any' };
   machine.state.meta = { ...machine.state.meta, featureLevel: 14 };
-  machine.put({ executorConfig });
+  machine.put({ executorConfig: STORED });
   machine.state.meta = { ...machine.state.meta, featureLevel: 15 };
   server.lead();
   server.hello('agent');
-  const exitWith24 = (): readonly unknown[] => {
+  const save = (type: 'put-job' | 'put-jobs', edit: Record<string, string>): void => {
+    const put = { job: makeJob({ executorConfig: { ...STORED, ...edit } }), runOnCreate: false };
+    server.submit(type === 'put-job' ? { type, ...put } : { type, jobs: [put] });
+  };
+  const exitWith24 = (meanwhile?: () => void): readonly unknown[] => {
     server.submit({ type: 'run-job', name: 'job' });
     const { run, execution, config } = server.sentTo('agent', 'execute').at(-1)?.items[0] ?? assert.fail();
+    server.advance(10, ['agent']);
+    meanwhile?.();
     const finish = makeFinish(execution, 'failed', { exitCode: 24, reason: 'exit status 24' });
     server.from({ type: 'finish', node: 'agent', boot: 1, finishes: [finish] });
     server.advance(1_000, ['agent']);
     return [config, machine.run(run)?.phase];
   };
+  return { save, exitWith24 };
+}
 
-  assert.deepEqual(exitWith24(), [{ command: 'rsync' }, 'failed']);
-  server.submit({ type: 'put-job', job: makeJob({ executorConfig }), runOnCreate: false });
-  assert.deepEqual(exitWith24(), [executorConfig, 'succeeded']);
+for (const type of ['put-job', 'put-jobs'] as const)
+  test(`lists that were stored at level 14 stay ignored until ${type} changes one`, () => {
+    const { save, exitWith24 } = upgraded();
+
+    assert.deepEqual(exitWith24(), [{ command: 'rsync' }, 'failed']);
+    for (const edit of [{}, { cwd: '/srv' }]) {
+      save(type, edit);
+      assert.deepEqual(exitWith24(), [{ command: 'rsync', ...edit }, 'failed']);
+    }
+    for (const edit of [CHANGED, { ...CHANGED, cwd: '/srv' }, {}]) {
+      save(type, edit);
+      assert.deepEqual(exitWith24(), [{ ...STORED, ...edit }, 'succeeded']);
+    }
+  });
+
+test('lists that are activated during an attempt do not apply to it', () => {
+  const { save, exitWith24 } = upgraded();
+
+  assert.equal(exitWith24(() => save('put-job', CHANGED))[1], 'failed');
+  assert.equal(exitWith24()[1], 'succeeded');
 });

@@ -27,6 +27,10 @@ export function exitCodeOptionIn(config: ExecutorConfig | null): string | undefi
   return [SUCCESS, NO_RETRY].find((option) => String(config?.[option] ?? '').trim() !== '');
 }
 
+export function hasSameExitCodes(left: ExecutorConfig | null, right: ExecutorConfig | null): boolean {
+  return [SUCCESS, NO_RETRY].every((option) => String(left?.[option] ?? '') === String(right?.[option] ?? ''));
+}
+
 export function withoutExitCodes(config: ExecutorConfig | null): ExecutorConfig {
   const { [SUCCESS]: _success, [NO_RETRY]: _noRetry, ...rest } = config ?? {};
   return rest;

@@ -8,9 +8,9 @@ const setOf = (names: string): ReadonlySet<string> => new Set(names.split(/\s+/)
 
 /** Fields that record when something happened. */
 const TIMESTAMPS = setOf(`anchorMs applyFailedMs assignedMs atMs calledMs closedMs createdMs cursorMs delayFromMs
-  droppedUntilMs endedMs failuresSinceMs finishedMs firstMs forMs fullSinceMs joinedMs lastErrorMs lastMs lastSeenMs
-  lastSuccessMs linedUpMs logicalMs modifiedMs natsProblemMs needsSinceMs openedMs recordedMs renewedMs resumedMs
-  revokedMs sinceMs startedMs triedMs`);
+  droppedUntilMs endedMs exitCodesSinceMs failuresSinceMs finishedMs firstMs forMs fullSinceMs joinedMs lastErrorMs
+  lastMs lastSeenMs lastSuccessMs linedUpMs logicalMs modifiedMs natsProblemMs needsSinceMs openedMs recordedMs
+  renewedMs resumedMs revokedMs sinceMs startedMs triedMs`);
 /** The times of timers whose handlers work out what is due, and set the timer again. */
 const RECHECKS = setOf('deadlineMs retentionMs timerMs');
 const RUN_REFERENCES = setOf('execution id queued retriedAs run runs supersededBy turns');

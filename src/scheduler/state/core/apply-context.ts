@@ -165,7 +165,7 @@ function overridesOfRun(state: Pick<State, 'get'>, run: string): RunOverrides | 
 }
 
 /** Flags for features that depend on the level at which a job or run was saved, so old rows keep their meaning. */
-export type LevelFlags = Pick<JobRow, 'isProcessed' | 'readsSecrets' | 'readsExitCodes'>;
+export type LevelFlags = Pick<JobRow, 'isProcessed' | 'readsSecrets' | 'exitCodesSinceMs'>;
 
 export function levelFlags(job: Job): LevelFlags {
   const processed: LevelFlags = job.processors !== null ? { isProcessed: true } : {};

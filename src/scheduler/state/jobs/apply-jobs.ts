@@ -7,7 +7,7 @@ import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
 import { uidOf } from '../../../jobs/ids.ts';
 import { fullJob, type Job, jobOfAllLevels, shortJob } from '../../../jobs/job.ts';
-import { exitCodeOptionIn } from '../../../jobs/options/exit-code-lists.ts';
+import { exitCodeOptionIn, hasSameExitCodes } from '../../../jobs/options/exit-code-lists.ts';
 import { releasesHeldRuns } from '../../../jobs/pause.ts';
 import { unknownLimit } from '../../../jobs/placement/concurrency-limit.ts';
 import { sizeOfBacklog } from '../../../jobs/runs/queue-purge.ts';
@@ -152,7 +152,8 @@ function putOne(
 
   const uid = known?.uid ?? uidOf(position, index);
   if (known === undefined) openJob(applying, uid, job, opening);
-  else if (!isNoOp && closing !== null) reopenJob(applying, uid, job, closing, opening, savedFlags(state, job));
+  else if (!isNoOp && closing !== null)
+    reopenJob(applying, uid, job, closing, opening, savedFlags(applying, job, before));
   if (!isNoOp && statusRow(state, uid).isSpent) patchStatus(state, uid, { isSpent: false });
   const row = jobRow(state, uid) as JobRow;
   if (firstRun !== null) runOnCreate(applying, row, firstRun);
@@ -162,10 +163,12 @@ function putOne(
   return { type: 'job', job: hasReleasedRuns ? { ...view, hasReleasedRuns } : view, change };
 }
 
-/** `isUnchanged` ignores `readsExitCodes`, so that applying an unchanged file does not activate older lists. */
-function savedFlags(state: State, job: Job): LevelFlags {
+/** Only a change to an exit code list activates older lists, so that saving the same file again changes no outcome. */
+function savedFlags({ state, loggedMs }: ApplyContext, job: Job, before?: JobRow): LevelFlags {
   const hasLists = job.executor === 'shell' && exitCodeOptionIn(job.executorConfig) !== undefined;
-  return { ...levelFlags(job), ...(hasLists && hasFeature(state, 'exit-codes') && { readsExitCodes: true }) };
+  if (!hasLists || !hasFeature(state, 'exit-codes')) return levelFlags(job);
+  const isKept = before?.job.executor === 'shell' && hasSameExitCodes(before.job.executorConfig, job.executorConfig);
+  return { ...levelFlags(job), ...(!isKept && { exitCodesSinceMs: before?.exitCodesSinceMs ?? loggedMs }) };
 }
 
 /** Optimistic concurrency check; skipped if `expectedIndex` is undefined. */
@@ -276,7 +279,7 @@ function openJob(applying: ApplyContext, uid: string, job: Job, opening: Opening
     createdMs: loggedMs,
     modifiedIndex: index,
     openedMs: loggedMs,
-    ...savedFlags(state, job),
+    ...savedFlags(applying, job),
     ...signature,
   });
   const children = adoptOrphans(applying, job.name);

@@ -123,8 +123,8 @@ export interface JobRow extends Attributed, ScheduleSettings {
   readonly made?: ChangeStamp;
   /** Secret references in the job's options are resolved, because it was saved at feature level 8 or later. */
   readonly readsSecrets?: true;
-  /** The job's exit code lists apply, because it was saved at feature level 15 or later. */
-  readonly readsExitCodes?: true;
+  /** When an exit code list was first set or changed at feature level 15 or later. Until then, the lists are ignored. */
+  readonly exitCodesSinceMs?: number;
 }
 
 /** `generation/<uid>/<n>`: the schedule of a closed generation, kept as long as its fires. */
