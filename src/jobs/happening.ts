@@ -22,3 +22,19 @@ export const HAPPENINGS = {
 } as const;
 
 export type Happening = keyof typeof HAPPENINGS;
+
+/** The default event types: problems and recovery from them. */
+export const PROBLEM_EVENTS: readonly Happening[] = [
+  'failed',
+  'recovered',
+  'missed',
+  'slow',
+  'not-started',
+  'not-succeeded',
+];
+
+/** Every problem that the overview shows, and its end. */
+export const INCIDENT_EVENTS: readonly Happening[] = [...PROBLEM_EVENTS, 'problem', 'resolved'];
+
+/** In `on`, stands for every problem of jobs and of the cluster, and its end. */
+export const ALL_PROBLEMS = 'all-problems';

@@ -1,16 +1,11 @@
 /** Finds the problems that no notification would report. */
+
 import { ATTENTION_KINDS, ATTENTION_TITLES, type AttentionKind } from '../jobs/attention.ts';
 import type { Happening } from '../jobs/happening.ts';
+import { ALL_PROBLEMS, INCIDENT_EVENTS } from '../jobs/happening.ts';
 import { CLUSTER_EVENT_NAMES } from './cluster-events.ts';
-import {
-  ALL_PROBLEMS,
-  clusterRecipients,
-  type Rule,
-  type RuleEvent,
-  type Rules,
-  storedSubscriptions,
-} from './routing.ts';
-import { INCIDENT_EVENTS, wants } from './subscriptions.ts';
+import { clusterRecipients, type Rule, type RuleEvent, type Rules, storedSubscriptions } from './routing.ts';
+import { wants } from './subscriptions.ts';
 
 /** The problems that these events together report, without `problem` or `attention`. */
 const OWN_EVENTS: Readonly<Partial<Record<AttentionKind, readonly Happening[]>>> = {

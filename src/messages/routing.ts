@@ -70,9 +70,6 @@ const EVENT_TYPE_NAMES = Object.keys(HAPPENINGS) as Happening[];
 /** Everything that a rule's `on` may list. */
 export const RULE_EVENTS: readonly RuleEvent[] = [...EVENT_TYPE_NAMES, ...CLUSTER_EVENT_NAMES];
 
-/** In `on`, stands for every problem of jobs and of the cluster, and its end. */
-export const ALL_PROBLEMS = 'all-problems';
-
 /** Returns the subscriptions that the leader stores in the state. Recipients are dropped to keep the list short. */
 export function storedSubscriptions(rules: Rules): readonly NotificationSubscription[] {
   const subscriptions = namedSubscriptions(rules).map(

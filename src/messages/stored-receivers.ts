@@ -1,6 +1,7 @@
 /** Turns the receivers that are stored in the cluster into ordinary receivers and rules, like those of the rules file. */
 
 import type { ValidationError } from '../base/errors.ts';
+import { INCIDENT_EVENTS } from '../jobs/happening.ts';
 import { parseHeaders } from '../jobs/options/http-options.ts';
 import { withMaskedErrors } from './masked-errors.ts';
 import { EMAIL, mailServerOf } from './receivers/email.ts';
@@ -8,7 +9,6 @@ import type { Opened } from './receivers/receiver.ts';
 import { SLACK, WEBHOOK } from './receivers/receivers.ts';
 import type { Rule, RuleEvent } from './routing.ts';
 import type { NotificationConfig, Receiver } from './sender.ts';
-import { INCIDENT_EVENTS } from './subscriptions.ts';
 
 /** None of these types has an option that refers to a file, an environment variable or a program. */
 export const STORED_TYPES = { slack: SLACK, webhook: WEBHOOK, email: EMAIL } as const;

@@ -5,7 +5,7 @@
 
 import { LATEST_DEFAULTS } from '../jobs/fields/defaults-field.ts';
 import { findEmailAddresses, type Notify } from '../jobs/fields/notify.ts';
-import type { Happening } from '../jobs/happening.ts';
+import { type Happening, PROBLEM_EVENTS } from '../jobs/happening.ts';
 import { matchesSelector } from '../jobs/placement/placement.ts';
 
 /** One subscription from the servers' rules. The leader stores it in the state. */
@@ -27,19 +27,6 @@ export interface NotificationSubscription {
 export const OWNER = 'owner';
 
 export type Audience = 'people' | 'programs';
-
-/** The default event types: problems and recovery from them. */
-export const PROBLEM_EVENTS: readonly Happening[] = [
-  'failed',
-  'recovered',
-  'missed',
-  'slow',
-  'not-started',
-  'not-succeeded',
-];
-
-/** Every problem that the overview shows, and its end. */
-export const INCIDENT_EVENTS: readonly Happening[] = [...PROBLEM_EVENTS, 'problem', 'resolved'];
 
 /** `problem` and `resolved` omit what other events have reported, so a subscription to them includes those events. */
 export function withIncludedEvents<Event extends string>(

@@ -1,7 +1,8 @@
 /** Who gets `problem` and `resolved`, and what holds them back. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROBLEM_EVENTS } from '../../src/messages/subscriptions.ts';
+import { PROBLEM_EVENTS } from '../../src/jobs/happening.ts';
 import { FOREVER_MS, MINUTE_MS, Scene } from './scene.ts';
 
 const DAILY = { schedule: '30 0 12 * * *' };

@@ -43,11 +43,3 @@ test('expected failure: a second receiver does not get the incidents that are al
 
   assert.deepEqual([scene.heard(), scene.heard('late')], [['problem unattended-backlog'], []]);
 });
-
-test("expected failure: a job's notify.on rejects all-problems", SLOW, async () => {
-  const scene = await Scene.start();
-
-  const { text } = await scene.call('PUT /v1/queues/work', { notify: { on: ['all-problems'] } });
-
-  assert.match(text, /all-problems.*is not allowed/);
-});

@@ -1,13 +1,12 @@
 /** Validates the body of a request to store a receiver. Errors never include the options, which are credentials. */
 
 import type { ValidationError } from '../../base/errors.ts';
+import { ALL_PROBLEMS, PROBLEM_EVENTS } from '../../jobs/happening.ts';
 import { secretNamesIn } from '../../jobs/secrets/references.ts';
 import { isJsonMap, type Json, splitKeywords } from '../../jobs/values/field-types.ts';
 import { CLUSTER_EVENT_NAMES } from '../../messages/cluster-events.ts';
-import { ALL_PROBLEMS } from '../../messages/routing.ts';
 import { readRule, textOf } from '../../messages/rules-file.ts';
 import { openStored, type ReceiverOptions, type ReceiverRoute } from '../../messages/stored-receivers.ts';
-import { PROBLEM_EVENTS } from '../../messages/subscriptions.ts';
 import { parseJson, shorten } from '../json.ts';
 import { invalid } from '../problem.ts';
 import { RECEIVER_TYPES } from './schemas.ts';

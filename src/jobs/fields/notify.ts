@@ -1,6 +1,6 @@
 /** The job field `notify`: which events to report and to whom, in addition to the servers' notification rules. */
 
-import { HAPPENINGS, type Happening } from '../happening.ts';
+import { ALL_PROBLEMS, HAPPENINGS, type Happening, INCIDENT_EVENTS } from '../happening.ts';
 import { count, duration, type FieldType, names, objectOf, orNumericString, words } from '../values/field-types.ts';
 
 export interface Notify {
@@ -18,8 +18,20 @@ const FAILURES_MAX = 1_000;
 const RECEIVERS_MAX = 100;
 const RECEIVERS = `a list of 1 to ${RECEIVERS_MAX} names or email addresses`;
 
+const EVENT_TYPES = Object.keys(HAPPENINGS) as Happening[];
+
+/** `all-problems` is expanded on input, so it is never stored or returned. */
+const eventTypes: FieldType<readonly Happening[], readonly Happening[]> = {
+  ...words(...EVENT_TYPES),
+  read(value, field, errors) {
+    const given = words<string>(...EVENT_TYPES, ALL_PROBLEMS).read(value, field, errors);
+    const expanded = given?.flatMap<string>((word) => (word === ALL_PROBLEMS ? INCIDENT_EVENTS : word));
+    return expanded && EVENT_TYPES.filter((event) => expanded.includes(event));
+  },
+};
+
 const parts = objectOf({
-  on: words(...(Object.keys(HAPPENINGS) as Happening[])),
+  on: eventTypes,
   // Email addresses are stored without display names.
   to: names(parseRecipients, RECEIVERS_MAX, RECEIVERS, true),
   after: orNumericString(count(1, FAILURES_MAX)),

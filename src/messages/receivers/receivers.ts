@@ -1,10 +1,9 @@
 /** The receiver types (notification channels) that the rules file can use. */
 
-import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
+import { HAPPENINGS, type Happening, PROBLEM_EVENTS } from '../../jobs/happening.ts';
 import { text } from '../../jobs/options/option.ts';
 import { REQUEST_OPTIONS, urlTemplate } from '../../jobs/options/templates.ts';
 import { type RenderedNotification, renderEvent } from '../render.ts';
-import { PROBLEM_EVENTS } from '../subscriptions.ts';
 import { signedPost } from '../webhook-signature.ts';
 import { CRONITOR, HEALTHCHECKS } from './heartbeat-monitors.ts';
 import { type ReceiverKind, receiverKind } from './receiver.ts';

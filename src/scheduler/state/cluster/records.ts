@@ -2,11 +2,12 @@
 
 import { noSuch } from '../../../base/errors.ts';
 import { isSameJson } from '../../../base/json/same-json.ts';
+import { INCIDENT_EVENTS } from '../../../jobs/happening.ts';
 import type { Job } from '../../../jobs/job.ts';
 import { RECORD_NAME_PATTERN, RECORD_NAME_SYNTAX } from '../../../jobs/names.ts';
 import type { ScheduleExceptions } from '../../../jobs/schedule/schedule-settings.ts';
 import { isClusterEvent } from '../../../messages/cluster-events.ts';
-import { INCIDENT_EVENTS, OWNER } from '../../../messages/subscriptions.ts';
+import { OWNER } from '../../../messages/subscriptions.ts';
 import { type Applied, type ApplyContext, refused } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
 import type { RowSource } from '../model/reader.ts';
