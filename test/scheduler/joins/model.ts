@@ -194,8 +194,8 @@ export class Model {
     const here = reached.filter(({ state }) => state !== 'continued');
     if (here.length === 0) {
       Object.assign(step, { state: 'continued', continuedIn: reached[0]?.continuedIn });
+      if (reached.length === this.#parents(job).length) return;
       // Rule 3: like any step outside a cycle, it supersedes the manual runs from before the blocked cycle.
-      if (this.#parents(job).length === 1) return;
       const pool = this.#open(flow, job, true);
       return this.#fill(pool, job, this.#current(pool));
     }
