@@ -1,7 +1,8 @@
 /** Who gets `problem` and `resolved`, and what holds them back. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROBLEM_EVENTS } from '../../src/messages/subscriptions.ts';
+import { PROBLEM_EVENTS } from '../../src/jobs/happening.ts';
 import { FOREVER_MS, MINUTE_MS, Scene } from './scene.ts';
 
 const DAILY = { schedule: '30 0 12 * * *' };
@@ -301,16 +302,6 @@ test('a long backoff that skips scheduled times is a slow run', async () => {
   assert.deepEqual(scene.heard(), ['problem slow-run']);
 });
 
-test('the end of a problem says so if disabling the job has only hidden it', async () => {
-  const scene = await withoutWorker();
-  await scene.pass(2.5);
-
-  await scene.ok('POST /v1/jobs/work/toggle');
-  await scene.pass(5.5);
-
-  assert.equal(scene.sent.at(-1)?.message.reason, 'runs without a worker or node (the job is disabled)');
-});
-
 test('deleting a job ends its incident once, and sends nothing for a healthy job', async () => {
   const scene = await withoutWorker();
   await scene.job({}, 'healthy');
@@ -337,4 +328,14 @@ test('doctor lists the problems that are not sent below feature level 15', async
       level === 14,
     );
   }
+});
+
+test('the end of a problem says so if disabling the job has only hidden it', async () => {
+  const scene = await withoutWorker();
+  await scene.pass(2.5);
+
+  await scene.ok('POST /v1/jobs/work/toggle');
+  await scene.pass(5.5);
+
+  assert.equal(scene.sent.at(-1)?.message.reason, 'runs without a worker or node (the job is disabled)');
 });
