@@ -393,3 +393,13 @@ test('a shell script with Windows line endings is accepted with a warning', () =
   assert.equal(warningsOf("printf 'a\rb'\n", 'true'), '');
   assert.equal(warningsOf('echo hi\r\n', 'false'), '');
 });
+
+test('an HTTP job gets a warning if its JSON body has no content type', () => {
+  const warningsWith = (headers: string): string => {
+    const executorConfig = { method: 'POST', url: 'https://example.org/', body: '{"a":1}', headers };
+    return checkJob(job({ executor: 'http', executorConfig }), context).warnings.join();
+  };
+
+  assert.match(warningsWith(''), /content-type/i);
+  assert.doesNotMatch(warningsWith('["Content-Type: application/json"]'), /content-type/i);
+});

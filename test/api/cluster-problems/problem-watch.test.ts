@@ -20,6 +20,7 @@ class World {
   backupFailure: string | null | undefined = null;
   archiveLag: WatchedFacts['archiveLag'] = null;
   foreignBackups: WatchedFacts['foreignBackups'] = null;
+  isLeading = true;
   submissions = 0;
   #watch = this.#newWatch();
   #seen = 0;
@@ -57,7 +58,7 @@ class World {
       current: this.current,
       makeRequestId: () => '',
       backend: {
-        isLeading: () => true,
+        isLeading: () => this.isLeading,
         submit: async ({ intent }) => {
           this.submissions += 1;
           // A deposed leader may report the same change.
@@ -333,4 +334,15 @@ test('a broken link is not recorded while a server of level 14 may become the le
   state.meta = meta;
 
   assert.deepEqual(await world.pass(10), ['+broken-link']);
+});
+
+test("a follower's round succeeds and reports nothing, so that the other watches run", async () => {
+  const world = new World();
+  world.servers.set('s2', 'down');
+  world.isLeading = false;
+  assert.deepEqual(await world.pass(600), []);
+
+  world.isLeading = true;
+
+  assert.equal((await world.pass(600)).length, 1);
 });

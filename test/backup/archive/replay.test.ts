@@ -100,3 +100,13 @@ test("a timeline must be chosen explicitly if a successor's backup is newer", SL
     [last, last],
   );
 });
+
+test('an archive ends at the time of its last shipped command', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.ship();
+  const last = await archived.ship();
+
+  const { lastIndex, lastMs } = await archived.span();
+
+  assert.deepEqual([lastIndex, lastMs], [last.index, last.loggedMs]);
+});

@@ -232,3 +232,13 @@ test('a label that has the name of a flag stays text', () => {
 
   assert.deepEqual(manifest?.fields, { hostNetwork: true, labels: { optional: 'yes' } });
 });
+
+test('an import as a shell job reports dropped variables and pod settings, and only those', () => {
+  const notesOf = (container: object): string => JSON.stringify(read(JSON.stringify(cronJob({ container })), 'shell'));
+
+  const notes = notesOf({ envFrom: [{ secretRef: { name: 'db' } }], args: ['$(DB_HOST)'], lifecycle: { preStop: {} } });
+
+  for (const note of [/envFrom: its variables were dropped/, /nothing replaces \$\(DB_HOST\)/, /dropped: lifecycle\b/])
+    assert.match(notes, note);
+  assert.doesNotMatch(notesOf({ args: ['$(date)'], lifecycle: {} }), /were dropped|nothing replaces/);
+});

@@ -188,3 +188,9 @@ test('expected failure: simultaneous manual repairs of two cycles are joined wit
 
   assert.equal(joinsAfter(DIAMOND, story, 0), 'd@m b@m,c@n');
 });
+
+test(`below level ${LEVEL}, a late join leaves a newer day's parent run for a manual run to complete`, () => {
+  const story = 'day, x@x1, y@y1, c@x1, day, x@x2, y@y2, c@x2, failed b@y2, b@y1, manual b@n, b@n';
+
+  assert.equal(joinsAfter(SPLIT, story, -1), 'd@n b@n,c@x2; d@y1 b@y1,c@x1');
+});

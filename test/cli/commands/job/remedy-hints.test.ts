@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { levelOf } from '../../../../src/base/features.ts';
+import { noteUndo } from '../../../../src/cli/commands/job/delete.ts';
+import { test } from '../../../helpers/slow.ts';
+import { virtualCli } from '../../virtual-cli.ts';
+
+const SLOW = { slow: true } as const;
+
+test('a pause warns that enqueued runs still start, unless the job holds them', SLOW, async () => {
+  for (const onPause of ['run', 'hold']) {
+    const { cli } = await virtualCli({ on_pause: onPause });
+
+    const { error } = await cli('job pause mail');
+
+    assert.equal(/newly enqueued runs still start/.test(error), onPause === 'run', error);
+  }
+});
+
+test('a deletion offers an undo only with an archive, and at a feature level that can restore a job', async () => {
+  const notesWith = async (cluster: object): Promise<readonly string[]> => {
+    const notes: string[] = [];
+    const ask = async () => ({ text: JSON.stringify(cluster) });
+    await noteUndo({ ask, note: (text: string) => notes.push(text), where: '' } as never, 'mail');
+    return notes;
+  };
+  const [archive, level] = ['/backups', levelOf('job-restores')];
+
+  assert.deepEqual(await notesWith({ archive, feature_level: level }), [
+    'to undo this: carillon restore /backups --job mail',
+  ]);
+  assert.deepEqual(await notesWith({ archive, feature_level: level - 1 }), []);
+  assert.deepEqual(await notesWith({ feature_level: level }), []);
+});
