@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { openBackup } from '../../src/backup/backup-file.ts';
+import { backupName } from '../../src/backup/backup-store.ts';
 import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
 import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
@@ -55,24 +56,27 @@ test('waiting runs continue in order, failures keep their error, and a repeat af
   assert.match(await call('GET', 'jobs/mail/contents'), /"active_runs":0,.*"kept_failures":4/);
 });
 
-test('a restore waits for an archive that has not reached the deletion yet', async () => {
-  const [copy, link] = [join(directory, 'copy'), join(directory, 'lagging')];
-  await call('PUT', 'queues/late', {});
-  await call('DELETE', 'jobs/late');
-  await cli('restore', store, '--job', 'late');
-  // The copy ends after the first deletion.
-  await cp(store, copy, { recursive: true, filter: (path) => !path.endsWith('.part') });
-  await symlink(copy, link);
-  await call('POST', 'jobs/late/runs', { runs: [{}] });
-  await call('DELETE', 'jobs/late');
+for (const hasLaterBackup of [false, true])
+  test(`a restore waits for a log that has not reached the deletion yet${hasLaterBackup ? ', although a backup has' : ''}`, async () => {
+    const name = hasLaterBackup ? 'overtaken' : 'late';
+    const [copy, link] = [join(directory, `${name}-copy`), join(directory, name)];
+    await call('PUT', `queues/${name}`, {});
+    await call('DELETE', `jobs/${name}`);
+    await cli('restore', store, '--job', name);
+    // The copy ends after the first deletion.
+    await cp(store, copy, { recursive: true, filter: (path) => !path.endsWith('.part') });
+    await symlink(copy, link);
+    await call('POST', `jobs/${name}/runs`, { runs: [{}] });
+    await call('DELETE', `jobs/${name}`);
+    if (hasLaterBackup) await cli('backup', join(copy, backupName('dev', Date.now())), '--force');
 
-  const restoring = cli('restore', link, '--job', 'late', '--dry-run');
-  await cli('restore', store, '--job', 'late', '--dry-run');
-  await symlink(store, `${link}.new`);
-  await rename(`${link}.new`, link);
+    const restoring = cli('restore', link, '--job', name, '--dry-run');
+    await cli('restore', store, '--job', name, '--dry-run');
+    await symlink(store, `${link}.new`);
+    await rename(`${link}.new`, link);
 
-  assert.match(await restoring, /just before its deletion:\n +1 waiting run/);
-});
+    assert.match(await restoring, /just before its deletion:\n +1 waiting run/);
+  });
 
 test('from a backup file, waiting runs return as missed, and a recreated job is touched only on request', async () => {
   await call('PUT', 'queues/report', {});

@@ -14,6 +14,8 @@ export interface Span {
   /** The latest time in the last segment or base backup. */
   readonly lastMs: number;
   readonly lastIndex: number;
+  /** The latest time in the last segment. A new base backup can be stored before the entries that precede it. */
+  readonly shippedMs: number;
   /** Signs of a later cluster with the same name that has no timeline to choose. */
   readonly rivals?: readonly { readonly text: string; readonly atMs: number }[];
 }
@@ -59,8 +61,9 @@ export async function readSpan(timeline: Timeline, scheduled: readonly StoredBac
   if (oldest === undefined || newest === undefined) return undefined;
   const files = await timeline.lastSegments();
   const lastIndex = Math.max(newest.index, files[0]?.last ?? 0);
-  const lastMs = Math.max(newest.loggedMs, await lastLoggedMs(timeline, files));
-  return { timeline, bases, firstMs: oldest.loggedMs, lastMs, lastIndex };
+  const shippedMs = await lastLoggedMs(timeline, files);
+  const lastMs = Math.max(newest.loggedMs, shippedMs);
+  return { timeline, bases, firstMs: oldest.loggedMs, lastMs, lastIndex, shippedMs };
 }
 
 /** The last segments may be damaged, or have only the empty entries of new leaders. */

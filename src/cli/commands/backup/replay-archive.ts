@@ -105,13 +105,15 @@ async function untilDeletionShipped(
 ): Promise<void> {
   if (asOf !== undefined || deletedMs === undefined) return;
   for (const untilMs = performance.now() + LAG_WAIT_MS; ; await pause(LAG_POLL_MS)) {
-    const { timeline, lastMs, lastIndex } = await findSpan();
-    if (timeline.name.uuid !== clusterUuid || lastMs >= deletedMs) return;
-    if (performance.now() > untilMs)
-      throw new CodedError(
-        'conflict',
-        `the archive ends at ${formatTime(lastMs)}, before the deletion: try again when it has caught up, or give up the later runs with --as-of entry:${lastIndex}`,
-      );
+    const { timeline, firstMs, lastMs, lastIndex, shippedMs } = await findSpan();
+    if (timeline.name.uuid !== clusterUuid || Math.max(firstMs, shippedMs) >= deletedMs) return;
+    if (performance.now() <= untilMs) continue;
+    // The log has a gap before a later base backup, which the replay reports.
+    if (lastMs >= deletedMs) return;
+    throw new CodedError(
+      'conflict',
+      `the archive ends at ${formatTime(lastMs)}, before the deletion: try again when it has caught up, or give up the later runs with --as-of entry:${lastIndex}`,
+    );
   }
 }
 
