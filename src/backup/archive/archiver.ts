@@ -10,11 +10,11 @@
 import { pauseOn, type Timer } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { SeriesSets } from '../../base/telemetry.ts';
-import { verifyStored } from '../verify-stored.ts';
 import { type BaseOptions, storeBase } from './base-backup.ts';
+import { BaseChecks } from './base-checks.ts';
 import { applyRetention, type RetentionOptions } from './retention.ts';
 import { openBranch, openShipper, type Shipper, type ShipperOptions } from './shipper.ts';
-import { type Base, listTimelines, pathOf } from './timeline.ts';
+import { listTimelines } from './timeline.ts';
 
 export interface ArchiverOptions extends ShipperOptions, BaseOptions, RetentionOptions {
   /** This server's term while it leads a cluster that has something to back up; otherwise null. */
@@ -49,8 +49,7 @@ interface Leadership {
   /** Everything applied before this monotonic time can be restored. */
   safeMs?: number;
   baseRetryMs: number;
-  /** The path and size of the base backup that a review has last verified. */
-  verifiedBase?: string;
+  readonly checks: BaseChecks;
 }
 
 export class Archiver {
@@ -125,6 +124,7 @@ export class Archiver {
     this.#leadership?.ending.abort();
     const startedMs = this.#options.clock.monotonic();
     const dueMs = { ship: 0, base: 0, review: startedMs + REVIEW_MS };
+    const ending = new AbortController();
     this.#leadership =
       term === null
         ? undefined
@@ -132,7 +132,8 @@ export class Archiver {
             term,
             startedMs,
             dueMs,
-            ending: new AbortController(),
+            ending,
+            checks: new BaseChecks(this.#options, ending.signal),
             failures: new Map(),
             baseRetryMs: BASE_RETRY_MS.first,
           };
@@ -191,7 +192,7 @@ export class Archiver {
   }
 
   async #review(leadership: Leadership, shipper: Shipper): Promise<void> {
-    const { dueMs, ending } = leadership;
+    const { dueMs, ending, checks } = leadership;
     dueMs.review = this.#options.clock.monotonic() + REVIEW_MS;
     if (await shipper.hasDiverged()) {
       leadership.shipper = await openBranch(this.#options, this.#options.clock.now());
@@ -203,12 +204,15 @@ export class Archiver {
       (await listTimelines(this.#options.store)).find(({ id }) => id === shipper.timeline.id) ?? shipper.timeline;
     const scheduled = await this.#options.scheduled();
     const bases = await timeline.bases(scheduled.own);
-    const intactIndex = await this.#verifyNewest(leadership, bases);
-    if (shipper.baseIndex === baseIndex) shipper.baseIndex = intactIndex;
-    // Retention must keep what precedes a damaged base backup.
-    if (intactIndex < 0) return;
-    await shipper.checkUploads();
-    await shipper.checkInherited();
+    try {
+      const intactIndex = await checks.verifyNewest(bases);
+      if (shipper.baseIndex === baseIndex) shipper.baseIndex = intactIndex;
+      if (intactIndex < 0) return;
+    } finally {
+      // A base backup that cannot be read must not hide a lost segment.
+      await shipper.checkUploads();
+      await shipper.checkInherited();
+    }
     // Where scheduled backups are no bases, retention needs a base backup for each of them.
     const { uuid, loggedMs = 0 } = scheduled.own[0]?.head ?? {};
     if (
@@ -220,27 +224,7 @@ export class Archiver {
     const onFloor = (index: number): void => {
       shipper.unbrokenAfter = Math.max(shipper.unbrokenAfter, index);
     };
-    await applyRetention(this.#options, { timeline, bases, scheduled, onFloor }, ending.signal);
-  }
-
-  /** Returns the newest base backup's index, or -1 if it is damaged. Reads it again only if its size changes. */
-  async #verifyNewest(leadership: Leadership, bases: readonly Base[]): Promise<number> {
-    const { clock, log } = this.#options;
-    const idOf = (base: Base): string => `${pathOf(base)} ${base.bytes}`;
-    const newest = bases.filter(({ index }) => index === bases.at(-1)?.index);
-    const verified = newest.find((base) => idOf(base) === leadership.verifiedBase);
-    if (verified !== undefined) return verified.index;
-    for (const base of newest) {
-      const problem = await verifyStored({ store: base.store, clock }, base.name, leadership.ending.signal);
-      if (problem === undefined) {
-        leadership.verifiedBase = idOf(base);
-        return base.index;
-      }
-      // S3 refuses a ranged read of an empty object.
-      if (!problem.isDamaged && base.bytes > 0) throw new Error(`${pathOf(base)}: ${problem.message}`);
-      log.warn(`continuous backup cannot use ${pathOf(base)}: ${problem.message}`);
-    }
-    return -1;
+    await applyRetention(this.#options, { timeline, bases, checks, scheduled, onFloor }, ending.signal);
   }
 }
 

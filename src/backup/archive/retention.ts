@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { TreeStore } from '../backup-store.ts';
 import type { BackupListing } from '../catalog.ts';
+import type { BaseChecks } from './base-checks.ts';
 import { readSpan } from './span.ts';
 import { type Base, listTimelines, type Timeline } from './timeline.ts';
 
@@ -19,6 +20,7 @@ export interface RetentionOptions {
 interface Contents {
   readonly timeline: Timeline;
   readonly bases: readonly Base[];
+  readonly checks: BaseChecks;
   readonly scheduled: BackupListing;
   /** Called before the log up to this index is removed. */
   readonly onFloor: (index: number) => void;
@@ -26,7 +28,7 @@ interface Contents {
 
 export async function applyRetention(
   { store, keep, keepMs, formerUuids, clock }: RetentionOptions,
-  { timeline, bases, scheduled, onFloor }: Contents,
+  { timeline, bases, checks, scheduled, onFloor }: Contents,
   signal: AbortSignal,
 ): Promise<void> {
   const lineage = [timeline.name.uuid, ...formerUuids()];
@@ -36,7 +38,7 @@ export async function applyRetention(
   const times = [...scheduled.own, ...newest].map(({ head, atMs }) => head?.loggedMs ?? atMs);
   const oldestMs = times.length === 0 ? 0 : Math.min(...times);
   const fromMs = Math.max(oldestMs, clock.now() - (keepMs ?? Infinity));
-  const floor = bases.findLast(({ loggedMs }) => loggedMs <= fromMs);
+  const floor = await checks.lastIntact(bases.filter(({ loggedMs }) => loggedMs <= fromMs));
   if (floor === undefined) return;
   onFloor(floor.index);
   await removeBefore(timeline, bases, floor.index, signal);

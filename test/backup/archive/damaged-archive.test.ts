@@ -1,6 +1,7 @@
 /** Archive files that are damaged or removed after their upload. */
 import assert from 'node:assert/strict';
-import { rmSync, truncateSync } from 'node:fs';
+import { rmSync, statSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
 import { openBackup } from '../../../src/backup/backup-file.ts';
 import { openBackupArgument } from '../../../src/cli/commands/backup/backup-argument.ts';
 import { writeInstant } from '../../../src/jobs/schedule/time/instant.ts';
@@ -61,6 +62,38 @@ for (const [kind, file] of [
     assert.equal(archived.archiver.problem, null);
     assert.deepEqual(await archived.replayed(), last);
   });
+
+test('retention keeps what precedes a damaged base backup that is no longer the newest', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.ship();
+  const damaged = join(archived.folder, await archived.takeScheduled());
+  const between = await archived.ship();
+  await archived.ship();
+  await archived.takeScheduled();
+
+  truncateSync(damaged, statSync(damaged).size - 40);
+  await archived.tick(REVIEW_TICKS);
+
+  assert.deepEqual(await archived.replayed({ untilMs: between.loggedMs }), between);
+});
+
+test('a vanished segment is noticed while the newest base backup cannot be read', SLOW, async (t) => {
+  const archived = await ArchivedCluster.start(t);
+  await archived.ship();
+  await archived.takeScheduled();
+  const last = await archived.ship();
+  const { read } = archived.store;
+  t.mock.method(archived.store, 'read', (name: string, headBytes?: number) =>
+    headBytes === undefined ? assert.fail('EIO') : read.call(archived.store, name, headBytes),
+  );
+
+  rmSync(archived.files('log').at(-1) ?? '');
+  await archived.tick(REVIEW_TICKS);
+
+  assert.match(archived.archiver.problem ?? '', /EIO/);
+  t.mock.restoreAll();
+  assert.deepEqual(await archived.replayed(), last);
+});
 
 test("an idle cluster's base backup is replaced if it shrinks after its first check", SLOW, async (t) => {
   const archived = await ArchivedCluster.start(t);
