@@ -62,7 +62,7 @@ async function runInside(t: TestContext, directory: string): Promise<void> {
   };
   for (let n = 0; n < DEAD_NAMES; n += 1)
     await put(`dead${n}`, 'http', { method: 'POST', url: `http://dead${n}` }, '?runoncreate');
-  await until('all dead names are being looked up', async () => ignored.size >= DEAD_NAMES);
+  await until('all dead names are being looked up', async () => ignored.size >= DEAD_NAMES || undefined);
 
   const children = (await readFile(`/proc/${node.pid}/task/${node.pid}/children`, 'utf8')).trim().split(' ');
   const environments = await Promise.all(children.map((pid) => readFile(`/proc/${pid}/environ`, 'utf8')));
@@ -83,7 +83,10 @@ async function runInside(t: TestContext, directory: string): Promise<void> {
   assert.deepEqual(result, expected, String(output));
 
   process.kill(Number(children[environments.indexOf(helpers[0] ?? '')]), 'SIGKILL');
-  await until('the failure is logged', async () => /a DNS helper process failed.*SIGKILL/.test(node.log()));
+  await until(
+    'the failure is logged',
+    async () => /SIGKILL.*a DNS helper process failed/.test(node.log()) || undefined,
+  );
 }
 
 /** Knows `shop.corp.test` and `shop.eu.corp.test`. Returns the names that it has ignored. */

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { readSpans } from '../../src/backup/archive/span.ts';
+import { openFolderStore } from '../../src/backup/system-folder-store.ts';
 import { connect } from '../../src/client/connect.ts';
 import { Cluster } from '../helpers/cluster.ts';
 import { carillon, type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
@@ -24,10 +26,15 @@ async function untilRuns(node: DevNode, job: string, phase: string, count: numbe
   );
 }
 
-function untilBase(node: DevNode): Promise<true> {
+/** If a scheduled backup is its first base, a timeline appears only with its first segment. Hence the writes. */
+function untilTimelines(node: DevNode, place: string, count: number): Promise<true> {
   return until(
-    'the archive has a base backup',
-    async () => /a base backup is in|backup carillon-/.test(node.log()) || undefined,
+    `the archive has ${count} timelines`,
+    async () => {
+      await node.call('PUT', '/v1/queues/first', { body: {} });
+      return (await readSpans(openFolderStore(place))).length === count || undefined;
+    },
+    60_000,
   );
 }
 
@@ -41,8 +48,7 @@ test('an archive is read as of a time, and a recovery starts another timeline', 
   const server = await cluster.startServer('s1', ['--backup-dir', place, '--backup-continuous']);
   const show = (...flags: string[]) => carillon(['backup', 'show', place, '--jobs', ...flags], { TMPDIR: scratch });
   await cluster.untilNewestLevel();
-  await server.call('PUT', '/v1/queues/first', { body: {} });
-  await untilBase(server);
+  await untilTimelines(server, place, 1);
   await server.call('PUT', '/v1/queues/second', { body: {} });
   const time = new Date().toISOString();
   const { body: status } = await server.call('GET', '/v1/cluster');
@@ -62,7 +68,7 @@ test('an archive is read as of a time, and a recovery starts another timeline', 
 
   await cli(server, 'cluster', 'recover', '--data-dir', server.directory);
   const recovered = await cluster.startServer('s1');
-  await untilBase(recovered);
+  await untilTimelines(recovered, place, 2);
 
   const { error } = await show();
   const [, id = ''] = /several timelines.*\n {2}(\S+) .*\n {2}\S+ /.exec(error) ?? assert.fail(error);

@@ -33,8 +33,11 @@ export async function startReceivers(context: TestContext, secrets: ReceiverSecr
   context.after(() => Promise.all([site.close(), mail.close()]));
   const ports = { [secrets.http_port]: Number(new URL(site.url).port), [secrets.mail_port]: mail.port };
   const requestTo = (path: string, text = ''): Promise<ReceivedRequest> =>
-    until(`a request to ${path}`, async () =>
-      site.requests.find((one) => one.path === path && one.body.includes(text)),
+    until(
+      `a request to ${path}`,
+      async () => site.requests.find((one) => one.path === path && one.body.includes(text)),
+      // Covers the backoff of a notification that was refused before `open`.
+      90_000,
     );
   return {
     environment: {
