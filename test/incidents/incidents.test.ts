@@ -314,6 +314,19 @@ test('deleting a job ends its incident once, and sends nothing for a healthy job
   assert.equal(scene.sent.at(-1)?.message.reason, 'runs without a worker or node (the job is deleted)');
 });
 
+test('expected failure: a job that is deleted right after a failure sends no end of its incident', async () => {
+  const scene = await Scene.start();
+  scene.failing.add('work');
+  // Between two checks of the leader, which would confirm the incident.
+  await scene.job({ schedule: '32 0 12 * * *' });
+  for (let step = 0; step < 100 && scene.heard().length === 0; step += 1) await scene.pass(0.01);
+
+  await scene.ok('DELETE /v1/jobs/work');
+  await scene.pass(6);
+
+  assert.deepEqual(scene.heard(), ['failed']);
+});
+
 test('doctor lists the problems that are not sent below feature level 15', async () => {
   for (const level of [14, 15]) {
     const scene = await Scene.start({ level });

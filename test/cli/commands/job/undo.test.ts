@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { MINUTE_MS } from '../../../../src/base/time-units.ts';
 import { jobView } from '../../../api/fake-backend.ts';
 import { makeRuns } from '../../../api/repairs/failing-queue.ts';
+import { statusOf } from '../../../calls/membership-status.ts';
 import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 import { virtualCli } from '../../virtual-cli.ts';
-import { statusOf } from '../../../calls/membership-status.ts';
 
 const SLOW = { slow: true } as const;
 const UNDO = 'run retry --job mail --phase cancelled --as-scheduled --since';
@@ -38,6 +38,23 @@ test('undoing a purge warns if keep_runs has dropped runs of the period', SLOW, 
   assert.doesNotMatch((await cli(`${UNDO} 1s`)).error, WARNING);
   assert.doesNotMatch((await cli('run retry --job mail --all')).error, WARNING);
 });
+
+test(
+  'expected failure: an undo without --job does not warn of a job that has no cancelled run left',
+  SLOW,
+  async () => {
+    const { cli, enqueue, ok, settle } = await virtualCli({ keep_runs: 1 });
+    for (const tenant of ['dropped', 'kept']) {
+      await enqueue({ delay: '3d', headers: { tenant } });
+      await ok('queue purge mail --no-wait');
+      await settle();
+    }
+    const undo = 'run retry --header tenant=dropped --phase cancelled --since 1h';
+
+    assert.match((await cli(`${undo} --job mail`)).error, WARNING);
+    assert.deepEqual(await cli(undo), { code: 0, out: '0 runs retried\n', error: '' });
+  },
+);
 
 test('undoing a purge warns once the default retention has dropped runs', SLOW, async () => {
   const { cli, cluster, settle } = await purgedQueue(105);
