@@ -152,6 +152,8 @@ for (const [what, args, input, expected] of [
   ['enqueue without its group', ['enqueue', 'a'], '', /carillon queue enqueue NAME/],
   ['retry without its group', ['retry', 'a'], '', /carillon run retry ID/],
   ['the nonexistent command alert', ['alert', 'add'], '', /carillon notification add NAME/],
+  ['the nonexistent command notify', ['notify'], '', /carillon notification add NAME/],
+  ['the nonexistent command docs', ['docs'], '', /'carillon docs': .*manual.*carillon --help/],
   ['cancel without its group', ['cancel', 'a'], '', /carillon run cancel ID/],
   ['pausing a label without a value', ['job', 'pause', '--label', 'team'], '', /--label team: write name=value/],
   ['resuming a label without a value', ['job', 'resume', '--label', 'team'], '', /--label team: write name=value/],

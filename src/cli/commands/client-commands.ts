@@ -55,6 +55,7 @@ const LOGS =
   "carillon job logs NAME shows the output of a job's latest run, and carillon run logs ID that of a specific run";
 const LISTS = 'carillon job list lists jobs, and carillon run list lists runs';
 const NODES = 'carillon cluster members lists the nodes';
+const NOTIFICATIONS = 'carillon notification add NAME sets up notifications';
 
 const HISTORY = "carillon audit shows the audit log, and carillon job attempts NAME a job's run history";
 
@@ -75,7 +76,9 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   enqueue: 'carillon queue enqueue NAME adds a run to a queue',
   cancel: 'carillon run cancel ID cancels a run',
   retry: 'carillon run retry ID retries a run, and carillon workflow retry ID a workflow run',
-  alert: 'carillon notification add NAME sets up notifications',
+  alert: NOTIFICATIONS,
+  notify: NOTIFICATIONS,
+  docs: 'every running server has the manual, and carillon --help shows its address',
   export: 'carillon job export prints jobs as YAML',
   put: 'carillon job put creates or replaces a job',
   get: 'carillon job get NAME shows a job',
