@@ -30,6 +30,7 @@ import { askIfSupported } from '../common/ask-if-supported.ts';
 import { confirm, isInteractive } from '../common/confirm.ts';
 import { formatTime } from '../common/output.ts';
 import { answerOf, type Session } from '../common/session.ts';
+import { undoPurgeCommand } from '../common/undo-purge.ts';
 import { type ArchiveFlags, openBackupArgument } from './backup-argument.ts';
 import { firstTime } from './first-time.ts';
 import { documentOf, restoreCalendars, restoreLimits } from './restore-jobs.ts';
@@ -135,7 +136,7 @@ function placeholderName(row: JobRow): string {
 
 /** Throws unless the live job may receive the runs. */
 async function earlierRestore(
-  { ask }: Session,
+  { ask, where }: Session,
   row: JobRow,
   live: Job,
   { merge, replace }: JobRestoreFlags,
@@ -144,7 +145,8 @@ async function earlierRestore(
   if (live.uid === row.uid && Date.parse(live.created_at) === row.createdMs)
     throw new CodedError(
       'conflict',
-      `job ${name} has not been deleted since the backup, so a restore would repeat its runs`,
+      `job ${name} has not been deleted since the backup, so a restore would repeat its runs\n` +
+        `to undo a purge of the last hour: ${undoPurgeCommand(name, '1h')}${where}`,
     );
   const { items } = answerOf(await ask({ operation: 'job-restores', name, query: { consistent: 'true' } }));
   const earlier = items.find(({ source }) => source === restoreSourceOf(row));

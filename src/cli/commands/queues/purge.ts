@@ -10,6 +10,7 @@ import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
 import { answerOf, type ClientFlags, type Session, sessionAction } from '../common/session.ts';
 import { printProgress } from '../common/terminal.ts';
 import type { Ask } from '../common/typed-calls.ts';
+import { undoPurgeCommand } from '../common/undo-purge.ts';
 
 interface PurgeFlags extends ClientFlags {
   readonly only?: PurgedKind;
@@ -45,9 +46,18 @@ export function addPurge(queue: Command): void {
       const started = await startPurge(session, name, only, deletePayloads);
       const last = wait ? await awaitPurge(session, started) : started;
       session.print(session.isJson ? `${JSON.stringify(last)}\n` : purgeText(last));
+      noteUndo(session, last);
       return 0;
     },
   );
+}
+
+function noteUndo({ isJson, note, where }: Session, purge: Purge): void {
+  if (isJson || purge.runs === 0 || purge.deletes_payloads) return;
+  const command = undoPurgeCommand(purge.name, purge.started_at);
+  // A retry would omit the runs that are not yet recorded as cancelled.
+  const when = purge.done ? '' : 'once it is done, and ';
+  note(`to undo this ${when}before retention drops the cancelled runs (by default after an hour): ${command}${where}`);
 }
 
 export async function startPurge(

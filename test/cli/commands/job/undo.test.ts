@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { MINUTE_MS } from '../../../../src/base/time-units.ts';
 import { jobView } from '../../../api/fake-backend.ts';
 import { makeRuns } from '../../../api/repairs/failing-queue.ts';
+import { statusOf } from '../../../calls/membership-status.ts';
 import { test } from '../../../helpers/slow.ts';
 import { serve } from '../../cli.ts';
 import { virtualCli } from '../../virtual-cli.ts';
-import { statusOf } from '../../../calls/membership-status.ts';
 
 const SLOW = { slow: true } as const;
 const UNDO = 'run retry --job mail --phase cancelled --as-scheduled --since';
@@ -26,6 +26,28 @@ test('a purge can be undone, once', SLOW, async () => {
   assert.deepEqual(await cli(`${UNDO} 1h`), { code: 0, out: '5 runs retried\n', error: '' });
   assert.equal(await ok(`${UNDO} 1h`), '0 runs retried\n');
 });
+
+test('a purge prints a command that undoes it, but not an earlier purge', SLOW, async () => {
+  const { cli, ok, enqueue, settle } = await purgedQueue(5);
+  await enqueue(...makeRuns(2, (payload) => ({ payload, delay: '3d' })));
+
+  const { code, out, error } = await cli('queue purge mail');
+  await settle();
+
+  assert.deepEqual([code, out], [0, 'cancelled 2 runs of job mail\n']);
+  const undo = /^to undo this before retention drops .*: carillon (.*)\n$/.exec(error)?.[1];
+  assert.equal(await ok(undo ?? assert.fail(`no undo command in '${error}'`)), '2 runs retried\n');
+});
+
+for (const flags of ['--delete-payloads', '--only retrying', '--json'])
+  test(`purging delayed runs with ${flags} suggests no undo`, SLOW, async () => {
+    const { cli, enqueue } = await virtualCli();
+    await enqueue({ delay: '3d' });
+
+    const { code, error } = await cli(`queue purge mail --no-wait ${flags}`);
+
+    assert.deepEqual([code, error], [0, '']);
+  });
 
 test('undoing a purge warns if keep_runs has dropped runs of the period', SLOW, async () => {
   const { cli } = await purgedQueue(5, { keep_runs: 2 });
