@@ -317,9 +317,9 @@ test('deleting a job ends its incident once, and sends nothing for a healthy job
 test('expected failure: a job that is deleted right after a failure sends no end of its incident', async () => {
   const scene = await Scene.start();
   scene.failing.add('work');
-  // Between two checks of the leader, which would confirm the incident.
-  await scene.job({ schedule: '32 0 12 * * *' });
-  for (let step = 0; step < 100 && scene.heard().length === 0; step += 1) await scene.pass(0.01);
+  await scene.job(DAILY);
+  // Unlike `pass`, this omits the leader's check, which would confirm the incident within seconds.
+  await scene.cluster.runFor(MINUTE_MS);
 
   await scene.ok('DELETE /v1/jobs/work');
   await scene.pass(6);
