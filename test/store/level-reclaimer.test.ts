@@ -4,6 +4,8 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { Reclaimer } from '../../src/store/level-reclaimer.ts';
 import { openLevelStorage } from '../../src/store/level-storage.ts';
 import type { Write } from '../../src/store/storage.ts';
 import { sizeOfFolder } from '../../src/store/system-disk-space.ts';
@@ -117,4 +119,18 @@ test('a key is split only if neighbouring files of one level share it', () => {
   ];
 
   assert.deepEqual(splitKeys(parseTableFiles(lines.join('\n'))), ['b']);
+});
+
+test('an early merge is considered only after 12 MiB of writes', async (context) => {
+  const freeBytes = context.mock.fn(async () => 100_000 * MIB);
+  const store = { label: 'state', level: () => assert.fail(), rewrite: async () => {} };
+  const reclaimer = new Reclaimer(store, { freeBytes, intervalMs: 3_600_000 });
+  context.after(() => reclaimer.stop());
+  const checksAfter = async (mib: number): Promise<number> => {
+    reclaimer.countWrites([{ type: 'put', key: 'a', value: new Uint8Array(mib * MIB) }]);
+    await setImmediate();
+    return freeBytes.mock.callCount();
+  };
+
+  assert.deepEqual([await checksAfter(11), await checksAfter(1), await checksAfter(1)], [0, 1, 1]);
 });

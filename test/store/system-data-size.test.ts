@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import files, { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { POINTER_FILE } from '../../src/scheduler/storage/state-names.ts';
-import { DataSize } from '../../src/store/system-disk-space.ts';
+import { DataSize, sizeOfFolder } from '../../src/store/system-disk-space.ts';
 
 test('the parts cover the whole directory, including nested and unknown folders', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'carillon-size-'));
@@ -44,4 +45,24 @@ test('a part that cannot be measured is logged, and the other parts are still re
 
   assert.deepEqual(reported, [{ part: 'output' }]);
   assert.match(JSON.stringify(warnings), /^\[\{"part":"state","error":"ELOOP[^"]*"\}\]$/);
+});
+
+test('an unreadable folder counts as empty', async (context) => {
+  const directory = await mkdtemp(join(tmpdir(), 'carillon-size-'));
+  after(() => rm(directory, { recursive: true }));
+  await mkdir(join(directory, 'lost+found'));
+  await writeFile(join(directory, 'reserve'), Buffer.alloc(20));
+  // File modes have no effect if the tests run as root.
+  const { readdir } = files;
+  const denied = Object.assign(new Error('permission denied'), { code: 'EACCES' });
+  const { mock } = context.mock.method(files, 'readdir', (...args: Parameters<typeof readdir>) =>
+    args[0] === join(directory, 'lost+found') ? Promise.reject(denied) : readdir(...args),
+  );
+  syncBuiltinESMExports();
+  context.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
+
+  assert.equal(await sizeOfFolder(directory), 20);
 });

@@ -7,6 +7,7 @@ import { figuresOf, QueueHistory, SAMPLE_MS } from '../../../src/api/queues/queu
 import type { ServerBackend } from '../../../src/api/server-backend.ts';
 import { refreshAttentionMetrics } from '../../../src/api/telemetry/attention-metrics.ts';
 import { refreshQueueMetrics } from '../../../src/api/telemetry/queue-metrics.ts';
+import { levelOf } from '../../../src/base/features.ts';
 import { createPromMetrics } from '../../../src/base/metrics/prom-metrics.ts';
 import { hasUnresolvedFailure, NEW_STATUS } from '../../../src/scheduler/state/model/status-row.ts';
 import { test } from '../../helpers/slow.ts';
@@ -344,4 +345,27 @@ test('a failed workflow run needs attention until each of its failures is discar
   };
 
   assert.deepEqual([await afterDiscard('b'), await afterDiscard('c')], [['failed-workflow'], []]);
+});
+
+test('a failed scheduled run needs no attention once it is discarded', { slow: true }, async () => {
+  const { cluster, failing, lines, ok } = await setup({ report: { schedule: '5 0 * * * *' } });
+  failing.add('report');
+  await cluster.runFor(8_000);
+  const before = await lines();
+
+  await ok('POST', '/v1/runs/discard?job=report&phase=owed');
+
+  assert.deepEqual([before, await lines()], [['report failed-run 1'], []]);
+});
+
+test("'problem' and 'resolved' in notify.on are refused below their feature level", async () => {
+  const { call } = await workflowFixture({ idle: {} }, levelOf('incidents') - 1);
+
+  for (const event of ['problem', 'resolved']) {
+    const job = { name: 'report', schedule: '@manually', command: 'true', notify: { on: [event] } };
+    const { status, text } = await call('POST', '/v1/jobs', job);
+
+    assert.ok(status >= 400, text);
+    assert.match(text, /'problem' or 'resolved' in notify\.on/);
+  }
 });

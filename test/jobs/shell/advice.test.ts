@@ -183,3 +183,8 @@ test('with pipefail, a reader that stops early gets a warning, unless its input 
     false,
   ]);
 });
+
+test('a correction exits early only if that skips no cleanup or restart', () => {
+  assert.match(advise('a; umount /mnt; b')?.suggested ?? '', /^a \|\| failed=.*; umount \/mnt \|\| exit; /);
+  assert.match(advise('app stop; { a; b; } && c; app start')?.suggested ?? '', /\{ a \|\| failed=/);
+});

@@ -194,3 +194,14 @@ test(`below level ${LEVEL}, a late join leaves a newer day's parent run for a ma
 
   assert.equal(joinsAfter(SPLIT, story, -1), 'd@n b@n,c@x2; d@y1 b@y1,c@x1');
 });
+
+test("a join does not run in a manual workflow run with a substitute for that run's own parent", () => {
+  const graph: Graph = {
+    parents: { a: [], g: ['a'], b: ['g'], c: ['g'], e: ['a'], d: ['b', 'c', 'e'] },
+    match: 'newest',
+  };
+  const [start, repair] = ['day, a@a1, g@a1, failed b@a1', 'manual g@m, g@m, b@m, c@m'];
+
+  assert.equal(joinsAfter(graph, `${start}, c@a1, ${repair}, e@a1`, 0), 'd@m b@m,c@m,e@a1');
+  assert.doesNotMatch(joinsAfter(graph, `${start}, ${repair}, c@a1, e@a1`, 0), /d@m b@m,c@a1/);
+});

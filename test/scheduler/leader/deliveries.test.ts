@@ -340,3 +340,14 @@ test("a job's recovery does not supersede its request for an approval", () => {
 
   assert.deepEqual(got(), [0, 7]);
 });
+
+test('a notification that waits for its retry writes no further log entries', () => {
+  const { server, queue } = setup(() => ({ ...refusal(503), pauseMs: MINUTE_MS }));
+  queue('sync');
+  server.advance(SECOND_MS);
+  const { appliedIndex } = server.machine.state.meta;
+
+  server.advance(SECOND_MS);
+
+  assert.equal(server.machine.state.meta.appliedIndex, appliedIndex);
+});

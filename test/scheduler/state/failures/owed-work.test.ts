@@ -10,6 +10,8 @@ import { successorOfWorkflow, workOfRun, workOfTime } from '../../../../src/sche
 import { newestMiss } from '../../../../src/scheduler/state/model/reader.ts';
 import { keys } from '../../../../src/scheduler/state/model/row-keys.ts';
 import { findRun } from '../../../../src/scheduler/state/model/run-lookup.ts';
+import { findWorkflow, stepsOf } from '../../../../src/scheduler/state/model/workflow-views.ts';
+import { claimsAmong, isUndone } from '../../../../src/scheduler/state/workflow-repairs/spare-steps.ts';
 import { MINUTE_MS, NOON_MS } from '../../machine.ts';
 import { DAY_MS, graph, HOUR_MS } from '../../workflow-graph.ts';
 
@@ -414,4 +416,36 @@ test('a failed workflow run stays repaired after retention has removed its backf
 
   assert.equal(machine.run(repair.id), undefined);
   assert.equal(successorOfWorkflow(machine.state, workflow, 'a')?.state, 'done');
+});
+
+test('steps that succeeded while being cancelled are all found done, even beyond the limit on searches', () => {
+  const children = Array.from({ length: 61 }, (_, index) => `child-${index}`);
+  const { machine, end, active, submit, workflow } = setup({}, Object.fromEntries(children.map((job) => [job, 'a'])));
+  end('a');
+  const targets = [machine.node('n2', { slots: 100 })];
+  const items = children.flatMap((job) => active(job)).map(({ id }) => ({ run: id, ordinal: null, targets }));
+  machine.apply({ type: 'assign', nowMs: machine.nowMs, items });
+  submit({ type: 'cancel-workflow', workflow });
+  for (const { run } of items) machine.finish(`${run}-0-1`, 'succeeded');
+  const row = findWorkflow(machine.state, workflow) ?? assert.fail();
+
+  const claims = claimsAmong(machine.state, row, [...stepsOf(machine.state, row)].filter(isUndone));
+
+  assert.equal([...claims.values()].filter(({ state }) => state === 'done').length, children.length);
+});
+
+test('a queued scheduled run does not wait for runs that are only behind a concurrency key', () => {
+  const { machine, end, start, fire, uid } = setup({ concurrency: 'queue' });
+  const isQueued = () => machine.status(uid('a')).queued !== null;
+  end('a');
+  machine.nowMs = TIME + DAY_MS;
+  start('a', { terms: { concurrencyKey: 'k' } });
+  const [first] = machine.openRuns(uid('a'));
+  start('a', { terms: { concurrencyKey: 'k' } });
+  fire('a');
+  const before = isQueued();
+
+  end('a', 'succeeded', first?.id);
+
+  assert.deepEqual([before, isQueued()], [true, false]);
 });
