@@ -319,7 +319,7 @@ test('expected failure: a job that is deleted right after a failure sends no end
   scene.failing.add('work');
   await scene.job(DAILY);
   // Unlike `pass`, this omits the leader's check, which would confirm the incident within seconds.
-  await scene.cluster.runFor(MINUTE_MS);
+  for (let second = 0; second < 60; second += 1) await scene.cluster.runFor(1_000);
 
   await scene.ok('DELETE /v1/jobs/work');
   await scene.pass(6);
