@@ -90,8 +90,6 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     await shell(`echo '- {name: report, schedule: "@daily", command: date, targets: 1}' >jobs.yaml`);
 
     const token = await runBlock('Docker Compose');
-    // The release has no sets of defaults, and an upgrade selects none.
-    await shell('rm .env');
     await cluster.compose('up', '--detach', '--scale', 'agent=3');
     await cluster.signIn();
     await cluster.cli('job', 'put', '--name=hello', '--schedule=@every 1m', '--command=date', '--targets=1');
@@ -203,7 +201,7 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
 
   test('a single agent and its replacement never share or miss a run, even if the script is killed while both are up', async (t) => {
     await shell('echo CARILLON_AGENTS=1 >.env; docker compose up --detach --no-recreate');
-    await cluster.cli('job', 'put', '--name=boot', '--schedule=@reboot', '--command=true');
+    await cluster.cli('job', 'put', '--name=boot', '--schedule=@reboot', '--targets=all', '--command=true');
     const [old] = await cluster.containers('agent');
 
     const summary = await withSteadyWork(cluster, async () => {

@@ -11,7 +11,7 @@ const SUBMIT_MS = 500;
 const PAGE_SIZE = 100;
 
 /**
- * Runs `change` with NATS submissions and a job without `targets` that is due every second. Checks that every scheduled
+ * Runs `change` with NATS submissions and a job that is due on all agents every second. Checks that every scheduled
  * time ran, on no more agents than there were before, and that every submission was accepted and ran once. Returns a summary.
  */
 export async function withSteadyWork(cluster: SecureCluster, change: () => Promise<void>): Promise<string> {
@@ -22,7 +22,7 @@ export async function withSteadyWork(cluster: SecureCluster, change: () => Promi
   const pass = await cluster.cli('token', 'create', order, '--role=runner', `--jobs=${order}`);
   const agents = (await cluster.containers('agent')).length;
   await put(order, '@manually', '--targets=1');
-  await put(tick, '@every 1s');
+  await put(tick, '@every 1s', '--targets=all');
   const firstMs = firstSecondMs((await cluster.call('GET', `/v1/jobs/${tick}?consistent=true`)).body);
   const servers = [4222, 4223, 4224].map((port) => `localhost:${port}`);
   const login = { servers, user: order, pass, tls: { caFile: cluster.caFile }, maxReconnectAttempts: -1 };
