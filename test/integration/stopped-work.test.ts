@@ -18,7 +18,7 @@ const slack = await startWebReceiver(() => [200, 'ok']);
 const nats = await startNatsServer({ config: `jetstream { store_dir: "${directory}" }` });
 const node = await startDevNode({ args: ['--nats-url', nats.url] });
 const client = await connect({ port: nats.port, token: nats.token });
-const { streams } = await jetstreamManager(client, { timeout: 30_000 });
+const { streams, consumers } = await jetstreamManager(client, { timeout: 30_000 });
 await node.cli('notification', 'add', 'ops', '--slack', slack.url);
 
 describe('with one default Slack receiver', { concurrency: true }, () => {
@@ -65,7 +65,9 @@ describe('with one default Slack receiver', { concurrency: true }, () => {
     const create = () => streams.add({ name: 'ORDERS', subjects: ['orders.>'] });
     await create();
     await put('orders', { nats_stream: 'ORDERS' });
-    await until('it is consumed', async () => (await streams.info('ORDERS')).state.consumer_count || undefined, 60_000);
+    // NATS reports the deletion only to an open pull. Without that, the job would also report unseen messages.
+    const openPulls = async () => (await consumers.list('ORDERS').next())[0]?.num_waiting || undefined;
+    await until('it is consumed', openPulls, 60_000);
     await streams.delete('ORDERS');
 
     await expectIncident('orders', 'broken-source', /NATS source.*\nResolved/, create);
