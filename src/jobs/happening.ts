@@ -17,6 +17,8 @@ export const HAPPENINGS = {
     'the job needs attention, for the reason in `kind`, and no other event has reported that incident. Subscribing to it includes `failed`, `missed`, `slow`, `not-started` and `not-succeeded`',
   resolved:
     'the problem in `kind` is over, and `recovered` has not reported that. Subscribing to it includes `recovered`',
+  incident:
+    'an incident has opened, grown or ended, or is still open after a day. Problems with one cause are one incident. Sent only if `on` lists it',
   summary:
     'people get at most ten notifications an hour per job and event type, followed by a summary that counts the rest',
 } as const;

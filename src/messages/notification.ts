@@ -10,6 +10,7 @@ import type { ExecutionOutcome } from '../jobs/execution.ts';
 import type { Notify } from '../jobs/fields/notify.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { ClusterNews } from './cluster-events.ts';
+import type { IncidentReport } from './incidents/report.ts';
 import type { NotificationSubscription } from './subscriptions.ts';
 
 /** Plain data, since it crosses threads. Times are in ms. */
@@ -25,6 +26,8 @@ export interface JobNotification {
   readonly kind?: AttentionKind;
   /** Set if it concerns the cluster. Receivers treat each problem like a job that has `failed` or `recovered`. */
   readonly cluster?: ClusterNews;
+  /** Set on `incident`. */
+  readonly report?: IncidentReport;
   /** The run is for an earlier time than the job's current problem, so a heartbeat monitor must not count it. */
   readonly isOutdated?: true;
   readonly atMs: number;

@@ -6,6 +6,7 @@ import { writeInstant, writeInstantIn } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
 import { roundDuration } from '../jobs/values/field-types.ts';
 import { type ClusterNews, problemKey } from './cluster-events.ts';
+import type { IncidentReport } from './incidents/report.ts';
 import { type JobNotification, runDurationMs } from './notification.ts';
 import { lastLines, oneLine } from './plain-text.ts';
 import { type Sender, variablesOf } from './template-variables.ts';
@@ -37,6 +38,7 @@ const TITLES: Readonly<Record<Happening, (name: string) => string>> = {
   attention: (name) => `${name} needs attention`,
   problem: (name) => `${name} needs attention`,
   resolved: (name) => `Resolved for ${name}`,
+  incident: (name) => `${name} needs attention`,
   summary: (name) => `${name}, summary`,
 };
 
@@ -248,6 +250,10 @@ export function clusterNotification(cluster: ClusterNews, mayBeRepeated: boolean
     happening: happening === 'cluster-problem' ? 'failed' : 'recovered',
     reason: problem.text,
   };
+}
+
+export function incidentNotification(report: IncidentReport, mayBeRepeated: boolean): JobNotification {
+  return { ...NO_RUN, job: NO_JOB, id: report.id, happening: 'incident', atMs: report.atMs, mayBeRepeated, report };
 }
 
 /** The problem takes the place of the job, so a template that opens and resolves incidents by `JobName` works for both. */

@@ -61,6 +61,8 @@ export interface Problem extends Symptom {
   readonly kind: AttentionKind;
   /** A backlog that does not grow, and waits only for its rate limit. It is shown, but is no incident. */
   readonly isRateLimited?: boolean;
+  /** The name of the lost agent that causes the problem. */
+  readonly lostNode?: string | undefined;
 }
 
 const EXCESS_FAILURES_MIN = 5;

@@ -50,7 +50,7 @@ const NATS_EVENT = receiverKind({
   does: 'publishes the event as JSON on `carillon.<cluster>.events.job.<happening>`',
   readers: 'programs',
   happenings: (Object.keys(HAPPENINGS) as Happening[]).filter(
-    (happening) => !['attention', 'problem', 'resolved'].includes(happening),
+    (happening) => !['attention', 'problem', 'resolved', 'incident'].includes(happening),
   ),
   options: {},
   send: (_options, rendered, { publish, cluster }, signal) =>

@@ -1,0 +1,55 @@
+/** What a subscriber of `incident` is sent. `docs/reference/incidents.md` has the rule that decides when. */
+import type { AttentionKind } from '../../jobs/attention.ts';
+import type { ProblemKind } from '../cluster-events.ts';
+
+export type IncidentKind = AttentionKind | ProblemKind | 'stray-failures';
+
+/** The problems with one cause, as far as one recipient may see them. */
+export interface Incident {
+  /** Identifies the cause, and is the same when the cause returns. */
+  readonly key: string;
+  readonly kind: IncidentKind;
+  readonly sinceMs: number;
+  /** The problem in one line, without a job's name: the cluster's problem, or else that of the first job. */
+  readonly summary: string;
+  /** The error, or what the runs are waiting for; may be empty. */
+  readonly cause: string;
+  /** The number of affected jobs; 0 if only the cluster has the problem. */
+  readonly jobs: number;
+  /** At most `NAMES_MAX` of those jobs. */
+  readonly names: readonly string[];
+  /** By kind: failed runs, missed times, waiting runs and so on, across all of those jobs. */
+  readonly count: number;
+  /** The time zone of the first job, or UTC. */
+  readonly zone: string;
+  /** A run and a workflow run of the first job. */
+  readonly run?: string;
+  readonly workflow?: string;
+  /** The remedy of a cluster problem. */
+  readonly advice?: string;
+  /** Jobs that failed only now and then now fail most of their runs. */
+  readonly isEscalated?: true;
+}
+
+export interface IncidentChange extends Incident {
+  readonly change: 'opened' | 'updated' | 'repeated' | 'resolved';
+  /** When it was first found to be gone. */
+  readonly endedMs?: number;
+  /** Why its end is no recovery, such as `the job is paused` or `2 of the jobs have another incident`. */
+  readonly caveat?: string;
+}
+
+/** People get all changes in one report, and programs one report for each change. */
+export interface IncidentReport {
+  readonly id: string;
+  readonly atMs: number;
+  /** Most urgent first; at most `CHANGES_MAX`. */
+  readonly changes: readonly IncidentChange[];
+  /** The numbers of further changes. */
+  readonly omitted: { readonly open: number; readonly resolved: number };
+  /** The number of the recipient's incidents that are open after these changes. */
+  readonly open: number;
+}
+
+export const NAMES_MAX = 50;
+export const CHANGES_MAX = 50;
