@@ -93,12 +93,12 @@ export class AttentionWatch {
     const { reader, clock } = this.#options;
     const nowMs = clock.monotonic();
     const unsent = problems.filter(
-      ({ job, kind, taken, isRateLimited }) => (job.incidents?.[kind] ?? taken) === undefined && !isRateLimited,
+      ({ job, kind, taken, isHarmless }) => (job.incidents?.[kind] ?? taken) === undefined && !isHarmless,
     );
     this.#foundMs = new Map(unsent.map(holdKeyOf).map((key) => [key, this.#foundMs.get(key) ?? nowMs]));
     const lasting = unsent.filter((one) => nowMs - (this.#foundMs.get(holdKeyOf(one)) ?? nowMs) >= holdMsOf(one));
     const silent = problems
-      .filter(({ job, kind, isRateLimited }) => job.incidents?.[kind] === 'announced' && !isRateLimited)
+      .filter(({ job, kind, isHarmless }) => job.incidents?.[kind] === 'announced' && !isHarmless)
       .map(({ job: { uid }, kind }): AttentionNote => ({ uid, kind, text: null, incident: 'confirmed' }));
     const fresh: JobProblem[] = [];
     for (const problem of await this.#subscribed(lasting, meta, 'problem', (one) => startsIncident(reader, one))) {
@@ -155,7 +155,7 @@ export class AttentionWatch {
         if (!listed.has(`${uid} ${kind}`) && staysGone(`${uid} ${kind}`)) notes.push({ uid, kind, text: null });
       for (const kind of ATTENTION_KINDS.filter((one) => one in incidents)) {
         const problem = listed.get(`${uid} ${kind}`);
-        if ((problem === undefined || problem.isRateLimited) && staysGone(`${uid} ${kind} incident`))
+        if ((problem === undefined || problem.isHarmless) && staysGone(`${uid} ${kind} incident`))
           notes.push(endOfIncident(reader, meta, job, kind));
       }
     }

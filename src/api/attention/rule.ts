@@ -60,7 +60,7 @@ export interface Circumstances {
 export interface Problem extends Symptom {
   readonly kind: AttentionKind;
   /** A backlog that does not grow, and waits only for its rate limit. It is shown, but is no incident. */
-  readonly isRateLimited?: boolean;
+  readonly isHarmless?: boolean;
   /** The name of the lost agent that causes the problem. */
   readonly lostNode?: string | undefined;
 }
@@ -146,5 +146,5 @@ function problemOfBacklog(
   const isGrowing = waitedMs >= GROWING_MS && growth > 0;
   const isBehind = waitedMs >= LONG_WAIT_MS && count + (growth * LONG_WAIT_MS) / MINUTE_MS >= 0;
   if (!isGrowing && !isBehind) return undefined;
-  return { ...backlog, kind: 'growing-backlog', isRateLimited: blocker === 'rate' && !isGrowing };
+  return { ...backlog, kind: 'growing-backlog', isHarmless: blocker === 'rate' && !isGrowing };
 }
