@@ -202,7 +202,7 @@ function commandLines(text: string): string[] {
     block.split(/(?: \\)?\n/),
   );
   const inline = codeSpansIn(text.replace(/^```[\s\S]*?^```/gm, ''));
-  const start = /^(?:[A-Z_]+=\S* |[a-z]+=\$\()*(?:npx )?carillon (?=[a-z-])/;
+  const start = /^(?:\$ )?(?:[A-Z_]+=\S* |[a-z]+=\$\()*(?:npx )?carillon (?=[a-z-])/;
   return [...blocks, ...inline].filter((line) => start.test(line)).map((line) => line.replace(start, ''));
 }
 

@@ -27,14 +27,35 @@ export async function deadLinks(folder: string): Promise<string[]> {
 export interface ShellBlock {
   /** The zero-based line number of the opening fence. */
   readonly firstLine: number;
-  /** The lines between the fences. */
+  /** The lines between the fences, as a script: prompts are removed, and lines of output are empty. */
   readonly lines: readonly string[];
+  readonly outputs: readonly ShownOutput[];
 }
 
-/** Returns a page's `sh` code blocks. */
+/** The output that a `console` block shows for the command in `lines.slice(start, end)`. */
+export interface ShownOutput {
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
+/** Returns a page's `sh` blocks, and the `console` blocks that start with a prompt. */
 export function shellBlocksOf(text: string): ShellBlock[] {
-  return [...text.matchAll(/^```sh\n([\s\S]*?)^```/gm)].map(({ index, 1: inner = '' }) => ({
+  return [...text.matchAll(/^```(sh|console(?=\n\$ ))\n([\s\S]*?)^```/gm)].map(({ index, 1: kind, 2: inner = '' }) => ({
     firstLine: text.slice(0, index).split('\n').length - 1,
-    lines: inner.split('\n').slice(0, -1),
+    ...(kind === 'sh' ? { lines: inner.split('\n').slice(0, -1), outputs: [] } : parseTranscript(inner)),
   }));
+}
+
+function parseTranscript(transcript: string): Omit<ShellBlock, 'firstLine'> {
+  const lines: string[] = [];
+  const outputs: ShownOutput[] = [];
+  for (const entry of transcript.split(/^\$ /m).slice(1)) {
+    const rest = entry.split('\n').slice(0, -1);
+    const command = rest.splice(0, rest.findIndex((line) => !line.endsWith('\\')) + 1);
+    const text = rest.join('\n').trimEnd();
+    if (text !== '') outputs.push({ start: lines.length, end: lines.length + command.length, text });
+    lines.push(...command, ...rest.map(() => ''));
+  }
+  return { lines, outputs };
 }

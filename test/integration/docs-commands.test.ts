@@ -1,6 +1,20 @@
 /**
- * Runs the manual's commands. The `sh` blocks of each page run as one script, in an empty folder and on separate ports
- * (see `fixtures/page-prelude.sh`). A failure reports the page, line and command.
+ * Runs the manual's commands, and checks the output that it shows. The `sh` and `console` blocks of each page run as one
+ * script, in an empty folder and on separate ports (see `fixtures/page-prelude.sh`). To run one page:
+ *
+ *     node --test-name-pattern=docs/jobs.md dist/test/integration/docs-commands.test.js
+ *
+ * An `sh` block has only commands. In a `console` block:
+ *
+ * - A command starts with `$ `, and continues on the next line after a backslash.
+ * - The lines below it are its whole output, stdout and stderr together. If there are none, the output is not checked.
+ * - A line `…` stands for any number of lines, and `…` within a line for any text.
+ * - Timestamps, durations, sizes, IDs, ports, versions and spacing may differ (see `helpers/shown-output.ts`). Counts and
+ *   words must be equal, unless the block's override lists them in `varies`.
+ * - A command must succeed, unless it shows output and has a comment such as `# exits with status 1`.
+ *
+ * If the output depends on background work, wait for that work in the block's `before`, with `until_prints`.
+ * A failure lists every mismatch on the page with its line and the real output, ready to paste.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -14,8 +28,9 @@ import { freePort } from '../helpers/free-port.ts';
 import { type ShellBlock, shellBlocksOf } from '../helpers/markdown.ts';
 import { findNatsServer } from '../helpers/nats-server.ts';
 import { projectRoot } from '../helpers/project-root.ts';
+import { matchesShownOutput } from '../helpers/shown-output.ts';
 
-/** Special handling for the block that starts with `prefix`. */
+/** Special handling for the block that starts with `prefix`, not counting the prompt. */
 interface BlockOverride {
   readonly prefix: string;
   /** Why it cannot run here. */
@@ -24,6 +39,8 @@ interface BlockOverride {
   readonly before?: string;
   /** An additional check after the block has succeeded. */
   readonly after?: string;
+  /** Other text in the output that may differ, such as a path or the leader's name. It needs the flag `g`. */
+  readonly varies?: RegExp;
 }
 
 const NEEDS_DOCKER = 'needs Docker: covered by test/deploy';
@@ -133,6 +150,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'carillon join-token create', skipped: 'needs a cluster: cluster-identities.test.ts covers it' },
     { prefix: 'carillon node identities', skipped: 'needs a cluster: cluster-identities.test.ts covers it' },
   ],
+  'docs/sso.md': [{ prefix: 'carillon login', skipped: 'needs an identity provider and a browser' }],
   'docs/webhooks.md': [{ prefix: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/secrets.md': [{ prefix: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/troubleshooting.md': [
@@ -168,10 +186,61 @@ describe("the manual's commands succeed in order", () => {
       await cp(join(root, 'deploy'), join(folder, 'deploy'), { recursive: true });
       const [, module = ''] = /^```js\n([\s\S]*?)^```/m.exec(text) ?? [];
       await writeFile(join(folder, 'functions', 'rows.mjs'), module);
-      await runPage(page, scriptOf(text, blocks, overrides), folder);
+      const failures = await runPage(page, scriptOf(text, blocks, overrides), folder);
+      const mismatches = await Promise.all(
+        blocks.map((block) => mismatchesOf(page, block, overrideFor(block, overrides), folder)),
+      );
+      const problems = [...mismatches.flat(), ...failures];
+      assert.ok(problems.length === 0, problems.join('\n'));
     });
   }
 });
+
+test('shown output may differ in times and IDs, but not in words, counts or lines', () => {
+  const shown = 'run 0-2a-h1  failed at 2027-01-02T03:00:00Z after 12 ms\n…\n2 runs of … wait';
+  const printed = 'run 0-3-h1f failed at 2028-11-12T04:10:00.120Z after 1 min 3 s\na\nb\n2 runs of mail wait\n';
+
+  assert.ok(matchesShownOutput(shown, printed));
+  assert.ok(matchesShownOutput(shown, printed.replace('2 runs', '3 runs'), /\d runs/g));
+  for (const wrong of [printed.replace('failed', 'ended'), printed.replace('2 runs', '3 runs'), `${printed}more`, '']) {
+    assert.ok(!matchesShownOutput(shown, wrong), wrong);
+  }
+});
+
+async function mismatchesOf(
+  page: string,
+  block: ShellBlock,
+  override: BlockOverride,
+  folder: string,
+): Promise<string[]> {
+  if (override.skipped !== undefined) return [];
+  const mismatches: string[] = [];
+  for (const { start, text } of block.outputs) {
+    const line = pageLine(block, start);
+    const printed = await readFile(join(folder, '..', `${line}.output`), 'utf8').catch(() => undefined);
+    if (printed === undefined) mismatches.push(`${page}:${line}: did not run`);
+    else if (!matchesShownOutput(text, printed, override.varies)) {
+      mismatches.push(`${page}:${line}: the real output differs:\n$ ${block.lines[start]}\n${printed}`);
+    }
+  }
+  return mismatches;
+}
+
+/** Returns the block's lines, with the commands that show output redirected to one file each. */
+function capturingLines(block: ShellBlock): string[] {
+  const lines = [...block.lines];
+  for (const { start, end } of block.outputs) {
+    const [, status = '0'] = /#.*exits with status (\d+)/.exec(lines[end - 1] ?? '') ?? [];
+    const line = pageLine(block, start);
+    lines[start] = `exit_status=0; { ${lines[start]}`;
+    lines[end] = `} >"$OUTPUTS/${line}.output" 2>&1 || exit_status=$?; expect_status ${status} ${line}`;
+  }
+  return lines;
+}
+
+function pageLine(block: ShellBlock, index: number): number {
+  return block.firstLine + index + 2;
+}
 
 /** Keeps the page's line numbers, so that shell errors point to the right line. */
 function scriptOf(text: string, blocks: readonly ShellBlock[], overrides: readonly BlockOverride[]): string {
@@ -180,7 +249,7 @@ function scriptOf(text: string, blocks: readonly ShellBlock[], overrides: readon
   for (const block of blocks) {
     const { skipped, before = '', after = '' } = overrideFor(block, overrides);
     if (skipped !== undefined) continue;
-    script.splice(block.firstLine, block.lines.length + 2, before, ...block.lines, `until_up; ${after}`);
+    script.splice(block.firstLine, block.lines.length + 2, before, ...capturingLines(block), `until_up; ${after}`);
   }
   return script.join('\n');
 }
@@ -193,7 +262,8 @@ function matches({ prefix }: BlockOverride, { lines }: ShellBlock): boolean {
   return lines[0]?.startsWith(prefix) === true;
 }
 
-async function runPage(page: string, script: string, folder: string): Promise<void> {
+/** Returns the failure that stopped the script, if any. */
+async function runPage(page: string, script: string, folder: string): Promise<string[]> {
   const ports = new Map<string, number>();
   for (const port of ['8080', '8081', '8082', '8083', '4222', '8222']) ports.set(port, await freePort());
   const natsPort = ports.get('4222');
@@ -215,6 +285,7 @@ async function runPage(page: string, script: string, folder: string): Promise<vo
     PATH: [dirname(process.execPath), dirname(natsServer), '/usr/bin', '/bin'].join(delimiter),
     HOME: folder,
     PAGE: page,
+    OUTPUTS: dirname(folder),
     MAIN,
     NATS_TOOL: compiledPath('../helpers/nats-tool.js'),
     JOB: job,
@@ -226,7 +297,7 @@ async function runPage(page: string, script: string, folder: string): Promise<vo
       resolve({ code: error?.code ?? error?.signal ?? 0, output: `${out.slice(-2_000)}\n${errors.slice(-4_000)}` });
     });
   });
-  assert.equal(code, 0, `${page}: a command failed\n${output}`);
+  return code === 0 ? [] : [`${page}: a command failed (${code})\n${output}`];
 }
 
 /** Allows for the longest page on a busy machine; on an idle one it takes well under a minute. */
