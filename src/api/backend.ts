@@ -13,7 +13,7 @@ import type { ClientResult, FinishedRun, Submission, WaitingCap } from '../sched
 import type { tokenReads } from './access/reads.ts';
 import type { CapRequest } from './access/waiting-caps.ts';
 import type { AgentReads } from './agents/reads.ts';
-import type { AttentionReads } from './attention/reads.ts';
+import type { AttentionReads } from './problems/reads.ts';
 import type { auditReads } from './audit/reads.ts';
 import type { BackfillReads } from './backfills/reads.ts';
 import type { calendarReads } from './calendars/reads.ts';

@@ -14,7 +14,7 @@ import { authorizeRequest, whileValid } from './access/authorize.ts';
 import { ACCESS_HANDLERS } from './access/handlers.ts';
 import { redactSecrets } from './access/redact.ts';
 import { AGENT_HANDLERS } from './agents/handlers.ts';
-import { listAttention } from './attention/handlers.ts';
+import { listAttention } from './problems/handlers.ts';
 import { AUDIT_HANDLERS } from './audit/handlers.ts';
 import { BACKFILL_HANDLERS } from './backfills/handlers.ts';
 import { BACKUP_HANDLERS } from './backup/handlers.ts';

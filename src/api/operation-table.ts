@@ -5,7 +5,7 @@
 
 import { ACCESS_OPERATIONS } from './access/definitions.ts';
 import { AGENT_OPERATIONS } from './agents/definitions.ts';
-import { ATTENTION_OPERATIONS } from './attention/definitions.ts';
+import { ATTENTION_OPERATIONS } from './problems/definitions.ts';
 import { AUDIT_OPERATIONS } from './audit/definitions.ts';
 import { BACKFILL_OPERATIONS } from './backfills/definitions.ts';
 import { BACKUP_OPERATIONS } from './backup/definitions.ts';

@@ -11,7 +11,7 @@ import { keys } from '../scheduler/state/model/row-keys.ts';
 import { tokenReads } from './access/reads.ts';
 import { type CapRequest, WaitingCaps } from './access/waiting-caps.ts';
 import { StoredAgents } from './agents/stored-agents.ts';
-import { AttentionReader } from './attention/attention-reader.ts';
+import { AttentionReader } from './problems/attention-reader.ts';
 import { auditReads } from './audit/reads.ts';
 import type { Failed, HealthView, Submitted } from './backend.ts';
 import { backfillReads } from './backfills/reads.ts';

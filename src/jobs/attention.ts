@@ -1,4 +1,4 @@
-/** The reasons why a job needs attention, most urgent first. `api/attention/rule.ts` decides when each applies. */
+/** The reasons why a job needs attention, most urgent first. `api/problems/rule.ts` decides when each applies. */
 export const ATTENTION_KINDS = [
   'quarantined',
   'broken-source',

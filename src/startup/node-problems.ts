@@ -1,10 +1,10 @@
 /** Connects the watches for the cluster's own problems to a server. */
 import { levelIssues } from '../api/cluster/level-issues.ts';
 import { clusterStatus } from '../api/cluster/membership-handlers.ts';
-import type { BriefReport } from '../api/cluster-problems/find-problems.ts';
-import { ProblemWatch, type ProblemWatchOptions } from '../api/cluster-problems/problem-watch.ts';
-import { QuorumWatch, type QuorumWatchOptions } from '../api/cluster-problems/quorum-watch.ts';
-import { startWatches } from '../api/cluster-problems/start-watches.ts';
+import type { BriefReport } from '../api/problems/find-problems.ts';
+import { ProblemWatch, type ProblemWatchOptions } from '../api/problems/problem-watch.ts';
+import { QuorumWatch, type QuorumWatchOptions } from '../api/problems/quorum-watch.ts';
+import { startWatches } from '../api/problems/start-watches.ts';
 import type { ApiContext } from '../api/request.ts';
 import { levelOf } from '../base/features.ts';
 import type { Log } from '../base/telemetry.ts';

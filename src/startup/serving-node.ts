@@ -6,8 +6,8 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { systemTurns } from '../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../api/access/denials.ts';
-import { AttentionWatch } from '../api/attention/attention-watch.ts';
-import { CurrentProblems } from '../api/cluster-problems/current-problems.ts';
+import { AttentionWatch } from '../api/problems/attention-watch.ts';
+import { CurrentProblems } from '../api/problems/current-problems.ts';
 import { API } from '../api/dispatch.ts';
 import {
   type ApiContext,

@@ -1,7 +1,7 @@
 /** A virtual cluster with default settings, one newly stored Slack receiver, and polling workers. */
 import assert from 'node:assert/strict';
-import { AttentionWatch } from '../../src/api/attention/attention-watch.ts';
-import type { Attention } from '../../src/api/attention/schemas.ts';
+import { AttentionWatch } from '../../src/api/problems/attention-watch.ts';
+import type { Attention } from '../../src/api/problems/schemas.ts';
 import { readReceiver } from '../../src/api/notifications/read-receiver.ts';
 import type { ServerBackend } from '../../src/api/server-backend.ts';
 import { DiskReader } from '../../src/api/state/disk-reader.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from 'nats';
-import type { Attention } from '../../src/api/attention/schemas.ts';
+import type { Attention } from '../../src/api/problems/schemas.ts';
 import { startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { startNatsServer } from '../helpers/nats-server.ts';
 import { startWebReceiver } from '../helpers/web-receiver.ts';

@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import type { Attention } from '../../src/api/attention/schemas.ts';
+import type { Attention } from '../../src/api/problems/schemas.ts';
 import type { Messages } from '../../src/api/notifications/schemas.ts';
 import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { startMailServer } from '../helpers/mail-server.ts';

@@ -4,8 +4,8 @@
  * type.
  */
 
-import { NOTES_MAX } from '../../src/api/attention/attention-watch.ts';
-import { TEXT_MAX } from '../../src/api/cluster-problems/find-problems.ts';
+import { NOTES_MAX } from '../../src/api/problems/attention-watch.ts';
+import { TEXT_MAX } from '../../src/api/problems/find-problems.ts';
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
 import { JOBS_PER_ENTRY } from '../../src/api/webhooks/delivery-recorder.ts';
 import { RESULT_PART_LENGTH } from '../../src/executors/results/result-parts.ts';

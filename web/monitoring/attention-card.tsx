@@ -1,7 +1,7 @@
 /** The overview's list of problems: one row for each job, with the cause and a link to the repair. */
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
-import type { Attention, AttentionItem } from '../../src/api/attention/schemas.ts';
+import type { Attention, AttentionItem } from '../../src/api/problems/schemas.ts';
 import type { Cluster } from '../../src/api/cluster/schemas.ts';
 import { levelOf } from '../../src/base/features.ts';
 import { type Failure, isPaused } from '../api/api-types.ts';

@@ -1,7 +1,7 @@
 /** The jobs that failed in a period, other than those that are listed as needing attention. */
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
-import type { AttentionItem } from '../../src/api/attention/schemas.ts';
+import type { AttentionItem } from '../../src/api/problems/schemas.ts';
 import { DAY_MS } from '../../src/base/time-units.ts';
 import type { Failure } from '../api/api-types.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';

@@ -1,5 +1,5 @@
 /** Presents the problems that the server reports. The UI has no rule of its own for what needs attention. */
-import type { Attention, AttentionItem } from '../../src/api/attention/schemas.ts';
+import type { Attention, AttentionItem } from '../../src/api/problems/schemas.ts';
 import type { Queue } from '../../src/api/queues/schemas.ts';
 import { type AttentionKind, byImpact } from '../../src/jobs/attention.ts';
 import type { Status } from '../format/status.ts';

@@ -1,7 +1,7 @@
 /** The overview's queues: the largest backlogs, paused queues, and those with a problem. */
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import type { AttentionItem } from '../../src/api/attention/schemas.ts';
+import type { AttentionItem } from '../../src/api/problems/schemas.ts';
 import type { Queue, Queues } from '../../src/api/queues/schemas.ts';
 import { QUEUE_POLL_MS, useApi } from '../api/queries.ts';
 import { Card, ErrorMessage } from '../components/card.tsx';

@@ -1,7 +1,7 @@
 /** The overview's workflows with their recent runs: those with a problem first, then those that are due next. */
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import type { AttentionItem } from '../../src/api/attention/schemas.ts';
+import type { AttentionItem } from '../../src/api/problems/schemas.ts';
 import type { WorkflowRun } from '../../src/api/workflows/schemas.ts';
 import { query } from '../api/client.ts';
 import { type Page, useApi } from '../api/queries.ts';

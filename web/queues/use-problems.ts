@@ -1,4 +1,4 @@
-import type { Attention, AttentionItem } from '../../src/api/attention/schemas.ts';
+import type { Attention, AttentionItem } from '../../src/api/problems/schemas.ts';
 import { query } from '../api/client.ts';
 import { QUEUE_POLL_MS, useApi } from '../api/queries.ts';
 

@@ -1,8 +1,8 @@
 /** Metrics of the jobs that need attention, and of workflows. Like those of queues, only the leader exports them. */
 import type { SeriesSets } from '../../base/telemetry.ts';
 import { isWorkflowFinished, WORKFLOW_STATES } from '../../jobs/workflows/workflow.ts';
-import type { AttentionReader } from '../attention/attention-reader.ts';
-import { byUrgency, countJobs, foldSteps } from '../attention/select.ts';
+import type { AttentionReader } from '../problems/attention-reader.ts';
+import { byUrgency, countJobs, foldSteps } from '../problems/select.ts';
 import { selectPage } from '../state/page.ts';
 
 interface AttentionMetricsOptions {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Attention } from '../../../src/api/attention/schemas.ts';
+import type { Attention } from '../../../src/api/problems/schemas.ts';
 import { at } from '../http-transport.ts';
 import { workflowFixture } from '../workflow-fixture.ts';
 

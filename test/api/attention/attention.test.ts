@@ -1,7 +1,7 @@
 /** `GET /v1/attention` lists the job problems that need an operator. A job's `take` route acknowledges its problem. */
 import assert from 'node:assert/strict';
-import { problemsOf } from '../../../src/api/attention/rule.ts';
-import type { Attention } from '../../../src/api/attention/schemas.ts';
+import { problemsOf } from '../../../src/api/problems/rule.ts';
+import type { Attention } from '../../../src/api/problems/schemas.ts';
 import type { RetryingRuns } from '../../../src/api/failures/schemas.ts';
 import { figuresOf, QueueHistory, SAMPLE_MS } from '../../../src/api/queues/queue-history.ts';
 import type { ServerBackend } from '../../../src/api/server-backend.ts';

@@ -1,7 +1,7 @@
 /** A new or returning error group reopens an acknowledged problem. */
 
 import assert from 'node:assert/strict';
-import type { Attention } from '../../../src/api/attention/schemas.ts';
+import type { Attention } from '../../../src/api/problems/schemas.ts';
 import type { AttentionKind } from '../../../src/jobs/attention.ts';
 import { groupsOf } from '../../../src/scheduler/state/failures/error-groups.ts';
 import { RECENT_GROUPS_MAX } from '../../../src/scheduler/state/failures/new-errors.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { problemsOf } from '../../../src/api/attention/rule.ts';
+import { problemsOf } from '../../../src/api/problems/rule.ts';
 import { MINUTE_MS } from '../../../src/base/time-units.ts';
 
 test("a run that exceeds its job's own slower_than is slow, even if it is no slower than usual", () => {

@@ -1,10 +1,10 @@
 /** The leader's watch, with the real state machine and scripted reports. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CurrentProblems } from '../../../src/api/cluster-problems/current-problems.ts';
-import type { BriefReport, WatchedFacts } from '../../../src/api/cluster-problems/find-problems.ts';
-import { ProblemWatch } from '../../../src/api/cluster-problems/problem-watch.ts';
-import { ROUND_MS } from '../../../src/api/cluster-problems/start-watches.ts';
+import { CurrentProblems } from '../../../src/api/problems/current-problems.ts';
+import type { BriefReport, WatchedFacts } from '../../../src/api/problems/find-problems.ts';
+import { ProblemWatch } from '../../../src/api/problems/problem-watch.ts';
+import { ROUND_MS } from '../../../src/api/problems/start-watches.ts';
 import { problemKey } from '../../../src/messages/cluster-events.ts';
 import { EPISODES_MAX, episodesOf } from '../../../src/scheduler/state/notifications/cluster-problems.ts';
 import { Machine, NOON_MS } from '../../scheduler/machine.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { problemsOf } from '../../../src/api/attention/rule.ts';
+import { problemsOf } from '../../../src/api/problems/rule.ts';
 import { StreamFeed } from '../../../src/api/streams/stream-feed.ts';
 import { addRange, changeFilter, pass, visibleRanges } from '../../../src/jobs/runs/stream-ledger.ts';
 import { contains, RANGE_ATTENTION_MS, RANGES_MAX } from '../../../src/jobs/runs/stream-ranges.ts';

@@ -1,7 +1,7 @@
 /** Marking, rerunning and approving workflow steps, and cleanup steps, through the API of a virtual cluster. */
 
 import assert from 'node:assert/strict';
-import type { Attention } from '../../../src/api/attention/schemas.ts';
+import type { Attention } from '../../../src/api/problems/schemas.ts';
 import type { RetriedWorkflow } from '../../../src/api/workflows/schemas.ts';
 import { test } from '../../helpers/slow.ts';
 import { at } from '../http-transport.ts';

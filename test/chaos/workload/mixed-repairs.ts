@@ -2,7 +2,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Attention } from '../../../src/api/attention/schemas.ts';
+import type { Attention } from '../../../src/api/problems/schemas.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { chance } from '../../sim/draw.ts';
 import { checkRepairs, type RepairedUnit } from '../checks/check-repairs.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { AttentionItem } from '../../../src/api/attention/schemas.ts';
+import type { AttentionItem } from '../../../src/api/problems/schemas.ts';
 import type { Queue } from '../../../src/api/queues/schemas.ts';
 import { groupByJob, notableQueues, repairPath, summarizeProblems } from '../../../web/monitoring/problems.ts';
 

@@ -1,6 +1,6 @@
 /** `acknowledge`, in the groups `job` and `queue`. */
 import { type Command, Option } from 'commander';
-import type { Attention } from '../../../api/attention/schemas.ts';
+import type { Attention } from '../../../api/problems/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { warningOf } from '../../../client/client.ts';
 import { ATTENTION_KINDS } from '../../../jobs/attention.ts';

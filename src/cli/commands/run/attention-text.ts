@@ -1,4 +1,4 @@
-import type { Attention, AttentionItem } from '../../../api/attention/schemas.ts';
+import type { Attention, AttentionItem } from '../../../api/problems/schemas.ts';
 import { shorten } from '../../../api/json.ts';
 import { byImpact } from '../../../jobs/attention.ts';
 import { duration, table } from '../common/output.ts';

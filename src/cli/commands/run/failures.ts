@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Attention } from '../../../api/attention/schemas.ts';
+import type { Attention } from '../../../api/problems/schemas.ts';
 import { shorten } from '../../../api/json.ts';
 import type { Failures } from '../../../api/runs/schemas.ts';
 import { askIfSupported } from '../common/ask-if-supported.ts';
