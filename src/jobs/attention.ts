@@ -1,39 +1,13 @@
 /** The reasons why a job needs attention, most urgent first. `api/problems/rule.ts` decides when each applies. */
-export const ATTENTION_KINDS = [
-  'quarantined',
-  'broken-source',
-  'failing-attempts',
-  'unattended-backlog',
-  'slow-run',
-  'failed-workflow',
-  'failed-run',
-  'missed-deadline',
-  'missed',
-  'missed-messages',
-  'incomplete-backfill',
-  'growing-backlog',
-  'unretried-failures',
-  'pending-approval',
-] as const;
+import { type AttentionKind, JOB_PROBLEM_KINDS } from './problems/job-kinds.ts';
 
-export type AttentionKind = (typeof ATTENTION_KINDS)[number];
+export type { AttentionKind };
 
-export const ATTENTION_TITLES: Readonly<Record<AttentionKind, string>> = {
-  quarantined: 'quarantines',
-  'broken-source': 'broken NATS sources',
-  'failing-attempts': 'failing attempts',
-  'unattended-backlog': 'runs without a worker or node',
-  'slow-run': 'hung or slow runs',
-  'failed-workflow': 'failed workflow runs',
-  'failed-run': 'failed runs',
-  'missed-deadline': 'missed deadlines',
-  missed: 'missed scheduled times',
-  'missed-messages': 'stream messages without a run',
-  'incomplete-backfill': 'skipped steps in backfills',
-  'growing-backlog': 'growing backlogs',
-  'unretried-failures': 'unretried failures',
-  'pending-approval': 'pending approvals',
-};
+export const ATTENTION_KINDS = Object.keys(JOB_PROBLEM_KINDS) as readonly AttentionKind[];
+
+export const ATTENTION_TITLES = Object.fromEntries(
+  ATTENTION_KINDS.map((kind) => [kind, JOB_PROBLEM_KINDS[kind].title]),
+) as Readonly<Record<AttentionKind, string>>;
 
 interface Ranked {
   readonly kind: AttentionKind;

@@ -1,6 +1,7 @@
 /** Maps fields, options, problems and warnings to their sections of the manual. */
 import { kindOf } from './executor-kinds/executor-kinds.ts';
-import { PROBLEM_SECTIONS, type Section, sectionPath, warningSection } from './manual-sections.ts';
+import { type Section, sectionPath, warningSection } from './manual-sections.ts';
+import { definitionOf } from './problems/problems.ts';
 
 export type ManualTopic =
   | { readonly section: Section }
@@ -19,7 +20,7 @@ export function manualPath(topic: ManualTopic): string {
 function sectionOf(topic: ManualTopic): Section {
   if ('section' in topic) return topic.section;
   if ('field' in topic) return `reference/job-fields#${topic.field.replace(/[.[].*/, '')}`;
-  if ('problem' in topic) return PROBLEM_SECTIONS[topic.problem] ?? 'troubleshooting';
+  if ('problem' in topic) return definitionOf(topic.problem).section;
   if ('warning' in topic) return warningSection(topic.warning) ?? 'troubleshooting';
   if (kindOf(topic.executor) === undefined) return 'executors#custom-executors';
   // The reference lists the options of an alias only once.

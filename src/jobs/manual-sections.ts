@@ -1,4 +1,4 @@
-/** The sections of the manual that explain problems and warnings. */
+/** The sections of the manual that explain warnings. */
 
 /** A page of `docs/` without its extension, and optionally an anchor: `jobs#retries`. */
 export type Section = string;
@@ -7,36 +7,6 @@ export type Section = string;
 export function sectionPath(section: Section): string {
   return `manual/${section.replace(/(?=#)|$/, '.html')}`;
 }
-
-/** By the kind of a job's or the cluster's problem. */
-export const PROBLEM_SECTIONS: Readonly<Record<string, Section>> = {
-  quarantined: 'troubleshooting#a-job-is-quarantined',
-  'broken-source': 'nats-triggers#jetstream',
-  'failing-attempts': 'on-call#what-needs-attention',
-  'unattended-backlog': 'on-call#a-queue-is-behind',
-  'growing-backlog': 'on-call#a-queue-is-behind',
-  'slow-run': 'troubleshooting#a-job-hangs',
-  'failed-workflow': 'on-call#repair-a-workflow-run',
-  'failed-run': 'on-call#what-needs-attention',
-  'missed-deadline': 'notifications#deadlines-slas',
-  missed: 'troubleshooting#a-job-did-not-run',
-  'missed-messages': 'nats-triggers#messages-without-a-run',
-  'incomplete-backfill': 'reference/workflows#backfills',
-  'unretried-failures': 'queue#retry-failed-runs',
-  'pending-approval': 'workflows#approvals',
-  'server-down': 'disaster-recovery#recovery-scenarios',
-  'no-quorum': 'troubleshooting#no-leader',
-  'broken-link': 'troubleshooting#broken-links',
-  'low-disk': 'operations#low-disk-space',
-  'storage-low': 'operations#low-disk-space',
-  'token-expiry': 'monitoring#expiry',
-  expiry: 'monitoring#expiry',
-  'stalled-clock': 'disaster-recovery#a-clock-was-ahead',
-  'foreign-backups': 'reference/nodes#backup-ownership',
-  'archive-lag': 'backup#continuous-backup',
-  'failed-backup': 'backup#scheduled-backups',
-  damage: 'disaster-recovery#damaged-data',
-};
 
 /** Warnings have no codes in the API, so they are matched by their terms. The first match applies. */
 export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [

@@ -13,7 +13,8 @@ import { fullJob, type Job } from '../../src/jobs/job.ts';
 import { checkJob, NO_WORKER_WARNING } from '../../src/jobs/job-check.ts';
 import { JOB_FIELDS } from '../../src/jobs/job-fields.ts';
 import { type ManualTopic, manualPath } from '../../src/jobs/manual-links.ts';
-import { PROBLEM_SECTIONS, WARNING_SECTIONS, warningSection } from '../../src/jobs/manual-sections.ts';
+import { WARNING_SECTIONS, warningSection } from '../../src/jobs/manual-sections.ts';
+import { PROBLEM_TABLE } from '../../src/jobs/problems/problems.ts';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import { adviseOnCommand } from '../../src/jobs/shell/advice.ts';
 import { PROBLEM_KINDS } from '../../src/messages/cluster-events.ts';
@@ -60,7 +61,7 @@ test('every job field and executor option has a section', () => {
 test('every kind of problem has a section', () => {
   const kinds = [...ATTENTION_KINDS, ...Object.keys(PROBLEM_KINDS)];
 
-  assert.deepEqual(Object.keys(PROBLEM_SECTIONS).sort(), kinds.sort());
+  assert.deepEqual([...PROBLEM_TABLE.keys()].sort(), kinds.sort());
   assertLinked([...kinds, 'of-a-newer-server'].map((problem) => ({ problem })));
 });
 

@@ -1,37 +1,16 @@
 /** Presents the problems that the server reports. The UI has no rule of its own for what needs attention. */
 import type { Attention, AttentionItem } from '../../src/api/problems/schemas.ts';
 import type { Queue } from '../../src/api/queues/schemas.ts';
-import { type AttentionKind, byImpact } from '../../src/jobs/attention.ts';
-import type { Status } from '../format/status.ts';
+import { byImpact } from '../../src/jobs/attention.ts';
+import type { JobProblemDefinition } from '../../src/jobs/problems/definition.ts';
+import { JOB_PROBLEM_KINDS } from '../../src/jobs/problems/job-kinds.ts';
 import { queuePath } from '../queues/queue-text.ts';
 import { runPath, workflowPath } from '../workflows/workflow-text.ts';
 
-interface Appearance {
-  readonly status: Status;
-  /** The filter that selects this kind. */
-  readonly category: string;
-}
-
-const APPEARANCES: Readonly<Record<AttentionKind, Appearance>> = {
-  quarantined: { status: 'bad', category: 'Blocked' },
-  'broken-source': { status: 'bad', category: 'Blocked' },
-  'failing-attempts': { status: 'bad', category: 'Retrying' },
-  'unattended-backlog': { status: 'late', category: 'Backlog' },
-  'slow-run': { status: 'late', category: 'Late' },
-  'missed-deadline': { status: 'late', category: 'Late' },
-  'failed-workflow': { status: 'bad', category: 'Workflows' },
-  'failed-run': { status: 'bad', category: 'Failed' },
-  missed: { status: 'missed', category: 'Missed' },
-  'missed-messages': { status: 'missed', category: 'Missed' },
-  'incomplete-backfill': { status: 'missed', category: 'Workflows' },
-  'growing-backlog': { status: 'late', category: 'Backlog' },
-  'pending-approval': { status: 'wait', category: 'Approvals' },
-  'unretried-failures': { status: 'bad', category: 'Failed' },
-};
-
 /** During an upgrade, a newer server may report an unknown kind. */
-export function appearanceOf({ kind }: Pick<AttentionItem, 'kind'>): Appearance {
-  return APPEARANCES[kind] ?? { status: 'bad', category: 'Other' };
+export function appearanceOf({ kind }: Pick<AttentionItem, 'kind'>): Pick<JobProblemDefinition, 'status' | 'category'> {
+  const { status = 'bad', category = 'Other' } = JOB_PROBLEM_KINDS[kind] ?? {};
+  return { status, category };
 }
 
 /** One job's problems, most urgent first. */

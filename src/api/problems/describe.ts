@@ -80,7 +80,7 @@ export async function describeProblem(
     case 'pending-approval':
       return { summary: `${pluralize(count, 'step')} waiting for approval`, cause: '' };
     case 'failed-run':
-      return { summary: 'the latest run failed', cause: errorOf(reader, run).cause };
+      return { summary: 'the latest run failed', ...errorOf(reader, run) };
     case 'missed': {
       const { reason = '', lastMs = 0 } =
         newestMiss(reader, job.uid, status.fireHead) ?? scheduleMisses(reader, job.uid).at(-1) ?? {};

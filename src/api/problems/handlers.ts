@@ -30,7 +30,8 @@ function writeProblem(problem: DescribedProblem): JsonOut {
     is_queue: job.queue?.isLasting === true,
     is_scheduled: (job.queue?.isLasting && job.queue.isScheduled) || undefined,
     is_workflow: job.workflowRuns !== undefined,
-    ...{ count, since: writeInstant(sinceMs), summary, cause, run, group, step },
+    ...{ count, since: writeInstant(sinceMs), summary, cause, run, step },
+    group: kind === 'failed-run' ? undefined : group,
     workflow: kind === 'failed-workflow' || kind === 'pending-approval' ? workflow : undefined,
     taken: taken && writeAcknowledgement(taken),
   };

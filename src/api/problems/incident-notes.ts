@@ -1,9 +1,9 @@
 /** Decides which of the listed problems the leader reports to the subscribers of `problem`, and when they are over. */
 
-import { MINUTE_MS } from '../../base/time-units.ts';
 import { ATTENTION_TITLES, type AttentionKind } from '../../jobs/attention.ts';
 import type { Job } from '../../jobs/job.ts';
 import { hasPauseEnded, pausesOf } from '../../jobs/pause.ts';
+import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
 import { stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { OWNER } from '../../messages/subscriptions.ts';
 import { findStatus, jobRow } from '../../scheduler/state/core/apply-context.ts';
@@ -18,19 +18,11 @@ import type { JobEntry } from '../state/job-entry.ts';
 import { stepRows } from '../workflows/workflow-steps.ts';
 import type { JobProblem } from './select.ts';
 
-/** A restart or a deployment can cause these for a moment. */
-const TRANSIENT: readonly AttentionKind[] = [
-  'broken-source',
-  'failing-attempts',
-  'unattended-backlog',
-  'slow-run',
-  'growing-backlog',
-];
 const FAILURES: readonly AttentionKind[] = ['failing-attempts', 'failed-run', 'unretried-failures'];
 
 /** How long a problem must be listed before it is sent. */
 export function holdMsOf({ kind }: JobProblem): number {
-  return TRANSIENT.includes(kind) ? MINUTE_MS : 0;
+  return JOB_PROBLEM_KINDS[kind].afterMs;
 }
 
 /** A worker in a crash loop makes its backlog alternate between two kinds, which therefore share their hold time. */

@@ -82,10 +82,8 @@ export class ProblemWatch {
     }
     const open = [...current.list(), ...lasting].filter((one) => one.text !== null && !hasEnded(one, findings, facts));
     current.replace([...new Map(open.map((one) => [problemKey(one), one])).values()]);
-    // A leader of level 14 fails on an episode of a kind that it does not know.
-    return lasting
-      .filter(({ kind }) => kind !== 'broken-link' || hasFeature({ meta }, 'broken-links'))
-      .filter(({ kind }) => kind !== 'archive-lag' || hasFeature({ meta }, 'backup-problems'));
+    // An older leader fails on an episode of a kind that it does not know.
+    return lasting.filter(({ kind }) => hasFeature({ meta }, PROBLEM_KINDS[kind].feature ?? 'cluster-problems'));
   }
 
   async #submit(note: ProblemNote | null): Promise<void> {

@@ -17,7 +17,19 @@ import { TAKEN } from '../common-schemas.ts';
 import { UNDELIVERED_SUMMARY } from '../notifications/schemas.ts';
 
 /** The client's declarations keep the kinds of 0.14, since a program that covers them all would no longer compile. */
-type DeclaredKind = Exclude<AttentionKind, 'slow-run' | 'missed-deadline'>;
+type DeclaredKind =
+  | 'quarantined'
+  | 'broken-source'
+  | 'failing-attempts'
+  | 'unattended-backlog'
+  | 'failed-workflow'
+  | 'failed-run'
+  | 'missed'
+  | 'missed-messages'
+  | 'incomplete-backfill'
+  | 'growing-backlog'
+  | 'unretried-failures'
+  | 'pending-approval';
 
 export const ATTENTION_ITEM = object(
   {

@@ -1,6 +1,7 @@
 import type { Attention, AttentionItem } from '../../../api/problems/schemas.ts';
 import { shorten } from '../../../api/json.ts';
 import { byImpact } from '../../../jobs/attention.ts';
+import { nextCommand } from '../../../jobs/problems/problems.ts';
 import { duration, table } from '../common/output.ts';
 import { cellText } from '../common/session.ts';
 
@@ -25,7 +26,7 @@ export function attentionText(
       `${item.summary}${item.taken === undefined ? '' : `; ${item.taken.by ?? 'somebody'} is on it`}`,
       duration(Math.max(1_000, nowMs - Date.parse(item.since))),
       shorten(cellText(item.cause), CAUSE_MAX),
-      `carillon ${commandFor(item)}`,
+      nextCommand(item),
     ]);
   if (undelivered !== undefined)
     rows.unshift([
@@ -38,13 +39,4 @@ export function attentionText(
   const more =
     total > items.length ? `showing ${items.length} of ${total} problems: raise --limit, or use --label\n` : '';
   return `${rows.length === 0 ? '' : table(['NEEDS ATTENTION', 'PROBLEM', 'FOR', 'CAUSE', 'SEE'], rows, '')}${more}`;
-}
-
-function commandFor({ kind, job, run, workflow }: AttentionItem): string {
-  if (kind === 'slow-run') return `run show ${run}`;
-  if (kind === 'failing-attempts' || kind === 'unretried-failures') return `queue failures ${job}`;
-  if (kind === 'unattended-backlog' || kind === 'growing-backlog') return `queue show ${job}`;
-  if (kind === 'missed-messages') return `job ranges ${job}`;
-  if (kind === 'incomplete-backfill') return `workflow list ${job}`;
-  return workflow === undefined ? `job why ${job}` : `workflow show ${workflow}`;
 }

@@ -1,0 +1,40 @@
+/** Looks up any kind of problem, of a job or of the cluster. */
+import { PROBLEM_KINDS } from './cluster-kinds.ts';
+import type { ProblemDefinition } from './definition.ts';
+import { JOB_PROBLEM_KINDS } from './job-kinds.ts';
+
+export const PROBLEM_TABLE: ReadonlyMap<string, ProblemDefinition> = new Map(
+  Object.entries({ ...JOB_PROBLEM_KINDS, ...PROBLEM_KINDS }),
+);
+
+/** An unknown kind, as from a newer server, gets a general definition. */
+export function definitionOf(kind: string): ProblemDefinition {
+  return (
+    PROBLEM_TABLE.get(kind) ?? {
+      title: kind,
+      meaning: kind,
+      remedy: '',
+      command: 'job why JOB',
+      section: 'troubleshooting',
+      afterMs: 0,
+    }
+  );
+}
+
+interface CommandTarget {
+  readonly kind: string;
+  /** Omit it for a problem of several jobs. */
+  readonly job?: string | undefined;
+  readonly run?: string | null | undefined;
+  readonly workflow?: string | undefined;
+}
+
+/** The whole command line to run next. If a placeholder has no value, returns a more general command. */
+export function nextCommand({ kind, job, run, workflow }: CommandTarget): string {
+  const values = new Map(Object.entries({ JOB: job, RUN: run, WORKFLOW: workflow }));
+  const words = definitionOf(kind)
+    .command.split(' ')
+    .map((word) => (values.has(word) ? values.get(word) : word));
+  if (words.every(Boolean)) return `carillon ${words.join(' ')}`;
+  return job === undefined ? 'carillon run failures' : `carillon job why ${job}`;
+}

@@ -1,0 +1,31 @@
+/** Decides which problems of different jobs have the same cause. The overview and incidents both group by it. */
+import { FIRE_WORDS } from '../runs/describe-outcome.ts';
+
+interface CausedProblem {
+  readonly kind: string;
+  readonly cause: string;
+  /** The ID of the error group of `cause`. */
+  readonly group?: string | undefined;
+  readonly lostNode?: string | undefined;
+}
+
+const OF_ERRORS: readonly string[] = ['failed-run', 'failing-attempts', 'unretried-failures'];
+const OF_PLACEMENT: readonly string[] = ['missed', 'unattended-backlog'];
+/** Unrelated jobs end like this too. */
+const BARE_ERROR = /^(|exit code -?\d+|ended by \S+|timed out|failed|not started|missed(: \S+)?|other errors)$/;
+const OUTAGES: readonly (readonly [text: string, key: string])[] = [
+  [FIRE_WORDS['window-passed'], 'no-quorum'],
+  [FIRE_WORDS.restored, 'restore'],
+  [FIRE_WORDS.shed, 'overload'],
+  ['no node with slots was online', 'no-nodes'],
+];
+
+/** Returns undefined if the cause is the job's own. If the cause is a cluster problem, the key is that problem's key. */
+export function sharedCauseOf({ kind, cause, group, lostNode }: CausedProblem): string | undefined {
+  if (lostNode !== undefined) return `agent-down ${lostNode}`;
+  if (OF_ERRORS.includes(kind)) return group === undefined || BARE_ERROR.test(cause) ? undefined : `error ${group}`;
+  if (!OF_PLACEMENT.includes(kind)) return undefined;
+  const tags = /no node matched the tags? (.+)$/.exec(cause)?.[1];
+  if (tags !== undefined) return `tags ${tags.split(' and ').sort().join(' ')}`;
+  return OUTAGES.find(([text]) => cause.includes(text))?.[1];
+}
