@@ -25,7 +25,7 @@ const SETTING = /defaults[ =]2027|"defaults": 2027/i;
 const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   'README.md': ['`npm start` prints'],
   'docs/api.md': ['`carillon dev` prints'],
-  'docs/dkron.md': ['| `carillon server`;'],
+  'docs/migrate.md': ['| `carillon server`;'],
   'docs/first-job.md': ['Stop `npm start`'],
   'docs/operations.md': ['carillon server --config server.json'],
   'docs/production.md': ['`helm install` prints'],
@@ -37,7 +37,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   ],
   'docs/reference/security.md': ['| `npm start` |', '| `helm install` |', 'such as `carillon dev`'],
   'docs/reference/settings.md': ['a flag of `carillon dev`'],
-  'docs/web-ui.md': ['including `carillon dev`'],
+  'docs/reference/web-ui.md': ['including `carillon dev`'],
   'examples/nextjs/README.md': ['$ npm start &'],
 };
 

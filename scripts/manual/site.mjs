@@ -6,6 +6,7 @@ import { dirname, join, relative } from 'node:path/posix';
 import { gzipSync } from 'node:zlib';
 import { build, runnerImport } from 'vite';
 import { layOut, readNavigation } from './layout.mjs';
+import { forwardingPages } from './moved-pages.mjs';
 import { renderMarkdown } from './render.mjs';
 import { searchEntries } from './search-entries.mjs';
 import { isCopied, markdownOf, sitePathOf } from './sources.mjs';
@@ -40,7 +41,8 @@ export async function buildSite(firstPages, output) {
   };
   const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
   const navigation = readNavigation(pages);
-  for (const page of pages.values()) write(page.path, layOut(page, { navigation, assets, version }));
+  for (const page of [...pages.values(), ...forwardingPages()])
+    write(page.path, layOut(page, { navigation, assets, version }));
   return [...sources];
 }
 

@@ -1,4 +1,4 @@
-/** The example and the recipes of `docs/sso.md`, and a node to try them on. */
+/** The example and the recipes of `docs/access.md`, and a node to try them on. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -14,7 +14,7 @@ export interface SsoFile {
   readonly roles: readonly Settings[];
 }
 
-const GUIDE = readFileSync(join(projectRoot(), 'docs/sso.md'), 'utf8');
+const GUIDE = readFileSync(join(projectRoot(), 'docs/access.md'), 'utf8');
 
 export const EXAMPLE: SsoFile = JSON.parse(/```json\n(.*?)```/s.exec(GUIDE)?.[1] ?? '');
 

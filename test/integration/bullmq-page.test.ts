@@ -7,7 +7,7 @@ import { type Connection, connect, type Queue, type Worker } from '../../src/cli
 import { startDevNode } from '../helpers/dev-node.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 
-const PAGE = await readFile(join(projectRoot(), 'docs', 'bullmq.md'), 'utf8');
+const PAGE = await readFile(join(projectRoot(), 'docs', 'migrate.md'), 'utf8');
 const DOCUMENTED_URL = 'http://127.0.0.1:8080';
 const TYPE_ARGUMENTS = /(?<=\.queue)<.*>(?=\()/;
 const AsyncFunction = (async () => {}).constructor as new (...names: string[]) => (...values: unknown[]) => unknown;

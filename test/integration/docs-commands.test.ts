@@ -94,7 +94,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     },
     { prefix: 'crontab -l', before: "crontab() { echo '0 4 * * * /opt/sweep.sh'; }" },
   ],
-  'docs/dkron.md': [{ prefix: 'carillon job pause', before: 'begin_dkron' }],
+  'docs/migrate.md': [{ prefix: 'carillon job pause', before: 'begin_dkron' }],
   'docs/api.md': [
     { prefix: 'curl http://127.0.0.1:8080/v1/jobs -d', before: 'carillon dev --tag my_role=db; until_up' },
     { prefix: 'curl -N http', skipped: 'never terminates: covered by events-routes.test.ts' },
@@ -102,14 +102,17 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
   ],
   'docs/backup.md': [{ prefix: 'carillon backup .', before: 'carillon dev; until_up' }],
   'docs/access.md': [
+    { prefix: 'carillon login', skipped: 'needs an identity provider and a browser' },
     { prefix: 'token=$(carillon token create', before: 'carillon dev; until_up' },
     { prefix: 'carillon job versions', skipped: 'needs a specific version number: audit-command.test.ts restores one' },
   ],
-  'docs/encryption.md': [
+  'docs/networking.md': [
     { prefix: 'carillon cluster key', skipped: 'needs several machines: threats/network.test.ts covers it' },
     { prefix: 'carillon cluster ca', before: 'carillon cluster key carillon.key' },
   ],
   'docs/operations.md': [
+    { prefix: 'carillon join-token create', skipped: 'needs a cluster: cluster-identities.test.ts covers it' },
+    { prefix: 'carillon node identities', skipped: 'needs a cluster: cluster-identities.test.ts covers it' },
     {
       prefix: 'carillon run failures',
       before: 'carillon dev --node-name a1; until_up; carillon job put --name report --schedule @daily --command date',
@@ -146,12 +149,6 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'carillon health --json', skipped: NEEDS_ROOT },
     { prefix: 'carillon backup show', skipped: 'needs the backup of a lost cluster' },
   ],
-  'docs/agents.md': [
-    { prefix: 'carillon join-token create', skipped: 'needs a cluster: cluster-identities.test.ts covers it' },
-    { prefix: 'carillon node identities', skipped: 'needs a cluster: cluster-identities.test.ts covers it' },
-  ],
-  'docs/sso.md': [{ prefix: 'carillon login', skipped: 'needs an identity provider and a browser' }],
-  'docs/webhooks.md': [{ prefix: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/secrets.md': [{ prefix: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/troubleshooting.md': [
     { prefix: 'export CARILLON_TOKEN', skipped: 'is for a cluster with systemd' },

@@ -1,4 +1,4 @@
-/** The remedies that docs/lost-or-repeated-work.md gives for work that a restore would repeat or omit. */
+/** The remedies that docs/reference/lost-or-repeated-work.md gives for work that a restore would repeat or omit. */
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

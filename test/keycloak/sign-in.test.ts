@@ -1,4 +1,4 @@
-/** The example and the Keycloak recipes of `docs/sso.md`, on a new realm that is changed only as the guide says. */
+/** The example and the Keycloak recipes of `docs/access.md`, on a new realm that is changed only as the guide says. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

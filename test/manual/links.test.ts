@@ -41,6 +41,19 @@ test('every link and image in the manual is relative and exists, except for link
   assert.deepEqual(dead, []);
 });
 
+test('every link that a release prints or ships still leads to its section', () => {
+  const sections = readFileSync(join(projectRoot(), 'test/manual/released-links.txt'), 'utf8').trim().split('\n');
+
+  const dead = sections.filter((section) => {
+    const [page, anchor = ''] = section.split(/(?=#)/);
+    const [, file = `${page}.html`] = /class="moved" href="([^"#]+)/.exec(read(`${page}.html`)) ?? [];
+    return isDead(file + anchor);
+  });
+
+  assert.ok(sections.length > 100);
+  assert.deepEqual(dead, [], 'keep the heading, or put <a id="OLD-ANCHOR"></a> above the section that replaces it');
+});
+
 test('no page has inline styles or scripts, which the Content-Security-Policy forbids', () => {
   assert.deepEqual(
     PAGES.filter((page) => /<style| style="|<script(?![^>]* src=)/.test(read(page))),

@@ -57,7 +57,7 @@ echo "export default (_, { log }) => log(process.arch, 1 + 1);" >add.mjs
 carillon job put --name add --schedule @manually --executor function --executor-config module=add.mjs
 carillon job run add
 carillon job put --name manual --schedule @manually --executor http --executor-config method=GET --executor-config expectCode=200 \\
-  --executor-config url=$CARILLON_URL/ui/manual/regions.html --executor-config "expectBody=Zones and regions"
+  --executor-config url=$CARILLON_URL/ui/manual/networking.html --executor-config "expectBody=Zones and regions"
 carillon job run manual >/dev/null
 kill "$server"
 wait "$server"`;

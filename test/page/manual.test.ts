@@ -69,6 +69,11 @@ for (const root of ['/cron/ui/manual', '/static'])
     assert.equal(tab.url(), `${origin}${root}/guarantees.html#can-a-job-run-twice`);
   });
 
+test('the address of a merged page leads to its section on the new page', async () => {
+  for (const [old, heading] of Object.entries({ 'sso.html#sessions': 'Sessions', 'regions.html': 'Zones and regions' }))
+    await (await open(`/cron/ui/manual/${old}`)).locator(':target', { hasText: heading }).waitFor();
+});
+
 test('the search says that it cannot load its index, and recovers', async () => {
   const context = await browser.newContext();
   const tab = await context.newPage();
@@ -98,7 +103,7 @@ test('on a phone, the menu opens and leads to another page', async () => {
 test('the pages and the search fit the screen, and axe reports nothing', async () => {
   for (const options of [{}, { ...PHONE, colorScheme: 'dark' }] as const) {
     const tab = await open('/cron/ui/manual/', options);
-    for (const page of ['index.html', 'concepts.html', 'first-job.html', 'reference/errors.html#conflict']) {
+    for (const page of ['index.html', 'guarantees.html', 'first-job.html', 'reference/errors.html#conflict']) {
       await tab.goto(`${origin}/cron/ui/manual/${page}`);
       assert.deepEqual(await accessibilityViolations(tab, true), [], page);
       assert.equal(await tab.evaluate('document.documentElement.scrollWidth > innerWidth'), false, page);

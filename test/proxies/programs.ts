@@ -61,7 +61,7 @@ function nginx(location: string): ProxySetup {
 export const DEFAULT_NGINX = nginx('location / { proxy_pass http://127.0.0.1:8080; }');
 
 export const DOCUMENTED_NGINX: ProxySetup = {
-  ...nginx(/```nginx\n(.*?)```/s.exec(read('docs/reverse-proxy.md'))?.[1] ?? assert.fail('no nginx recipe')),
+  ...nginx(/```nginx\n(.*?)```/s.exec(read('docs/networking.md'))?.[1] ?? assert.fail('no nginx recipe')),
   prefix: '/carillon',
 };
 

@@ -1,7 +1,7 @@
 /** TypeScript programs written for the latest release still compile against the current package's declarations. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -57,7 +57,9 @@ test("the released client's examples and types compile against the current packa
     'resize.mts': read('examples/workers/resize.ts'),
     'guide.mts': codeBlocks('docs/clients/typescript.md').join('\n'),
     'readme.mts': codeBlocks('clients/typescript/README.md').join('\n'),
-    'bullmq.mts': codeBlocks('docs/bullmq.md').join('\n'),
+    'bullmq.mts': codeBlocks(existsSync(join(release, 'docs/bullmq.md')) ? 'docs/bullmq.md' : 'docs/migrate.md').join(
+      '\n',
+    ),
     'executors.mts': codeBlocks('docs/executors.md').join('\n'),
     'producer.mts': `${producer}`,
     'worker.mts': `${worker}\n${result}`,

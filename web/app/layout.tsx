@@ -209,7 +209,7 @@ function OriginBanner() {
   if (reason === undefined) return null;
   return (
     <p className="away" role="alert">
-      Changes are disabled: {reason}. <ManualLink section="reverse-proxy" />
+      Changes are disabled: {reason}. <ManualLink section="networking#reverse-proxies-and-load-balancers" />
     </p>
   );
 }

@@ -9,10 +9,16 @@ import { startSearch } from './search-dialog.ts';
 
 const COPIED_MS = 2000;
 
+followMovedPage();
 startSearch();
 revealCurrentPage();
 // Browsers offer the clipboard only over HTTPS and on localhost.
 if (isSecureContext) document.querySelectorAll('.code').forEach(addCopyButton);
+
+function followMovedPage(): void {
+  const link = document.querySelector<HTMLAnchorElement>('a.moved');
+  if (link !== null) location.replace(new URL(location.hash || link.hash, link.href));
+}
 
 /** `scrollIntoView` would also move the starting point of the Tab key. */
 function revealCurrentPage(): void {

@@ -33,7 +33,7 @@ export const EVENT_FIELDS = {
     standard: null,
     standardText: 'all except `ping`',
     meaning:
-      'the [webhook events](../webhooks.md#events) that start a run, such as `push, release` or `invoice.*`, in any letter case. Other deliveries are acknowledged and ignored',
+      'the [webhook events](../api.md#events) that start a run, such as `push, release` or `invoice.*`, in any letter case. Other deliveries are acknowledged and ignored',
   }),
   webhookInputs: field({
     json: 'webhook_inputs',

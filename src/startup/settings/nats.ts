@@ -22,7 +22,7 @@ export const NATS_SETTINGS = {
       allowed: 'a token from `carillon join-token create`',
       help: 'join token with which this agent gets its own identity, instead of the cluster key',
       meaning:
-        'with `join` or `nats-peers`: the token with which this agent gets [its own identity](../agents.md), instead of the cluster key. Needed only for the first start. Other users can see command lines, so pass a reusable token through `join-token-file`',
+        'with `join` or `nats-peers`: the token with which this agent gets [its own identity](../operations.md#agents-and-join-tokens), instead of the cluster key. Needed only for the first start. Other users can see command lines, so pass a reusable token through `join-token-file`',
     },
   ),
   'join-token-file': text(
@@ -64,7 +64,7 @@ export const NATS_SETTINGS = {
     allowed: 'off, optional or required',
     help: 'with --join or --nats-peers: TLS with certificates that the servers issue themselves',
     meaning:
-      'with `join` or `nats-peers`: [TLS](../encryption.md) with certificates that the servers issue themselves. Use `required` for a new cluster. `optional` also accepts plain text, for migrating a running cluster',
+      'with `join` or `nats-peers`: [TLS](../networking.md#encryption) with certificates that the servers issue themselves. Use `required` for a new cluster. `optional` also accepts plain text, for migrating a running cluster',
     read: oneOf(ENCRYPTION_MODES),
   },
   'tls-names': {
@@ -74,7 +74,7 @@ export const NATS_SETTINGS = {
     allowed: `up to ${TLS_NAMES_MAX} comma-separated host names or IP addresses, without scheme or port`,
     help: 'further host names and addresses for the certificate that this server issues itself',
     meaning:
-      "further host names and addresses for the [certificate that this server issues itself](../encryption.md#host-names), for HTTPS and NATS, such as a load balancer's or `*.example.com`. The host of `public-url` is always included",
+      "further host names and addresses for the [certificate that this server issues itself](../networking.md#host-names), for HTTPS and NATS, such as a load balancer's or `*.example.com`. The host of `public-url` is always included",
     read: readTlsNames,
   },
   'nats-publishers': {

@@ -7,13 +7,13 @@ export const PROXY_SETTINGS = {
     allowed: PROXY_SYNTAX,
     help: 'proxy for outbound HTTP and HTTPS requests; env takes it from HTTPS_PROXY, HTTP_PROXY and NO_PROXY',
     meaning:
-      '[outbound proxy](../proxy.md) for HTTP jobs, notifications, S3 and traces. `env` takes it from `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, which are otherwise ignored',
+      '[outbound proxy](../networking.md#outbound-proxy) for HTTP jobs, notifications, S3 and traces. `env` takes it from `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, which are otherwise ignored',
   }),
   'proxy-bypass': {
     ...text('proxyBypass', 'HOSTS', forAllNodes(''), {
       allowed: BYPASS_SYNTAX,
       help: 'hosts to reach without the proxy, written as in NO_PROXY (repeatable)',
-      meaning: '[hosts to reach without the proxy](../proxy.md#bypass-the-proxy), written as in `NO_PROXY`',
+      meaning: '[hosts to reach without the proxy](../networking.md#bypass-the-proxy), written as in `NO_PROXY`',
     }),
     isRepeatable: true,
   },

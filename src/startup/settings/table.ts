@@ -145,7 +145,7 @@ export const SETTINGS = {
     allowed: 'a JSON file, with --api-token-file or --join',
     help: 'file that configures single sign-on: an OpenID Connect provider or a trusted proxy, and the roles of groups',
     meaning:
-      'file that configures [single sign-on](../sso.md): an OpenID Connect provider or a trusted proxy, and the roles of groups. Its content is reloaded on SIGHUP',
+      'file that configures [single sign-on](../access.md#single-sign-on-sso): an OpenID Connect provider or a trusted proxy, and the roles of groups. Its content is reloaded on SIGHUP',
   }),
   'http-tls-cert': text('httpTlsCert', 'FILE', forAllNodes(''), {
     allowed: 'a PEM file, with --http-tls-key',

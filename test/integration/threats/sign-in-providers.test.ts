@@ -1,4 +1,4 @@
-/** The provider recipes of `docs/sso.md`, against a mock of each provider's documented behaviour. */
+/** The provider recipes of `docs/access.md`, against a mock of each provider's documented behaviour. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { authorizeAtMock, type Behaviour, type MockProvider, startMockProvider } from '../../helpers/mock-provider.ts';

@@ -1,5 +1,5 @@
 /**
- * The phases of a run. Only this module gives a run a phase. `docs/concepts.md` draws the usual transitions, and
+ * The phases of a run. Only this module gives a run a phase. `docs/guarantees.md` draws the usual transitions, and
  * `SUCCESSORS` lists all of them. A new run starts as delayed, waiting or running.
  *
  * Each function stores `run` in its new phase, together with any other fields that the caller has changed.

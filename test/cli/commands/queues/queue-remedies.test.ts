@@ -1,4 +1,4 @@
-/** The remedies that docs/lost-or-repeated-work.md gives for moving a queue schedule and for deleting a queue. */
+/** The remedies that docs/reference/lost-or-repeated-work.md gives for moving a queue schedule and for deleting a queue. */
 import assert from 'node:assert/strict';
 import { MINUTE_MS } from '../../../../src/base/time-units.ts';
 import { test } from '../../../helpers/slow.ts';
