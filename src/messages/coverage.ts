@@ -18,7 +18,7 @@ const OWN_EVENTS: Readonly<Partial<Record<AttentionKind, readonly Happening[]>>>
 };
 
 export function unreportedJobProblems(isSent: (event: Happening) => boolean): readonly string[] {
-  if (isSent('problem') || isSent('attention')) return [];
+  if (isSent('incident') || isSent('problem') || isSent('attention')) return [];
   return ATTENTION_KINDS.filter((kind) => !OWN_EVENTS[kind]?.every(isSent)).map((kind) => ATTENTION_TITLES[kind]);
 }
 
@@ -30,7 +30,9 @@ export function unreportedProblems(rules: Rules, labels: Rule['labels']): readon
     .flatMap(({ happenings }) => happenings);
   return [
     ...unreportedJobProblems((event) => wants(events, event)),
-    ...(clusterRecipients(rules, 'cluster-problem').length === 0 ? [CLUSTER_PROBLEMS] : []),
+    ...(clusterRecipients(rules, 'cluster-problem').length + clusterRecipients(rules, 'incident').length === 0
+      ? [CLUSTER_PROBLEMS]
+      : []),
   ];
 }
 
@@ -40,4 +42,10 @@ export const CLUSTER_PROBLEMS = 'cluster problems';
 export function widened(events: readonly RuleEvent[]): string {
   const covered: readonly RuleEvent[] = [...INCIDENT_EVENTS, ...CLUSTER_EVENT_NAMES];
   return [ALL_PROBLEMS, ...events.filter((event) => !covered.includes(event))].join();
+}
+
+/** The value of `on` with incidents in place of the events that they cover. Undefined if it gets no failures. */
+export function switchedToIncidents(events: readonly RuleEvent[]): string | undefined {
+  if (events.includes('incident') || !events.includes('failed')) return undefined;
+  return ['incident', ...events.filter((event) => event === 'started' || event === 'succeeded')].join();
 }

@@ -14,3 +14,19 @@ export function lastLines(output: string, count: number): string {
   const plain = output.replaceAll('\r\n', '\n').replace(ANSI_ESCAPE, '').replace(OVERWRITTEN, '').replace(CONTROL, '');
   return plain.trimEnd().split('\n').slice(-count).join('\n');
 }
+
+/** Escapes markup and defuses mentions such as `@all`. */
+export function asSlackText(text: string): string {
+  return escapeMarkup(text).replace(/@(?=all|channel|here|everyone)/gi, '@\u200b');
+}
+
+export function escapeMarkup(text: string): string {
+  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+}
+
+/** Never splits a surrogate pair. */
+export function truncate(text: string, charactersMax: number): string {
+  return text.length <= charactersMax ? text : `${text.slice(0, charactersMax - 1).replace(/\p{Cs}$/u, '')}…`;
+}
+
+export const DUPLICATE_NOTE = 'this notification may be a duplicate';

@@ -6,10 +6,12 @@ import { writeInstant, writeInstantIn } from '../jobs/schedule/time/instant.ts';
 import { UTC, type Zones } from '../jobs/schedule/time/zone.ts';
 import { roundDuration } from '../jobs/values/field-types.ts';
 import { type ClusterNews, problemKey } from './cluster-events.ts';
+import { incidentFields, publicKey, renderReport } from './incidents/render-report.ts';
 import type { IncidentReport } from './incidents/report.ts';
+import { footerOf, namesLine, plainReport, type ReportText } from './incidents/report-text.ts';
 import { type JobNotification, runDurationMs } from './notification.ts';
-import { lastLines, oneLine } from './plain-text.ts';
-import { type Sender, variablesOf } from './template-variables.ts';
+import { DUPLICATE_NOTE, lastLines, oneLine } from './plain-text.ts';
+import { type RenderContext, variablesOf } from './template-variables.ts';
 
 export interface RenderedNotification {
   readonly message: JobNotification;
@@ -19,9 +21,10 @@ export interface RenderedNotification {
   /** The last lines of the run's output. */
   readonly output: string;
   readonly variables: Variables;
+  /** Set on `incident`, in place of the facts and the output. */
+  readonly report?: ReportText;
 }
 
-const DUPLICATE_NOTE = 'this notification may be a duplicate';
 const OUTPUT_LINES = 30;
 const NODES_SHOWN_MAX = 10;
 
@@ -45,11 +48,8 @@ const TITLES: Readonly<Record<Happening, (name: string) => string>> = {
 /** Event types for which the notification suggests a command. */
 const SUGGESTS_REPAIR: ReadonlySet<Happening> = new Set(['failed', 'missed']);
 
-export interface RenderContext extends Sender {
-  readonly cluster: string;
-}
-
 export function renderNotification(message: JobNotification, sender: RenderContext): RenderedNotification {
+  if (message.report !== undefined) return { ...renderReport(message, message.report, sender), facts: [], output: '' };
   if (message.cluster !== undefined) return renderProblem(message, message.cluster, sender);
   const { job, run, happening, endOf } = message;
   const name = oneLine(job.name);
@@ -97,7 +97,8 @@ export function renderNotification(message: JobNotification, sender: RenderConte
   return { message, title, facts, output, variables };
 }
 
-export function renderPlainText({ title, facts, output, variables }: RenderedNotification): string {
+export function renderPlainText({ title, facts, output, variables, report }: RenderedNotification): string {
+  if (report !== undefined) return plainReport(report);
   const width = Math.max(...facts.map(([name]) => name.length)) + 3;
   const lines = facts.map(([name, value]) => `${`${name}:`.padEnd(width)}${value}`);
   const shown = output === '' ? [] : ['', 'Last lines of output:', '', output];
@@ -105,13 +106,14 @@ export function renderPlainText({ title, facts, output, variables }: RenderedNot
 }
 
 /** Renders the JSON event. Field names match the API's responses. */
-export function renderEvent({ message, title, variables }: RenderedNotification) {
+export function renderEvent({ message, title, variables, report }: RenderedNotification) {
   const { id, atMs, mayBeRepeated, job, run, reason, failures, heldBack } = message;
   return {
     id,
     happening: variables.Happening,
     ...(message.kind && { kind: message.kind }),
     ...(message.cluster && problemFields(message.cluster)),
+    ...(report && incidentFields(report, variables)),
     at: writeInstant(atMs),
     text: title,
     reason,
@@ -175,6 +177,7 @@ const STYLE = `
 body { margin: 0; font: 16px/1.5 system-ui, -apple-system, "Segoe UI", Roboto, sans-serif; color: #1d2430; background: #ffffff; }
 main { display: block; max-width: 600px; margin: 0 auto; padding: 20px 16px; }
 h1 { margin: 0 0 16px; font-size: 20px; line-height: 1.3; overflow-wrap: anywhere; }
+p { margin: 0 0 12px; overflow-wrap: anywhere; }
 table { border-collapse: collapse; width: 100%; }
 th, td { padding: 6px 0; text-align: left; vertical-align: top; border-top: 1px solid #e2e6ec; overflow-wrap: anywhere; }
 th { padding-right: 16px; font-weight: normal; white-space: nowrap; color: #5b6576; }
@@ -188,18 +191,39 @@ pre { margin: 8px 0 0; padding: 12px; border-radius: 6px; font: 13px/1.5 ui-mono
   pre { background: #1f2530; }
 }`;
 
-export function renderHtml({ title, facts, output, variables }: RenderedNotification): string {
+function factsHtml({ title, facts, output, variables }: RenderedNotification): readonly string[] {
   const rows = facts.map(([name, value]) => `<tr><th scope="row">${escaped(name)}</th><td>${escaped(value)}</td></tr>`);
-  const link = /^https?:/.test(variables.Link) ? [`<a href="${escaped(variables.Link)}">Open in Carillon</a>`] : [];
   const shown = output === '' ? [] : ['<div>Last lines of output:</div>', `<pre>${escaped(output)}</pre>`];
+  return [`<h1>${escaped(title)}</h1>`, `<table>${rows.join('\n')}</table>`, ...linkHtml(variables.Link), ...shown];
+}
+
+function reportHtml(report: ReportText): readonly string[] {
+  const element = (tag: string, text: string): readonly string[] =>
+    text === '' ? [] : [`<${tag}>${escaped(text)}</${tag}>`];
+  return [
+    ...report.changes.flatMap(({ title, detail, command, link, change }) => [
+      ...element('h1', title),
+      ...element('p', detail),
+      ...element('pre', command),
+      ...linkHtml(link),
+      ...element('p', namesLine(change)),
+    ]),
+    ...element('p', footerOf(report)),
+  ];
+}
+
+function linkHtml(link: string): readonly string[] {
+  return /^https?:/.test(link) ? [`<a href="${escaped(link)}">Open in Carillon</a>`] : [];
+}
+
+export function renderHtml(rendered: RenderedNotification): string {
+  const { title, report } = rendered;
+  const content = report === undefined ? factsHtml(rendered) : reportHtml(report);
   return [
     '<!doctype html>',
     '<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">',
     `<meta name="color-scheme" content="light dark"><title>${escaped(title)}</title><style>${STYLE}</style></head>`,
-    `<body><main><h1>${escaped(title)}</h1>`,
-    `<table>${rows.join('\n')}</table>`,
-    ...link,
-    ...shown,
+    `<body><main>${content.join('\n')}`,
     '</main></body></html>',
     '',
   ].join('\n');
@@ -238,8 +262,18 @@ export function renderNotice(
     ...NO_RUN,
   };
   const rendered = renderNotification(message, sender);
+  // A template that opens and resolves alerts must leave none open after a test.
+  const incident = happening === TEST_EVENT && {
+    IncidentKey: publicKey(sender.cluster, TEST_EVENT),
+    IncidentState: 'resolved',
+    IncidentKind: TEST_EVENT,
+  };
   const link = job === null ? { Link: sender.publicUrl } : {};
-  return { ...rendered, title, variables: { ...rendered.variables, ...link, Title: title, Happening: happening } };
+  return {
+    ...rendered,
+    title,
+    variables: { ...rendered.variables, ...link, ...incident, Title: title, Happening: happening },
+  };
 }
 
 export function clusterNotification(cluster: ClusterNews, mayBeRepeated: boolean): JobNotification {

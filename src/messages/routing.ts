@@ -52,7 +52,7 @@ export function recipientsOf(rules: Rules, message: Routed): readonly string[] {
 }
 
 /** A rule's labels and `owner` concern only jobs. */
-export function clusterRecipients({ rules }: Rules, event: ClusterEvent): readonly string[] {
+export function clusterRecipients({ rules }: Rules, event: ClusterEvent | 'incident'): readonly string[] {
   return [...new Set(rules.flatMap(({ on, to }) => (on?.includes(event) ? to : [])))].filter((name) => name !== OWNER);
 }
 
@@ -90,8 +90,14 @@ function namedSubscriptions({ rules, receivers, ownersOn }: Rules): readonly Not
       };
     }),
   );
-  const known = [...receivers].map(([receiver, { readers, happenings }]): NotificationSubscription => {
-    return { labels: {}, readers, happenings, receiver };
+  const subscribersOf = (event: Happening): readonly string[] =>
+    fromRules.flatMap(({ to = '', happenings }) => (happenings.includes(event) ? to : []));
+  const ofFailures = subscribersOf('failed');
+  // A job that lists one of these in `notify.to` must not send it run events as well.
+  const ofIncidents = subscribersOf('incident').filter((name) => !ofFailures.includes(name));
+  const known = [...new Set([...receivers.keys(), ...ofIncidents])].map((receiver): NotificationSubscription => {
+    const { readers, happenings } = receivers.get(receiver) ?? EMAIL_DEFAULTS;
+    return { labels: {}, readers, happenings: ofIncidents.includes(receiver) ? ['incident'] : happenings, receiver };
   });
   const hasOwnerRule = ownersOn.length === 0 || rules.some(({ to }) => to.includes(OWNER));
   const ownerDefault: NotificationSubscription = {
@@ -104,5 +110,7 @@ function namedSubscriptions({ rules, receivers, ownersOn }: Rules): readonly Not
   // A job's `notify` turns the default off, and must not narrow what its owner gets.
   if (ownersOn.includes('problem'))
     known.push({ labels: {}, readers: 'people', happenings: ownersOn, receiver: OWNER });
+  if (ownersOn.includes('incident'))
+    known.push({ labels: {}, readers: 'people', happenings: ownersOn, receiver: OWNER, isDefault: true });
   return [...fromRules, ...known, ...(hasOwnerRule ? [] : [ownerDefault])];
 }

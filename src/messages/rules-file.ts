@@ -10,7 +10,7 @@
 import type { ValidationError } from '../base/errors.ts';
 import { nearestName } from '../base/text/nearest-name.ts';
 import { parseRecipients } from '../jobs/fields/notify.ts';
-import { ALL_PROBLEMS, INCIDENT_EVENTS } from '../jobs/happening.ts';
+import { ALL_PROBLEMS, INCIDENT_EVENTS, INCIDENTS } from '../jobs/happening.ts';
 import { validateSelector } from '../jobs/placement/placement.ts';
 import { isJsonMap, type Json, type JsonMap, splitKeywords } from '../jobs/values/field-types.ts';
 import { CLUSTER_EVENT_NAMES, isClusterEvent } from './cluster-events.ts';
@@ -92,6 +92,7 @@ function readEventTypes(given: Json, path: string, errors: ValidationError[]): r
   if (words.length === 0) addError(errors, path, known.join(', '), 'is empty');
   return words.flatMap((word) => {
     if (word === ALL_PROBLEMS) return [...INCIDENT_EVENTS, ...CLUSTER_EVENT_NAMES];
+    if (word === INCIDENTS) return 'incident';
     const happening = RULE_EVENTS.find((name) => name === word);
     if (happening === undefined) addError(errors, path, known.join(', '), `names ${describeUnknown(word, known)}`);
     return happening ?? [];

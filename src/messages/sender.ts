@@ -7,18 +7,20 @@ import { once } from 'node:events';
 import type { Clock } from '../base/clock.ts';
 import { lruSet } from '../base/lru-map.ts';
 import { attemptDelivery } from './delivery-attempt.ts';
+import { quorumReport } from './incidents/quorum-report.ts';
 import { withMaskedErrors } from './masked-errors.ts';
 import type { DeliveryFailure, JobNotification, Notifier, Undelivered } from './notification.ts';
 import { oneLine } from './plain-text.ts';
 import type { Send, Tools } from './receivers/receiver.ts';
 import {
-  type RenderContext,
+  incidentNotification,
   type RenderedNotification,
   renderHtml,
   renderNotice,
   renderNotification,
   renderPlainText,
   renderTestNotification,
+  TEST_EVENT,
 } from './render.ts';
 import {
   allRecipients,
@@ -30,7 +32,7 @@ import {
 } from './routing.ts';
 import { EMAIL_DEFAULTS, type NotificationSubscription } from './subscriptions.ts';
 import type { MailServer, SendMail } from './system-smtp.ts';
-import type { Sender } from './template-variables.ts';
+import type { RenderContext, Sender } from './template-variables.ts';
 
 export interface Receiver extends ReceiverDefaults {
   readonly send: Send;
@@ -39,6 +41,8 @@ export interface Receiver extends ReceiverDefaults {
 /** A server's notification settings. Replaced on each SIGHUP, and when a stored receiver changes. */
 export interface NotificationConfig extends Rules {
   readonly receivers: ReadonlyMap<string, Receiver>;
+  /** The stored heartbeat URLs, which get pings and no notifications. */
+  readonly heartbeats?: ReadonlyMap<string, Receiver>;
   /** Null if email is disabled. */
   readonly mail: MailServer | null;
   /** The key that signs requests; '' for none. */
@@ -97,8 +101,23 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'r
   }
 
   async send(message: JobNotification, only: readonly string[] | null): Promise<readonly Undelivered[]> {
+    const { cluster, mayBeRepeated } = message;
+    if (cluster?.problem.kind !== 'no-quorum') return this.#deliver(message, only ?? this.recipients(message));
+    const pending = (names: readonly string[]): readonly string[] =>
+      names.filter((name) => only?.includes(name) ?? true);
+    const failures = await Promise.all([
+      this.#deliver(message, pending(this.recipients(message))),
+      this.#deliver(
+        incidentNotification(quorumReport(cluster), mayBeRepeated),
+        pending(clusterRecipients(this.#config, 'incident')),
+      ),
+    ]);
+    return failures.flat();
+  }
+
+  async #deliver(message: JobNotification, names: readonly string[]): Promise<readonly Undelivered[]> {
     const rendered = renderNotification(message, this.#sender);
-    const sent = await this.#sendTo(only ?? this.recipients(message), rendered);
+    const sent = await this.#sendTo(names, rendered);
     const earlier = message.mayBeRepeated ? { mayHaveIt: true as const } : {};
     return sent.flatMap(({ receiver, failure }) => (failure === null ? [] : [{ receiver, ...failure, ...earlier }]));
   }
@@ -107,16 +126,36 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'r
   async test(job: JobNotification['job'] | null, only?: string): Promise<readonly DeliveryResult[]> {
     const { clock } = this.#options;
     const rendered = renderTestNotification(job, clock.now(), this.#sender);
-    const names = allRecipients(this.#config, job === null ? null : rendered.message).filter(
-      (name) => only === undefined || name === only,
-    );
+    const all =
+      job === null
+        ? [...allRecipients(this.#config, null), ...this.#heartbeats]
+        : allRecipients(this.#config, rendered.message);
+    const names = all.filter((name) => only === undefined || name === only);
     const sent = await this.#sendTo(names, rendered, PAUSE_MS_MAX);
     return sent.map(({ receiver, failure }) => ({ receiver, error: failure?.error ?? null }));
   }
 
+  /** Requests each heartbeat URL once. A ping is never queued, since a late one would hide an outage. */
+  async ping(): Promise<readonly DeliveryResult[]> {
+    const rendered = renderNotice(
+      { title: 'Heartbeat', happening: 'heartbeat' },
+      this.#options.clock.now(),
+      this.#sender,
+    );
+    const sent = await this.#sendTo(this.#heartbeats, rendered);
+    return sent.map(({ receiver, failure }) => ({ receiver, error: failure?.error ?? null }));
+  }
+
+  get #heartbeats(): readonly string[] {
+    return [...(this.#config.heartbeats?.keys() ?? [])];
+  }
+
   /** Sends a notice about the cluster to all human readers, unless they get it as a problem. Returns how many were reached. */
-  async notify(title: string, isAlsoProblem = false): Promise<number> {
-    const subscribers = isAlsoProblem ? clusterRecipients(this.#config, 'cluster-problem') : [];
+  async notify(title: string, isAlsoProblem = false, isAlsoIncident = isAlsoProblem): Promise<number> {
+    const subscribers = [
+      ...(isAlsoProblem ? clusterRecipients(this.#config, 'cluster-problem') : []),
+      ...(isAlsoIncident ? clusterRecipients(this.#config, 'incident') : []),
+    ];
     const { clock } = this.#options;
     const names = allRecipients(this.#config, null).filter(
       (name) =>
@@ -160,9 +199,10 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'r
   }
 
   async #sendOne(name: string, rendered: RenderedNotification, signal: AbortSignal): Promise<void> {
-    const { receivers, secret } = this.#config;
+    const { receivers, heartbeats, secret } = this.#config;
     const { clock, tools } = this.#options;
-    const receiver = receivers.get(name);
+    const isPing = ['heartbeat', TEST_EVENT].includes(rendered.variables.Happening);
+    const receiver = receivers.get(name) ?? (isPing ? heartbeats?.get(name) : undefined);
     const mail: Tools['mail'] = (to, server) => this.#mail(server ?? this.#config.mail, to, rendered, signal);
     if (receiver !== undefined)
       return receiver.send(rendered, { ...tools, secret, mail, now: () => clock.now() }, signal);

@@ -77,7 +77,9 @@ export function matchingSubscriptions(
   const fromRules =
     job.defaults === LATEST_DEFAULTS
       ? applicable.map((one) =>
-          one.isDefault && !one.happenings.includes('problem') ? { ...one, ...EMAIL_DEFAULTS } : one,
+          one.isDefault && !one.happenings.includes('problem') && !one.happenings.includes('incident')
+            ? { ...one, ...EMAIL_DEFAULTS }
+            : one,
         )
       : applicable;
   const hasOwner = findEmailAddresses(job.ownerEmail).length > 0;
@@ -97,8 +99,11 @@ export function wants(happenings: readonly Happening[], happening: Happening): b
 
 function jobSubscriptions(subscriptions: readonly NotificationSubscription[], notify: Notify | null): readonly Match[] {
   if (notify === null) return [];
-  // A stored receiver that emails owners sets the default for all addresses.
-  const email = subscriptions.find(({ receiver, happenings }) => receiver === OWNER && happenings.includes('problem'));
+  // A stored receiver that emails owners sets the default for all addresses. Only from feature level 16 can it have
+  // `isDefault`, or be a default with `incident`, so older servers get the same results.
+  const email = subscriptions.find(
+    ({ receiver, happenings, isDefault }) => receiver === OWNER && (isDefault || happenings.includes('problem')),
+  );
   return (notify.to ?? [OWNER]).map((to) => {
     const { readers, happenings } = subscriptions.find(({ receiver }) => receiver === to) ?? email ?? EMAIL_DEFAULTS;
     return { to, readers, happenings: notify.on ? withIncludedEvents(notify.on) : happenings };

@@ -11,6 +11,10 @@ export interface Sender {
   readonly zones: Zones;
 }
 
+export interface RenderContext extends Sender {
+  readonly cluster: string;
+}
+
 export interface VariableSource {
   readonly id: string;
   readonly job: { readonly name: string; readonly zone: string };
@@ -47,11 +51,14 @@ export function variablesOf(source: VariableSource, { nodeName, publicUrl, zones
     Link: linkTo(publicUrl, job.name, run),
     Run: run,
     Id: source.id,
+    IncidentKey: '',
+    IncidentState: '',
+    IncidentKind: '',
   };
 }
 
 /** Returns the web UI link to a run, or to the job if `run` is ''. */
-function linkTo(publicUrl: string, job: string, run: string): string {
+export function linkTo(publicUrl: string, job: string, run: string): string {
   const runPath = run === '' ? '' : `/runs/${encodeURIComponent(run)}`;
   return `${publicUrl}/ui/jobs/${encodeURIComponent(job)}${runPath}`;
 }

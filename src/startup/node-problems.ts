@@ -1,6 +1,8 @@
 /** Connects the watches for the cluster's own problems to a server. */
+
 import { levelIssues } from '../api/cluster/level-issues.ts';
 import { clusterStatus } from '../api/cluster/membership-handlers.ts';
+import { startHeartbeat } from '../api/notifications/heartbeat.ts';
 import type { BriefReport } from '../api/problems/find-problems.ts';
 import { ProblemWatch, type ProblemWatchOptions } from '../api/problems/problem-watch.ts';
 import { QuorumWatch, type QuorumWatchOptions } from '../api/problems/quorum-watch.ts';
@@ -35,7 +37,7 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const { context, reader, sender, member, self, log, current } = options;
   const { backend, clock, makeRequestId } = context;
   const level = levelOf('cluster-problems');
-  const hasLevel = (): boolean => (reader.get(keys.meta)?.featureLevel ?? 0) >= level;
+  const hasLevel = (wanted: number = level): boolean => (reader.get(keys.meta)?.featureLevel ?? 0) >= wanted;
   let backupFailure: string | null | undefined = options.backups === undefined ? null : undefined;
   const report = async (problemsOfLeader?: unknown): Promise<BriefReport> => {
     current.replace(problemsOfLeader);
@@ -54,16 +56,29 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
     backupFailure: () => backupFailure,
     foreignBackups: () => (options.backups === undefined ? null : options.backups.foreign),
   });
+  const stopWatches = startWatches({
+    ...{ clock, log, watches: [quorum, problems] },
+    rules: () => sender.post,
+    loadReceivers: async () => context.messages.load(backend.tokens.recordsIndex()),
+    levelIssues: () => (hasLevel() ? [] : levelIssues(backend.cluster.serverLevels(), level)),
+  });
+  const stopHeartbeat = startHeartbeat({
+    ...{ sender, clock, log },
+    async isWorkingLeader() {
+      if (!backend.isLeading()) return false;
+      // This fails without a quorum, or if the state does not follow the log.
+      await backend.catchUp();
+      return (await backend.health()).checks.every(({ isOk }) => isOk);
+    },
+  });
   return {
     onOutcome(failure) {
       backupFailure = failure;
     },
-    notify: (text) => void sender.notify(text, hasLevel()),
-    stop: startWatches({
-      ...{ clock, log, watches: [quorum, problems] },
-      rules: () => sender.post,
-      loadReceivers: async () => context.messages.load(backend.tokens.recordsIndex()),
-      levelIssues: () => (hasLevel() ? [] : levelIssues(backend.cluster.serverLevels(), level)),
-    }),
+    notify: (text) => void sender.notify(text, hasLevel(), hasLevel(levelOf('incident-reports'))),
+    stop() {
+      stopWatches();
+      stopHeartbeat();
+    },
   };
 }

@@ -1,6 +1,8 @@
 /** A server's part in `carillon doctor`: it tests its disk and backup location on demand, and surveys the others. */
+
 import type { NodeReport, Outlook } from '../api/doctor/node-report.ts';
 import type { DoctorPort } from '../api/request.ts';
+import { isLoopbackHost } from '../api/transports/http-guard.ts';
 import { messageOf } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
 import type { Log } from '../base/telemetry.ts';
@@ -62,7 +64,16 @@ export function openDoctorPort(options: ServerSurveyOptions): DoctorPort {
     const backups =
       found === undefined ? null : { location: sha256Hex(backupDir.replace(/\/+$/, '')), everyMs, ...found };
     const literalPayloads = options.isLiteral();
-    const server = { requiresToken, literalPayloads, syncMs, backups, notifications: fingerprint(notifications()) };
+    const { publicUrl } = notifications();
+    const hasLoopbackLinks = URL.canParse(publicUrl) && isLoopbackHost(new URL(publicUrl).hostname);
+    const server = {
+      hasLoopbackLinks,
+      requiresToken,
+      literalPayloads,
+      syncMs,
+      backups,
+      notifications: fingerprint(notifications()),
+    };
     // Even a server without slots runs the output processors of jobs.
     return {
       ...basicReport(settings),

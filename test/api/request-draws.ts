@@ -232,7 +232,8 @@ export class RequestDraws {
           ...post(`/v1/receivers/${this.#name()}`, {
             type: this.#one('slack', 'webhook', 'email'),
             url: 'http://127.0.0.1/',
-            on: this.#one('none', 'faild'),
+            on: this.#one('none', 'faild', 'incident'),
+            heartbeat: this.#one('false', 'false', 'true'),
           }),
           method: 'PUT',
         }),

@@ -23,7 +23,7 @@ async function notificationWith(context: TestContext, settings: object): Promise
   context.after(() => slack.close());
   const node = await startDevNode({ args: ['--config', config], environment: { CARILLON_LINK_URL: url } });
   context.after(() => node.stop());
-  await node.cli('notification', 'add', 'ops', '--slack', slack.url);
+  await node.cli('notification', 'add', 'ops', '--slack', slack.url, '--on', 'all-problems');
   await node.call('POST', '/v1/jobs', { body: { name: 'pay', schedule: '@manually', command: 'false' } });
   await node.call('POST', '/v1/jobs/pay/run');
   return until('a notification', async () => slack.requests.find(({ body }) => body.includes('/jobs/pay'))?.body);

@@ -19,7 +19,7 @@ const nats = await startNatsServer({ config: `jetstream { store_dir: "${director
 const node = await startDevNode({ args: ['--nats-url', nats.url] });
 const client = await connect({ port: nats.port, token: nats.token });
 const { streams, consumers } = await jetstreamManager(client, { timeout: 30_000 });
-await node.cli('notification', 'add', 'ops', '--slack', slack.url);
+await node.cli('notification', 'add', 'ops', '--slack', slack.url, '--on', 'all-problems');
 
 describe('with one default Slack receiver', { concurrency: true }, () => {
   after(async () => {

@@ -3,13 +3,14 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import type { Attention } from '../../src/api/problems/schemas.ts';
 import type { Messages } from '../../src/api/notifications/schemas.ts';
+import type { Attention } from '../../src/api/problems/schemas.ts';
 import { type DevNode, startDevNode, temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { startMailServer } from '../helpers/mail-server.ts';
 import { startWebReceiver } from '../helpers/web-receiver.ts';
 
 const KEY = 'T0p-s3cret-key';
+const EVENTS = ['--on', 'all-problems'];
 const [hook, mails, directory] = await Promise.all([
   startWebReceiver(({ path, headers }) =>
     path.startsWith('/broken') ? [401, `no ${headers.authorization}`] : [200, ''],
@@ -47,8 +48,16 @@ test('one command sets up alerts, whose credentials appear nowhere, and which su
   await put(node, 'prod', { type: 'webhook', url: `${hook.url}/prod`, secret: KEY, labels: { env: 'prod' } });
   await runJob(node, 'at-once', { metadata: { env: 'prod' } });
   await received('/prod', /at-once/);
-  const slack = await node.cli('notification', 'add', 'ops', '--slack', `${hook.url}/ops/${KEY}`);
-  const email = await node.cli('notification', 'add', 'ann', '--email', 'ann@example.org', ...smtp.split(' '));
+  const slack = await node.cli('notification', 'add', 'ops', '--slack', `${hook.url}/ops/${KEY}`, ...EVENTS);
+  const email = await node.cli(
+    'notification',
+    'add',
+    'ann',
+    '--email',
+    'ann@example.org',
+    ...smtp.split(' '),
+    ...EVENTS,
+  );
   await put(node, 'named', { type: 'webhook', url: `${hook.url}/named`, on: 'none' });
   await runJob(node, 'backup');
   await runJob(node, 'backup', { command: 'true' });
@@ -114,7 +123,7 @@ test('undelivered notifications need attention until they are dismissed, and aga
     '--header',
     `Authorization: Bearer ${KEY}`,
   );
-  await put(node, 'gone', { type: 'email', to: 'gone@example.org' });
+  await put(node, 'gone', { type: 'email', to: 'gone@example.org', on: 'all-problems' });
 
   await runJob(node, 'first');
   await untilCount(2);
@@ -222,7 +231,8 @@ test('a receiver in the rules file takes precedence, and invalid or excess recei
 
 test('the problems that reach nobody are named, and one command widens a receiver without its credentials', async () => {
   const node = await startDevNode();
-  const doctor = async () => (await node.cli('doctor')).out.split('\n').filter((line) => / notifications /.test(line));
+  const doctor = async () =>
+    (await node.cli('doctor')).out.split('\n').filter((line) => / notifications .*(nobody|same channels)/.test(line));
   const added = await node.cli('notification', 'add', 'ops', '--slack', `${hook.url}/wide`, '--on', 'failed,started');
   await node.call('PUT', '/v1/queues/mail', { body: { start_within: '1s' } });
   const before = await doctor();
@@ -243,7 +253,10 @@ test('the problems that reach nobody are named, and one command widens a receive
   assert.doesNotMatch(widened.error, /no receiver/);
   assert.match((await doctor()).join('\n'), /^ +ok .*$/);
   await received('/wide', /mail needs attention: 1 failed run/);
-  assert.match((await node.cli('notification', 'add', 'late', '--slack', hook.url)).error, /are not sent again/);
+  assert.match(
+    (await node.cli('notification', 'add', 'late', '--slack', hook.url, ...EVENTS)).error,
+    /are not sent again/,
+  );
   await node.stop();
 });
 
@@ -266,7 +279,7 @@ test("an owner who cannot be emailed is pointed out, until a receiver's SMTP ser
   const save = (name: string) => node.cli('job', 'add', name, '--command', 'true', '--owner-email', 'bo@example.org');
   const subjects = () =>
     mails.mails.flatMap(({ text }) => (/^To: bo@/m.test(text) ? /^Subject: .*owned (.*)/m.exec(text)?.[1] : []));
-  await put(node, 'relay', { ...smtp, mail_username: 'me', mail_password: KEY });
+  await put(node, 'relay', { ...smtp, on: 'slow', mail_username: 'me', mail_password: KEY });
   const warned = [await save('first'), await node.cli('notification', 'test', '--job', 'first')];
 
   await node.cli('notification', 'update', 'relay', '--mail-owners');
@@ -283,4 +296,36 @@ test("an owner who cannot be emailed is pointed out, until a receiver's SMTP ser
   assert.match(second.text, /'relay' already emails job owners/);
   assert.match((await node.cli('notification', 'delete', 'relay')).error, /job owners no longer get emails/);
   await node.stop();
+});
+
+test('new receivers of people get incidents, and existing ones only after the switch that doctor offers', async (t) => {
+  const node = await startDevNode();
+  t.after(() => node.stop());
+  const add = async (name: string, ...flags: string[]) =>
+    (await node.cli('notification', 'add', name, '--slack', hook.url, ...flags)).out;
+  await add('old', ...EVENTS);
+
+  assert.match(await add('new'), /gets: incident\n/);
+  assert.match(await add('new'), /gets: incident\n/);
+  assert.match(await add('old'), /gets: failed, /);
+  const command = /carillon (notification update old --on \w+)/.exec(await textAt(node, '/v1/doctor'))?.[1] ?? '';
+  const switched = await node.cli(...command.split(' '));
+  assert.match(switched.out, /gets: incident\n/);
+  assert.doesNotMatch(switched.error, /no receiver gets/);
+  await runJob(node, 'covered', { command: 'true' });
+  assert.doesNotMatch(await textAt(node, '/v1/doctor'), /notification update|nobody is notified/);
+});
+
+test('the leader pings a heartbeat URL, and doctor mentions a missing one and links to loopback', async (t) => {
+  const node = await startDevNode();
+  t.after(() => node.stop());
+  await put(node, 'ops', { type: 'slack', url: hook.url });
+  assert.match(await textAt(node, '/v1/doctor'), /no heartbeat URL.*lead to a loopback address/);
+
+  const added = await node.cli('notification', 'add', 'alive', '--heartbeat', `${hook.url}/alive`);
+
+  assert.match(added.out, /gets: a ping every minute\na test notification was delivered/);
+  assert.doesNotMatch(await textAt(node, '/v1/doctor'), /no heartbeat URL/);
+  assert.match((await node.cli('notification', 'update', 'alive', '--on', 'failed')).error, /gets no notifications/);
+  await until('a ping follows the test', async () => hook.requests.filter(({ path }) => path === '/alive')[1]);
 });

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createIntlZones } from '../../src/jobs/schedule/time/intl-zones.ts';
 import type { JobNotification } from '../../src/messages/notification.ts';
-import { type RenderContext, renderNotification, renderTestNotification } from '../../src/messages/render.ts';
+import { renderNotification, renderTestNotification } from '../../src/messages/render.ts';
+import type { RenderContext } from '../../src/messages/template-variables.ts';
 import { sampleNotification } from './sample-notification.ts';
 
 const CONTEXT: RenderContext = { cluster: 'main', nodeName: 's1', publicUrl: 'https://s1', zones: createIntlZones() };

@@ -41,6 +41,7 @@ test('one form adds and tests a receiver, and the overview shows its undelivered
   await tab.getByText('This is missing, and the servers have no default.').waitFor();
   await tab.getByLabel('Type').selectOption('slack');
   await tab.getByLabel('URL').fill(`${hook.url}/s3cret`);
+  await tab.getByLabel('Events').fill('all-problems');
   await click('Save and test');
 
   await tab.getByText('The test notification to ops was delivered.').waitFor();
@@ -62,6 +63,8 @@ test('one form adds and tests a receiver, and the overview shows its undelivered
 
   await tab.goto(`${node.url}/ui/admin/notifications`);
   await tab.setViewportSize({ width: 360, height: 800 });
+  await click('Switch to incidents for ops');
+  await tab.getByText(/^incident$/).waitFor();
   await click('Delete ops');
   assert.equal(await tab.evaluate('document.documentElement.scrollWidth'), 360);
   await click('Delete');

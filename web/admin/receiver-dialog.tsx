@@ -4,10 +4,15 @@ import type { ListedReceiver } from '../../src/api/notifications/schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { Field, FormDialog, nameFault, pairsIn } from './dialogs.tsx';
 
-type Type = ListedReceiver['type'];
+type Type = ListedReceiver['type'] | 'heartbeat';
 type Option = readonly [field: string, label: string, hint: string];
 
-export const TYPE_NAMES: Readonly<Record<Type, string>> = { slack: 'Slack', webhook: 'Webhook', email: 'Email' };
+export const TYPE_NAMES: Readonly<Record<Type, string>> = {
+  slack: 'Slack',
+  webhook: 'Webhook',
+  email: 'Email',
+  heartbeat: 'Heartbeat',
+};
 
 /** The first option of each type is required. */
 const OPTIONS: Readonly<Record<Type, readonly [Option, ...Option[]]>> = {
@@ -16,6 +21,9 @@ const OPTIONS: Readonly<Record<Type, readonly [Option, ...Option[]]>> = {
     ['url', 'URL', 'Each event is posted to it as JSON.'],
     ['headers', 'Header', 'Optional, such as Authorization: Bearer KEY.'],
     ['secret', 'Signing key', 'Optional, for Standard Webhooks.'],
+  ],
+  heartbeat: [
+    ['url', 'URL', 'Pinged every minute while the cluster works. Its monitor alerts you when the pings stop.'],
   ],
   email: [
     ['to', 'Address', 'One email address.'],
@@ -26,7 +34,7 @@ const OPTIONS: Readonly<Record<Type, readonly [Option, ...Option[]]>> = {
     ['mail_from', 'Sender', 'Empty: the address above.'],
   ],
 };
-const EVENTS: Option = ['on', 'Events', 'Such as failed, missed, or all-problems. Empty: problems and recoveries.'];
+const EVENTS: Option = ['on', 'Events', 'Such as incident or failed. Empty: problems and their end.'];
 const LABELS: Option = ['labels', 'Job labels', 'Such as env=prod. Empty: all jobs.'];
 
 interface ReceiverDialogProps {
@@ -49,7 +57,10 @@ export function ReceiverDialog({ known, onSaved, onClose }: ReceiverDialogProps)
   );
   const isReplacing = known.some((receiver) => receiver.name === name);
   const isValid = name !== '' && (nameFault(name) ?? labels.fault) === undefined && values[required[0]] !== undefined;
-  const body = { type, ...values, labels: labels.pairs };
+  const body =
+    type === 'heartbeat'
+      ? { type: 'webhook', heartbeat: true, url: values['url'] }
+      : { type, ...values, labels: labels.pairs };
   return (
     <FormDialog
       title="New receiver"
@@ -94,7 +105,7 @@ export function ReceiverDialog({ known, onSaved, onClose }: ReceiverDialogProps)
             </div>
             {input(required)}
             {optional.length > 0 && <div className="pair">{optional.map(input)}</div>}
-            <div className="pair">{[EVENTS, LABELS].map(input)}</div>
+            {type !== 'heartbeat' && <div className="pair">{[EVENTS, LABELS].map(input)}</div>}
           </>
         );
       }}

@@ -51,8 +51,8 @@ export function ReceiversSection(): ReactNode {
           ['Name', (receiver) => <Name receiver={receiver} />],
           [
             'Sends to',
-            ({ type, target, mail_owners: owners }) =>
-              `${TYPE_NAMES[type]}, ${target}${owners ? ' and job owners' : ''}`,
+            ({ type, target, heartbeat, mail_owners: owners }) =>
+              `${TYPE_NAMES[heartbeat ? 'heartbeat' : type]}, ${target}${owners ? ' and job owners' : ''}`,
           ],
           [
             'Jobs',
@@ -83,12 +83,25 @@ export function ReceiversSection(): ReactNode {
   );
 }
 
-function Events({ receiver: { name, on, unreported } }: { readonly receiver: ListedReceiver }): ReactNode {
+function Events({ receiver }: { readonly receiver: ListedReceiver }): ReactNode {
+  const { name, on, unreported, heartbeat, incident_on: incidentOn } = receiver;
   const update = useWrites();
   const path = `/v1/receivers/${encodeSegment(name)}`;
   return (
     <>
-      <Pills texts={on} otherwise="none" />
+      <Pills texts={on} otherwise={heartbeat ? 'a ping every minute' : 'none'} />
+      {incidentOn !== undefined && (
+        <div className="unreported">
+          <small className={update.error ? 'fault' : undefined}>
+            {update.error?.message ?? 'With incidents, jobs that fail for one cause share a notification.'}
+          </small>
+          <RowButton
+            verb="Switch to incidents"
+            of={`for ${name}`}
+            onClick={() => update.mutate([{ method: 'PATCH', path, body: { on: incidentOn } }])}
+          />
+        </div>
+      )}
       {unreported !== undefined && (
         <div className="unreported">
           <small className="fault">

@@ -54,6 +54,6 @@ const EVENT_TEXTS: Readonly<Record<string, string>> = {
 };
 
 export function describeEvents(events: readonly string[]): string {
-  if (events.includes('problem') || events.includes('attention')) return 'all problems';
+  if (events.includes('incident') || events.includes('problem') || events.includes('attention')) return 'all problems';
   return events.map((event) => EVENT_TEXTS[event] ?? event).join(', ');
 }

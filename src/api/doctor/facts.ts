@@ -28,6 +28,11 @@ export interface Facts {
   /** Notifications that were abandoned in the last week, and not dismissed. */
   readonly undelivered: number;
   readonly receiverProblems: readonly { readonly name: string; readonly problem: string }[];
+  /** The stored receivers of people that could switch to incidents, each with the `on` for that. */
+  readonly switchableReceivers?: readonly { readonly name: string; readonly on: string }[];
+  /** A rule asks for incidents below their feature level. */
+  readonly hasUnsentIncidents?: boolean;
+  readonly lacksHeartbeat?: boolean;
   readonly hasUnreportedClusterProblems?: boolean;
   /** The number of valid tokens; null if the caller may not list them. */
   readonly tokens: number | null;

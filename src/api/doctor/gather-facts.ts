@@ -37,10 +37,24 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
     ...(await gatherJobs(context)),
     hasSecrets: (await backend.secrets.list()).length > 0,
     undelivered: (await undismissed(backend, { isGivenUp: true, limit: PAGE })).length,
-    receiverProblems: (await listReceivers(context)).flatMap(({ name, problem }) => (problem ? { name, problem } : [])),
+    ...(await gatherReceivers(context)),
     hasUnreportedClusterProblems: context.messages.unreported({}).includes(CLUSTER_PROBLEMS),
     hasSso: context.access.sso !== undefined,
     tokens: tokens?.filter((token) => !hasExpired(token, clock.now())).length ?? null,
+  };
+}
+
+async function gatherReceivers(
+  context: ApiContext,
+): Promise<Pick<Facts, 'receiverProblems' | 'switchableReceivers' | 'hasUnsentIncidents' | 'lacksHeartbeat'>> {
+  const receivers = await listReceivers(context);
+  const hasLevel = context.backend.cluster.facts().level >= levelOf('incident-reports');
+  const subscriptions = context.doctor?.subscriptions() ?? [];
+  return {
+    receiverProblems: receivers.flatMap(({ name, problem }) => (problem ? { name, problem } : [])),
+    switchableReceivers: receivers.flatMap(({ name, incident_on: on }) => (on ? { name, on } : [])),
+    hasUnsentIncidents: !hasLevel && subscriptions.some(({ happenings }) => happenings.includes('incident')),
+    lacksHeartbeat: hasLevel && !receivers.some(({ heartbeat }) => heartbeat),
   };
 }
 
@@ -109,8 +123,10 @@ export function whoHears(
   subscriptions: readonly NotificationSubscription[],
 ): JobFacts['onFailure'] {
   const job = { labels: metadata ?? {}, ownerEmail, notify };
-  if (matchingSubscriptions(subscriptions, { happening: 'failed' }, job).length > 0) return 'notified';
-  return notify?.on?.includes('failed') === false ? 'chosen' : 'nobody';
+  const events = ['failed', 'incident'] as const;
+  if (events.some((happening) => matchingSubscriptions(subscriptions, { happening }, job).length > 0))
+    return 'notified';
+  return notify?.on?.some((event) => event === 'failed' || event === 'incident') === false ? 'chosen' : 'nobody';
 }
 
 function unreportedFor(

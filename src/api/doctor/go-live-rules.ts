@@ -197,11 +197,46 @@ function checkNotifications(facts: Facts): readonly Result[] {
           ),
         ]
       : []),
+    ...(facts.hasUnsentIncidents
+      ? [
+          failed(
+            `a rule asks for incidents, which are not sent below feature level ${levelOf('incident-reports')}`,
+            'Finish the upgrade, or use all-problems in that rule until then.',
+          ),
+        ]
+      : []),
     ...unreportedProblems(facts),
     ...silentServers(facts),
     ...unreadJobs(facts),
   ];
-  return unlessAny(problems, 'all servers have the same channels, and every job has a recipient or its own notify');
+  return [
+    ...unlessAny(problems, 'all servers have the same channels, and every job has a recipient or its own notify'),
+    ...notificationHints(facts),
+  ];
+}
+
+function notificationHints(facts: Facts): readonly Result[] {
+  const addHeartbeat =
+    'Create a check at a heartbeat monitor, and run carillon notification add alive --heartbeat URL.';
+  return [
+    ...(facts.switchableReceivers ?? []).map(({ name, on }) =>
+      warning(
+        `receiver ${name} gets separate notifications for each failing job`,
+        `For one per incident, run carillon notification update ${name} --on ${on}.`,
+      ),
+    ),
+    ...(facts.lacksHeartbeat
+      ? [warning('there is no heartbeat URL, which would reveal an outage of all servers', addHeartbeat)]
+      : []),
+    ...about(
+      serverReports(facts).filter(({ hasLoopbackLinks }) => hasLoopbackLinks),
+      (names) =>
+        warning(
+          `links in notifications from ${names} lead to a loopback address`,
+          'Set public-url to the address at which people open the web UI.',
+        ),
+    ),
+  ];
 }
 
 function unreportedProblems(facts: Facts): readonly Result[] {

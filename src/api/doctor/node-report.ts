@@ -37,6 +37,8 @@ export interface ServerReport {
   readonly syncMs: number | null;
   /** A hash of the notification rules and channel names. Null if the server has no channel and sends no email. */
   readonly notifications: string | null;
+  /** The links in its notifications lead to a loopback address. */
+  readonly hasLoopbackLinks?: boolean;
   /** The latest damage to each part of the data directory, until a day after it was found and at least until it is healed. */
   readonly damage?: readonly DamageReport[];
   /** Null without `backup-dir`. */

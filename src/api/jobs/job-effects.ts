@@ -41,7 +41,7 @@ function problemRecipients(messages: NotificationPort, job: Job): Effects['recip
 }
 
 function possibleProblems({ mustStartWithinMs, mustSucceedBy }: Job): readonly Happening[] {
-  const events: Happening[] = ['failed', 'missed', 'waiting', 'slow', 'attention', 'problem'];
+  const events: Happening[] = ['failed', 'missed', 'waiting', 'slow', 'attention', 'problem', 'incident'];
   if (mustStartWithinMs !== null) events.push('not-started');
   if (mustSucceedBy !== null) events.push('not-succeeded');
   return events;

@@ -13,8 +13,8 @@ import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
-import type { CommandAdvice } from '../../jobs/shell/advice.ts';
 import { withShortReferences } from '../../jobs/secrets/references.ts';
+import type { CommandAdvice } from '../../jobs/shell/advice.ts';
 import { subjectsOverlap } from '../../jobs/subjects.ts';
 import { parentField, triggersOf } from '../../jobs/triggers.ts';
 import { isJsonMap, type JsonMap } from '../../jobs/values/field-types.ts';
@@ -93,6 +93,8 @@ export async function prepareJob(
     await requireFeatureLevel(context, "'attention' in notify.on", levelOf('attention-notifications'));
   if (job.notify?.on?.some((event) => event === 'problem' || event === 'resolved'))
     await requireFeatureLevel(context, "'problem' or 'resolved' in notify.on", levelOf('incidents'));
+  if (job.notify?.on?.includes('incident'))
+    await requireFeatureLevel(context, "'incident' in notify.on", levelOf('incident-reports'));
   if (job.executor === 'http' && /\dxx/i.test(String(job.executorConfig?.['expectCode'])))
     await requireFeatureLevel(context, 'a status class in expectCode', levelOf('job-defaults'));
   const exitCodeOption = job.executor === 'shell' ? exitCodeOptionIn(job.executorConfig) : undefined;

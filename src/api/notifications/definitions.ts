@@ -7,7 +7,7 @@ import { DELETED_RECEIVER, DISMISSAL_TIME, MESSAGES, RECEIVER, RECEIVER_TYPES, T
 const ROUTE_FIELDS = {
   on: param(
     plain,
-    'event types, comma-separated, `all-problems` or `none`. A new receiver gets `all-problems`, a webhook without `problem` and `resolved`',
+    'event types, comma-separated, `all-problems` or `none`. A new Slack or email receiver gets `incident` from feature level 16. Otherwise the default is `all-problems`, for a webhook without `problem` and `resolved`',
   ),
   labels: { isMap: true, meaning: 'labels that a job must have' },
   mail_owners: param(oneOf('true', 'false'), '`true`: its `mail_host` also sends job owners their problems'),
@@ -52,6 +52,10 @@ export const MESSAGE_OPERATIONS = {
       type: param(oneOf(...RECEIVER_TYPES), '`slack`, `webhook` or `email`; required'),
       ...ROUTE_FIELDS,
       url: param(plain, '`slack` and `webhook`: the URL'),
+      heartbeat: param(
+        oneOf('true', 'false'),
+        '`webhook`: `true` sends no events, but a `GET` every minute while the cluster has a working leader',
+      ),
       method: param(plain, '`webhook`: the method; default: `POST`'),
       headers: param(plain, '`webhook`: lines of `Name: value`'),
       payload: param(plain, '`webhook`: a template for the body; default: the event as JSON'),

@@ -106,7 +106,7 @@ export function ownerWarnings(
 function writeNotification(view: NotificationView): WaitingMessage {
   const { what, problem, job, run, sinceMs, triedMs, tries, nextMs, undelivered } = view;
   return {
-    what: what === 'problem' ? 'attention' : what === 'resolved' ? 'recovered' : what,
+    what: what === 'problem' || what === 'incident' ? 'attention' : what === 'resolved' ? 'recovered' : what,
     ...(problem !== undefined && { problem }),
     job,
     run,

@@ -22,8 +22,12 @@ export interface ReceiverDefinition {
   readonly options: ReceiverOptions;
 }
 
-/** For an update, `current` supplies the fields that the body omits. */
-export function readReceiver(body: Uint8Array, current?: ReceiverDefinition): ReceiverDefinition {
+/** For an update, `current` supplies the fields that the body omits. With `prefersReports`, people get incidents by default. */
+export function readReceiver(
+  body: Uint8Array,
+  current?: ReceiverDefinition,
+  prefersReports = false,
+): ReceiverDefinition {
   if (body.byteLength > BODY_BYTES_MAX) fail([error('', 'is too large', `${BODY_BYTES_MAX} bytes`)]);
   const sent = body.byteLength === 0 ? {} : parseJson(body);
   const entries = Object.entries(isJsonMap(sent) ? sent : {}).filter(([, value]) => value !== null && value !== '');
@@ -34,20 +38,26 @@ export function readReceiver(body: Uint8Array, current?: ReceiverDefinition): Re
     on,
     labels = {},
     mail_owners: owners = false,
+    heartbeat = false,
     ...rest
   } = current ? updated(current, given) : given;
   const type = RECEIVER_TYPES.find((known) => known === written);
   if (type === undefined)
     fail([error('type', written === undefined ? 'is missing' : 'is not known', RECEIVER_TYPES.join(', '))]);
   const options = Object.fromEntries(Object.entries(rest).map(([name, value]) => [name, textOf(value)]));
-  const opened = openStored(type, options);
+  const isHeartbeat = readHeartbeat(heartbeat, { type, on: on ?? 'none', labels });
+  const opened = openStored(isHeartbeat ? 'heartbeat' : type, options);
   const errors = Object.keys(options)
     .filter((name) => secretNamesIn(options[name] ?? '').length > 0)
     .map((name) => error(name, 'refers to a secret', 'the value itself, which is stored encrypted'));
   if (typeof opened !== 'function') errors.push(...opened);
+  const forPeople = prefersReports ? 'incident' : ALL_PROBLEMS;
   // Programs were written for the event types that webhooks have always had.
-  const defaults = type === 'webhook' ? [...PROBLEM_EVENTS, ...CLUSTER_EVENT_NAMES] : ALL_PROBLEMS;
-  const rule = { ...readSelection(on ?? defaults, labels, errors), ...readMailOwners(owners, options, errors) };
+  const defaults = type === 'webhook' ? [...PROBLEM_EVENTS, ...CLUSTER_EVENT_NAMES] : forPeople;
+  const rule = {
+    ...readSelection(on ?? (isHeartbeat ? 'none' : defaults), labels, errors),
+    ...readMailOwners(owners, options, errors),
+  };
   if (errors.length > 0) fail(errors);
   const { url = '', to = '' } = options;
   const getsIncidents = 'on' in given ? type !== 'webhook' && rule.on.length === 0 : current?.route.getsIncidents;
@@ -57,6 +67,8 @@ export function readReceiver(body: Uint8Array, current?: ReceiverDefinition): Re
       target: URL.canParse(url) ? shorten(new URL(url).host, 260) : to,
       ...rule,
       ...(getsIncidents && { getsIncidents }),
+      ...(getsIncidents && prefersReports && { getsReports: true }),
+      ...(isHeartbeat && { isHeartbeat }),
     },
     options,
   };
@@ -72,9 +84,18 @@ function updated({ route, options }: ReceiverDefinition, given: Record<string, J
   const text = textOf(allJobs).toLowerCase();
   if (text !== 'true' && text !== 'false') fail([error('all_jobs', 'is not valid', 'true, false')]);
   if (text === 'true' && 'labels' in given) fail([error('all_jobs', 'cannot be used with labels', 'one of them')]);
-  const { type, on, mailsOwners = false } = route;
+  const { type, on, mailsOwners = false, isHeartbeat: heartbeat = false } = route;
   const labels = text === 'true' ? {} : route.labels;
-  return { ...options, type, on: on.join() || 'none', labels, mail_owners: mailsOwners, ...changes };
+  return { ...options, type, on: on.join() || 'none', labels, mail_owners: mailsOwners, heartbeat, ...changes };
+}
+
+function readHeartbeat(given: Json, { type, on, labels }: Record<'type' | 'on' | 'labels', Json>): boolean {
+  const text = textOf(given).toLowerCase();
+  if (text === 'false') return false;
+  if (text !== 'true') fail([error('heartbeat', 'is not valid', 'true, false')]);
+  if (type !== 'webhook' || splitKeywords(on).join() !== 'none' || textOf(labels) !== '')
+    fail([error('heartbeat', 'gets no notifications', 'a webhook without on and labels')]);
+  return true;
 }
 
 function readMailOwners(

@@ -5,8 +5,14 @@ import { levelOf } from '../../base/features.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { formatCaller } from '../../jobs/caller.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
-import { widened } from '../../messages/coverage.ts';
-import { type ReceiverOptions, type ReceiverRoute, sealedName, UNKNOWN_KEY } from '../../messages/stored-receivers.ts';
+import { switchedToIncidents, widened } from '../../messages/coverage.ts';
+import {
+  prefersReports,
+  type ReceiverOptions,
+  type ReceiverRoute,
+  sealedName,
+  UNKNOWN_KEY,
+} from '../../messages/stored-receivers.ts';
 import { OWNER } from '../../messages/subscriptions.ts';
 import type { RecordRow } from '../../scheduler/state/model/record-rows.ts';
 import { readAfterWrite } from '../partial-write.ts';
@@ -33,13 +39,21 @@ export const RECEIVER_HANDLERS = {
   'receiver-delete': deleteReceiver,
 };
 
+const REPORTS_LEVEL = levelOf('incident-reports');
 const SHOWN_JOBS_MAX = 5;
 const EXAMINED_PROBLEMS_MAX = 100;
 const NAME_CLASH = "this server's notification settings have a receiver of that name, which takes precedence";
 
 async function setReceiver(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
-  const definition = readReceiver(request.body);
+  const { route } = readReceiver(request.body);
+  const isForPeople = route.type !== 'webhook';
+  if (isForPeople) await context.backend.catchUp();
   const rows = await context.backend.notifications.receivers();
+  // A script that stores its receivers at every deployment must not switch them to incidents.
+  const existing = rows.find(({ name, value }) => name === request.name && value.type !== 'webhook')?.value;
+  const getsReports =
+    isForPeople && (existing ? prefersReports(existing) : await hasFeatureLevel(context, REPORTS_LEVEL));
+  const definition = readReceiver(request.body, undefined, getsReports);
   const response = await storeReceiver(context, request, definition);
   return withWarnings(response, relayWarnings(context, rows, request.name));
 }
@@ -56,7 +70,7 @@ async function updateReceiver(context: ApiContext, request: ApiRequest): Promise
   return storeReceiver(
     context,
     request,
-    readReceiver(request.body, { route, options: JSON.parse(text) as ReceiverOptions }),
+    readReceiver(request.body, { route, options: JSON.parse(text) as ReceiverOptions }, prefersReports(route)),
   );
 }
 
@@ -73,6 +87,9 @@ async function storeReceiver(
     const message = 'is missing, and the servers have no default';
     throw invalid('the receiver', [{ field: 'mail_host', value: undefined, allowed: 'an SMTP server', message }]);
   }
+  if (route.on.includes('incident')) await requireFeatureLevel(context, "'incident' in on", REPORTS_LEVEL);
+  // An older leader would send no pings, which would raise a false alarm.
+  if (route.isHeartbeat) await requireFeatureLevel(context, 'a heartbeat URL', REPORTS_LEVEL);
   if (route.mailsOwners) await checkMailOwners(context, name);
   const { box, warnings: keyWarnings } = keyOf(context);
   const warnings = [...keyWarnings, ...(await incidentWarnings(context, name, route))];
@@ -110,12 +127,16 @@ async function incidentWarnings(context: ApiContext, name: string, { on }: Recei
   return ['current problems that another receiver already got are not sent again: see carillon run failures'];
 }
 
-function writeReceiver({ messages }: ApiContext, name: string, route: ReceiverRoute): Receiver {
-  const { type, target, on, labels, mailsOwners } = route;
+function writeReceiver({ messages, backend }: ApiContext, name: string, route: ReceiverRoute): Receiver {
+  const { type, target, on, labels, mailsOwners, isHeartbeat } = route;
+  const maySwitch = type !== 'webhook' && backend.cluster.facts(REPORTS_LEVEL).level >= REPORTS_LEVEL;
+  const switched = maySwitch ? switchedToIncidents(on) : undefined;
   const problems = on.length === 0 ? [] : messages.unreported(labels);
   return {
     ...{ name, type, target, on, labels },
     ...(mailsOwners && { mail_owners: true }),
+    ...(isHeartbeat && { heartbeat: true }),
+    ...(switched !== undefined && { incident_on: switched }),
     ...(problems.length > 0 && { unreported: { problems, on: widened(on) } }),
   };
 }

@@ -15,7 +15,9 @@ import {
 } from '../../base/json/shape.ts';
 import { HAPPENINGS, type Happening } from '../../jobs/happening.ts';
 
-const EVENTS = (Object.keys(HAPPENINGS) as Happening[]).filter((event) => event !== 'problem' && event !== 'resolved');
+const EVENTS = (Object.keys(HAPPENINGS) as Happening[]).filter(
+  (event) => event !== 'problem' && event !== 'resolved' && event !== 'incident',
+);
 const WHAT = [...EVENTS, 'output'] as const;
 
 const UNDELIVERED = object({ receiver: text('the channel name or email address'), error: text('why delivery failed') });
@@ -24,7 +26,7 @@ export const WAITING_MESSAGE = object(
   {
     what: word(
       WHAT,
-      'the event type, with `attention` for `problem` and `recovered` for `resolved`; `output` is job output sent to the processors of the job',
+      'the event type, with `attention` for `problem` and `incident`, and `recovered` for `resolved`; `output` is job output sent to the processors of the job',
     ),
     problem: optional(text('the kind of a cluster problem, whose `what` is `failed` or `recovered`')),
     job: text('the name of the job; empty for a cluster problem'),
@@ -49,6 +51,8 @@ export const RECEIVER = object(
     on: listOf(text(), 'the event types that it gets'),
     labels: mapOf(text(), 'the labels that a job must have'),
     mail_owners: optional(bool('its SMTP server also sends job owners their problems')),
+    heartbeat: optional(bool('a working leader requests its URL every minute')),
+    incident_on: optional(text('the value of `on` with which people would get incidents instead of single events')),
     unreported: optional(
       object({
         problems: listOf(text(), 'the problems of its jobs and of the cluster that no receiver gets'),

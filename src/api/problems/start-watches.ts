@@ -22,7 +22,8 @@ export const ROUND_MS = 10_000;
 export function startWatches({ watches, rules, loadReceivers, levelIssues, clock, log }: WatchesOptions): () => void {
   let isStopped = false;
   let warned = '';
-  const isWanted = (): boolean => CLUSTER_EVENT_NAMES.some((event) => clusterRecipients(rules(), event).length > 0);
+  const isWanted = (): boolean =>
+    [...CLUSTER_EVENT_NAMES, 'incident' as const].some((event) => clusterRecipients(rules(), event).length > 0);
   const round = async (): Promise<void> => {
     const loading = loadReceivers();
     // An unreadable state must not hold up a report, but unread receivers must not lose their problems.

@@ -48,11 +48,11 @@ export function notificationCommands(): Command {
 
 function receiversText({ receivers }: Messages): string {
   if (receivers === undefined) return '';
-  const rows = receivers.map(({ name, type, target, labels, on, mail_owners: mailsOwners }) => {
+  const rows = receivers.map(({ name, type, target, labels, on, heartbeat, mail_owners: mailsOwners }) => {
     const jobs = Object.entries(labels).map((label) => label.join('='));
     return [
       name,
-      type,
+      heartbeat ? 'heartbeat' : type,
       mailsOwners ? `${target}, job owners` : target,
       jobs.join(',') || 'all',
       on.join(',') || 'none',

@@ -14,7 +14,11 @@ import {
   sessionAction,
 } from './common/session.ts';
 
-type TextFlag = 'payload' | 'secretFile' | `mail${'Host' | 'Port' | 'From' | 'Username' | 'PasswordFile'}`;
+type TextFlag =
+  | 'heartbeat'
+  | 'payload'
+  | 'secretFile'
+  | `mail${'Host' | 'Port' | 'From' | 'Username' | 'PasswordFile'}`;
 
 interface UpdateFlags extends ClientFlags {
   readonly on?: string;
@@ -45,7 +49,8 @@ export function addReceiverCommands(group: Command): void {
       .option('--slack <url>', "Slack's incoming webhook; - reads the URL from standard input")
       .option('--webhook <url>', 'post each event as JSON; - reads the URL from standard input')
       .option('--email <address>', 'send emails to this address')
-      .option('--on <events>', `${ON}; default: all-problems, for a webhook without problem and resolved`)
+      .option('--heartbeat <url>', 'ping this monitor every minute while the cluster works; - reads standard input')
+      .option('--on <events>', `${ON}; default: incident, and for a webhook all-problems without problem and resolved`)
       .option('--label <name=value>', 'only jobs with this label (repeatable)', collect)
       .option('--header <header>', "webhook: a request header, as 'Name: value' (repeatable)", collect)
       .option('--payload <template>', 'webhook: the request body')
@@ -82,7 +87,7 @@ export function addReceiverCommands(group: Command): void {
       .option('--all-jobs', 'remove its labels')
       .option('--mail-owners', MAIL_OWNERS)
       .option('--no-mail-owners', 'email: stop emailing job owners')
-      .addHelpText('after', '\nExamples:\n  carillon notification update ops --on all-problems'),
+      .addHelpText('after', '\nExamples:\n  carillon notification update ops --on incident'),
     async (session, flags, name = '') => {
       const body = JSON.stringify({ ...routeOf(flags), all_jobs: flags.allJobs });
       printSaved(session, answerOf(await session.ask({ operation: 'receiver-update', name, body })));
@@ -101,7 +106,9 @@ export function addReceiverCommands(group: Command): void {
 }
 
 function printSaved({ isJson, print, warn }: Session, saved: Receiver): void {
-  const events = saved.on.join(', ') || 'only what jobs send to it with notify';
+  const events = saved.heartbeat
+    ? 'a ping every minute'
+    : saved.on.join(', ') || 'only what jobs send to it with notify';
   const owners = saved.mail_owners ? 'its SMTP server also emails job owners\n' : '';
   print(isJson ? `${JSON.stringify(saved)}\n` : `${saved.name} is saved, and gets: ${events}\n${owners}`);
   if (saved.unreported === undefined) return;
@@ -116,11 +123,14 @@ function routeOf({ on, label, mailOwners }: UpdateFlags): object {
 }
 
 function bodyOf(flags: AddFlags): object {
-  const [type, ...others] = RECEIVER_TYPES.filter((one) => flags[one] !== undefined);
+  const [type, ...others] = [...RECEIVER_TYPES, 'heartbeat' as const].filter((one) => flags[one] !== undefined);
   if (type === undefined || others.length > 0)
-    throw new CodedError('invalid', 'give exactly one of --slack URL, --webhook URL and --email ADDRESS');
+    throw new CodedError(
+      'invalid',
+      'give exactly one of --slack URL, --webhook URL, --email ADDRESS and --heartbeat URL',
+    );
   return {
-    type,
+    ...(type === 'heartbeat' ? { type: 'webhook', heartbeat: true } : { type }),
     [type === 'email' ? 'to' : 'url']: flags[type] === '-' ? lineIn('-') : flags[type],
     ...routeOf(flags),
     headers: flags.header?.join('\n'),

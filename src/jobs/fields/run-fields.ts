@@ -198,7 +198,7 @@ export const RUN_FIELDS = {
     standard: null,
     standardText: "only the servers' rules",
     meaning:
-      'notification settings: `to` (receivers and email addresses; default: `owner_email`), `on` (event types or `all-problems`; default: failed, missed and late runs and recoveries, or all problems for a receiver that gets them), `after` (consecutive failures before notifying), and `slower_than` (the duration after which a run is `slow`)',
+      'notification settings: `to` (receivers and email addresses; default: `owner_email`), `on` (event types or `all-problems`; default: failed, missed and late runs and recoveries, or incidents or all problems for a receiver that gets them), `after` (consecutive failures before notifying), and `slower_than` (the duration after which a run is `slow`)',
   }),
   mustStartWithinMs: field({
     json: 'must_start_within',

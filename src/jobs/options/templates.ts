@@ -20,6 +20,9 @@ export const VARIABLES = {
   Link: 'the URL of the run in the web UI',
   Run: 'the id of the run',
   Id: 'the id of the notification, or of the attempt for processors; unchanged on redelivery',
+  IncidentKey: 'for `incident`: identifies the cluster and the cause, in at most 255 characters',
+  IncidentState: 'for `incident`: `open` or `resolved`. A test notification is `resolved`',
+  IncidentKind: 'for `incident`: the kind of problem, such as `failed-run`',
 } as const;
 
 export type Variables = Readonly<Record<keyof typeof VARIABLES, string>>;

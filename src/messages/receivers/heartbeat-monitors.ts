@@ -20,7 +20,8 @@ const STATES: Readonly<Partial<Record<Happening, 'run' | 'complete' | 'fail'>>> 
 };
 
 /** Waiting for an approval is not a failure. */
-function stateOf({ happening, approvalIn }: JobNotification): (typeof STATES)[Happening] {
+function stateOf({ happening, approvalIn, report }: JobNotification): (typeof STATES)[Happening] {
+  if (report !== undefined) return report.changes[0]?.change === 'resolved' ? 'complete' : 'fail';
   return happening === 'waiting' && approvalIn !== undefined ? undefined : STATES[happening];
 }
 
@@ -42,7 +43,9 @@ export const HEALTHCHECKS = receiverKind({
   async send({ url }, rendered, tools, signal) {
     if (rendered.message.isOutdated || isLateStart(rendered.message, tools)) return;
     const address = url(rendered.variables);
-    const state = stateOf(rendered.message);
+    // A check that all incidents share stays down until the last one has ended.
+    const isShared = url({ ...rendered.variables, JobName: '', IncidentKey: '' }).href === address.href;
+    const state = isShared && rendered.message.report?.open ? 'fail' : stateOf(rendered.message);
     address.pathname += state === undefined ? '/log' : PATHS[state];
     const { run } = rendered.message;
     // Without a run ID, one run's end could be attributed to a concurrent run that hangs.

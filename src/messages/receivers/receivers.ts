@@ -3,6 +3,8 @@
 import { HAPPENINGS, type Happening, PROBLEM_EVENTS } from '../../jobs/happening.ts';
 import { text } from '../../jobs/options/option.ts';
 import { REQUEST_OPTIONS, urlTemplate } from '../../jobs/options/templates.ts';
+import { slackReport } from '../incidents/slack-report.ts';
+import { asSlackText, escapeMarkup } from '../plain-text.ts';
 import { type RenderedNotification, renderEvent } from '../render.ts';
 import { signedPost } from '../webhook-signature.ts';
 import { CRONITOR, HEALTHCHECKS } from './heartbeat-monitors.ts';
@@ -24,9 +26,10 @@ export const SLACK = receiverKind({
   },
 });
 
-function slackText({ title, facts, output, variables }: RenderedNotification, charactersMax: number): string {
-  const lines = facts.map(([name, value]) => `${name}: ${asText(value)}`);
-  const head = [`*<${variables.Link}|${asText(title)}>*`, ...lines].join('\n');
+function slackText({ title, facts, output, variables, report }: RenderedNotification, charactersMax: number): string {
+  if (report !== undefined) return slackReport(report, charactersMax);
+  const lines = facts.map(([name, value]) => `${name}: ${asSlackText(value)}`);
+  const head = [`*<${variables.Link}|${asSlackText(title)}>*`, ...lines].join('\n');
   if (output === '') return head;
   const [open, close] = ['\n```\n', '\n```'];
   // A fence inside the output would end the block.
@@ -35,15 +38,6 @@ function slackText({ title, facts, output, variables }: RenderedNotification, ch
   // Truncation may have split an entity such as `&amp;`.
   const end = excess > 0 ? shown.slice(excess).replace(/^[a-z]{0,3};/, '') : shown;
   return `${head}${open}${end}${close}`;
-}
-
-/** Escapes markup and defuses mentions such as `@all`. */
-function asText(text: string): string {
-  return escapeMarkup(text).replace(/@(?=all|channel|here|everyone)/gi, '@\u200b');
-}
-
-function escapeMarkup(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 }
 
 const NATS_EVENT = receiverKind({
@@ -55,7 +49,8 @@ const NATS_EVENT = receiverKind({
   options: {},
   send: (_options, rendered, { publish, cluster }, signal) =>
     publish(
-      `carillon.${cluster}.events.${rendered.message.cluster ? 'cluster' : 'job'}.${rendered.variables.Happening}`,
+      // An incident can list the jobs of several teams, and scoped tokens get no cluster events.
+      `carillon.${cluster}.events.${rendered.message.cluster || rendered.report ? 'cluster' : 'job'}.${rendered.variables.Happening}`,
       JSON.stringify(renderEvent(rendered)),
       signal,
     ),

@@ -1,0 +1,15 @@
+/** Without a quorum there is no leader to report incidents, so this one is converted from its cluster problem. */
+import { type ClusterNews, problemKey } from '../cluster-events.ts';
+import type { IncidentChange, IncidentReport } from './report.ts';
+
+/** The sender knows of no other incident, so `open` counts only this one. */
+export function quorumReport({ happening, problem, advice, atMs }: ClusterNews): IncidentReport {
+  const isOpen = happening === 'cluster-problem';
+  const change: IncidentChange = {
+    ...{ key: problemKey(problem), kind: problem.kind, sinceMs: problem.sinceMs, summary: problem.text },
+    ...{ cause: '', jobs: 0, names: [], count: 0, zone: 'UTC' },
+    ...(isOpen ? { change: 'opened', advice } : { change: 'resolved', endedMs: atMs }),
+  };
+  const id = `incident-${change.change}-${problem.id}`;
+  return { id, atMs, changes: [change], omitted: { open: 0, resolved: 0 }, open: Number(isOpen) };
+}

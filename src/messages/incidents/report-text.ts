@@ -1,0 +1,147 @@
+/** Words an incident report for people: what, how many, since when, the cause, a link and the next command. Nothing is escaped. */
+import { JOB_PROBLEM_KINDS } from '../../jobs/problems/job-kinds.ts';
+import { definitionOf, nextCommand } from '../../jobs/problems/problems.ts';
+import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
+import { UTC } from '../../jobs/schedule/time/zone.ts';
+import { roundDuration } from '../../jobs/values/field-types.ts';
+import { DUPLICATE_NOTE, oneLine, truncate } from '../plain-text.ts';
+import { linkTo, type RenderContext } from '../template-variables.ts';
+import { type IncidentChange, type IncidentReport, NAMES_MAX } from './report.ts';
+
+export interface ChangeText {
+  readonly change: IncidentChange;
+  readonly title: string;
+  readonly detail: string;
+  readonly link: string;
+  /** Empty once the incident has ended. */
+  readonly command: string;
+}
+
+export interface ReportText extends Pick<IncidentReport, 'omitted' | 'open'> {
+  readonly changes: readonly ChangeText[];
+  readonly cluster: string;
+  readonly mayBeRepeated: boolean;
+}
+
+const LINE_CHARACTERS_MAX = 400;
+const PREFIXES = { opened: '', updated: 'Update: ', repeated: 'Still open: ' } as const;
+
+export function describeReport(report: IncidentReport, mayBeRepeated: boolean, sender: RenderContext): ReportText {
+  const { atMs, omitted, open } = report;
+  const line = (text: string): string => truncate(oneLine(text), LINE_CHARACTERS_MAX);
+  const changes = report.changes.map((change): ChangeText => {
+    const since = formatSince(change, atMs, sender);
+    const link = linkOf(change, sender.publicUrl);
+    if (change.change === 'resolved') {
+      const lasted = roundDuration(Math.max(0, (change.endedMs ?? atMs) - change.sinceMs));
+      const detail = `Open for ${lasted}, from ${since}`;
+      return { change, link, detail, title: line(endTitle(change, sender.cluster)), command: '' };
+    }
+    const title = line(`${PREFIXES[change.change]}${openTitle(change, since, sender.cluster)}`);
+    return { change, link, title, detail: line(detailOf(change)), command: commandOf(change) };
+  });
+  return { changes, omitted, open, mayBeRepeated, cluster: oneLine(sender.cluster) };
+}
+
+export function plainReport(text: ReportText): string {
+  const paragraphs = text.changes.map(({ title, detail, link, command, change }) =>
+    [title, detail, link, command, namesLine(change)].filter(Boolean).join('\n'),
+  );
+  return `${[...paragraphs, footerOf(text)].join('\n\n')}\n`;
+}
+
+/** Empty for a single job, whose name is in the title. */
+export function namesLine({ jobs, names }: IncidentChange, namesMax: number = NAMES_MAX): string {
+  const shown = names.slice(0, namesMax).map(oneLine);
+  if (jobs < 2 || shown.length === 0) return '';
+  return `${shown.join(', ')}${jobs > shown.length ? `, … and ${formatCount(jobs - shown.length)} more` : ''}`;
+}
+
+/** `shown` is the number of changes for which the message has room. */
+export function footerOf(text: ReportText, shown: number = text.changes.length): string {
+  const hidden = text.changes.slice(shown);
+  const more = hidden.length + text.omitted.open + text.omitted.resolved;
+  const ended = hidden.filter(({ change }) => change.change === 'resolved').length + text.omitted.resolved;
+  const split = `${formatCount(more - ended)} open, ${formatCount(ended)} ended`;
+  return [
+    more === 0 ? '' : `… and ${counted(more, 'more change')} (${split}): carillon run failures`,
+    text.open === 0 ? `Cluster ${text.cluster}` : `${counted(text.open, 'open incident')} in cluster ${text.cluster}`,
+    text.mayBeRepeated ? DUPLICATE_NOTE : '',
+  ]
+    .filter(Boolean)
+    .join(' · ');
+}
+
+function openTitle(change: IncidentChange, since: string, cluster: string): string {
+  const { kind, jobs } = change;
+  const subject = `${jobsOf(change)} ${jobs === 1 ? 'has' : 'have'}`;
+  if (jobs === 0) return `Problem in cluster ${cluster} since ${since}: ${problemOf(change)}`;
+  if (!isFailing(change)) return `${subject} needed attention since ${since}: ${problemOf(change)}`;
+  const verb = kind === 'stray-failures' ? 'failed now and then' : 'been failing';
+  return `${subject} ${verb} since ${since}${change.cause === '' ? '' : `: ${change.cause}`}`;
+}
+
+/** The caveat comes first, so that a truncated title cannot pass for a recovery. */
+function endTitle(change: IncidentChange, cluster: string): string {
+  const { jobs, caveat, cause } = change;
+  const subject = jobs === 0 ? `in cluster ${cluster}` : `for ${jobsOf(change)}`;
+  if (caveat !== undefined) return `Closed ${subject}, but ${caveat} (was: ${problemOf(change)})`;
+  if (!isFailing(change) || jobs === 0) return `Resolved ${subject} (was: ${problemOf(change)})`;
+  return `Resolved: ${jobsOf(change)} ${jobs === 1 ? 'has' : 'have'} recovered${cause === '' ? '' : ` (was: ${cause})`}`;
+}
+
+function problemOf(change: IncidentChange): string {
+  const { kind, jobs, summary, cause } = change;
+  if (isFailing(change)) return cause || summary;
+  // The summary of a job problem describes only the first job.
+  const what = jobs > 1 && isOfJobs(change) ? definitionOf(kind).title : summary;
+  return what.includes(cause) ? what : `${what}: ${cause}`;
+}
+
+function detailOf(change: IncidentChange): string {
+  const { kind, count, advice, isEscalated } = change;
+  if (!isFailing(change)) return advice || definitionOf(kind).remedy;
+  return `${counted(count, 'failed run')}${isEscalated ? '; most runs now fail' : ''}`;
+}
+
+function commandOf({ kind, jobs, names: [job], run, workflow }: IncidentChange): string {
+  // The latest run, which `job why` explains, has probably succeeded.
+  if (kind === 'stray-failures' && jobs === 1 && run !== undefined) return `carillon run show ${run}`;
+  return nextCommand({ kind, ...(jobs === 1 && { job, run, workflow }) });
+}
+
+function linkOf({ jobs, names: [job], run = '', workflow, change }: IncidentChange, publicUrl: string): string {
+  if (jobs !== 1 || job === undefined) return `${publicUrl}/ui`;
+  if (change === 'resolved') return linkTo(publicUrl, job, '');
+  return workflow === undefined
+    ? linkTo(publicUrl, job, run)
+    : `${publicUrl}/ui/workflows/${encodeURIComponent(workflow)}`;
+}
+
+/** Omits the date if it is that of the report. */
+function formatSince({ sinceMs, zone }: IncidentChange, atMs: number, { zones }: RenderContext): string {
+  const table = zones.table(zone) ?? UTC;
+  const since = writeInstantIn(sinceMs, table);
+  const date = since.slice(0, 10);
+  return `${writeInstantIn(atMs, table).startsWith(date) ? '' : `${date} `}${since.slice(11, 16)} ${table.zone}`;
+}
+
+function isFailing({ kind }: IncidentChange): boolean {
+  return kind === 'failed-run' || kind === 'stray-failures';
+}
+
+function isOfJobs({ kind }: IncidentChange): boolean {
+  return Object.hasOwn(JOB_PROBLEM_KINDS, kind);
+}
+
+function jobsOf({ jobs, names: [first] }: IncidentChange): string {
+  return jobs === 1 && first !== undefined ? first : counted(jobs, 'job');
+}
+
+function counted(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+function formatCount(count: number): string {
+  return String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+}
