@@ -57,7 +57,7 @@ export function layOut(page, { navigation, assets, version }) {
 </header>
 <div class="columns">
 <nav class="menu" id="page:menu" aria-label="Manual" popover>${groups.join('\n')}</nav>
-<main id="page:content" tabindex="-1">
+<main id="page:content"${page.path === 'index.html' ? ' class="home"' : ''} tabindex="-1">
 ${page.html}
 ${neighbours.length === 0 ? '' : `<nav class="neighbours" aria-label="Previous and next page">${neighbours.join('')}</nav>`}
 </main>

@@ -48,7 +48,7 @@ Object.assign(markdown.renderer.rules, {
     }
     const isKnown = highlighter.getLanguage(language) !== undefined;
     const code = isKnown ? highlighter.highlight(content, { language }).value : escapeHtml(content);
-    return `<div class="code"><pre tabindex="0"><code>${code}</code></pre></div>\n`;
+    return `<div class="code" data-language="${escapeHtml(language)}"><pre tabindex="0"><code>${code}</code></pre></div>\n`;
   },
   // Only anchors and comments are HTML. A placeholder such as <name> is text.
   html_inline(tokens, index) {

@@ -36,10 +36,10 @@ test('the search finds inflected, unfinished and misspelt words, and marks them 
   for (const query of ['', '(*', 'constructor', 'zebra']) assert.deepEqual(search(query), [], query);
 });
 
-test('expected failure: "point in time" does not find point-in-time recovery', { slow: true }, () => {
+test('a phrase of common words, such as "point in time", finds its section', { slow: true }, () => {
   const search = loadIndex(read(FILES.find((file) => file.endsWith('search.json')) ?? ''));
   const finds = (query: string): boolean =>
     search(query).some(({ id }, rank) => rank < 3 && id === 'backup.html#continuous-backup');
 
-  assert.deepEqual([finds('continuous backup'), finds('point in time')], [true, false]);
+  assert.deepEqual([finds('continuous backup'), finds('point in time')], [true, true]);
 });

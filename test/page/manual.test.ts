@@ -74,6 +74,18 @@ test('the address of a merged page leads to its section on the new page', async 
     await (await open(`/cron/ui/manual/${old}`)).locator(':target', { hasText: heading }).waitFor();
 });
 
+test('tabs show one language at a time, and only a node links back to the web UI', async () => {
+  for (const [root, webUi] of Object.entries({ '/cron/ui/manual': `${origin}/cron/ui/`, '/static': undefined })) {
+    const tab = await open(`${root}/clients/index.html`);
+
+    await tab.getByRole('button', { name: 'Python' }).press('Enter');
+
+    for (const language of ['ts', 'python', 'go'])
+      assert.equal(await tab.locator(`[data-language=${language}]`).first().isVisible(), language === 'python');
+    assert.equal(await tab.evaluate(`document.querySelector('header .web-ui')?.href`), webUi);
+  }
+});
+
 test('the search says that it cannot load its index, and recovers', async () => {
   const context = await browser.newContext();
   const tab = await context.newPage();

@@ -5,6 +5,7 @@ import '../styles/theme.css';
 import './frame.css';
 import './content.css';
 import { create, find } from './elements.ts';
+import { addLanguageTabs } from './language-tabs.ts';
 import { startSearch } from './search-dialog.ts';
 
 const COPIED_MS = 2000;
@@ -12,12 +13,24 @@ const COPIED_MS = 2000;
 followMovedPage();
 startSearch();
 revealCurrentPage();
+linkToWebUi();
+addLanguageTabs();
 // Browsers offer the clipboard only over HTTPS and on localhost.
 if (isSecureContext) document.querySelectorAll('.code').forEach(addCopyButton);
 
 function followMovedPage(): void {
   const link = document.querySelector<HTMLAnchorElement>('a.moved');
   if (link !== null) location.replace(new URL(location.hash || link.hash, link.href));
+}
+
+/** A copy of the manual on a static host has no web UI to link to. */
+function linkToWebUi(): void {
+  const home = find<HTMLAnchorElement>('.brand').href;
+  if (!home.endsWith('/ui/manual/index.html')) return;
+  const link = Object.assign(create('a', 'Open the web UI'), { className: 'web-ui', href: new URL('..', home).href });
+  find('.open-search').after(link);
+  // On a phone, the header has no room for it.
+  find('.menu').prepend(link.cloneNode(true));
 }
 
 /** `scrollIntoView` would also move the starting point of the Tab key. */

@@ -20,6 +20,7 @@ export interface Hit extends Pick<Entry, 'id' | 'page' | 'title'> {
 export type Search = (query: string) => readonly Hit[];
 
 const TITLE_WEIGHT = 5;
+const PHRASE_WEIGHT = 3;
 const HITS_MAX = 20;
 const EXCERPT_WORDS = 28;
 const WORD = /([\p{L}\p{N}_]+)/gu;
@@ -55,6 +56,7 @@ export function loadIndex(json: string): Search {
   const processTerm = (term: string): string => term;
   return (query) => {
     const typed = wordsOf(query).flatMap(termsOf);
+    const phrase = typed.length > 1 ? new RegExp(`\\b${wordsOf(query).join('[ -]')}`, 'i') : undefined;
     const synonyms = Object.entries(SYNONYMS).flatMap(([ours, theirs]) =>
       wordsOf(theirs).some((word) => typed.includes(stemmer(word))) ? termsOf(ours) : [],
     );
@@ -67,15 +69,17 @@ export function loadIndex(json: string): Search {
         prefix: (term) => term === typed.at(-1) && term.length > 2,
         fuzzy: (term) => term.length > 3 && index.search(term, { processTerm }).length === 0 && 0.25,
       })
-      .sort((left, right) => relevanceOf(right) - relevanceOf(left))
+      .map((result): SearchResult => ({ ...result, score: relevanceOf(result, phrase) }))
+      .sort((left, right) => right.score - left.score)
       .slice(0, HITS_MAX)
       .map(({ id, page, title, text, terms }) => ({ id, page, title, excerpt: excerptOf(text, terms) }));
   };
 }
 
-/** MiniSearch multiplies by the number of matching terms, which favours long texts with a question's filler words. */
-function relevanceOf({ score, queryTerms }: SearchResult): number {
-  return score / queryTerms.length;
+/** A section with the exact phrase ranks higher, since each word of a term such as "point in time" is common. */
+function relevanceOf({ score, queryTerms, title, text }: SearchResult, phrase: RegExp | undefined): number {
+  // MiniSearch multiplies by the number of matching terms, which favours long texts with a question's filler words.
+  return (score / queryTerms.length) * (phrase?.test(`${title} ${text}`) ? PHRASE_WEIGHT : 1);
 }
 
 function wordsOf(text: string): string[] {
