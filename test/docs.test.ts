@@ -31,8 +31,17 @@ test('every JSON example in the manual is valid', () => {
   for (const { page, text } of examples) assert.doesNotThrow(() => JSON.parse(text), `${page}: ${text}`);
 });
 
-test('every dependency is listed in CONTRIBUTING.md with its reason', () => {
-  const rows = tableBelow('CONTRIBUTING.md', '## Dependencies');
+test("the overview of the client libraries quotes each language's tested program", () => {
+  for (const [language, page] of Object.entries({ ts: 'typescript', python: 'python', go: 'go' })) {
+    const firstBlock = (name: string): string =>
+      read(`docs/clients/${name}.md`).split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? assert.fail(name);
+
+    for (const line of firstBlock('README').split('\n')) assert.ok(firstBlock(page).includes(line), line);
+  }
+});
+
+test('every dependency is listed with its reason', () => {
+  const rows = tableBelow('docs/internals/common-changes.md', '## Dependencies');
   const packages = JSON.parse(read('package.json')) as Record<
     'dependencies' | 'devDependencies' | 'peerDependencies',
     object

@@ -118,7 +118,7 @@ function toolProblems() {
   ];
   return commands
     .filter((command) => spawnSync(command, { shell: true, stdio: 'ignore' }).status !== 0)
-    .map((command) => `"${command}" fails; CONTRIBUTING.md lists the required tools under "Releases"`);
+    .map((command) => `"${command}" fails; docs/internals/releasing.md lists the required tools`);
 }
 
 /** Progress goes to stderr, so that stdout lists only the artefacts. */

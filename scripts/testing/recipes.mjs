@@ -1,4 +1,4 @@
-// What `npm run check` does for the "Common changes" of CONTRIBUTING.md. Hundreds of tests import these tables, so the nearest
+// What `npm run check` does for docs/internals/common-changes.md. Hundreds of tests import these tables, so the nearest
 // ones need not include those that check each entry. If a file that matches `sources` has changed, the check always runs `tests`,
 // and prints `steps` after a failure. The steps omit what a compiler error already points to.
 
