@@ -8,7 +8,7 @@
  * 3. Retries back off, and use at most one slot.
  * 4. Overtaking. When a notification has kept failing and fails again, a later one is tried at once. If the receiver
  *    accepts that, the earlier ones are set aside: they are still retried, but block nothing.
- * 5. A problem that was set aside is abandoned once a later recovery on its topic is delivered, and vice versa.
+ * 5. A problem that was set aside is outdated once a later recovery on its topic is delivered, and vice versa.
  */
 
 import { HOUR_MS, MINUTE_MS } from '../base/time-units.ts';
@@ -144,7 +144,7 @@ export class DeliveryLane<Item extends Ordered> {
     return entry.item;
   }
 
-  /** Removes the item, and returns the earlier ones that must now be abandoned. */
+  /** Removes the item, and returns the earlier ones that are now outdated. */
   succeed(item: Item): readonly Item[] {
     this.#sending.delete(item);
     this.#successes += 1;

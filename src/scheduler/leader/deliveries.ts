@@ -48,6 +48,17 @@ interface Delivery extends Ordered {
   /** What the row is to record. */
   report: Undelivered;
   hasFailed: boolean;
+  /** A run's `failed` for a program, which needs it even after another run's recovery. */
+  readonly isRequired: boolean;
+  /** For a repeated recovery: the run whose late failure it follows. */
+  repeatedAfter?: string;
+}
+
+/** A delivered recovery that has overtaken required failures. It keeps its row, so a new leader also repeats it. */
+interface HeldRecovery {
+  readonly recovery: Delivery;
+  readonly failures: Set<Delivery>;
+  isQueued: boolean;
 }
 
 type Lane = DeliveryLane<Delivery>;
@@ -58,6 +69,7 @@ const ANSWER_MS = ATTEMPT_MS + 10_000;
 const ROUTE_RETRY_MS = 1_000;
 const CLUSTER_TOPIC = 'cluster';
 const NOT_TRIED = 'other messages are still on their way to it';
+const HELD = 'it has arrived, and will be repeated after an earlier failure that has not';
 const NO_ANSWER: DeliveryFailure = { error: 'the result of the attempt is unknown', mayHaveIt: true };
 
 export class Deliveries {
@@ -71,6 +83,8 @@ export class Deliveries {
   /** Lanes that may have something to send. */
   readonly #awake = new Set<Lane>();
   readonly #timers = new Map<Lane, Timer>();
+  /** By subject. */
+  readonly #held = new Map<string, HeldRecovery>();
   #sequence = 0;
   #inFlight = 0;
   #isRouting = false;
@@ -156,7 +170,10 @@ export class Deliveries {
       const lane = this.#lanes.get(name) ?? new DeliveryLane<Delivery>();
       const report: Undelivered = { receiver, error, ...(mayHaveIt && { mayHaveIt }) };
       const { sequence } = pending;
-      const delivery = { ...orderOf(about, receiver), sequence, pending, lane, sinceMs, report, hasFailed: false };
+      const isRequired =
+        about.type === 'news' && about.happening === 'failed' && mayBeProgram(this.#options.state, receiver);
+      const order = orderOf(about, receiver);
+      const delivery = { ...order, isRequired, sequence, pending, lane, sinceMs, report, hasFailed: false };
       // The recovery of a cluster problem describes the problem, so it replaces one that has not arrived.
       const earlier = about.type === 'cluster' && delivery.kind === 'recovery' && lane.lastWaiting(delivery.subject);
       if (earlier && earlier.kind === 'problem' && earlier.hasFailed) this.#end(earlier);
@@ -202,7 +219,7 @@ export class Deliveries {
     this.#inFlight += 1;
     if (request === undefined)
       return void leader.after(0, () => this.#onResult(delivery, { error: 'it could not be rendered' }));
-    askMessenger(request, ANSWER_MS, (outcome) => {
+    askMessenger(withRepeatId(request, delivery), ANSWER_MS, (outcome) => {
       const isAnswered = outcome.type === 'answer' && outcome.answer.type === 'sent';
       this.#onResult(delivery, isAnswered ? outcome.answer.undelivered[0] : NO_ANSWER);
     });
@@ -211,15 +228,38 @@ export class Deliveries {
   #onResult(delivery: Delivery, failure: DeliveryFailure | undefined): void {
     const { lane } = delivery;
     this.#inFlight -= 1;
-    if (failure === undefined) {
-      for (const outdated of lane.succeed(delivery))
-        this.#abandon(outdated, `${outdated.report.error}; superseded by a later notification`);
-      this.#end(delivery);
-    } else if (lane.fail(delivery, failure, this.#options.clock.monotonic())) {
+    if (failure === undefined) this.#onDelivered(delivery);
+    else if (lane.fail(delivery, failure, this.#options.clock.monotonic())) {
       this.#report(delivery, failure);
       if (failure.isFinal) this.#abandon(delivery);
     }
     this.#wake(lane);
+  }
+
+  #onDelivered(delivery: Delivery): void {
+    const { lane, subject } = delivery;
+    this.#updateHeld(delivery);
+    const failures = new Set<Delivery>();
+    for (const outdated of lane.succeed(delivery))
+      if (outdated.isRequired) failures.add(outdated);
+      else this.#abandon(outdated, `${outdated.report.error}; superseded by a later notification`);
+    const hasNewerRecovery = (this.#held.get(subject)?.recovery.sequence ?? 0) > delivery.sequence;
+    if (failures.size === 0 || hasNewerRecovery) return this.#end(delivery);
+    this.#held.set(subject, { recovery: delivery, failures, isQueued: false });
+    delivery.report = { ...delivery.report, error: HELD, mayHaveIt: true };
+    delivery.hasFailed = false;
+    this.#results.record(delivery.pending);
+  }
+
+  /** A late failure queues the held recovery again. A newer problem or recovery replaces it. */
+  #updateHeld(delivered: Delivery): void {
+    const held = this.#held.get(delivered.subject);
+    if (held === undefined || delivered.kind === 'routine' || delivered.topic !== held.recovery.topic) return;
+    if (delivered.sequence > held.recovery.sequence) return this.#end(held.recovery);
+    if (held.isQueued || !held.failures.has(delivered)) return;
+    held.isQueued = true;
+    held.recovery.repeatedAfter = delivered.run;
+    delivered.lane.add(held.recovery, this.#options.clock.monotonic());
   }
 
   #report(delivery: Delivery, { error, mayHaveIt }: DeliveryFailure): void {
@@ -241,6 +281,9 @@ export class Deliveries {
     pending.deliveries.delete(delivery);
     if (pending.deliveries.size === 0) this.#routed.delete(pending);
     this.#results.record(pending);
+    const held = this.#held.get(delivery.subject);
+    if (held?.recovery === delivery) this.#held.delete(delivery.subject);
+    else if (held?.failures.delete(delivery) && held.failures.size === 0 && !held.isQueued) this.#end(held.recovery);
   }
 
   #takeResult(pending: Pending): DeliveryResult {
@@ -256,6 +299,18 @@ export class Deliveries {
     const dueMs = Math.min(...deliveries.map((delivery) => delivery.lane.dueMs(delivery)));
     return { ...result, retryMs: Math.max(0, Math.ceil(dueMs - clock.monotonic())) };
   }
+}
+
+/** A very long list of subscriptions is stored without the receivers' names. */
+function mayBeProgram({ meta: { wishes = [] } }: State, name: string): boolean {
+  const own = wishes.filter(({ receiver }) => receiver === name);
+  return !name.includes('@') && (own.length > 0 ? own : wishes).some(({ readers }) => readers === 'programs');
+}
+
+/** A repeated recovery needs its own ID, or receivers would discard it as a duplicate. */
+function withRepeatId(request: DeliveryRequest, { repeatedAfter }: Delivery): DeliveryRequest {
+  if (repeatedAfter === undefined || request.type !== 'send') return request;
+  return { ...request, message: { ...request.message, id: `${request.message.id}-after-${repeatedAfter}` } };
 }
 
 /** Email addresses share a lane, since they share an SMTP server. So do `http` processors with the same host. */

@@ -351,3 +351,46 @@ test('a notification that waits for its retry writes no further log entries', ()
 
   assert.equal(server.machine.state.meta.appliedIndex, appliedIndex);
 });
+
+/** A webhook refuses the `failed` of one run until `untilMs`, and has accepted the `recovered` of another. */
+function withOvertakenFailure(untilMs: number, later: DeliveryFailure | false = false) {
+  const scene = setup(({ number, atMs }) => number === 0 && (atMs < untilMs ? refusal(400) : later));
+  scene.server.subscriptions = [{ receiver: 'ops', readers: 'programs', labels: {}, happenings: ['failed'] }];
+  scene.server.advance(10 * SECOND_MS);
+  scene.queue('sync', 'failed', '1-0-h1');
+  scene.queue('sync', 'recovered', '1-0-h2');
+  scene.server.advance(90 * SECOND_MS);
+  assert.deepEqual(scene.got(), [1]);
+  return scene;
+}
+
+test('a webhook gets an overtaken failure, and then the recovery again, also after a failover', () => {
+  for (const hasFailover of [false, true]) {
+    const { server, failOver, got, rows } = withOvertakenFailure(2 * MINUTE_MS);
+
+    if (hasFailover) failOver();
+    server.advance(3 * MINUTE_MS);
+
+    assert.deepEqual([got(), rows('')], [[1, 0, 1], []]);
+  }
+});
+
+test('only the latest recovery follows an overtaken failure, and none if the job has failed again', () => {
+  for (const hasRecovered of [false, true]) {
+    const { server, queue, got, rows } = withOvertakenFailure(2 * MINUTE_MS);
+
+    queue('sync', 'failed', '1-0-h3');
+    if (hasRecovered) queue('sync', 'recovered', '1-0-h4');
+    server.advance(3 * MINUTE_MS);
+
+    assert.deepEqual([got(), rows('')], [hasRecovered ? [1, 2, 3, 0, 3] : [1, 2, 0], []]);
+  }
+});
+
+test('a recovery is not repeated if the overtaken failure is abandoned', () => {
+  const { server, got, rows } = withOvertakenFailure(2 * MINUTE_MS, { ...refusal(410), isFinal: true });
+
+  server.advance(3 * MINUTE_MS);
+
+  assert.deepEqual([got(), rows('message/'), rows('undelivered/').length], [[1], [], 1]);
+});
