@@ -36,6 +36,7 @@ export const FEATURES = {
   'kept-decisions': [13, 'An approval of a busy job stays open, and a retry keeps rejections'],
   'kept-intervals': [14, '`keep_next`, with which a restore of jobs keeps the times of `@every`'],
   'late-eviction': [13, 'Only an accepted payload evicts others, evictions are counted, and unused uploads are freed'],
+  'last-word': [16, 'The last event that a receiver gets agrees with the open problems of the job'],
   'logical-recovery': [12, 'Recovery and deadlines compare logical times'],
   'maintenance-periods': [14, 'An acknowledgement with `maintenance` outlasts successful runs'],
   'metrics-role': [12, 'The token role `metrics`'],

@@ -22,6 +22,8 @@ export interface JobNotification {
   readonly endOf?: 'slow';
   /** Subscribers to this event type already know of the incident, or will learn of its end, so they are skipped. */
   readonly impliedBy?: Happening;
+  /** Restricts the recipients to these receivers, which were added after the others had been notified. */
+  readonly onlyTo?: readonly string[];
   /** Set on `attention`, `problem` and `resolved`. */
   readonly kind?: AttentionKind;
   /** Set if it concerns the cluster. Receivers treat each problem like a job that has `failed` or `recovered`. */

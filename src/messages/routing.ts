@@ -38,7 +38,7 @@ export interface Rules {
 }
 
 /** The parts of a notification that decide its recipients. */
-type Routed = Subject & Pick<JobNotification, 'cluster' | 'isForPrograms'> & { readonly job: NotifiedJob };
+type Routed = Subject & Pick<JobNotification, 'cluster' | 'isForPrograms' | 'onlyTo'> & { readonly job: NotifiedJob };
 
 /** Returns receiver names and email addresses, without duplicates. */
 export function recipientsOf(rules: Rules, message: Routed): readonly string[] {
@@ -48,7 +48,7 @@ export function recipientsOf(rules: Rules, message: Routed): readonly string[] {
     if (readers === 'people' ? isForPrograms : happening === 'summary') return [];
     return to === OWNER ? findEmailAddresses(job.ownerEmail) : [to];
   });
-  return [...new Set(names)];
+  return [...new Set(names)].filter((name) => message.onlyTo?.includes(name) ?? true);
 }
 
 /** A rule's labels and `owner` concern only jobs. */

@@ -314,7 +314,7 @@ test('deleting a job ends its incident once, and sends nothing for a healthy job
   assert.equal(scene.sent.at(-1)?.message.reason, 'runs without a worker or node (the job is deleted)');
 });
 
-test('expected failure: a job that is deleted right after a failure sends no end of its incident', async () => {
+test('a job that is deleted right after a failure sends the end of its incident', async () => {
   const scene = await Scene.start();
   scene.failing.add('work');
   await scene.job(DAILY);
@@ -322,9 +322,9 @@ test('expected failure: a job that is deleted right after a failure sends no end
   for (let second = 0; second < 60; second += 1) await scene.cluster.runFor(1_000);
 
   await scene.ok('DELETE /v1/jobs/work');
-  await scene.pass(6);
+  await scene.pass(0.2);
 
-  assert.deepEqual(scene.heard(), ['failed']);
+  assert.deepEqual(scene.heard(), ['failed', 'resolved failed-run']);
 });
 
 test('doctor lists the problems that are not sent below feature level 15', async () => {

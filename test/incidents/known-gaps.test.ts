@@ -31,15 +31,3 @@ test("expected failure: each run of a frequent parent restarts a join's after_ti
 
   assert.deepEqual([await scene.shown(), scene.heard()], [[], []]);
 });
-
-test('expected failure: a second receiver does not get the incidents that are already open', SLOW, async () => {
-  const scene = await Scene.start();
-  await scene.queue();
-  await scene.enqueue(2);
-  await scene.pass(2.5);
-
-  scene.addReceiver('late');
-  await scene.pass(2);
-
-  assert.deepEqual([scene.heard(), scene.heard('late')], [['problem unattended-backlog'], []]);
-});

@@ -18,6 +18,7 @@ import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
 import type { AttentionReader, Survey } from './attention-reader.ts';
 import { coveredByStep, endOfIncident, holdKeyOf, holdMsOf, startsIncident } from './incident-notes.ts';
+import { NewReceivers } from './new-receivers.ts';
 import { foldSteps, type JobProblem } from './select.ts';
 
 interface WatchOptions extends Pick<ApiContext, 'clock' | 'makeRequestId'> {
@@ -39,6 +40,7 @@ export class AttentionWatch {
   #goneMs = new Map<string, number>();
   /** When each problem without an incident was first found. */
   #foundMs = new Map<string, number>();
+  readonly #newReceivers = new NewReceivers();
   #intervalMs = INTERVAL_MS.min;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -69,6 +71,7 @@ export class AttentionWatch {
     this.#intervalMs = Math.min(INTERVAL_MS.max, Math.max(INTERVAL_MS.min, survey.jobCount * INTERVAL_MS.perJob));
     const meta = reader.get(keys.meta);
     if (!backend.isLeading() || meta === undefined || !hasFeature({ meta }, 'attention-notifications')) {
+      if (meta !== undefined) this.#newReceivers.update(meta.wishes ?? [], []);
       this.#foundMs.clear();
       return this.#goneMs.clear();
     }
@@ -76,10 +79,12 @@ export class AttentionWatch {
       ...(await this.#newAttention(survey, meta)),
       ...(hasFeature({ meta }, 'incidents') ? await this.#newIncidents(survey, meta) : []),
       ...this.#ended(survey, meta),
+      ...(await this.#forNewReceivers(survey, meta)),
     ];
     for (let at = 0; at < Math.min(all.length, ROUND_NOTES_MAX); at += NOTES_MAX) {
       const intent = { type: 'note-attention', notes: all.slice(at, at + NOTES_MAX) } as const;
       await backend.submit({ requestId: makeRequestId(), bodyHash: '', intent });
+      this.#newReceivers.onSubmitted(intent.notes);
     }
   }
 
@@ -108,6 +113,12 @@ export class AttentionWatch {
     }
     const sent = (await this.#describe(fresh)).map((note): AttentionNote => ({ ...note, incident: 'open' }));
     return [...sent, ...silent];
+  }
+
+  async #forNewReceivers({ problems }: Survey, meta: MetaRow): Promise<readonly AttentionNote[]> {
+    const owed = this.#newReceivers.update(meta.wishes ?? [], problems);
+    if (owed.length === 0 || !hasFeature({ meta }, 'last-word')) return [];
+    return (await this.#describe(owed.slice(0, ROUND_NOTES_MAX))).map((note) => this.#newReceivers.address(note));
   }
 
   async #subscribed(

@@ -52,6 +52,7 @@ export function notificationFromRow(
     ...(about.kind && { id: `${happening}-${about.kind}-${uid}-${atMs}`, kind: about.kind }),
     ...(about.isOutdated && { isOutdated: true }),
     ...(endOf === undefined ? {} : { endOf }),
+    ...(about.onlyTo && { onlyTo: about.onlyTo }),
     ...(about.impliedBy && { impliedBy: about.impliedBy }),
     ...(approvalIn === undefined ? {} : { approvalIn }),
     ...(summed === undefined ? {} : { summed }),

@@ -306,6 +306,7 @@ const INTENTS: IntentDraws = {
         ...(state &&
           hasFeature(state, 'incidents') &&
           chance(random, 0.6) && { incident: pick(random, ['confirmed', 'open', 'closed', 'ended'] as const) }),
+        ...(state && hasFeature(state, 'last-word') && state.meta.appliedIndex % 4 === 0 && { onlyTo: ['late'] }),
         text: chance(random, 0.5) ? 'trouble' : null,
       };
       return uid === undefined ? undefined : { type: 'note-attention', notes: [{ uid, ...note }] };

@@ -9,7 +9,7 @@ import type { JobNotification, NotificationRun, OutputDue, Undelivered } from '.
 
 type NotifiedJob = Omit<JobNotification['job'], 'nextMs'>;
 
-export interface NotifiedEvent extends Pick<JobNotification, 'kind' | 'isOutdated'> {
+export interface NotifiedEvent extends Pick<JobNotification, 'kind' | 'isOutdated' | 'onlyTo'> {
   readonly type: 'news';
   readonly happening: Happening;
   readonly atMs: number;
@@ -105,6 +105,8 @@ export interface NotificationState {
   readonly untilMs: number;
   /** Counted per event type, so that successes cannot suppress a failure. */
   readonly counts: Readonly<Partial<Record<Happening, number>>>;
+  /** Problem events at their limit, of which the next is still sent, since it follows a recovery. From feature level 16. */
+  readonly exempt?: readonly Happening[];
   /** Consecutive failed runs. */
   readonly failures: number;
   /** A problem was reported, so the next success is reported as `recovered`. */
@@ -129,6 +131,8 @@ export interface AttentionNote {
   readonly run?: string;
   /** Makes it a note about the problem's incident, and says what becomes of that. Without a text, it then sends nothing. */
   readonly incident?: 'confirmed' | 'open' | 'closed' | 'ended';
+  /** Repeats an open incident for these new receivers, and changes nothing else. From feature level 16. */
+  readonly onlyTo?: readonly string[];
 }
 
 /** `problems`: the latest episode of each of the cluster's own problems. From feature level 14. */

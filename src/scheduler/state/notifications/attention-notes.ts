@@ -6,12 +6,12 @@ import { endAcknowledgement } from '../core/acknowledgements.ts';
 import { type Applied, type ApplyContext, jobRow } from '../core/apply-context.ts';
 import { contain, containUnlessSuspended } from '../core/quarantine.ts';
 import { hasFeature } from '../model/feature-level.ts';
-import type { AttentionNote } from '../model/notification-rows.ts';
+import type { AttentionNote, NotifiedEvent } from '../model/notification-rows.ts';
 import type { JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import { endsIncident, isNewIncident, isOfRuns, withoutIncidents } from './incidents.ts';
 import { summarizeRun } from './run-summary.ts';
-import { notificationStateOf, notifySubscribers, patchNotificationState } from './subscribers.ts';
+import { notificationStateOf, notifySubscribers, patchNotificationState, queueEvent } from './subscribers.ts';
 
 export function noteAttention(applying: ApplyContext, notes: readonly AttentionNote[]): Applied {
   for (const note of hasFeature(applying.state, 'attention-notifications') ? notes : [])
@@ -22,8 +22,10 @@ export function noteAttention(applying: ApplyContext, notes: readonly AttentionN
 /** Call before the job is deleted, after which the leader no longer watches it. Incidents exist from feature level 15. */
 export function endIncidents(applying: ApplyContext, row: JobRow): void {
   const { uid } = row;
-  const { incidents = {} } = notificationStateOf(applying.state, uid);
+  const { incidents = {}, isResolved } = notificationStateOf(applying.state, uid);
   const open = ATTENTION_KINDS.filter((kind) => incidents[kind] === 'open');
+  if (hasFeature(applying.state, 'last-word'))
+    open.push(...ATTENTION_KINDS.filter((kind) => incidents[kind] === 'announced' && !(isResolved && isOfRuns(kind))));
   // The problems of the job's runs are one incident.
   for (const kind of open.filter((one) => !isOfRuns(one) || one === open.find(isOfRuns))) {
     const text = `${ATTENTION_TITLES[kind]} (the job is deleted)`;
@@ -55,7 +57,10 @@ function applyIncident(applying: ApplyContext, row: JobRow, note: AttentionNote)
   const { uid, kind, incident } = note;
   const told = notificationStateOf(state, uid);
   const patch = (change: Partial<typeof told>): void => patchNotificationState(state, uid, change);
-  if (incident === 'confirmed') {
+  if (note.onlyTo !== undefined && hasFeature(state, 'last-word')) {
+    if (told.incidents?.[kind] === 'open' && note.text !== null)
+      queueEvent(applying, row, { happening: 'problem', ...detailsOf(applying, note), onlyTo: note.onlyTo });
+  } else if (incident === 'confirmed') {
     if (told.incidents?.[kind] === 'announced') patch({ incidents: { ...told.incidents, [kind]: 'open' } });
   } else if (incident === 'ended') {
     const isSent = note.text !== null && endsIncident(told, kind);
@@ -67,14 +72,12 @@ function applyIncident(applying: ApplyContext, row: JobRow, note: AttentionNote)
   }
 }
 
-function notify(
-  applying: ApplyContext,
-  row: JobRow,
-  happening: Happening,
-  { kind, text, run: id }: AttentionNote,
-): void {
-  if (text === null) return;
+function notify(applying: ApplyContext, row: JobRow, happening: Happening, note: AttentionNote): void {
+  if (note.text !== null) notifySubscribers(applying, row, { happening, ...detailsOf(applying, note) });
+}
+
+function detailsOf(applying: ApplyContext, { kind, text, run: id }: AttentionNote): Partial<NotifiedEvent> {
   const run = id === undefined ? undefined : findRun(applying.state, id);
   const summary = run === undefined ? null : summarizeRun(applying.state, run);
-  notifySubscribers(applying, row, { happening, kind, reason: text, run: summary });
+  return { kind, reason: text ?? '', run: summary };
 }

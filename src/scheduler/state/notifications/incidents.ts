@@ -82,12 +82,22 @@ export function effectOfEvent(told: NotificationState, event: RunEvent, runs: Ru
   }
 }
 
-function effectOfRecovery(told: NotificationState, { endOf }: RunEvent, { running, waiting }: RunCounts): EventEffect {
-  // One success says nothing about the job's other runs.
-  const mayLast = (kind: AttentionKind): boolean =>
-    isOpen(told, kind) && ((kind === 'slow-run' && running > 0) || (kind === 'growing-backlog' && waiting > 0));
-  if (told.isResolved || (endOf !== undefined && OF_RUNS.some(mayLast))) return { impliedBy: 'resolved' };
-  const ended = OF_RUNS.filter((kind) => told.incidents?.[kind] !== undefined && !mayLast(kind));
+/** The open problems that a success does not end, since it says nothing about the job's other runs. */
+export function lastingProblems(told: NotificationState, { running, waiting }: RunCounts): Kinds {
+  return OF_RUNS.filter(
+    (kind) =>
+      isOpen(told, kind) && ((kind === 'slow-run' && running > 0) || (kind === 'growing-backlog' && waiting > 0)),
+  );
+}
+
+export function hasOngoingProblem(told: NotificationState): boolean {
+  return (told.isTroubled && !told.isResolved) || ATTENTION_KINDS.some((kind) => isOngoing(told, kind));
+}
+
+function effectOfRecovery(told: NotificationState, { endOf }: RunEvent, runs: RunCounts): EventEffect {
+  const lasting = lastingProblems(told, runs);
+  if (told.isResolved || (endOf !== undefined && lasting.length > 0)) return { impliedBy: 'resolved' };
+  const ended = OF_RUNS.filter((kind) => told.incidents?.[kind] !== undefined && !lasting.includes(kind));
   const closed = ended.filter((kind) => LEFTOVERS.includes(kind)).map((kind) => [kind, 'closed']);
   return { incidents: { ...withoutIncidents(told, ended), ...Object.fromEntries(closed) } };
 }

@@ -1,6 +1,7 @@
 /**
  * Matches notifications to subscribers and throttles them. Programs, such as a heartbeat monitor, receive everything
  * that they subscribe to. People receive ten per hour for each job and event type, and then a summary of the rest.
+ * The first problem after a recovery is exempt, so that the recovery is not the last word.
  */
 
 import { HOUR_MS } from '../../../base/time-units.ts';
@@ -16,12 +17,14 @@ import type { NotificationState, NotifiedEvent } from '../model/notification-row
 import type { JobRow } from '../model/rows.ts';
 import { runCounts } from '../model/run-counts.ts';
 import { addCheck } from './checks.ts';
-import { effectOfEvent, QUIET_MS, withoutIncidents } from './incidents.ts';
+import { effectOfEvent, hasOngoingProblem, lastingProblems, QUIET_MS, withoutIncidents } from './incidents.ts';
 import { queueNotification } from './notification-queue.ts';
 
 type NewEvent = Pick<NotifiedEvent, 'happening'> & Partial<NotifiedEvent>;
 
 const PER_HOUR_MAX = 10;
+const RECOVERIES: readonly Happening[] = ['recovered', 'resolved'];
+const ROUTINE: readonly Happening[] = ['started', 'succeeded'];
 export const INITIAL_STATE: NotificationState = { untilMs: 0, counts: {}, failures: 0, isTroubled: false };
 
 /** Stores the subscriptions from the leader's notification rules. `wishes` is their stored name. */
@@ -69,12 +72,11 @@ export function notifySubscribers(applying: ApplyContext, row: JobRow, given: Ne
 function trackIncident(state: State, { uid, job }: JobRow, event: NewEvent): NewEvent {
   if (event.happening === 'succeeded' || !hasFeature(state, 'incidents') || !hasSubscribers(state, job, 'problem'))
     return event;
-  const { impliedBy, ...change } = effectOfEvent(
-    notificationStateOf(state, uid),
-    event,
-    runCounts(statusRow(state, uid)),
-  );
+  const [told, runs] = [notificationStateOf(state, uid), runCounts(statusRow(state, uid))];
+  const { impliedBy, ...change } = effectOfEvent(told, event, runs);
   if (change.incidents !== undefined) patchNotificationState(state, uid, change);
+  if (event.happening === 'recovered' && hasFeature(state, 'last-word') && lastingProblems(told, runs).length > 0)
+    return { ...event, impliedBy: 'resolved' };
   // A job that sets its own limit asks to hear of each run that exceeds it.
   const isRequested = event.happening === 'slow' && job.notify?.slowerThanMs !== undefined;
   return impliedBy === undefined || isRequested ? event : { ...event, impliedBy };
@@ -93,7 +95,8 @@ export function noteLoss({ state, loggedMs }: ApplyContext, uid: string, kind: A
   if (isClosed || loggedMs - previousMs >= QUIET_MS) reportAgain(state, uid, kind);
 }
 
-function queueEvent(applying: ApplyContext, row: JobRow, event: NewEvent): void {
+/** Bypasses the hourly limit. */
+export function queueEvent(applying: ApplyContext, row: JobRow, event: NewEvent): void {
   queueNotification(applying, {
     type: 'news',
     uid: row.uid,
@@ -127,21 +130,46 @@ function passesThrottle(applying: ApplyContext, row: JobRow, happening: Happenin
   const { state, loggedMs } = applying;
   const { uid } = row;
   sendSummaries(applying, row);
-  const { untilMs, counts } = notificationStateOf(state, uid);
+  const { untilMs, counts, exempt } = notificationStateOf(state, uid);
+  if (exempt?.includes(happening)) {
+    patchNotificationState(state, uid, { exempt: exempt.filter((one) => one !== happening) });
+    return true;
+  }
   const endMs = untilMs === 0 ? loggedMs + HOUR_MS : untilMs;
   const count = (counts[happening] ?? 0) + 1;
   patchNotificationState(state, uid, { untilMs: endMs, counts: { ...counts, [happening]: count } });
   if (count === PER_HOUR_MAX + 1) addCheck(state, uid, { what: 'summary', nominalMs: loggedMs, atMs: endMs });
-  return count <= PER_HOUR_MAX;
+  if (count > PER_HOUR_MAX) return false;
+  if (RECOVERIES.includes(happening) && hasFeature(state, 'last-word')) {
+    const exhausted = typesAbove(counts, PER_HOUR_MAX - 1).filter(isProblem);
+    if (exhausted.length > 0) patchNotificationState(state, uid, { exempt: exhausted });
+  }
+  return true;
+}
+
+function typesAbove(counts: NotificationState['counts'], limit: number): readonly Happening[] {
+  return (Object.keys(counts) as Happening[]).filter((happening) => (counts[happening] ?? 0) > limit);
+}
+
+function isProblem(happening: Happening): boolean {
+  return !RECOVERIES.includes(happening) && !ROUTINE.includes(happening);
+}
+
+/** Orders the summaries so that the last agrees with the job's state. Recoveries are omitted if they would be last. */
+function inOrderOfState(types: readonly Happening[], told: NotificationState): readonly Happening[] {
+  const [problems, others] = [types.filter(isProblem), types.filter((one) => !isProblem(one))];
+  if (!hasOngoingProblem(told)) return [...problems, ...others];
+  return problems.length > 0 ? [...others, ...problems] : others.filter((one) => !RECOVERIES.includes(one));
 }
 
 /** Sends the summaries for a throttling hour that has ended. */
 export function sendSummaries(applying: ApplyContext, row: JobRow): void {
   const { state, loggedMs } = applying;
-  const { untilMs, counts } = notificationStateOf(state, row.uid);
+  const told = notificationStateOf(state, row.uid);
+  const { untilMs, counts, exempt } = told;
   if (untilMs === 0 || untilMs > loggedMs) return;
-  patchNotificationState(state, row.uid, { untilMs: 0, counts: {} });
-  for (const [summed, count] of Object.entries(counts) as [Happening, number][])
-    if (count > PER_HOUR_MAX)
-      queueEvent(applying, row, { happening: 'summary', summed, heldBack: count - PER_HOUR_MAX });
+  patchNotificationState(state, row.uid, { untilMs: 0, counts: {}, ...(exempt && { exempt: [] }) });
+  const types = typesAbove(counts, PER_HOUR_MAX);
+  for (const summed of hasFeature(state, 'last-word') ? inOrderOfState(types, told) : types)
+    queueEvent(applying, row, { happening: 'summary', summed, heldBack: (counts[summed] ?? 0) - PER_HOUR_MAX });
 }
