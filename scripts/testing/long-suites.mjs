@@ -99,12 +99,13 @@ const EXTENDED = {
     debian: SYSTEM_TOOLS,
   },
   'old-releases': {
-    about: 'rolling upgrades from earlier releases, and the differential test against three',
+    about: 'rolling upgrades from earlier releases, and the differential test against four',
     items: [
       against('9c52d5a6', 'integration/upgrade-from'),
       against('887c6b13', 'integration/upgrade-hold'),
+      against('b4f45f00', 'integration/upgrade-hold'),
       ...['integration/upgrade-from', 'differential/differential', 'released/client-types'].flatMap((file) =>
-        ['5c8facfa', 'b9ba543a', '887c6b13'].map((commit) => against(commit, file)),
+        ['5c8facfa', 'b9ba543a', '887c6b13', 'b4f45f00'].map((commit) => against(commit, file)),
       ),
     ],
   },

@@ -18,6 +18,7 @@ const OLDER_CYCLE_DISPLACED_NEWER: IntendedDifference = {
 
 /** By release. */
 export const INTENDED_DIFFERENCES: Readonly<Record<string, readonly IntendedDifference[]>> = {
+  a4a1ec50: [],
   b4f45f00: [OLDER_CYCLE_DISPLACED_NEWER],
   '887c6b13': [OLDER_CYCLE_DISPLACED_NEWER],
   b9ba543a: [WORKERS_COUNTED_AS_TARGETS, OLDER_CYCLE_DISPLACED_NEWER],

@@ -6,8 +6,8 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { projectRoot } from './project-root.ts';
 
-export const LATEST_RELEASE = 'b4f45f00';
-export const LATEST_RELEASE_LEVEL = 14;
+export const LATEST_RELEASE = 'a4a1ec50';
+export const LATEST_RELEASE_LEVEL = 15;
 
 const STARTER = 'src/executors/shell/starter';
 const run = promisify(execFile);

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -28,7 +28,14 @@ import {
   type Format2Content,
 } from './format-2-content.ts';
 import { assertProblems, drainLevel13, type Level13Content } from './level-13-content.ts';
-import { assertLevel14Content, assertRestored, drainLevel14, type Level14Content } from './level-14-content.ts';
+import {
+  assertLevel14Content,
+  assertReceivers,
+  assertRestored,
+  drainLevel14,
+  type Level14Content,
+} from './level-14-content.ts';
+import { assertStep, drainLevel15, type Level15Content, startInboxes } from './level-15-content.ts';
 import { type QueueContent, queueMismatches } from './queue-content.ts';
 import { exerciseQueue, type QueueUse } from './queue-use.ts';
 import { startReceivers } from './stored-receivers.ts';
@@ -157,6 +164,40 @@ test('a new server restores the backup of release b4f45f00', async (t) => {
   await assertRestored(content, apiClientOf(server));
   assert.equal((await server.stop()).code, 0);
 });
+
+test('a server opens the data and incidents that release a4a1ec50 stored, and finishes its work', async (t) => {
+  const released = await unpack('data-a4a1ec50-single');
+  const content = { ...EMPTY_CONTENT, ...released.content } as unknown as Format2Data &
+    Pick<Level13Content, 'problems'> &
+    Pick<Level14Content, 'receivers'> &
+    Level15Content;
+  const inboxes = await startInboxes(t, content);
+  const { server } = await startWithStreams(t, released, 'a4a1ec50', inboxes.environment);
+  const api = apiClientOf(server);
+
+  assertReceivers((await api.call('GET', '/v1/messages')).body, content.receivers);
+  await assertFormat2Data(content, released.moving, api);
+  await assertProblems(content, api);
+  await drainLevel15(content, api, inboxes);
+
+  assert.equal((await server.stop()).code, 0);
+});
+
+for (const name of ['a restore to the end', 'a restore to a point in time'])
+  test(`the archive of release a4a1ec50 allows ${name}`, async (t) => {
+    const released = await unpack('data-a4a1ec50-single');
+    const content = released.content as Level15Content;
+    await rm(join(released.folder, 'a4a1ec50/single'), { recursive: true });
+    const { server } = await startWithStreams(t, released, 'a4a1ec50', (await startInboxes(t, content)).environment);
+    const steps = content.replays[name] ?? [];
+    const flags = /backups (.*) --url/.exec(steps[1]?.run ?? '')?.[1] ?? assert.fail('no recorded restore');
+
+    const { code, error } = await server.cli('restore', join(released.folder, 'a4a1ec50/backups'), ...flags.split(' '));
+
+    assert.equal(code, 0, error);
+    for (const step of steps) await assertStep(step, apiClientOf(server));
+    assert.equal((await server.stop()).code, 0);
+  });
 
 type Format2Data = Content & AdminContent & Backlog & Format2Content;
 type Environment = Readonly<Record<string, string>>;

@@ -13,7 +13,7 @@ import { type Checkpoint, readLogs, replay } from './replay.ts';
 
 const { loadStateMachine } = await import(packageFile('dist/format-1/server.js'));
 
-for (const build of ['a339be8', '5c8facfa', 'b9ba543a-simulated', 'b4f45f00'])
+for (const build of ['a339be8', '5c8facfa', 'b9ba543a-simulated', 'b4f45f00', 'a4a1ec50'])
   test(`the indexes find the same failures as a full scan in the data of ${build}`, async () => {
     const isFormat1 = build === 'a339be8' || build === '5c8facfa';
     const machine = isFormat1 ? await loadStateMachine() : { apply, State, decodeCommand };

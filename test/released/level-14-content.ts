@@ -37,7 +37,7 @@ interface SentWork {
 }
 
 const CREATED: RetryOptions = { status: 201 };
-const ACCEPTED: RetryOptions = { status: 202 };
+export const ACCEPTED: RetryOptions = { status: 202 };
 
 export async function assertLevel14Content(content: Level14Content, api: ApiClient): Promise<void> {
   const { body } = await api.call('GET', '/v1/messages');
@@ -62,7 +62,7 @@ export async function assertRestored({ restored }: Level14Content, api: ApiClien
 }
 
 /** No receiver has a `problem`, whose absence the recording may give as null. */
-function assertReceivers({ receivers }: Item, recorded: readonly Item[]): void {
+export function assertReceivers({ receivers }: Item, recorded: readonly Item[]): void {
   const withProblem = (receiver: Item): Item => ({ problem: null, ...receiver });
   assertMatches((receivers as Item[]).map(withProblem), recorded.map(withProblem), 'receivers');
 }
@@ -179,7 +179,7 @@ async function finishJoins(api: ApiClient): Promise<void> {
   }
 }
 
-async function runJob(api: ApiClient, job: string, body: Item = {}): Promise<Item> {
+export async function runJob(api: ApiClient, job: string, body: Item = {}): Promise<Item> {
   return (await api.call('POST', `/v1/jobs/${job}/run?timeout=60s`, { body })).body['run'] as Item;
 }
 

@@ -40,10 +40,7 @@ export async function startReceivers(context: TestContext, secrets: ReceiverSecr
       90_000,
     );
   return {
-    environment: {
-      NODE_OPTIONS: `--import ${new URL('redirect-ports.js', import.meta.url)}`,
-      REDIRECTED_PORTS: JSON.stringify(ports),
-    },
+    environment: redirecting(ports),
     open(): void {
       isOpen = true;
     },
@@ -63,5 +60,13 @@ export async function startReceivers(context: TestContext, secrets: ReceiverSecr
       // This job has failed too, but lacks the receivers' label.
       assert.ok(!site.requests.some((request) => request.body.includes('new-status')));
     },
+  };
+}
+
+/** The environment in which a node connects to other ports than the stored ones. */
+export function redirecting(ports: Readonly<Record<number, number>>): Receivers['environment'] {
+  return {
+    NODE_OPTIONS: `--import ${new URL('redirect-ports.js', import.meta.url)}`,
+    REDIRECTED_PORTS: JSON.stringify(ports),
   };
 }

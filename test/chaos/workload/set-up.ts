@@ -75,7 +75,7 @@ export async function createTeam(
     `PUT /v1/limits/${name}?units=${pick(random, [1, 3])}&rate=${pick(random, ['none', '20/second'])}`,
   );
   await addStreams(world, name, turn, random);
-  const jobs = drawJobs(random, name, witness.command, !world.hasOldNodes && world.level >= levelOf('exit-codes'));
+  const jobs = drawJobs(random, name, witness.command, world.level >= levelOf('exit-codes'));
   for (const [role, fields] of Object.entries(jobs)) await operator.require(`PUT /v1/queues/${name}-${role}`, fields);
   const schedules = [{ key: LASTING, schedule: '@every 2400h', payload: `${name}#0` }];
   await operator.require(`PUT /v1/queues/${name}-shell/schedules`, { schedules });
