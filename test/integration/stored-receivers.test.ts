@@ -253,10 +253,9 @@ test('the problems that reach nobody are named, and one command widens a receive
   assert.doesNotMatch(widened.error, /no receiver/);
   assert.match((await doctor()).join('\n'), /^ +ok .*$/);
   await received('/wide', /mail needs attention: 1 failed run/);
-  assert.match(
-    (await node.cli('notification', 'add', 'late', '--slack', hook.url, ...EVENTS)).error,
-    /are not sent again/,
-  );
+  const late = await node.cli('notification', 'add', 'late', '--slack', `${hook.url}/late`, ...EVENTS);
+  assert.doesNotMatch(late.error, /are not sent again/);
+  await received('/late', /mail needs attention: 1 failed run/);
   await node.stop();
 });
 

@@ -121,6 +121,7 @@ async function incidentWarnings(context: ApiContext, name: string, { on }: Recei
   if (!on.includes('problem')) return [];
   if (!(await hasFeatureLevel(context, level)))
     return [`problem and resolved are not sent ${untilLevel(context, level)}`];
+  if (await hasFeatureLevel(context, levelOf('last-word'))) return [];
   if ((await notifications.receivers()).some((row) => row.name === name && row.value.on.includes('problem'))) return [];
   const { items } = await attention.list({ job: undefined, metadata: {}, limit: EXAMINED_PROBLEMS_MAX });
   if (items.every(({ job }) => job.incidents === undefined)) return [];
