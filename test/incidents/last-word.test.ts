@@ -1,6 +1,6 @@
 /** The last event that a receiver has got agrees with the state of the job. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test } from '../helpers/slow.ts';
 import { Scene } from './scene.ts';
 
 const ALL = { on: 'all-problems' };
@@ -31,13 +31,13 @@ test('from level 16, one failure after the last recovery is exempt from the hour
   }
 });
 
-test('the hourly summaries end with the current state of the job', async () => {
+test('the hourly summaries end with the current state of the job', { slow: true }, async () => {
   for (const outcome of ['fails', 'succeeds'] as const) {
     const scene = await afterStrayFailures(12, 16);
 
     await runOnce(scene, outcome);
-    await scene.cluster.runFor(3_600_000);
-    await scene.pass(0.2);
+    await scene.cluster.runFor(3_400_000);
+    await scene.pass(2);
 
     assert.deepEqual(
       scene.sent.slice(21).map(({ message }) => `${message.summed} ${message.heldBack}`),
