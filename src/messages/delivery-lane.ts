@@ -22,6 +22,8 @@ export interface Ordered {
   /** Tells a subject's independent problems apart. */
   readonly topic?: string;
   readonly run: string;
+  /** It is retried as often as a notification that blocks others. */
+  readonly isUrgent?: boolean;
 }
 
 const SLOTS = 4;
@@ -263,7 +265,8 @@ export class DeliveryLane<Item extends Ordered> {
 function backoffEndMs(entry: Entry<Ordered>): number {
   const { failedMs, failures, subject } = entry;
   if (failedMs === null) return 0;
-  const maxMs = subject.queue[0] === entry && subject.queue.length > 1 ? BACKOFF_MS.maxIfBlocking : BACKOFF_MS.max;
+  const isBlocking = subject.queue[0] === entry && subject.queue.length > 1;
+  const maxMs = isBlocking || entry.item.isUrgent ? BACKOFF_MS.maxIfBlocking : BACKOFF_MS.max;
   return failedMs.last + Math.min(maxMs, BACKOFF_MS.first * 2 ** (failures - 1));
 }
 

@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { systemTurns } from '../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../api/access/denials.ts';
+import { IncidentReporter } from '../api/incidents/incident-reporter.ts';
 import { AttentionWatch } from '../api/problems/attention-watch.ts';
 import { CurrentProblems } from '../api/problems/current-problems.ts';
 import { API } from '../api/dispatch.ts';
@@ -283,7 +284,15 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       const zoneWarning = legacyZoneWarning(zones, stored.defaultZone);
       if (zoneWarning !== undefined) nodeLog.warn(`default zone of the cluster: ${zoneWarning}`);
       backend.readAhead();
-      const attention = new AttentionWatch({ ...context, backend, reader: rows.reader });
+      const watched = { ...context, backend, reader: rows.reader };
+      const incidents = new IncidentReporter({
+        ...watched,
+        async rules() {
+          await context.messages.load(backend.tokens.recordsIndex());
+          return sender.post;
+        },
+      });
+      const attention = new AttentionWatch({ ...watched, incidents });
       attention.start();
       const endOutlook = outlook.watch();
       const endLogWatch = watchLog(directory, node.system.clock, (error) => onStopProcess(error, 'disk'));

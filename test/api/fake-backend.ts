@@ -154,6 +154,7 @@ export class FakeBackend implements Backend {
       case 'note':
       case 'note-attention':
       case 'note-problem':
+      case 'report-incidents':
       case 'note-deliveries':
       case 'stage-payload':
       case 'note-stream':

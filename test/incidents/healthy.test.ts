@@ -108,7 +108,7 @@ for (const [title, begin] of Object.entries(SITUATIONS))
     await begin(scene);
     await scene.pass(16);
 
-    assert.deepEqual(scene.heard(), []);
+    assert.deepEqual([scene.heard(), scene.reports()], [[], []]);
     assert.ok(Number(at(await scene.ok('GET /v1/jobs/work'), 'success_count')) > 0, 'no work was done');
   });
 

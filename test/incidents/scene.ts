@@ -1,5 +1,6 @@
-/** A virtual cluster with default settings, one newly stored Slack receiver, and polling workers. */
+/** A virtual cluster with default settings, polling workers, and two Slack receivers: `ops` gets events, and `team` incidents. */
 import assert from 'node:assert/strict';
+import { IncidentReporter } from '../../src/api/incidents/incident-reporter.ts';
 import { AttentionWatch } from '../../src/api/problems/attention-watch.ts';
 import type { Attention } from '../../src/api/problems/schemas.ts';
 import { readReceiver } from '../../src/api/notifications/read-receiver.ts';
@@ -27,6 +28,10 @@ export class Scene {
   /** How long the attempts of a job take. Default: 10 ms. */
   readonly durations = new Map<string, number>();
   readonly failing = new Set<string>();
+  /** The output with which a job's attempts fail. */
+  readonly errors = new Map<string, string>();
+  /** The receivers that refuse everything. */
+  readonly unreachable = new Set<string>();
   /** Called every five seconds. */
   readonly activities = new Set<() => Promise<unknown>>();
   readonly sent: { readonly to: string; readonly message: JobNotification }[] = [];
@@ -34,15 +39,21 @@ export class Scene {
   #watched: { readonly backend: ServerBackend; readonly watch: AttentionWatch } | undefined;
   #headers: Record<string, string> = {};
   #serial = 0;
+  #hasRefused = false;
 
   /** `receivers` has the fields of each stored receiver, by name. */
-  static async start(options: ClusterOptions & { receivers?: Record<string, object>; level?: number } = {}) {
+  static async start(
+    options: ClusterOptions & { receivers?: Record<string, object>; level?: number; minutesEarly?: number } = {},
+  ) {
     const scene = new Scene(options);
     if (options.level !== undefined) {
       scene.cluster.server.knownLevel = options.level;
       scene.cluster.replica.startAtLevel(options.level);
     }
-    for (const [name, fields] of Object.entries(options.receivers ?? { ops: {} })) scene.addReceiver(name, fields);
+    for (const [name, fields] of Object.entries(options.receivers ?? { ops: {}, team: { on: 'incident' } }))
+      scene.addReceiver(name, fields);
+    for (const node of [scene.cluster.server, scene.cluster.agent])
+      node.skewMs -= (options.minutesEarly ?? 0) * MINUTE_MS;
     await scene.cluster.start();
     await scene.pass(0.1);
     return scene;
@@ -52,16 +63,19 @@ export class Scene {
     const notifier: Notifier = {
       ...NOOP_NOTIFIER,
       onSubscriptions: (listener) => this.#sender.onSubscriptions(listener),
-      send: async (message) => {
-        for (const to of recipientsOf(this.#sender.post, message)) this.sent.push({ to, message });
-        return [];
+      send: async (message, only) => {
+        const recipients = only ?? recipientsOf(this.#sender.post, message);
+        for (const to of recipients) if (!this.unreachable.has(to)) this.sent.push({ to, message });
+        this.#hasRefused ||= this.unreachable.size > 0;
+        return recipients.filter((to) => this.unreachable.has(to)).map((receiver) => ({ receiver, error: 'is down' }));
       },
     };
     this.cluster = new VirtualCluster(1, { ...options, notifier });
     this.cluster.fateOf = ({ job }) => ({
       runMs: this.durations.get(job) ?? 10,
-      outcome: this.failing.has(job) ? 'failed' : 'succeeded',
-      outputBytes: 0,
+      outcome: this.failing.has(job) || this.errors.has(job) ? 'failed' : 'succeeded',
+      outputBytes: this.errors.get(job)?.length ?? 0,
+      output: this.errors.get(job) ?? '',
     });
   }
 
@@ -78,6 +92,26 @@ export class Scene {
       .map(({ message: { happening, kind } }) => (kind === undefined ? happening : `${happening} ${kind}`));
   }
 
+  reports(receiver = 'team') {
+    return this.sent.flatMap(({ to, message }) => (to === receiver && message.report) || []);
+  }
+
+  /** The incidents that are open according to the receiver's last word on each. */
+  open(receiver = 'team') {
+    const latest = new Map(
+      this.reports(receiver).flatMap(({ changes }) => changes.map((one) => [one.key, one] as const)),
+    );
+    return [...latest.values()].filter(({ change }) => change !== 'resolved');
+  }
+
+  transcript(receiver = 'team') {
+    return this.reports(receiver)
+      .flatMap(({ atMs, changes }) =>
+        changes.map((one) => `\n${new Date(atMs).toISOString()} ${one.change} ${one.key} (${one.jobs}): ${one.cause}`),
+      )
+      .join('');
+  }
+
   async problems() {
     return ((await this.ok('GET /v1/attention')) as Attention).items;
   }
@@ -91,11 +125,29 @@ export class Scene {
     while (this.cluster.nowMs < untilMs) {
       for (const activity of this.activities) await activity();
       await this.cluster.runFor(STEP_MS);
-      const { backend, watch } = this.#leader();
-      await this.cluster.settled(backend.refreshFacts().then(() => watch.round()));
-      // Each delivery needs a turn of the event loop, which `runFor` gives only at its end.
-      while (this.cluster.state.meta.messages?.due) await this.cluster.runFor(10);
+      await this.#round();
     }
+  }
+
+  async passUntil(minutesMax: number, isDone: () => boolean) {
+    const untilMs = this.cluster.nowMs + minutesMax * MINUTE_MS;
+    while (!isDone()) {
+      assert.ok(this.cluster.nowMs < untilMs, `timed out waiting for ${isDone}${this.transcript()}`);
+      await this.pass(STEP_MS / MINUTE_MS);
+    }
+  }
+
+  /** Like `pass`, but with a single round at the end of the time. */
+  async skip(durationMs: number) {
+    this.cluster.jump(durationMs);
+    await this.#round();
+  }
+
+  async #round() {
+    const { backend, watch } = this.#leader();
+    await this.cluster.settled(backend.refreshFacts().then(() => watch.round()));
+    // Each delivery needs a turn of the event loop, which `runFor` gives only at its end.
+    while (this.cluster.state.meta.messages?.due && !this.#hasRefused) await this.cluster.runFor(10);
   }
 
   async call(route: string, body?: unknown, headers = this.#headers) {
@@ -121,6 +173,13 @@ export class Scene {
 
   run(name = 'work', body?: object) {
     return this.ok(`POST /v1/jobs/${name}/run?wait=false`, body);
+  }
+
+  /** Runs the job to its end. It fails with `error`, if there is one. */
+  async runWith(error: string | undefined, name = 'work') {
+    if (error !== undefined) this.errors.set(name, error);
+    await this.ok(`POST /v1/jobs/${name}/run?wait=true`);
+    this.errors.delete(name);
   }
 
   queue(fields: object = {}) {
@@ -177,7 +236,8 @@ export class Scene {
     if (this.#watched?.backend !== backend) {
       const reader = new DiskReader(server.running?.consensus?.reader ?? assert.fail('the server is down'));
       backend.readAhead();
-      this.#watched = { backend, watch: new AttentionWatch({ ...context, backend, reader }) };
+      const incidents = new IncidentReporter({ ...context, backend, reader, rules: async () => this.#sender.post });
+      this.#watched = { backend, watch: new AttentionWatch({ ...context, backend, reader, incidents }) };
     }
     return this.#watched;
   }

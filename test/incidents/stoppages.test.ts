@@ -10,7 +10,7 @@ for (const [title, kind, heard, stop] of STOPPAGES)
     const repair = await stop(scene);
 
     await scene.pass(15);
-    const [shown, start] = [await scene.shown(), scene.heard()];
+    const [shown, start, open] = [await scene.shown(), scene.heard(), scene.open()];
     await repair();
     await scene.pass(15);
 
@@ -22,4 +22,6 @@ for (const [title, kind, heard, stop] of STOPPAGES)
       `the overview showed: ${shown}`,
     );
     assert.deepEqual(await scene.shown(), []);
+    assert.deepEqual([open.length, scene.open().length], [1, 0], scene.transcript());
+    assert.ok(scene.reports().length <= 4, scene.transcript());
   });

@@ -4,6 +4,7 @@
  * type.
  */
 
+import { WRITES_MAX } from '../../src/api/incidents/report-intents.ts';
 import { NOTES_MAX } from '../../src/api/problems/attention-watch.ts';
 import { TEXT_MAX } from '../../src/api/problems/find-problems.ts';
 import { JOBS_PER_ENTRY_MAX, LIST_JOBS_MAX } from '../../src/api/json.ts';
@@ -27,6 +28,7 @@ import type { Intent } from '../../src/scheduler/state/model/intent.ts';
 import { RESTORED_RUNS_MAX } from '../../src/scheduler/state/model/job-restore.ts';
 import { SCHEDULES_PER_ENTRY } from '../../src/scheduler/state/model/schedule-rows.ts';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../src/scheduler/state/model/settings.ts';
+import { openingIntent } from '../helpers/incidents.ts';
 import { restoredRun, restoreStep } from '../helpers/job-restore.ts';
 import { backfillChange, largestBackfill } from './largest-backfill.ts';
 import { fullLedger } from './largest-ledger.ts';
@@ -130,6 +132,10 @@ export const LARGEST: Entries = {
     const uids = generate(NOTES_MAX, (index) => machine.put({ name: `job-${index}`, notify }));
     const notes = uids.map((uid) => ({ uid, kind: 'failed-run', text: 'x'.repeat(300) }) as const);
     return commandFor(machine, { type: 'note-attention', notes });
+  },
+  'report-incidents': (machine) => {
+    const names = generate(WRITES_MAX, (index) => String(index).padStart(30, 'x'));
+    return commandFor(machine, openingIntent(names, machine.nowMs, names, 'x'.repeat(1_000)));
   },
   'note-problem': (machine) => {
     const text = 'x'.repeat(TEXT_MAX);

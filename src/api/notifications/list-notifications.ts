@@ -57,6 +57,11 @@ function subjectOf(about: MessageRow['about']): Pick<NotificationView, 'what' | 
     const what = about.happening === 'cluster-problem' ? 'failed' : 'recovered';
     return { what, problem: about.problem.kind, job: '', run: null };
   }
+  if (about.type === 'incident') {
+    const [first, ...others] = about.report.changes;
+    const own = first?.jobs === 1 && others.length === 0 ? first : undefined;
+    return { what: 'incident', job: own?.names[0] ?? '', run: own?.run ?? null };
+  }
   if (about.type === 'output') return { what: 'output', job: about.job.name, run: about.run };
   return { what: about.happening, job: about.job.name, run: about.run?.id ?? null };
 }

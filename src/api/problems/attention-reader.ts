@@ -33,7 +33,7 @@ export interface Survey {
   readonly problems: readonly JobProblem[];
   /** The jobs that were examined. */
   readonly watched: readonly JobEntry[];
-  readonly jobCount: number;
+  readonly jobs: readonly JobEntry[];
 }
 
 interface AttentionOptions extends ExplainerContext {
@@ -102,7 +102,7 @@ export class AttentionReader implements AttentionReads {
     const examine = async (): Promise<Survey> => {
       const problems = await this.#problems(watched);
       this.#troubledJobs = countJobs(foldSteps(problems)).jobs;
-      return { problems, watched, jobCount: all.length, index };
+      return { problems, watched, jobs: all, index };
     };
     if (watched.length <= FRESH_JOBS_MAX) return examine();
     if (this.#shared !== undefined && clock.monotonic() < this.#shared.untilMs) return this.#shared.survey;

@@ -24,10 +24,12 @@ import { foldSteps, type JobProblem } from './select.ts';
 interface WatchOptions extends Pick<ApiContext, 'clock' | 'makeRequestId'> {
   readonly backend: Pick<ApiContext['backend'], 'isLeading' | 'submit'> & { readonly attention: AttentionReader };
   readonly reader: DiskReader;
+  /** Reports to the subscribers of `incident`, and returns whether there are any. */
+  readonly incidents?: { round(survey: Survey): Promise<boolean> };
 }
 
 /** A round refreshes the job index, so the interval grows with the number of jobs. */
-const INTERVAL_MS = { min: 5_000, perJob: 5, max: 60_000 };
+const INTERVAL_MS = { min: 5_000, perJob: 5, max: 60_000, maxWithIncidents: 10_000 };
 /** Per log entry. */
 export const NOTES_MAX = 100;
 /** Further notes wait for the next round. */
@@ -66,9 +68,18 @@ export class AttentionWatch {
   }
 
   async round(): Promise<void> {
-    const { backend, reader, makeRequestId } = this.#options;
+    const { backend, incidents } = this.#options;
     const survey = await backend.attention.survey();
-    this.#intervalMs = Math.min(INTERVAL_MS.max, Math.max(INTERVAL_MS.min, survey.jobCount * INTERVAL_MS.perJob));
+    try {
+      const maxMs = (await incidents?.round(survey)) ? INTERVAL_MS.maxWithIncidents : INTERVAL_MS.max;
+      this.#intervalMs = Math.min(maxMs, Math.max(INTERVAL_MS.min, survey.jobs.length * INTERVAL_MS.perJob));
+    } finally {
+      await this.#submitNotes(survey);
+    }
+  }
+
+  async #submitNotes(survey: Survey): Promise<void> {
+    const { backend, reader, makeRequestId } = this.#options;
     const meta = reader.get(keys.meta);
     if (!backend.isLeading() || meta === undefined || !hasFeature({ meta }, 'attention-notifications')) {
       if (meta !== undefined) this.#newReceivers.update(meta.wishes ?? [], []);

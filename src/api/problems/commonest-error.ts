@@ -8,7 +8,7 @@ import type { StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { Description } from './reads.ts';
 
-type CommonError = Pick<Description, 'cause' | 'group' | 'run'>;
+type CommonError = Pick<Description, 'cause' | 'group' | 'run' | 'isMinority'>;
 
 const ROWS_MAX = 100;
 const RETRYING_MAX = 10_000;
@@ -45,7 +45,9 @@ export function commonestRetry(reader: DiskReader, uid: string): CommonError | u
     const { example = { cause: error, group, run: id }, count = 0 } = groups.get(group) ?? {};
     groups.set(group, { example, count: count + 1 });
   }
-  return largestOf([...groups.values()])?.example;
+  const largest = largestOf([...groups.values()]);
+  const sampled = [...groups.values()].reduce((sum, { count }) => sum + count, 0);
+  return largest && { ...largest.example, isMinority: largest.count <= sampled / 2 };
 }
 
 function largestOf<Group extends { readonly count: number }>(groups: readonly Group[]): Group | undefined {

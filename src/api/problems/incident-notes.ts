@@ -31,15 +31,20 @@ export function holdKeyOf({ job, kind }: JobProblem): string {
 }
 
 /** False while another incident explains the problem, or the job has fewer failures in a row than its `notify.after`. */
-export function startsIncident(reader: DiskReader, { job: { uid, paused }, kind, run }: JobProblem): boolean {
+export function startsIncident(reader: DiskReader, problem: JobProblem): boolean {
+  const told = findStatus(reader, problem.job.uid)?.told ?? INITIAL_STATE;
+  return isNewIncident(told, problem.kind) && !isEarly(reader, problem);
+}
+
+export function isEarly(reader: DiskReader, { job: { uid, paused }, kind, run }: JobProblem): boolean {
+  if (!FAILURES.includes(kind)) return false;
   const told = findStatus(reader, uid)?.told ?? INITIAL_STATE;
   const job = jobRow(reader, uid)?.job;
   // A job that has paused itself would never reach the number.
   const after =
     paused !== null && told.failures >= (job?.pauseAfter ?? Number.POSITIVE_INFINITY) ? 1 : (job?.notify?.after ?? 1);
-  const isEarly = after > 1 && told.failures < after && FAILURES.includes(kind);
   const isMiss = (): boolean => run !== undefined && findRun(reader, run)?.phase === 'missed';
-  return isNewIncident(told, kind) && (!isEarly || isMiss());
+  return after > 1 && told.failures < after && !isMiss();
 }
 
 /** Returns a note that sends nothing if the same subscribers hear of the workflow run's failure from one of its steps. */
@@ -74,12 +79,17 @@ export function endOfIncident(reader: DiskReader, meta: MetaRow, job: JobEntry, 
   const { uid } = job;
   if (kind !== 'unretried-failures' && isOfRuns(kind) && hasLostRuns(reader, job))
     return { uid, kind, text: null, incident: 'ended' };
-  const condition =
-    (job.quarantinedMs !== undefined && 'quarantined') ||
-    (job.disabled && 'disabled') ||
-    (pausesOf(job, job.paused, reader.pauses).some((one) => !hasPauseEnded(one, meta.loggedMs)) && 'paused');
+  const condition = idleReasonOf(reader, meta, job);
   const text = `${ATTENTION_TITLES[kind]}${condition ? ` (the job is ${condition})` : ''}`;
   return { uid, kind, text, incident: 'ended' };
+}
+
+export function idleReasonOf(reader: DiskReader, meta: MetaRow, job: JobEntry): string | undefined {
+  if (job.quarantinedMs !== undefined) return 'quarantined';
+  if (job.disabled) return 'disabled';
+  return pausesOf(job, job.paused, reader.pauses).some((one) => !hasPauseEnded(one, meta.loggedMs))
+    ? 'paused'
+    : undefined;
 }
 
 /** A backlog also disappears when its runs expire, or a restore ends them. The incident then continues with those runs. */

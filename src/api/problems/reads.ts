@@ -23,6 +23,8 @@ export interface Description {
   readonly summary: string;
   readonly cause: string;
   readonly group?: string | undefined;
+  /** At most half of the retrying runs have this error. */
+  readonly isMinority?: boolean;
   /** For a workflow run: its first failed step and that step's run, and the number of failed steps. */
   readonly step?: string;
   readonly run?: string | undefined;

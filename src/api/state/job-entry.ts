@@ -45,6 +45,10 @@ export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' 
   readonly isWatched: boolean;
   /** Its own `notify` field selects the event type `attention` or `problem`. */
   readonly wantsAttention?: true;
+  /** Its own `notify` field selects `incident`. */
+  readonly wantsIncidents?: true;
+  /** Its latest failed run or missed time that was recorded for incidents. */
+  readonly troubleMs?: number;
   /** Its `notify.to`. */
   readonly receivers?: readonly string[];
   /** The problems that its subscribers know of. */
@@ -136,6 +140,7 @@ export class JobEntries {
     const lists = status.children.length === 0 ? undefined : this.#reader.get(keys.workflows(uid));
     const isRoot = lists !== undefined || (status.children.length > 0 && triggersOf(job).parents.length === 0);
     const incidents = status.told?.incidents ?? {};
+    const troubleMs = Math.max(status.told?.streak?.lastMs ?? 0, status.told?.misses?.lastMs ?? 0);
     const acknowledged = acknowledgedKinds(status);
     this.#replace(uid, {
       uid,
@@ -162,6 +167,8 @@ export class JobEntries {
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
       ...queueOf(job, status),
       ...(job.notify?.on?.some((event) => event === 'attention' || event === 'problem') && { wantsAttention: true }),
+      ...(job.notify?.on?.includes('incident') && { wantsIncidents: true }),
+      ...(troubleMs > 0 && { troubleMs }),
       ...(job.notify?.to && { receivers: job.notify.to }),
       ...(isRoot && { workflowRuns: lists?.totals ?? {} }),
       ...(acknowledged.length > 0 && { acknowledged, isWatched: true }),

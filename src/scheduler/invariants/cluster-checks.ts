@@ -11,6 +11,7 @@ export const CLUSTER_CHECKS = {
   message: (inspection) => inspection.count(keys.meta, 'due notifications'),
   undelivered: checkUndelivered,
   problems: null,
+  incident: null,
   audit: checkAudit,
   versions: (inspection, { first, next }) => inspection.claim('versions', next - first),
   version: checkVersion,

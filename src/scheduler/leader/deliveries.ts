@@ -332,6 +332,12 @@ const KINDS: Readonly<Record<string, Ordered['kind']>> = {
 /** Each output is its own subject, since processors need no order. */
 function orderOf(about: MessageRow['about'], receiver: string): Omit<Ordered, 'sequence'> {
   if (about.type === 'output') return { subject: about.id, kind: 'routine', run: about.run };
+  if (about.type === 'incident') {
+    const [first] = about.report.changes;
+    const kind = first?.change === 'resolved' ? 'recovery' : 'problem';
+    // Like the cluster's problems, reports are never dropped to make room.
+    return { subject: `${receiver} incident ${first?.key}`, kind, run: '', topic: CLUSTER_TOPIC, isUrgent: true };
+  }
   const kind = KINDS[about.happening] ?? 'problem';
   if (about.type === 'cluster')
     return {

@@ -9,7 +9,7 @@ import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';
 import { type JobNotification, runDurationMs } from '../../messages/notification.ts';
 import type { DeliveryRequest } from '../../messages/notifier-actor.ts';
-import { clusterNotification } from '../../messages/render.ts';
+import { clusterNotification, incidentNotification } from '../../messages/render.ts';
 import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
 import type { MessageRow, NotifiedEvent, RunSummary } from '../state/model/notification-rows.ts';
@@ -27,6 +27,8 @@ export function notificationFromRow(
   const receivers = undelivered?.map(({ receiver }) => receiver) ?? [''];
   const only = receivers.includes('') ? null : receivers;
   if (about.type === 'cluster') return { type: 'send', message: clusterNotification(about, mayBeRepeated), only };
+  if (about.type === 'incident')
+    return { type: 'send', message: incidentNotification(about.report, mayBeRepeated), only };
   const uid = about.type === 'news' ? about.uid : partsOfRun(about.run)[0];
   const { nextMs = null, paused = null, lastSuccessMs = null } = state.get(keys.status(uid)) ?? {};
   const job: JobNotification['job'] = { ...about.job, nextMs };

@@ -112,6 +112,7 @@ export const ROW_STEPS: { readonly [Kind in KindName]: RowStep<RowOfKind<Kind>> 
   message: rewrite({ key: (at) => keys.message(timeOfKey(at), Number(at.suffix)) }),
   undelivered: timestamps,
   problems: timestamps,
+  incident: timestamps,
   audit: timestamps,
   version: timestamps,
   versions: timestamps,

@@ -47,6 +47,7 @@ import type { RequestKey, Result } from './model/intent.ts';
 import type { StatusRow } from './model/status-row.ts';
 import { noteAttention } from './notifications/attention-notes.ts';
 import { noteProblem } from './notifications/cluster-problems.ts';
+import { reportIncidents } from './notifications/incident-reports.ts';
 import { settleNotifications } from './notifications/notification-queue.ts';
 import { setSubscriptions } from './notifications/subscribers.ts';
 import { setPause } from './queue/pauses.ts';
@@ -204,6 +205,8 @@ function applyRequest(applying: ApplyContext, command: ClientCommand): Applied {
       return addAuditNotes(applying, command.notes);
     case 'note-problem':
       return noteProblem(applying, command.note);
+    case 'report-incidents':
+      return reportIncidents(applying, command);
     case 'note-attention':
       return noteAttention(applying, command.notes);
     case 'note-stream':

@@ -4,6 +4,7 @@ import { HAPPENINGS, type Happening } from '../../../src/jobs/happening.ts';
 import type { Intent, ManyRuns } from '../../../src/scheduler/state/model/intent.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import type { StateRow } from '../../../src/scheduler/state/model/state-row.ts';
+import { openingIntent } from '../../helpers/incidents.ts';
 import { userKey } from '../../helpers/user-key.ts';
 import { Machine, MINUTE_MS, NOON_MS } from '../machine.ts';
 import { DAY_MS, settle } from '../workflow-graph.ts';
@@ -50,6 +51,7 @@ function addHistory(machine: Machine): void {
   const [key = ''] = [...machine.rows()].find(([, row]) => row.type === 'message') ?? [];
   const settled = [{ key, undelivered: [{ receiver: 'ops', error: 'down' }] }];
   machine.apply({ type: 'settle-messages', nowMs: machine.nowMs, settled });
+  machine.submit(openingIntent(['error 1'], machine.nowMs));
   machine.submit({ type: 'note-problem', note: { kind: 'server-down', subject: 's2', text: 'is unreachable' } });
   machine.finish(`${start(machine, 'flaky', { terms: { key: 'kept', keyForMs: DAY_MS } })}-0-1`, 'succeeded');
 }

@@ -15,6 +15,7 @@ import { allRows, busyState } from './busy-state.ts';
 const EXEMPT: Partial<Record<KindName, string>> = {
   activityPage: 'an idle period has no page',
   admitted: 'no row refers to it, and a restore omits it',
+  incident: 'no row refers to it',
   node: 'attempts outlive a forgotten node, and a restore omits nodes',
   problems: 'no row refers to it, and a restore omits it',
   restorePart: 'it exists only during a restore, when no backup is taken',

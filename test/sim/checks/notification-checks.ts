@@ -19,7 +19,7 @@ import type { World } from '../runtime/world.ts';
 import { check } from './violation.ts';
 
 const SUBSCRIPTION: NotificationSubscription = {
-  happenings: ['started', 'succeeded', 'failed', 'missed', 'slow', 'attention', 'problem', 'resolved'],
+  happenings: ['started', 'succeeded', 'failed', 'missed', 'slow', 'attention', 'problem', 'resolved', 'incident'],
   labels: {},
   readers: 'programs',
 };

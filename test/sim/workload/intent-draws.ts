@@ -23,6 +23,7 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { historyEntry } from '../../../src/scheduler/state/model/run-history.ts';
 import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../../src/scheduler/state/model/settings.ts';
 import { findWorkflow, stepsOf } from '../../../src/scheduler/state/model/workflow-views.ts';
+import { openingIntent } from '../../helpers/incidents.ts';
 import { openRunsOf } from '../checks/active-runs.ts';
 import { chance, pick } from '../draw.ts';
 import { drawAgentChange } from './agent-draws.ts';
@@ -311,6 +312,11 @@ const INTENTS: IntentDraws = {
       };
       return uid === undefined ? undefined : { type: 'note-attention', notes: [{ uid, ...note }] };
     },
+  },
+  'report-incidents': {
+    weight: 1,
+    level: 16,
+    draw: ({ random, nowMs }) => openingIntent([pick(random, ['error 1', 'error 2', 'server-down s2'])], nowMs),
   },
   'note-problem': {
     weight: 1,

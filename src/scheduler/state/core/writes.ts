@@ -200,6 +200,7 @@ const WRITES = {
   note: { ...CLUSTER, ...NO_RUNS, audit: byType },
   'note-attention': { ...CLUSTER, ...NO_RUNS, audit: byType },
   'note-deliveries': { ...CLUSTER, ...NO_RUNS, audit: byType },
+  'report-incidents': { ...CLUSTER, ...NO_RUNS, audit: byType },
   'note-problem': { ...CLUSTER, ...NO_RUNS, audit: byType },
   'note-results': { ...CLUSTER, ...NO_RUNS, audit: byType },
 

@@ -16,6 +16,7 @@ import { idsIn, SECTION } from '../model/run-index.ts';
 import { attemptOf, findRun } from '../model/run-lookup.ts';
 import type { RunRow } from '../model/run-row.ts';
 import type { StatusRow } from '../model/status-row.ts';
+import { forgetCause } from '../notifications/incident-facts.ts';
 import { reportAgain } from '../notifications/subscribers.ts';
 import { errorGroupOf, groupOfAttempt, groupsOf } from './error-groups.ts';
 
@@ -121,6 +122,7 @@ function reopen(state: State, uid: string, kind: AttentionKind): void {
 function notifyAgain(state: State, uid: string, kind: AttentionKind): void {
   // For the other kinds, `failed` reports the new error.
   if (kind === 'failing-attempts') reportAgain(state, uid, kind);
+  else forgetCause(state, uid);
   const { told } = statusRow(state, uid);
   if (told?.attention?.includes(kind))
     patchStatus(state, uid, { told: { ...told, attention: told.attention.filter((one) => one !== kind) } });

@@ -19,6 +19,7 @@ import type { MarkKind } from '../../../jobs/workflows/workflow.ts';
 import type { AgentChange } from './agent-rows.ts';
 import type { AuditNote } from './audit-rows.ts';
 import type { Acted, ActOnRuns } from './bulk-action.ts';
+import type { ReportIncidents } from './incident-rows.ts';
 import type { RestoreRuns } from './job-restore.ts';
 import type { RestoreProgress, RestoreStep } from './meta-fields.ts';
 import type { AttentionNote, ProblemNote } from './notification-rows.ts';
@@ -115,6 +116,7 @@ export type DirectIntent =
   /** From feature level 12. */
   | { readonly type: 'note-attention'; readonly notes: readonly AttentionNote[] }
   | { readonly type: 'note-problem'; readonly note: ProblemNote | null }
+  | ReportIncidents
   /** From feature level 12. */
   | ({ readonly type: 'promote-runs' } & PromoteRuns)
   | ({ readonly type: 'act-on-runs' } & ActOnRuns)

@@ -5,7 +5,9 @@ import type { Happening } from '../../../jobs/happening.ts';
 import type { Tags } from '../../../jobs/placement/placement.ts';
 import type { NodeShortage } from '../../../jobs/run.ts';
 import type { ClusterNews, ClusterProblem, ProblemName } from '../../../messages/cluster-events.ts';
+import type { IncidentReport } from '../../../messages/incidents/report.ts';
 import type { JobNotification, NotificationRun, OutputDue, Undelivered } from '../../../messages/notification.ts';
+import type { FailureStreak, RecentMisses } from './incident-rows.ts';
 
 type NotifiedJob = Omit<JobNotification['job'], 'nextMs'>;
 
@@ -55,7 +57,11 @@ export interface Output extends Omit<OutputDue, 'mayBeRepeated' | 'job'> {
 /** `message/<ms>/<n>`: due at that time. `undelivered/<n>`: recently abandoned. */
 export interface MessageRow {
   readonly type: 'message';
-  readonly about: NotifiedEvent | Output | (ClusterNews & { readonly type: 'cluster' });
+  readonly about:
+    | NotifiedEvent
+    | Output
+    | (ClusterNews & { readonly type: 'cluster' })
+    | { readonly type: 'incident'; readonly report: IncidentReport };
   /** Term of the entry that wrote the row. If the term has changed, an earlier leader may have sent it. */
   readonly term: number;
   readonly sinceMs: number;
@@ -117,6 +123,9 @@ export interface NotificationState {
   readonly incidents?: Incidents;
   /** `resolved` has reported the end that the next `recovered` would report. */
   readonly isResolved?: boolean;
+  /** For the subscribers of `incident`, as is the next field. From feature level 16. */
+  readonly streak?: FailureStreak;
+  readonly misses?: RecentMisses;
 }
 
 /** The problems that the subscribers of `problem` know of. `incidents.ts` explains the states. */

@@ -160,6 +160,11 @@ export const ROW_KINDS = {
     backup: 'skipped',
   }),
   problems: ofCluster('problems', 'kept', 'problems', { backup: 'skipped' }),
+  incident: ofCluster(
+    'incident',
+    'kept',
+    (recipient: string, key: string) => `incident/${escaped(recipient)}/${escaped(key)}`,
+  ),
   receiver: ofCluster('record', 'kept', (name: string) => `receiver/${escaped(name)}`),
   dismissal: ofCluster('record', 'kept', (name: string) => `dismissal/${escaped(name)}`),
   audit: ofCluster('audit', 'expires', (list: AuditList, number: number) => `audit/${list}/${padded(number, 12)}`),

@@ -5,6 +5,7 @@ import type { AgentRows } from './agent-rows.ts';
 import type { AuditRow, VersionRow, VersionsRow } from './audit-rows.ts';
 import type { BackfillRows } from './backfill-rows.ts';
 import type { ErrorsRow, FailureRow } from './failure-rows.ts';
+import type { IncidentRow } from './incident-rows.ts';
 import type { RequestRow } from './intent.ts';
 import type { CheckRow, MessageRow, ProblemsRow } from './notification-rows.ts';
 import type { PayloadPartRow, PayloadsRow } from './payload-rows.ts';
@@ -79,6 +80,7 @@ export type StateRow =
   | MessageRow
   | CheckRow
   | ProblemsRow
+  | IncidentRow
   | RecordRow
   | AgentRows
   | AuditRow

@@ -25,7 +25,7 @@ export const RETRY_WINDOW_MS = 24 * BACKOFF_MS_MAX;
 export const UNDELIVERED_KEPT_MS = 7 * RETRY_WINDOW_MS;
 const UNDELIVERED_MAX = 1_000;
 /** Queue length at which each kind is dropped. Retries cannot crowd out job events, nor these the cluster's problems. */
-export const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000, cluster: 21_000 };
+export const DUE_MAX = { retry: 10_000, output: 15_000, news: 20_000, incident: 21_000, cluster: 21_000 };
 /** Maximum old undelivered rows dropped per new one. */
 const DROPPED_MAX = 3;
 
@@ -40,7 +40,7 @@ export function queueNotification(applying: ApplyContext, about: MessageRow['abo
 }
 
 /** Records delivery results. A notification that another leader has already settled has no row and is ignored. */
-export function settleNotifications(applying: ApplyContext, { settled }: Settle): void {
+export function settleNotifications(applying: ApplyContext, { settled }: Pick<Settle, 'settled'>): void {
   const { state, events } = applying;
   for (const result of settled) {
     const { key } = result;

@@ -15,6 +15,7 @@ import type { ExecutionRow, JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
 import { addCheck, takeChecks } from './checks.ts';
+import { recordFailure, recordMisses, recordSuccess } from './incident-facts.ts';
 import { queueNotification } from './notification-queue.ts';
 import { endOfRun, summarizeRun } from './run-summary.ts';
 import { isDeadlineWatched } from './sla-deadlines.ts';
@@ -51,6 +52,7 @@ export function notifyMiss(
   const { state } = applying;
   if (!mayHaveSubscribers(state, row.job)) return;
   patchNotificationState(state, row.uid, { isTroubled: true });
+  recordMisses(applying, row, count, reason);
   notifySubscribers(applying, row, {
     happening: 'missed',
     nominalMs: lastMs,
@@ -78,6 +80,7 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): v
   if (run.phase === 'missed') {
     if (missedTimeOf(run) === null) return noteExpiry(applying, uid, run);
     patchNotificationState(state, uid, { isTroubled: true });
+    recordMisses(applying, row, 1, run.reason);
     return notifySubscribers(applying, row, { happening: 'missed', ...about, ...shortageFields(row, run) });
   }
   if (!affectsStatus(run)) return;
@@ -86,10 +89,12 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): v
     const failures = before + 1;
     const isEarly = failures < (job.notify?.after ?? 1);
     patchNotificationState(state, uid, { failures, isTroubled: isTroubled || !isEarly });
+    if (!isEarly) recordFailure(applying, row, run, failures);
     return notifySubscribers(applying, row, { happening: 'failed', ...about, failures }, isEarly);
   }
   if (precedesProblem(state, uid, run))
     return notifySubscribers(applying, row, { happening: 'succeeded', isOutdated: true, ...about });
+  recordSuccess(state, uid);
   if (before > 0 || isTroubled) patchNotificationState(state, uid, { failures: 0, isTroubled: false });
   // People are notified of a recovery only if they were notified of the problem.
   if (before > 0 || isTroubled)

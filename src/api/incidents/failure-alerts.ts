@@ -1,0 +1,66 @@
+/** Decides what a job's failed runs mean: an outage, stray failures, or a failure that is already over. */
+import { pluralize } from '../../base/text/pluralize.ts';
+import { MINUTE_MS } from '../../base/time-units.ts';
+import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
+import { type Alert, STRAY_FAILURES } from '../../messages/incidents/alerts.ts';
+import { PERSISTENT, SELDOM_MS, straysOf, unlessOver } from '../../scheduler/state/failures/failure-streak.ts';
+import type { FailureStreak, StrayFailures } from '../../scheduler/state/model/incident-rows.ts';
+import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
+
+/** Without a key, the cause is the job's own. */
+export type JobAlert = Omit<Alert, 'job' | 'zone' | 'key'> & { readonly key: string | undefined };
+
+export interface FailureFacts {
+  readonly nowMs: number;
+  readonly streak: FailureStreak;
+  /** The latest run has failed, and has not been repaired or discarded. */
+  readonly isUnresolved: boolean;
+  readonly isAcknowledged: boolean;
+  /** In a queue, the latest run says no more than any other. */
+  readonly isQueue: boolean;
+  readonly lostNode: string | undefined;
+  readonly workflow: string | undefined;
+}
+
+export function failureAlerts(facts: FailureFacts): readonly JobAlert[] {
+  const { nowMs, streak, isUnresolved, isAcknowledged, lostNode, workflow } = facts;
+  const { sinceMs, lastMs, count, excess } = streak;
+  const isStray = streak.gapMs !== null && !isPersistent(facts);
+  const strays = isStray ? straysOf(streak, nowMs) : unlessOver(streak.strays, nowMs);
+  const others = strays !== null && strays.lastMs - strays.sinceMs >= MINUTE_MS ? [strayAlert(strays, facts)] : [];
+  const isEscalated = streak.gapMs !== null && !isStray;
+  const { error: cause, group, run } = streak.cause ?? streak.latest;
+  const hasVariedErrors = isEscalated && count > 1 && !streak.isConfirmed;
+  const alert: Omit<JobAlert, 'state'> = {
+    key: sharedCauseOf({ kind: 'failed-run', cause, group: hasVariedErrors ? undefined : group, lostNode }),
+    ...{ kind: 'failed-run', sinceMs, count, cause, run, summary: `${pluralize(count, 'run')} failed` },
+    ...(workflow !== undefined && { workflow }),
+    ...(isEscalated && { isEscalated }),
+  };
+  const ageMs = nowMs - lastMs;
+  const isFailing = isStray
+    ? isUnresolved && ageMs >= PERSISTENT.afterMs
+    : isUnresolved || (excess >= PERSISTENT.excess && ageMs < MINUTE_MS);
+  if (isFailing)
+    return [...others, { ...alert, state: isAcknowledged ? 'acknowledged' : isStray ? 'stray' : 'active' }];
+  const isNews = !isStray && !streak.isSilenced && !isAcknowledged && ageMs < QUIET_MS;
+  return isNews ? [...others, { ...alert, state: 'past', lastMs }] : others;
+}
+
+/** Time alone can make a streak persistent, if no further run ends. */
+function isPersistent({ streak, nowMs, isUnresolved, isQueue }: FailureFacts): boolean {
+  if (streak.isPersistent || !isUnresolved) return streak.isPersistent;
+  if (streak.excess >= PERSISTENT.excess) return nowMs - streak.sinceMs >= PERSISTENT.afterMs;
+  return !isQueue && nowMs - streak.lastMs >= SELDOM_MS;
+}
+
+function strayAlert({ sinceMs, count, errors }: StrayFailures, { isAcknowledged }: FailureFacts): JobAlert {
+  return {
+    ...{ key: STRAY_FAILURES, sinceMs, count },
+    kind: STRAY_FAILURES,
+    state: isAcknowledged ? 'acknowledged' : 'active',
+    summary: 'runs fail now and then',
+    cause: errors.map(({ error }) => error).join('; '),
+    ...(errors[0] && { run: errors[0].run }),
+  };
+}

@@ -1,0 +1,130 @@
+/**
+ * The leader's round for the subscribers of `incident` (`docs/reference/incidents.md`).
+ *
+ *   survey ─► alerts by recipient ─► plan, from the stored incidents ─► report-incidents ─► notification queue
+ */
+import { pause } from '../../base/system-clock.ts';
+import { planReports } from '../../messages/incidents/plan-reports.ts';
+import type { Incident } from '../../messages/incidents/report.ts';
+import { clusterRecipients, type Rules, storedSubscriptions } from '../../messages/routing.ts';
+import { EMAIL_DEFAULTS } from '../../messages/subscriptions.ts';
+import { isRestoring } from '../../scheduler/state/cluster/restore.ts';
+import { hasFeature } from '../../scheduler/state/model/feature-level.ts';
+import type { IncidentRow } from '../../scheduler/state/model/incident-rows.ts';
+import { keys } from '../../scheduler/state/model/row-keys.ts';
+import type { MetaRow } from '../../scheduler/state/model/rows.ts';
+import type { AttentionReader, Survey } from '../problems/attention-reader.ts';
+import { idleReasonOf } from '../problems/incident-notes.ts';
+import { type ApiContext, clusterNow } from '../request.ts';
+import type { DiskReader } from '../state/disk-reader.ts';
+import type { JobEntry } from '../state/job-entry.ts';
+import { AlertRouter } from './alert-router.ts';
+import { type QueuedReport, reportIntents } from './report-intents.ts';
+
+export interface ReporterOptions extends Pick<ApiContext, 'clock' | 'makeRequestId'> {
+  readonly backend: Pick<ApiContext['backend'], 'isLeading' | 'submit' | 'cluster'> & {
+    readonly attention: AttentionReader;
+  };
+  readonly reader: DiskReader;
+  /** Resolves once the stored receivers are up to date. */
+  readonly rules: () => Promise<Rules>;
+}
+
+export class IncidentReporter {
+  readonly #options: ReporterOptions;
+  #router = new AlertRouter();
+
+  constructor(options: ReporterOptions) {
+    this.#options = options;
+  }
+
+  /** Returns whether there are any subscribers. */
+  async round(survey: Survey): Promise<boolean> {
+    const { backend, reader } = this.#options;
+    const meta = reader.get(keys.meta);
+    if (meta === undefined || !hasFeature({ meta }, 'incident-reports')) return false;
+    const rules = await this.#options.rules();
+    const isWanted =
+      storedSubscriptions(rules).some(({ happenings }) => happenings.includes('incident')) ||
+      survey.jobs.some(({ wantsIncidents }) => wantsIncidents);
+    if (backend.isLeading() && !isRestoring({ meta }))
+      await this.#report(isWanted ? survey : { ...survey, problems: [] }, rules, meta);
+    else this.#router = new AlertRouter();
+    return isWanted;
+  }
+
+  async #report(survey: Survey, rules: Rules, meta: MetaRow): Promise<void> {
+    const { backend, reader, clock, makeRequestId } = this.#options;
+    const alerts = await this.#router.route(survey, rules, {
+      ...{ reader, nowMs: clusterNow(this.#options), monotonicMs: clock.monotonic() },
+      // A workflow's steps may belong to other teams than its subscribers, so none is named.
+      describe: async (problem) => (await backend.attention.describe([problem], { fits: () => false }))[0],
+    });
+    const stored = await readIncidents(reader);
+    const caveatOf = this.#caveats(survey, rules, meta);
+    let queued: ReadonlyMap<string, readonly QueuedReport[]> | undefined;
+    for (const name of new Set([...alerts.keys(), ...stored.keys()])) {
+      await pause();
+      const { readers } = rules.receivers.get(name) ?? EMAIL_DEFAULTS;
+      const [known = new Map<string, IncidentRow>(), nowMs] = [stored.get(name), clock.now()];
+      const isRemoved = !rules.receivers.has(name) && !name.includes('@') && !alerts.has(name);
+      const plan = isRemoved
+        ? { tracked: new Map(), due: [], open: 0 }
+        : planReports({
+            nowMs,
+            readers,
+            known,
+            alerts: alerts.get(name) ?? [],
+            caveatOf: (one) => caveatOf(name, one),
+          });
+      if (plan.due.length > 0) queued ??= await readQueuedReports(reader);
+      for (const intent of reportIntents({ name, readers, known, queued: queued?.get(name) ?? [] }, plan, nowMs)) {
+        const submitted = await backend.submit({ requestId: makeRequestId(), bodyHash: '', intent });
+        if (submitted.type !== 'noted') break;
+      }
+    }
+  }
+
+  /** Returns a function that says why a problem has disappeared without a repair. */
+  #caveats(
+    { jobs }: Survey,
+    rules: Rules,
+    meta: MetaRow,
+  ): (recipient: string, incident: Incident) => string | undefined {
+    const { reader } = this.#options;
+    const unsubscribed = 'no longer reported to this receiver';
+    let byName: ReadonlyMap<string, JobEntry> | undefined;
+    const conditionOf = (recipient: string, name: string, { kind }: Incident): string | undefined => {
+      byName ??= new Map(jobs.map((entry) => [entry.name, entry]));
+      const entry = byName.get(name);
+      if (entry === undefined) return 'deleted';
+      if (!this.#router.read(entry, rules, reader).recipients.includes(recipient)) return unsubscribed;
+      const isUnproven = kind === 'failed-run' && entry.hasUnresolvedFailure;
+      return idleReasonOf(reader, meta, entry) ?? (isUnproven ? 'still without a successful run' : undefined);
+    };
+    return (recipient, incident) => {
+      if (incident.jobs === 0)
+        return clusterRecipients(rules, 'incident').includes(recipient) ? undefined : `it is ${unsubscribed}`;
+      const [condition] = incident.names.flatMap((name) => conditionOf(recipient, name, incident) ?? []);
+      return condition && `${incident.jobs === 1 ? 'the job is' : 'some of the jobs are'} ${condition}`;
+    };
+  }
+}
+
+async function readIncidents(reader: DiskReader): Promise<ReadonlyMap<string, ReadonlyMap<string, IncidentRow>>> {
+  const stored = new Map<string, Map<string, IncidentRow>>();
+  await reader.each('incident', (row) => {
+    stored.set(row.recipient, (stored.get(row.recipient) ?? new Map()).set(row.tracked.incident.key, row));
+  });
+  return stored;
+}
+
+async function readQueuedReports(reader: DiskReader): Promise<ReadonlyMap<string, readonly QueuedReport[]>> {
+  const queued = new Map<string, readonly QueuedReport[]>();
+  await reader.each('message', ({ about, undelivered, tries }, key) => {
+    const { receiver = '' } = undelivered?.[0] ?? {};
+    if (about.type === 'incident')
+      queued.set(receiver, [...(queued.get(receiver) ?? []), { key, report: about.report, hasFailed: tries > 0 }]);
+  });
+  return queued;
+}

@@ -1,0 +1,83 @@
+/** Groups the problems that one recipient may see by their cause. */
+import { type Incident, NAMES_MAX } from './report.ts';
+
+/** One problem of a job or of the cluster. */
+export interface Alert extends Omit<Incident, 'jobs' | 'names'> {
+  /** Absent for a problem of the cluster. */
+  readonly job?: string;
+  /**
+   * - `active` opens an incident, and keeps it open.
+   * - `pending` and `acknowledged` only keep it open. A pending problem is too young, or another problem explains it.
+   * - `stray` is a failure that may well be a stray one. It is pending, unless several jobs have it at once.
+   * - `past` is over. It opens an incident that the recipient has not heard of, but does not keep it open.
+   */
+  readonly state: 'active' | 'pending' | 'acknowledged' | 'stray' | 'past';
+  /** For a past problem: when it last occurred. */
+  readonly lastMs?: number;
+}
+
+export const STRAY_FAILURES = 'stray-failures';
+
+const SEVERAL_JOBS = 3;
+/** Keeps log entries small if names are long. */
+const NAME_CHARACTERS_MAX = 1_500;
+const TEXT_MAX = 600;
+
+export function groupAlerts(alerts: readonly Alert[]): ReadonlyMap<string, readonly Alert[]> {
+  const groups = new Map<string, Alert[]>();
+  for (const alert of withoutExplained(withSharedStrays(alerts))) {
+    const group = groups.get(alert.key);
+    if (group === undefined) groups.set(alert.key, [alert]);
+    else group.push(alert);
+  }
+  return groups;
+}
+
+/** The cluster's problem describes the incident, or else the oldest problem that goes on. Undefined without alerts. */
+export function incidentOf(alerts: readonly Alert[]): Incident | undefined {
+  const rankOf = ({ job, state }: Alert): number => (job === undefined ? 0 : state === 'past' ? 2 : 1);
+  const sorted = alerts.toSorted((left, right) => rankOf(left) - rankOf(right) || left.sinceMs - right.sinceMs);
+  if (sorted[0] === undefined) return undefined;
+  const { job: _job, state: _state, lastMs: _lastMs, ...first } = sorted[0];
+  const names = new Set(sorted.flatMap(({ job }) => job ?? []));
+  return {
+    ...first,
+    summary: first.summary.slice(0, TEXT_MAX),
+    cause: first.cause.slice(0, TEXT_MAX),
+    sinceMs: sorted.reduce((ms, { sinceMs }) => Math.min(ms, sinceMs), first.sinceMs),
+    jobs: names.size,
+    names: firstNames(names),
+    count: sorted.reduce((sum, { kind, count }) => sum + (kind === first.kind ? count : 0), 0),
+    ...(sorted.some(({ isEscalated }) => isEscalated) && { isEscalated: true }),
+  };
+}
+
+export function firstNames(names: Iterable<string>): readonly string[] {
+  const first: string[] = [];
+  let characters = 0;
+  for (const name of names) {
+    characters += name.length;
+    if (characters > NAME_CHARACTERS_MAX || first.push(name) === NAMES_MAX) break;
+  }
+  return first;
+}
+
+function withSharedStrays(alerts: readonly Alert[]): readonly Alert[] {
+  const counts = new Map<string, number>();
+  for (const { key, state } of alerts)
+    if (state === 'stray' || state === 'active') counts.set(key, (counts.get(key) ?? 0) + 1);
+  return alerts.map((alert) =>
+    alert.state === 'stray' && (counts.get(alert.key) ?? 0) >= SEVERAL_JOBS ? { ...alert, state: 'active' } : alert,
+  );
+}
+
+/** A failed step explains its workflow run, but only to a recipient that sees the step. A failing job's stray failures can wait. */
+function withoutExplained(alerts: readonly Alert[]): readonly Alert[] {
+  const failing = alerts.filter(({ kind, state }) => kind === 'failed-run' && state !== 'past');
+  const workflows = new Set(failing.map(({ workflow }) => workflow));
+  const jobs = new Set(failing.filter(({ state }) => state === 'active').map(({ job }) => job));
+  const isExplained = ({ kind, job, workflow, state }: Alert): boolean =>
+    state === 'active' &&
+    ((kind === 'failed-workflow' && workflows.has(workflow)) || (kind === STRAY_FAILURES && jobs.has(job)));
+  return alerts.map((alert) => (isExplained(alert) ? { ...alert, state: 'pending' } : alert));
+}

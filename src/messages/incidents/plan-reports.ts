@@ -1,0 +1,148 @@
+/** Compares one recipient's alerts with what it was last told, and decides what it is sent now. */
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../base/time-units.ts';
+import type { Audience } from '../subscriptions.ts';
+import { type Alert, groupAlerts, STRAY_FAILURES } from './alerts.ts';
+import { CHANGES_MAX, type Incident, type IncidentChange, type IncidentReport } from './report.ts';
+import { currentIncident, elapsedMs, type TrackedIncident, trackIncident } from './track-incident.ts';
+
+export interface Situation {
+  readonly nowMs: number;
+  readonly readers: Audience;
+  readonly alerts: readonly Alert[];
+  /** By key. */
+  readonly known: ReadonlyMap<string, { readonly tracked: TrackedIncident }>;
+  /** Returns why an incident has ended without a repair, such as a pause. */
+  readonly caveatOf: (incident: Incident) => string | undefined;
+}
+
+export interface Plan {
+  /** All incidents to remember, before anything is sent. */
+  readonly tracked: ReadonlyMap<string, TrackedIncident>;
+  /** Most urgent first, each with what to remember once it is queued. */
+  readonly due: readonly { readonly change: IncidentChange; readonly told: TrackedIncident }[];
+  readonly open: number;
+}
+
+/** The victims of one fault rarely all fail within the same round. */
+const GATHER_MS = 4_000;
+/** Between two messages to people. */
+const GAP_MS = 20_000;
+const UPDATE_MS = { first: MINUTE_MS, factor: 5, max: HOUR_MS };
+/** Long enough to share a message with the end of the incident that the first failure opened. */
+const STRAYS_WAIT_MS = 10 * MINUTE_MS;
+const URGENCY: readonly IncidentChange['change'][] = ['opened', 'updated', 'resolved', 'repeated'];
+
+export function planReports(situation: Situation): Plan {
+  const { nowMs, readers, known } = situation;
+  const groups = groupAlerts(situation.alerts);
+  const tracked = new Map<string, TrackedIncident>();
+  for (const key of new Set([...known.keys(), ...groups.keys()])) {
+    const next = trackIncident(known.get(key)?.tracked, groups.get(key) ?? [], nowMs);
+    if (next !== undefined) tracked.set(key, next);
+  }
+  const all = [...tracked.values()];
+  const open = all.filter(({ isResolved }) => !isResolved);
+  const due = dueIncidents(all, readers, nowMs);
+  const troubles = troublesOf(due.length === 0 ? [] : open, groups);
+  const planned = due.map((one) => {
+    const { unsent, goneMs } = one;
+    const change = unsent === 'escalated' ? 'updated' : (unsent ?? 'repeated');
+    const incident = refreshed(one, currentIncident(groups.get(one.incident.key) ?? []));
+    const caveat = change === 'resolved' && (situation.caveatOf(incident) ?? otherTrouble(incident, troubles));
+    return {
+      change: {
+        ...incident,
+        change,
+        ...(change === 'resolved' && { endedMs: goneMs ?? nowMs }),
+        ...(caveat && { caveat }),
+      },
+      told: { ...one, incident, unsent: null, toldMs: nowMs, updates: one.updates + Number(unsent === 'updated') },
+    };
+  });
+  return { tracked, due: planned.sort((left, right) => byUrgency(left.change, right.change)), open: open.length };
+}
+
+/** `undelivered` is an earlier report that this one replaces. */
+export function reportOf(
+  changes: readonly IncidentChange[],
+  { atMs, open }: Pick<IncidentReport, 'atMs' | 'open'>,
+  undelivered?: IncidentReport,
+): IncidentReport {
+  const latest = new Map(undelivered?.changes.map((one) => [one.key, one]));
+  for (const one of changes) {
+    const isNew = latest.get(one.key)?.change === 'opened' && one.change !== 'resolved';
+    latest.set(one.key, isNew ? { ...one, change: 'opened' } : one);
+  }
+  const all = [...latest.values()].sort(byUrgency);
+  const omitted = { open: 0, resolved: 0, ...undelivered?.omitted };
+  for (const { change } of all.slice(CHANGES_MAX)) omitted[change === 'resolved' ? 'resolved' : 'open'] += 1;
+  omitted.open = Math.min(open, omitted.open);
+  return { id: `incident-${atMs}`, atMs, changes: all.slice(0, CHANGES_MAX), omitted, open };
+}
+
+/** Once one change is due for people, all others go with it. So do the reminders, which thus become one daily message. */
+function dueIncidents(all: readonly TrackedIncident[], readers: Audience, nowMs: number): readonly TrackedIncident[] {
+  const audible = all.filter(({ isAcknowledged, isResolved, unsent }) =>
+    isResolved ? unsent !== null : !isAcknowledged,
+  );
+  const reported = new Set(
+    all.flatMap(({ incident, isResolved, toldMs }) => (isResolved || toldMs === null ? [] : incident.names)),
+  );
+  const due = audible.filter((one) => isDue(one, reported, nowMs));
+  if (readers === 'programs' || due.length === 0) return due;
+  if (all.some(({ toldMs }) => toldMs !== null && elapsedMs(toldMs, nowMs) < GAP_MS)) return [];
+  const isDaily = due.some(({ unsent }) => unsent === null);
+  return audible.filter(({ unsent }) => unsent !== null || isDaily);
+}
+
+function isDue(tracked: TrackedIncident, reported: ReadonlySet<string>, nowMs: number): boolean {
+  const { incident, unsent, toldMs, changedMs, goneMs, updates } = tracked;
+  const [silentMs, isStray] = [elapsedMs(toldMs ?? nowMs, nowMs), incident.kind === STRAY_FAILURES];
+  if (unsent === null) return silentMs >= DAY_MS && goneMs === null;
+  if (unsent === 'updated')
+    return silentMs >= Math.min(isStray ? DAY_MS : UPDATE_MS.max, UPDATE_MS.first * UPDATE_MS.factor ** updates);
+  const canWait = isStray && unsent === 'opened' && incident.names.every((name) => reported.has(name));
+  return elapsedMs(changedMs, nowMs) >= (canWait ? STRAYS_WAIT_MS : GATHER_MS);
+}
+
+/** A reminder lists today's victims. Other changes also list those that have recovered since. */
+function refreshed({ incident, unsent }: TrackedIncident, current: Incident | undefined): Incident {
+  if (current === undefined || unsent === 'resolved' || (unsent !== null && current.jobs < incident.jobs))
+    return incident;
+  const { isEscalated, sinceMs } = incident;
+  return { ...current, sinceMs: Math.min(sinceMs, current.sinceMs), ...(isEscalated && { isEscalated }) };
+}
+
+/** By job: whether its only other trouble is stray failures. A problem that is not reported yet counts too. */
+function troublesOf(
+  open: readonly TrackedIncident[],
+  groups: ReadonlyMap<string, readonly Alert[]>,
+): ReadonlyMap<string, boolean> {
+  const troubles = new Map<string, boolean>();
+  const add = (job: string, isStray: boolean): unknown => troubles.set(job, isStray && (troubles.get(job) ?? true));
+  for (const { incident } of open)
+    if (incident.kind === STRAY_FAILURES) for (const job of incident.names) add(job, true);
+  for (const alerts of groups.values())
+    for (const { job, kind, state } of alerts)
+      if (job !== undefined && state !== 'past') add(job, kind === STRAY_FAILURES || state === 'stray');
+  return troubles;
+}
+
+function otherTrouble({ names, jobs }: Incident, troubles: ReadonlyMap<string, boolean>): string | undefined {
+  const troubled = names.filter((name) => troubles.has(name));
+  if (troubled.length === 0) return undefined;
+  if (troubled.every((name) => troubles.get(name)))
+    return `${jobs === 1 ? 'the job still fails' : 'some of the jobs still fail'} now and then`;
+  return `${jobs === 1 ? 'the job has' : 'some of the jobs have'} another problem`;
+}
+
+/** Among equals, the cluster's problems come first, then the largest incidents, then the newest. Stray failures come last. */
+function byUrgency(left: IncidentChange, right: IncidentChange): number {
+  return (
+    URGENCY.indexOf(left.change) - URGENCY.indexOf(right.change) ||
+    Number(left.kind === STRAY_FAILURES) - Number(right.kind === STRAY_FAILURES) ||
+    Number(left.jobs > 0) - Number(right.jobs > 0) ||
+    right.jobs - left.jobs ||
+    right.sinceMs - left.sinceMs
+  );
+}

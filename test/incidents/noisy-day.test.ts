@@ -1,0 +1,73 @@
+/** Whole days of one job's runs, through the rules alone, on a virtual clock. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { failureAlerts } from '../../src/api/incidents/failure-alerts.ts';
+import { type Random, seededRandom } from '../../src/base/random.ts';
+import { DAY_MS, MINUTE_MS } from '../../src/base/time-units.ts';
+import { planReports } from '../../src/messages/incidents/plan-reports.ts';
+import type { TrackedIncident } from '../../src/messages/incidents/track-incident.ts';
+import { streakAfterFailure, streakAfterSuccess } from '../../src/scheduler/state/failures/failure-streak.ts';
+import type { FailureStreak } from '../../src/scheduler/state/model/incident-rows.ts';
+import { pick, SEED } from '../helpers/seed.ts';
+import { chance } from '../sim/draw.ts';
+
+type ErrorOf = (random: Random, run: number) => string | false;
+
+const ROUND_MS = 10_000;
+const ERRORS = ['invalid address', 'mailbox full', 'unknown template', 'no subject', 'bad encoding', 'too large'];
+const STRAY: ErrorOf = (random) => chance(random, 0.01) && pick(random, ERRORS);
+
+const NOISES: readonly (readonly [string, number, ErrorOf])[] = [
+  ["1 % of a busy queue's runs fail with varied errors", 1_000, STRAY],
+  ["1 % of a minutely job's runs fail with varied errors", MINUTE_MS, STRAY],
+  ['every other run fails', MINUTE_MS, (_random, run) => run % 2 === 0 && 'flap'],
+  ['half of the runs fail at random', MINUTE_MS, (random) => chance(random, 0.5) && 'flap'],
+  ['a job fails for ten minutes out of twenty', MINUTE_MS, (_random, run) => run % 20 < 10 && 'flap'],
+  ['every run fails with an error of its own', MINUTE_MS, (_random, run) => `error ${run}`],
+];
+
+for (const [title, intervalMs, errorOf] of NOISES)
+  test(`people get one to three messages a day if ${title}`, () => {
+    for (let seed = 0; seed < 3; seed += 1) {
+      const messages = messagesOfTwoDays(seededRandom(100 * SEED + seed), intervalMs, errorOf);
+
+      for (const day of messages) assert.ok(day.length >= 1 && day.length <= 3, `seed ${seed}: ${day.join('\n')}`);
+    }
+  });
+
+function messagesOfTwoDays(random: Random, intervalMs: number, errorOf: ErrorOf) {
+  const messages: string[][] = [[], []];
+  let known = new Map<string, { tracked: TrackedIncident }>();
+  let streak: FailureStreak | undefined;
+  for (let [nowMs, ended, inRow] = [0, 0, 0]; nowMs < 2 * DAY_MS; nowMs += ROUND_MS) {
+    for (; ended * intervalMs <= nowMs; ended += 1) {
+      const error = errorOf(random, ended);
+      inRow = error ? inRow + 1 : 0;
+      streak = error
+        ? streakAfterFailure(streak, {
+            error,
+            group: error,
+            run: '',
+            atMs: ended * intervalMs,
+            ended,
+            inRow,
+            isSilenced: false,
+          })
+        : streak && streakAfterSuccess(streak);
+    }
+    if (streak === undefined) continue;
+    const facts = { nowMs, streak, isUnresolved: inRow > 0, isAcknowledged: false, isQueue: intervalMs < MINUTE_MS };
+    const alerts = failureAlerts({ ...facts, lostNode: undefined, workflow: undefined }).map((alert) => ({
+      ...alert,
+      key: alert.key ?? 'own',
+      job: 'work',
+      zone: 'UTC',
+    }));
+    const plan = planReports({ nowMs, readers: 'people', alerts, known, caveatOf: () => undefined });
+    known = new Map([...plan.tracked].map(([key, tracked]) => [key, { tracked }]));
+    for (const { change, told } of plan.due) known.set(change.key, { tracked: told });
+    const text = plan.due.map(({ change }) => `${change.change} ${change.key}`).join(', ');
+    if (text !== '') messages[Math.floor(nowMs / DAY_MS)]?.push(`${new Date(nowMs).toISOString()} ${text}`);
+  }
+  return messages;
+}
