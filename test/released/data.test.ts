@@ -44,6 +44,7 @@ const HOUR_MS = 3_600_000;
 const READY_MS_MAX = 60_000;
 /** A recording omits the kinds of data that its cluster did not have. */
 const EMPTY_CONTENT = {
+  calendars: [],
   secrets: [],
   tokens: [],
   token_texts: {},
