@@ -183,6 +183,7 @@ export const WRITTEN_PAGES = {
   'capacity.md': ['Capacity and scaling', 'sizing, the throughput of one cluster, partitioning between clusters'],
   'api.md': ['API conventions', 'headers, stale reads, phases, partial writes, WebSockets'],
   'web-ui.md': ['Web UI', 'markers, keys and actions'],
+  'receivers.md': ['Receivers', 'defaults, the incident event, heartbeats, the rules file, delivery order'],
   'monitoring.md': ['Monitoring', 'problems, health warnings, links, queue figures'],
   'doctor.md': ['Doctor', 'fault tolerance and go-live checks'],
   'nodes.md': ['Nodes and installations', 'the package, Helm, Compose, restores, quarantine, proxies'],

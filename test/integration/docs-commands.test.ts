@@ -120,13 +120,18 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'carillon cluster status', skipped: 'lists alternatives, not steps: covered by cluster-servers.test.ts' },
   ],
   'docs/notifications.md': [
-    { prefix: 'carillon notification add', skipped: 'needs external services: stored-receivers.test.ts covers it' },
     {
-      prefix: 'carillon notification test',
+      prefix: 'carillon notification add ops',
       before:
-        'echo \'{"receivers": {"events": {"type": "nats"}}, "rules": [{"to": ["events"]}]}\' >rules.json; ' +
-        'carillon dev --messages-file rules.json; until_up; carillon job put --name backup --schedule @daily --command date',
+        `node -e 'http.createServer((_, response) => response.end()).listen(8083, "127.0.0.1")' >/dev/null 2>&1 & ` +
+        'nodes+=($!:); SLACK_URL=http://127.0.0.1:8083; PING_URL=$SLACK_URL; TICKETS_URL=$SLACK_URL; ' +
+        'carillon dev; until_up; carillon job put --name backup --schedule @daily --command date',
     },
+    { prefix: 'carillon notification add oncall', skipped: 'needs an SMTP server: stored-receivers.test.ts covers it' },
+    ...['pager', 'teams', 'phone'].map((name) => ({
+      prefix: `carillon notification add ${name}`,
+      skipped: 'needs an external service: messages/incident-recipes.test.ts covers its template',
+    })),
   ],
   'docs/production.md': [
     { prefix: 'carillon cluster key', skipped: 'needs several machines: cluster-join.test.ts covers it' },

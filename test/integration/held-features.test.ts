@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { ClientCall } from '../../src/client/client.ts';
 import { OPERATION_ENTRIES } from '../../src/api/operation-table.ts';
 import { type Feature, levelOf } from '../../src/base/features.ts';
+import type { ClientCall } from '../../src/client/client.ts';
 import { FORMAT_2_LEVEL, KNOWN_LEVEL } from '../../src/scheduler/state/model/feature-level.ts';
 import { temporaryDirectory, until } from '../helpers/dev-node.ts';
 import { GATED_COMMANDS, GATED_FIELDS, GATED_REQUESTS } from '../helpers/gated-features.ts';
@@ -40,6 +40,14 @@ for (let level = FORMAT_2_LEVEL; level <= KNOWN_LEVEL; level += 1) {
 
         assert.equal(HOLD.test(error), level < levelOf(feature), out + error);
         if (level >= levelOf(feature)) assert.match(out + error, effect);
+      });
+
+    if (level >= levelOf('stored-receivers'))
+      await t.test('a new Slack receiver gets incidents only from their level', async () => {
+        const line = `notification add chat-${level} --slack http://127.0.0.1/ --label team=nobody --no-test`;
+        const { out } = await node.cli(...line.split(' '));
+
+        assert.match(out, level < levelOf('incident-reports') ? /gets: failed, / : /gets: incident\n/);
       });
 
     const overEachTransport = async (call: ClientCall): Promise<readonly string[]> => {

@@ -1,6 +1,8 @@
 /** A notification's `happening` is its event type, such as `started` or `failed`. */
 import type { NotificationSettings } from '../../src/messages/config.ts';
+import type { IncidentChange, IncidentReport } from '../../src/messages/incidents/report.ts';
 import type { JobNotification } from '../../src/messages/notification.ts';
+import { incidentNotification } from '../../src/messages/render.ts';
 
 /** Settings with all notifications disabled. */
 export const NO_NOTIFICATIONS: NotificationSettings = {
@@ -62,4 +64,20 @@ export function sampleNotification(
     heldBack: 0,
     ...change,
   };
+}
+
+/** By default, each change is a database outage that has failed 300 jobs since 03:05 in Berlin. */
+export function sampleReport(
+  changes: readonly Partial<IncidentChange>[],
+  report: Partial<IncidentReport> = {},
+): JobNotification {
+  const outage: IncidentChange = {
+    ...{ key: 'error 1f', kind: 'failed-run', change: 'opened', jobs: 300, count: 1_180, zone: 'Europe/Berlin' },
+    sinceMs: Date.parse('2026-12-24T02:05:00Z'),
+    summary: 'the latest run failed',
+    cause: 'db1: connection refused',
+    names: Array.from({ length: 50 }, (_, index) => `report-${index + 1}`),
+  };
+  const rest = { id: 'i-1', atMs: outage.sinceMs + 60_000, omitted: { open: 0, resolved: 0 }, open: 1, ...report };
+  return incidentNotification({ ...rest, changes: changes.map((change) => ({ ...outage, ...change })) }, false);
 }
