@@ -26,7 +26,6 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   'README.md': ['`npm start` prints'],
   'docs/api.md': ['`carillon dev` prints'],
   'docs/migrate.md': ['| `carillon server`;'],
-  'docs/first-job.md': ['Stop `npm start`'],
   'docs/operations.md': ['carillon server --config server.json'],
   'docs/production.md': ['`helm install` prints'],
   'docs/reference/nodes.md': [

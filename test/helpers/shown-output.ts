@@ -14,6 +14,8 @@ const VARIABLE_TEXT: readonly (readonly [RegExp, string])[] = [
   [/(?<![\d.])\d+\.\d+\.\d+(?!\.?\d)/g, '<version>'],
   [/\b\d[\d.,]* ?(?:bytes|[kKMG]i?B|B)\b/g, '<size>'],
   [new RegExp(String.raw`\b\d[\d.,]* ?${UNIT}(?: ?\d[\d.]* ?${UNIT})*\b`, 'g'), '<duration>'],
+  [/(?:\bnow|\bin <duration>|<duration> ago) \(<time>\)/g, '<time>'],
+  [/[\w.-]+@[\w.-]+ \(127\.0\.0\.1\)/g, '<caller>'],
 ];
 
 /** A line `…` matches any number of lines, and `…` within a line any text. `varies` must have the flag `g`. */
@@ -25,7 +27,7 @@ export function matchesShownOutput(shown: string, printed: string, varies?: RegE
 }
 
 function normalisedLines(text: string, varies: RegExp | undefined): string[] {
-  return (varies === undefined ? text : text.replaceAll(varies, '<varies>'))
+  return (varies === undefined ? text : text.replaceAll(varies, ''))
     .split('\n')
     .map((line) => line.replaceAll(/\s+/g, ' ').trim())
     .map((line) => VARIABLE_TEXT.reduce((rest, [pattern, placeholder]) => rest.replaceAll(pattern, placeholder), line))

@@ -9,8 +9,8 @@
  * - A command starts with `$ `, and continues on the next line after a backslash.
  * - The lines below it are its whole output, stdout and stderr together. If there are none, the output is not checked.
  * - A line `…` stands for any number of lines, and `…` within a line for any text.
- * - Timestamps, durations, sizes, IDs, ports, versions and spacing may differ (see `helpers/shown-output.ts`). Counts and
- *   words must be equal, unless the block's override lists them in `varies`.
+ * - Timestamps, durations, sizes, IDs, ports, versions, callers and spacing may differ (see `helpers/shown-output.ts`).
+ *   Counts and words must be equal, unless the block's override lists them in `varies`.
  * - A command must succeed, unless it shows output and has a comment such as `# exits with status 1`.
  *
  * If the output depends on background work, wait for that work in the block's `before`, with `until_prints`.
@@ -59,32 +59,55 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'cp deploy/roll.sh', skipped: NEEDS_DOCKER },
   ],
   'docs/monitoring.md': [{ prefix: 'carillon token create', before: 'carillon dev; until_up' }],
-  'docs/defaults.md': [{ prefix: 'carillon job update', before: 'carillon dev; until_up' }],
+  'docs/defaults.md': [{ prefix: 'carillon job put', before: 'carillon dev; until_up' }],
   'docs/nats-triggers.md': [{ prefix: 'carillon job add', before: 'carillon dev; until_up' }],
   'docs/first-job.md': [
-    { prefix: 'carillon job fires hello', before: 'carillon dev --demo; until_up' },
     { prefix: 'PATH=$PATH:/usr/sbin nats-server', before: 'stop_all' },
+    {
+      prefix: "echo 'first order'",
+      before: 'until_prints "exit code 1|failed" carillon run show "$run"',
+      varies: /attempt \d/g,
+    },
+    { prefix: 'carillon job add tick', varies: /leader|server|\d+\/\d+/g },
+    {
+      prefix: 'leader=',
+      before: "until_prints 'there are more' carillon job fires tick --limit 2 --url nats://127.0.0.1",
+      varies: /^s\d/g,
+    },
   ],
   'docs/on-call.md': [
-    { prefix: 'carillon run failures', before: 'carillon dev; until_up' },
-    { prefix: 'carillon queue history', before: 'carillon queue create emails' },
-    { prefix: 'carillon queue show sync-crm', before: 'carillon queue create sync-crm' },
-    { prefix: 'backfill=', before: "carillon job put --name extract --schedule '0 3 * * *' --command date" },
+    { prefix: 'carillon run failures', before: 'begin_bad_night' },
+    // Peaks are sampled, so they can miss a short run.
+    { prefix: 'carillon queue history', varies: /(?<=whole period)( +\d+){3}/g },
+    { prefix: 'backfill=', before: 'touch orders.csv' },
   ],
-  'docs/jobs.md': [{ prefix: 'carillon job add report', before: 'carillon dev --functions-dir functions; until_up' }],
-  'docs/schedules.md': [{ prefix: 'carillon schedule preview', before: 'carillon dev; until_up' }],
+  'docs/schedules.md': [
+    {
+      prefix: 'carillon schedule preview',
+      before: 'carillon dev --defaults 2027; until_up',
+      varies: /the clock goes.*/g,
+    },
+  ],
   'docs/executors.md': [
     { prefix: 'carillon job add report', skipped: 'needs Docker and an image: test/deploy runs containers' },
     { prefix: 'carillon job add vacuum', skipped: 'needs a cluster: kubernetes-client.test.ts has a stand-in' },
     { prefix: 'carillon job add resize', before: 'carillon dev; until_up' },
     { prefix: 'carillon job add greet', before: 'carillon dev --executors-dir executors; until_up' },
   ],
-  'docs/queue.md': [{ prefix: 'carillon queue create mail', before: 'carillon dev; until_up' }],
+  'docs/queue.md': [
+    { prefix: 'carillon queue create remind --command', before: 'carillon dev --defaults 2027; until_up' },
+    { prefix: 'carillon job add summary', varies: /batch \w+/g },
+  ],
   'docs/recipes.md': [
     { prefix: 'carillon job add dump', before: 'carillon dev --tag my_role=web --tag db=main; until_up' },
     { prefix: 'carillon job add migrate', before: "echo '#!/bin/sh' >migrate; chmod +x migrate" },
   ],
-  'docs/workflows.md': [{ prefix: 'carillon job add extract', before: 'carillon dev; until_up' }],
+  'docs/workflows.md': [
+    { prefix: 'carillon job add extract', before: 'carillon dev --defaults 2027; until_up' },
+    { prefix: 'carillon workflow show', before: 'until_prints approv carillon workflow show "$release"' },
+    // Around a clock change, 72 hours can contain two or four nights.
+    { prefix: 'carillon job backfill', varies: /[234] times/g },
+  ],
   'docs/jobs-in-git.md': [
     {
       prefix: 'carillon plan -f jobs     #',
@@ -134,11 +157,17 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     })),
   ],
   'docs/production.md': [
-    { prefix: 'carillon cluster key', skipped: 'needs several machines: cluster-join.test.ts covers it' },
+    { prefix: 'carillon cluster key carillon.key', skipped: 'needs several machines: cluster-join.test.ts covers it' },
     { prefix: 'docker build', skipped: 'needs Docker and a Kubernetes cluster: helm.test.ts renders the chart' },
     { prefix: 'npm ci && npm run package', skipped: NEEDS_ROOT },
     { prefix: 'sudo', skipped: NEEDS_ROOT },
-    { prefix: 'export CARILLON_URL', before: 'begin_composed_cluster; cp deploy/secrets/api-token admin-token' },
+    { prefix: 'export CARILLON_TOKEN', skipped: NEEDS_ROOT },
+    { prefix: 'export CARILLON_URL', skipped: 'has placeholders' },
+    {
+      prefix: 'carillon health',
+      before: 'begin_composed_cluster; export CARILLON_TOKEN=$(cat deploy/secrets/api-token)',
+      varies: /leader|voter|server|^warning.*/gm,
+    },
   ],
   'docs/reference/queues.md': [
     {
