@@ -215,9 +215,9 @@ function commandLines(text: string): string[] {
   return [...blocks, ...inline].filter((line) => start.test(line)).map((line) => line.replace(start, ''));
 }
 
-/** Walks down the commands and looks each option up; what follows a shell operator is another command. */
+/** Walks down the commands and looks each option up; what follows an unquoted shell operator is another command. */
 function commandLineError(program: Command, line: string): string | undefined {
-  const words = shellWords(line.split(/\s(?:&&|\|\|?|#|>)\s/)[0] ?? '');
+  const words = shellWords(/^(?:'[^']*'|"[^"]*"|(?!\s(?:&&|\|\|?|#|>)\s).)*/.exec(line)?.[0] ?? '');
   let command = program;
   while (words.length > 0) {
     const found = command.commands.find((child) => [child.name(), ...child.aliases()].includes(words[0] ?? ''));
