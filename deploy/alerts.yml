@@ -489,3 +489,136 @@ groups:
           summary: "{{ $labels.operation }} requests have been failing with {{ $labels.status }} for 10 minutes"
           description: "503: no leader; 507: low disk space; 500: a bug, see the server log."
           runbook: docs/troubleshooting.md#no-leader
+
+  # The rest of this file is generated from the table of problems by `npm run reference`.
+  - name: carillon-problems
+    rules:
+      - alert: CarillonProblemBrokenSource
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="broken-source"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: broken NATS sources"
+          description: "Fix the stream, or the job's NATS settings. See `carillon run failures`."
+          runbook: docs/nats-triggers.md#jetstream
+
+      - alert: CarillonProblemUnattendedBacklog
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="unattended-backlog"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: runs without a worker or node"
+          description: "Start a worker, or a node with the job's tags and executor. See `carillon run failures`."
+          runbook: docs/on-call.md#a-queue-is-behind
+
+      - alert: CarillonProblemSlowRun
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="slow-run"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: hung or slow runs"
+          description: "Cancel the run if it hangs, and give the job a timeout. See `carillon run failures`."
+          runbook: docs/troubleshooting.md#a-job-hangs
+
+      - alert: CarillonProblemFailedRun
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="failed-run"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: failed runs"
+          description: "Fix the error, then retry the run or wait for the next one. See `carillon run failures`."
+          runbook: docs/on-call.md#what-needs-attention
+
+      - alert: CarillonProblemMissedDeadline
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="missed-deadline"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: missed deadlines"
+          description: "Find out what delayed the job, then run it. See `carillon run failures`."
+          runbook: docs/notifications.md#deadlines-slas
+
+      - alert: CarillonProblemMissed
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="missed"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: missed scheduled times"
+          description: "Fix the cause, then backfill the missed times. See `carillon run failures`."
+          runbook: docs/troubleshooting.md#a-job-did-not-run
+
+      - alert: CarillonProblemIncompleteBackfill
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="incomplete-backfill"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: skipped steps in backfills"
+          description: "Retry the incomplete workflow runs. See `carillon run failures`."
+          runbook: docs/reference/workflows.md#backfills
+
+      - alert: CarillonProblemPendingApproval
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="pending-approval"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: info
+        annotations:
+          summary: "{{ $labels.job_name }}: pending approvals"
+          description: "Approve or reject the step. See `carillon run failures`."
+          runbook: docs/workflows.md#approvals
+
+      - alert: CarillonProblemLowDisk
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="low-disk"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: low disk space"
+          description: "Free up space or enlarge the disk. See `carillon cluster disk`."
+          runbook: docs/operations.md#low-disk-space
+
+      - alert: CarillonProblemStorageLow
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="storage-low"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: work refused for lack of disk space"
+          description: "Free up space or enlarge the disks. See `carillon cluster disk`."
+          runbook: docs/operations.md#low-disk-space
+
+      - alert: CarillonProblemForeignBackups
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="foreign-backups"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: backups of another cluster"
+          description: "Give each cluster its own backup-dir, or restore the backup if this cluster has lost its data. See `carillon doctor`."
+          runbook: docs/reference/nodes.md#backup-ownership
+
+      - alert: CarillonProblemArchiveLag
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="archive-lag"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: lagging continuous backup"
+          description: "Fix the cause. The leader keeps trying. See `carillon doctor`."
+          runbook: docs/backup.md#continuous-backup
+
+      - alert: CarillonProblemFailedBackup
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="failed-backup"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: failed backups"
+          description: "Fix the cause. The leader keeps trying. See `carillon doctor`."
+          runbook: docs/backup.md#scheduled-backups

@@ -1,12 +1,13 @@
 // Generates docs/reference/ from tables in the source: `npm run reference`. test/reference.test.ts checks that the pages are current.
 // In those tables, `standard` is a default value, `does` a summary, and `answer` a response.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { limitFiles } from './client-limits.mjs';
 import { commandsPage } from './reference/commands.mjs';
 import { load, root } from './reference/load.mjs';
 import { code, page, sentence, table } from './reference/markdown.mjs';
 import { operationsPage } from './reference/operations.mjs';
+import { alertsFile, problemsPage } from './reference/problems.mjs';
 import { responsesPage } from './reference/responses.mjs';
 
 const { API } = await load('api/dispatch');
@@ -19,7 +20,7 @@ const { MISS_REASONS, SKIP_REASONS } = await load('jobs/fire');
 const { FIRE_WORDS } = await load('jobs/runs/describe-outcome');
 const { EXECUTORS } = await load('jobs/executor-kinds/executor-kinds');
 const { HAPPENINGS } = await load('jobs/happening');
-const { CLUSTER_EVENTS, PROBLEM_KINDS } = await load('messages/cluster-events');
+const { CLUSTER_EVENTS } = await load('messages/cluster-events');
 const { RECEIVERS } = await load('messages/receivers/receivers');
 const { PROCESSORS: PROCESSOR_KINDS } = await load('jobs/options/processor-kinds');
 const { VARIABLES } = await load('jobs/options/templates');
@@ -123,6 +124,7 @@ export function referencePages(operations = API) {
         ]),
       ),
     ),
+    'problems.md': problemsPage(),
     'alerts.md': page(
       'Alerts',
       '`deploy/alerts.yml` defines these Prometheus alerting rules. See [Monitoring](../monitoring.md#alerts).',
@@ -168,6 +170,7 @@ const INDEX = [
   ['[API responses](answers.md)', 'response schemas'],
   ['[API errors](errors.md)', 'error codes and HTTP statuses'],
   ['[Metrics](metrics.md)', 'Prometheus metrics and their labels'],
+  ['[Problems](problems.md)', 'every kind of job and cluster problem, with its remedy'],
   ['[Alerts](alerts.md)', 'Prometheus alerting rules and runbooks'],
 ];
 
@@ -195,10 +198,6 @@ export const WRITTEN_PAGES = {
   'dkron.md': ['Differences from Dkron', 'validation and API behaviour'],
 };
 
-function problemMeaning([kind, { meaning, afterMs }]) {
-  return [kind, afterMs === 0 ? meaning : `${meaning}; reported after ${afterMs / 1_000} seconds`];
-}
-
 function clusterProblems() {
   return `## Cluster problems
 
@@ -208,7 +207,7 @@ ${meanings('Event type', CLUSTER_EVENTS)}
 
 The servers check every ten seconds, and for expiry every minute. Agents are not checked.
 
-${meanings('Kind', Object.fromEntries(Object.entries(PROBLEM_KINDS).map(problemMeaning)))}
+[Problems](problems.md#cluster-problems) lists the kinds.
 
 - **The event** also has \`kind\` and \`problem\`, with \`id\`, \`subject\`, \`since\` and \`advice\`. A problem and its recovery share \`problem.id\`. The NATS subject is \`carillon.<cluster>.events.cluster.<happening>\`; scoped tokens do not get it.
 - **Incidents.** \`job.name\` and \`JobName\` identify the problem, as in \`cluster-main-server-down-s2\`, and \`Success\` is \`true\` for the recovery. Use them to open and resolve incidents. Heartbeat monitors get a failure, then a success, and no regular pings.
@@ -234,8 +233,7 @@ Webhooks and NATS receive this JSON; \`happening\` is the event type. The NATS s
 
 /** Parses `alerts.yml`, which has each of these fields on a line of its own. */
 function alertRules() {
-  const text = readFileSync(`${root}deploy/alerts.yml`, 'utf8');
-  return text
+  return alertsFile()
     .split(/^ +- (?=alert: )/m)
     .slice(1)
     .map((rule) =>
@@ -333,6 +331,7 @@ function exitTable(codes) {
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const folder = `${root}docs/reference/`;
+  writeFileSync(`${root}deploy/alerts.yml`, alertsFile());
   mkdirSync(folder, { recursive: true });
   for (const [name, text] of Object.entries(referencePages())) writeFileSync(folder + name, text);
   for (const [path, text] of Object.entries(limitFiles())) writeFileSync(root + path, text);

@@ -34,6 +34,12 @@ test('the limits of each client library are up to date', async () => {
   }
 });
 
+test('the generated alerting rules are up to date', async () => {
+  const { alertsFile } = await import(pathToFileURL(join(projectRoot(), 'scripts/reference/problems.mjs')).href);
+
+  assert.ok(readFileSync(join(projectRoot(), 'deploy/alerts.yml'), 'utf8') === alertsFile(), 'run npm run reference');
+});
+
 test('each generated page is marked below its title, and its headings have distinct anchors', () => {
   const generated = readdirSync(FOLDER).filter((name) => name.endsWith('.md') && !(name in WRITTEN_PAGES));
 

@@ -1,4 +1,7 @@
 /** A node's health checks, for `/readyz` and `carillon health`. The node is ready while all of them pass. */
+import { pluralize } from '../base/text/pluralize.ts';
+import { definitionOf } from '../jobs/problems/problems.ts';
+
 export interface Check {
   readonly name: string;
   readonly isOk: boolean;
@@ -12,7 +15,7 @@ export const LAGGING: Check = {
 };
 
 /** For these checks, a detail is a warning even when the check passes. */
-const WARNING = new Set(['servers', 'links', 'state', 'damage', 'disk', 'backlog', 'jobs', 'calendars']);
+const WARNING = new Set(['servers', 'links', 'state', 'damage', 'disk', 'backlog', 'jobs', 'calendars', 'problems']);
 
 export function warningsOf(checks: readonly Check[]): string[] {
   return checks.filter(({ name, isOk, detail }) => isOk && detail !== '' && WARNING.has(name)).map(checkText);
@@ -20,4 +23,22 @@ export function warningsOf(checks: readonly Check[]): string[] {
 
 export function checkText({ name, detail }: Check): string {
   return `${name}: ${detail}`;
+}
+
+/** A warning about `count` jobs with these kinds of problems. */
+export function jobChecks(count: number, kinds: readonly string[]): readonly Check[] {
+  const jobs = `${pluralize(count, 'job')} ${count === 1 ? 'needs' : 'need'} attention`;
+  const detail = `${jobs}: see carillon run failures for ${titlesOf(kinds)}`;
+  return count === 0 ? [] : [{ name: 'jobs', isOk: true, detail }];
+}
+
+/** Only a warning: all servers share the cluster's problems, so they must stay ready. */
+export function clusterChecks(problems: readonly { readonly kind: string }[]): readonly Check[] {
+  const detail = `${titlesOf(problems.map(({ kind }) => kind))}: see carillon cluster status`;
+  return problems.length === 0 ? [] : [{ name: 'problems', isOk: true, detail }];
+}
+
+/** `/readyz` needs no token, so it shows no names or causes. */
+function titlesOf(kinds: readonly string[]): string {
+  return [...new Set(kinds)].map((kind) => definitionOf(kind).title).join(', ');
 }

@@ -11,6 +11,7 @@ import { keys } from '../scheduler/state/model/row-keys.ts';
 import { tokenReads } from './access/reads.ts';
 import { type CapRequest, WaitingCaps } from './access/waiting-caps.ts';
 import { StoredAgents } from './agents/stored-agents.ts';
+import { clusterChecks } from './health-checks.ts';
 import { AttentionReader } from './problems/attention-reader.ts';
 import { auditReads } from './audit/reads.ts';
 import type { Failed, HealthView, Submitted } from './backend.ts';
@@ -24,6 +25,7 @@ import { failureReads } from './failures/reads.ts';
 import { fireReads } from './fires/reads.ts';
 import { jobReads } from './jobs/reads.ts';
 import { notificationReads } from './notifications/reads.ts';
+import { CurrentProblems } from './problems/current-problems.ts';
 import { queueScheduleReads } from './queue-schedules/reads.ts';
 import { QueueReader } from './queues/list-queues.ts';
 import { queueReads } from './queues/reads.ts';
@@ -85,6 +87,7 @@ export function serverBackend(options: ServerBackendOptions) {
   const groups = new EnqueueGroups(clock);
   const caps = new WaitingCaps({ reader, jobIndex, clock, stored });
   const facts = new ClusterInfoCache(reader, options.cluster);
+  const clusterProblems = new CurrentProblems(clock);
   const queues = new QueueReader(reader, clock);
   const backups = new BackupStreams({
     ...{ uuid: options.clusterUuid, version: options.version, clock },
@@ -165,13 +168,19 @@ export function serverBackend(options: ServerBackendOptions) {
         term,
         appliedIndex,
         commitIndex,
-        checks: [...options.checks(), ...queues.checks(), ...attention.checks()],
+        checks: [
+          ...options.checks(),
+          ...queues.checks(),
+          ...attention.checks(),
+          ...clusterChecks(clusterProblems.list()),
+        ],
       });
     },
     metrics: options.metrics,
 
     // The rest is for the node, and is not part of `Backend`.
     records,
+    clusterProblems,
     refreshFacts: () => facts.refresh(),
     /** The number of delayed runs of all jobs. Without timers there are none, and the job index is not refreshed. */
     async delayedRuns(): Promise<number> {

@@ -8,6 +8,11 @@ export function sectionPath(section: Section): string {
   return `manual/${section.replace(/(?=#)|$/, '.html')}`;
 }
 
+/** Relative to the project's root. */
+export function sectionFile(section: Section): string {
+  return `docs/${section.replace(/(?=#)|$/, '.md')}`;
+}
+
 /** Warnings have no codes in the API, so they are matched by their terms. The first match applies. */
 export const WARNING_SECTIONS: readonly (readonly [RegExp, Section])[] = [
   [/feature level|older version/, 'reference/upgrade-notes#older-feature-levels'],

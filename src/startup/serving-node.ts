@@ -8,7 +8,6 @@ import { systemTurns } from '../actors/system-turns.ts';
 import { createDenialLogger, DenialAuditor } from '../api/access/denials.ts';
 import { IncidentReporter } from '../api/incidents/incident-reporter.ts';
 import { AttentionWatch } from '../api/problems/attention-watch.ts';
-import { CurrentProblems } from '../api/problems/current-problems.ts';
 import { API } from '../api/dispatch.ts';
 import {
   type ApiContext,
@@ -21,7 +20,7 @@ import {
 import { UploadOrder } from '../api/runs/upload-order.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
 import { DiskReader } from '../api/state/disk-reader.ts';
-import { refreshAttentionMetrics } from '../api/telemetry/attention-metrics.ts';
+import { refreshAttentionMetrics, refreshProblemMetrics } from '../api/telemetry/attention-metrics.ts';
 import { sendTraces } from '../api/telemetry/otel-traces.ts';
 import { refreshDelayedRuns, refreshQueueMetrics } from '../api/telemetry/queue-metrics.ts';
 import { StateMetrics } from '../api/telemetry/state-metrics.ts';
@@ -199,6 +198,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   mainMetrics.begin(node, [
     outlook.report,
     () => stateMetrics.refresh(),
+    async () => refreshProblemMetrics(scraping, backend.clusterProblems.list()),
     async () => {
       const urgent = await refreshAttentionMetrics({ ...scraping, attention: backend.attention, queuesMax });
       await refreshQueueMetrics({ ...scraping, backend, queuesMax, urgent });
@@ -208,7 +208,6 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   ]);
   const logRefusal = createDenialLogger({ clock: node.system.clock, log, metrics });
   const refusals = new DenialAuditor({ backend, clock: node.system.clock, makeRequestId: randomUUID });
-  const currentProblems = new CurrentProblems(node.system.clock);
   const context: ApiContext = {
     operations: API,
     clusterUuid: node.self.clusterUuid,
@@ -246,7 +245,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       isLiteral: () => context.payloads.isLiteral,
     }),
     access,
-    clusterProblems: () => currentProblems.list(),
+    clusterProblems: () => backend.clusterProblems.list(),
     diskUsage: outlook.diskUsage,
     ...(backups && archiver && { archiveLocation: backups.store.place }),
     refused: (refusal) => {
@@ -310,7 +309,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
       const problems = watchProblems({
         ...{ context, reader, sender, disk, member: options.member, log: nodeLog },
         self: { node: node.self.node, name: settings.nodeName },
-        current: currentProblems,
+        current: backend.clusterProblems,
         backups,
         archiveLag: () => (archiver === undefined ? null : archiver.problem),
         report: () => ({ ...outlook.latest(), damage: node.damage() }),

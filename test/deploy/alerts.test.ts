@@ -6,6 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
+import { JOB_PROBLEM_KINDS } from '../../src/jobs/problems/job-kinds.ts';
+import { PROBLEM_TABLE } from '../../src/jobs/problems/problems.ts';
 import { alertCounters } from '../helpers/alert-counters.ts';
 import { projectRoot } from '../helpers/project-root.ts';
 import { unknownNames } from '../helpers/promql.ts';
@@ -54,6 +56,41 @@ test("a failure before a node's first scrape raises its alert, and an old failur
       ];
     }),
   );
+});
+
+test('every kind of problem fires exactly one shipped alert', async () => {
+  const held = (metric: string, labels = '', value = 1) => ({ [seriesOf('s1', metric, labels)]: `${value}x7` });
+  const expiry = (kind: string) => ({
+    ...held('carillon_expiry_timestamp_seconds', `kind="${kind}"`, 900),
+    ...held('carillon_expiry_warning_timestamp_seconds', `kind="${kind}"`),
+  });
+  // The alerts of these kinds use more specific metrics.
+  const ownSeries: Readonly<Record<string, Case['series']>> = {
+    quarantined: held('carillon_quarantined_jobs'),
+    'server-down': held('carillon_node_up', 'kind="server"', 0),
+    'no-quorum': { [seriesOf('s3', 'carillon_raft_leader')]: '0x7' },
+    'broken-link': held('carillon_link_broken'),
+    'token-expiry': expiry('token'),
+    expiry: expiry('http-certificate'),
+    'stalled-clock': held('carillon_logged_time_ahead_seconds'),
+    damage: held('carillon_damaged'),
+  };
+  const healthy = {
+    [seriesOf('s3', 'carillon_cluster_info', 'cluster_name="prod", kind="server"')]: '1x7',
+    [seriesOf('s3', 'carillon_raft_leader')]: '1x7',
+  };
+  const cases = [...PROBLEM_TABLE].map(([kind, { alert = 'CarillonProblem.+' }]) => {
+    const metric = kind in JOB_PROBLEM_KINDS ? 'carillon_job_attention' : 'carillon_cluster_problem';
+    const query = `count(ALERTS) and count(ALERTS{alertname=~"${alert}", alertstate="firing"})`;
+    return {
+      name: kind,
+      query,
+      series: { ...healthy, ...held(metric, `kind="${kind}"`), ...ownSeries[kind] },
+      value: 1,
+    };
+  });
+
+  await check([{ name: 'no problem', query: 'count(ALERTS)', series: healthy }, ...cases], 6);
 });
 
 test('a leader change neither duplicates nor hides an alert', async () => {

@@ -1,6 +1,9 @@
 /** The overview page, and searching for runs. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { ATTENTION_KINDS } from '../../src/jobs/attention.ts';
+import { manualPath } from '../../src/jobs/manual-links.ts';
+import { PROBLEM_KINDS } from '../../src/jobs/problems/cluster-kinds.ts';
 import { type DevNode, startDevNode, until } from '../helpers/dev-node.ts';
 import { type Browser, type Context, startBrowser, type Tab } from './browser.ts';
 
@@ -92,6 +95,45 @@ test('the overview shows 200 problems in six rows, fits a phone screen, and can 
   await tab.getByRole('button', { name: 'Backlog 1' }).click();
   await tab.getByRole('link', { name: 'Behind, with 600 runs waiting' }).click();
   assert.match(tab.url(), /\/queues\/(long)+-199$/);
+});
+
+test('the overview shows every kind of problem with its link to the manual', async () => {
+  const [failed] = (await node.call('GET', '/v1/attention?job=backup')).items;
+  const { body: cluster } = await node.call('GET', '/v1/cluster');
+  const items = ATTENTION_KINDS.map((kind) => ({ ...failed, kind, summary: `<${kind}>` }));
+  const problems = Object.keys(PROBLEM_KINDS).map((kind) => ({ kind, subject: '', text: `<${kind}>`, advice: '' }));
+  const tab = await newTab();
+  await tab.route(/\/v1\/attention/, (route) =>
+    route.fulfill({ json: { items, total: items.length, jobs: 1, acknowledged: 0 } }),
+  );
+  await tab.route(/\/v1\/cluster$/, (route) => route.fulfill({ json: { ...cluster, problems } }));
+
+  await tab.goto(`${node.url}/ui/`);
+
+  for (const { kind } of [...items, ...problems])
+    await tab
+      .locator(`.need:has-text("<${kind}>") a[href$="${manualPath({ problem: kind })}"]`)
+      .first()
+      .waitFor();
+});
+
+test('the overview shows jobs with the same error in one row, which opens their list', async () => {
+  const names = ['report-1', 'report-2', 'report-3', 'report-4'];
+  for (const name of names) {
+    await node.call('POST', '/v1/jobs', {
+      body: { name, schedule: '@manually', command: 'echo "db1: refused" >&2; exit 1' },
+    });
+    await node.call('POST', `/v1/jobs/${name}/run`);
+  }
+  const tab = await openTab('');
+  const rows = tab.locator('.need').filter({ hasText: /db1: refused/ });
+
+  await rows.filter({ hasText: /^4 jobs .*report-3 and 1 more/ }).waitFor();
+  assert.equal(await rows.count(), 1);
+  await tab.getByRole('button', { name: 'Show jobs' }).click();
+  await tab.getByRole('button', { name: 'Acknowledge: report-4' }).click();
+  await rows.filter({ hasText: /^3 jobs / }).waitFor();
+  for (const name of names) await node.call('DELETE', `/v1/jobs/${name}`);
 });
 
 test('an invalid period in the URL falls back to the last 24 hours', async () => {

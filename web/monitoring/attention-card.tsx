@@ -1,4 +1,4 @@
-/** The overview's list of problems: one row for each job, with the cause and a link to the repair. */
+/** The overview's list of problems: one row for each shared cause or other job, with the cause and a link to the repair. */
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
 import type { Attention, AttentionItem } from '../../src/api/problems/schemas.ts';
@@ -19,6 +19,7 @@ import { formatTimeWithZone, useZone } from '../format/time.ts';
 import { ReleaseButton } from '../jobs/quarantine.tsx';
 import { queuePath } from '../queues/queue-text.ts';
 import { gridPath } from '../workflows/workflow-text.ts';
+import { CauseRow } from './cause-row.tsx';
 import { clusterProblems } from './health.ts';
 import { appearanceOf, groupByJob, type JobProblems, jobPath, repairPath } from './problems.ts';
 import { UndeliveredRow } from './undelivered-row.tsx';
@@ -38,7 +39,7 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
   const [shown, setShown] = useState(SHOWN_FIRST);
   // The list follows the headline's figures even under the pointer.
   const [frozen, hold] = useFrozenOnHover(attention, `${attention?.total} ${attention?.jobs}`);
-  const { items = [], total = 0 } = frozen ?? {};
+  const { items = [], total = 0, causes = [] } = frozen ?? {};
   const ofCluster = cluster === undefined ? [] : clusterProblems(cluster);
   const undelivered = attention?.undelivered;
   if (items.length === 0 && ofCluster.length === 0 && undelivered === undefined) return null;
@@ -47,14 +48,18 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
     groupByJob(items.filter((item) => category === '' || appearanceOf(item).category === category));
   const categories = [...new Set(items.map((item) => appearanceOf(item).category))];
   const category = categories.find((name) => name === read('problem')) ?? '';
-  const jobs = jobsIn(category);
+  const selected = causes.find(({ key }) => key === read('cause'));
+  // A filter by kind lists single jobs, because a cause can span several kinds.
+  const groups = category !== '' ? [] : selected === undefined ? causes : [selected];
+  const jobs =
+    category !== '' ? jobsIn(category) : groupByJob(items.filter((item) => item.shared_cause === selected?.key));
   // A button for one more row would take the space of that row.
   const hidden = jobs.length > shown + 1 ? jobs.length - shown : 0;
   return (
     <section className="card attention" {...hold}>
       <div className="row reach">
         <h2>Needs attention</h2>
-        {categories.length > 1 && (category !== '' || jobs.length > SHOWN_FIRST) && (
+        {categories.length > 1 && (category !== '' || jobsIn('').length > SHOWN_FIRST) && (
           <Choice
             label="Kind of problem"
             values={['', ...categories].map((name) => [name, `${name || 'All'} ${jobsIn(name).length}`] as const)}
@@ -76,6 +81,14 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
         </div>
       ))}
       {undelivered !== undefined && <UndeliveredRow undelivered={undelivered} />}
+      {groups.map((shared) => (
+        <CauseRow
+          key={shared.key}
+          shared={shared}
+          isSelected={shared === selected}
+          onToggle={() => write('cause', shared === selected ? '' : shared.key)}
+        />
+      ))}
       {jobs.slice(0, jobs.length - hidden).map((problems) => (
         <JobRow
           key={problems[0].job}
@@ -92,7 +105,8 @@ export function AttentionCard({ attention, cluster, failures }: AttentionCardPro
       )}
       {hidden === 0 && total > items.length && (
         <p className="soft none">
-          {count(total - items.length, 'less urgent problem is', 'less urgent problems are')} not listed.
+          {count(total - items.length, 'less urgent problem is', 'less urgent problems are')} not listed
+          {causes.length > 0 && ' individually'}.
         </p>
       )}
     </section>

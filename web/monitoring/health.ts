@@ -2,6 +2,7 @@
 
 import type { Attention } from '../../src/api/problems/schemas.ts';
 import type { Cluster, Member } from '../../src/api/cluster/schemas.ts';
+import { definitionOf } from '../../src/jobs/problems/problems.ts';
 import { useApi } from '../api/queries.ts';
 import { capitalize, count } from '../format/text.ts';
 import { summarizeProblems } from './problems.ts';
@@ -52,9 +53,12 @@ interface ShownProblem {
 
 export function clusterProblems(cluster: Cluster): readonly ShownProblem[] {
   const outage = serverProblem(cluster);
-  // `serverProblem` shows these two kinds without their delay.
-  const others = (cluster.problems ?? []).filter(({ kind }) => kind !== 'server-down' && kind !== 'broken-link');
-  return [...(outage ? [outage] : []), ...others.map(({ kind, text, advice }) => ({ kind, title: text, why: advice }))];
+  // `serverProblem` shows its kind without the hold time.
+  const others = (cluster.problems ?? []).filter(({ kind }) => kind !== outage?.kind);
+  return [
+    ...(outage ? [outage] : []),
+    ...others.map(({ kind, text, advice }) => ({ kind, title: text, why: advice || definitionOf(kind).remedy })),
+  ];
 }
 
 function serverProblem(cluster: Cluster): ShownProblem | undefined {

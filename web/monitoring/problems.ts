@@ -8,8 +8,8 @@ import { queuePath } from '../queues/queue-text.ts';
 import { runPath, workflowPath } from '../workflows/workflow-text.ts';
 
 /** During an upgrade, a newer server may report an unknown kind. */
-export function appearanceOf({ kind }: Pick<AttentionItem, 'kind'>): Pick<JobProblemDefinition, 'status' | 'category'> {
-  const { status = 'bad', category = 'Other' } = JOB_PROBLEM_KINDS[kind] ?? {};
+export function appearanceOf({ kind }: { readonly kind: string }): Pick<JobProblemDefinition, 'status' | 'category'> {
+  const { status = 'bad', category = 'Other' } = JOB_PROBLEM_KINDS[kind as AttentionItem['kind']] ?? {};
   return { status, category };
 }
 

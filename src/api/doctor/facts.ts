@@ -23,6 +23,8 @@ export interface Facts {
   readonly jobs: readonly JobFacts[];
   /** The number of jobs beyond the limit, which were not read. */
   readonly unreadJobs: number;
+  /** The unacknowledged problems, each with the name of its job. */
+  readonly jobProblems?: readonly { readonly kind: string; readonly name: string }[];
   readonly hasJobs: boolean;
   readonly hasSecrets: boolean;
   /** Notifications that were abandoned in the last week, and not dismissed. */

@@ -26,6 +26,7 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
   const cluster = await clusterStatus(context);
   // Survey first: reading many jobs would delay the replies, and blur the comparison of clocks.
   const nodes = await gatherNodes(context, cluster);
+  const attention = await backend.attention.list({ job: undefined, metadata: {}, limit: 1 });
   const mayListTokens = isAtLeast(request.rights?.role ?? 'viewer', OPERATIONS['token-list'].role);
   const tokens = mayListTokens ? await backend.tokens.list() : null;
   return {
@@ -34,6 +35,7 @@ export async function gatherFacts(context: ApiContext, request: ApiRequest): Pro
     serverLevels: backend.cluster.serverLevels(),
     nodes,
     loggedAheadMs: backend.cluster.loggedMs() - clock.now(),
+    jobProblems: attention.all.flatMap(({ kind, job, taken }) => (taken === undefined ? { kind, name: job.name } : [])),
     ...(await gatherJobs(context)),
     hasSecrets: (await backend.secrets.list()).length > 0,
     undelivered: (await undismissed(backend, { isGivenUp: true, limit: PAGE })).length,

@@ -18,6 +18,7 @@ import {
 import { about, failed, namesOf, type Result, unknown, unlessAny, warning } from './findings.ts';
 import { levelProblems } from './level-rule.ts';
 import { checkExpiry, checkSpace } from './outlook-rules.ts';
+import { checkProblems } from './problems-rule.ts';
 
 export const GO_LIVE_RULES = {
   clocks: checkClocks,
@@ -34,6 +35,7 @@ export const GO_LIVE_RULES = {
   expiry: checkExpiry,
   schedules: checkSchedules,
   defaults: checkDefaults,
+  problems: checkProblems,
 };
 
 /** NTP keeps clocks far closer than this. */

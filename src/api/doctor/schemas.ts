@@ -1,5 +1,5 @@
 /** The checks of `carillon doctor`, and the schema of its response. This file must not import Node code. */
-import { listOf, object, orNull, text, type ValueOf, word } from '../../base/json/shape.ts';
+import { listOf, object, orNull, type Shape, text, type ValueOf, word } from '../../base/json/shape.ts';
 
 /** `survival`: would the cluster survive the loss of any one machine? `go-live`: the rest of the go-live checklist. */
 export const GROUPS = ['survival', 'go-live'] as const;
@@ -26,14 +26,18 @@ export const CHECKS = {
   expiry: 'go-live',
   schedules: 'go-live',
   defaults: 'go-live',
+  problems: 'go-live',
 } as const satisfies Record<string, (typeof GROUPS)[number]>;
 
 export type CheckName = keyof typeof CHECKS;
 export const CHECK_NAMES = Object.keys(CHECKS) as readonly CheckName[];
 
+/** The client's declarations keep the checks of 0.15, since a program that covers them all would no longer compile. */
+type DeclaredCheck = Exclude<CheckName, 'problems'>;
+
 const FINDING = object(
   {
-    check: word(CHECK_NAMES, 'the check; it can have several findings'),
+    check: word(CHECK_NAMES, 'the check; it can have several findings') as Shape<DeclaredCheck>,
     group: word(GROUPS, '`survival` if the check concerns the loss of a machine'),
     status: word(['ok', 'failed', 'unknown', 'skipped'], '`unknown` if it could not be checked'),
     detail: text('what was found'),
@@ -41,7 +45,7 @@ const FINDING = object(
   },
   'Finding',
 );
-export type Finding = ValueOf<typeof FINDING>;
+export type Finding = Omit<ValueOf<typeof FINDING>, 'check'> & { readonly check: CheckName };
 
 export const DIAGNOSIS = object(
   {
@@ -54,4 +58,4 @@ export const DIAGNOSIS = object(
   },
   'Diagnosis',
 );
-export type Diagnosis = ValueOf<typeof DIAGNOSIS>;
+export type Diagnosis = Omit<ValueOf<typeof DIAGNOSIS>, 'findings'> & { readonly findings: readonly Finding[] };

@@ -6,7 +6,6 @@
  */
 
 import { pause } from '../../base/system-clock.ts';
-import { pluralize } from '../../base/text/pluralize.ts';
 import { hasPauseEnded, pausesOf } from '../../jobs/pause.ts';
 import {
   type Acknowledgements,
@@ -14,7 +13,7 @@ import {
   withErrorGroups,
 } from '../../scheduler/state/core/acknowledgements.ts';
 import { findStatus } from '../../scheduler/state/core/apply-context.ts';
-import type { Check } from '../health-checks.ts';
+import { type Check, jobChecks } from '../health-checks.ts';
 import { clusterNow } from '../request.ts';
 import { type ExplainerContext, RunExplainer } from '../runs/run-explainer.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
@@ -25,6 +24,7 @@ import { describeProblem } from './describe.ts';
 import type { AttentionFilter, AttentionReads, DescribedProblem } from './reads.ts';
 import { problemsOf, type Symptoms } from './rule.ts';
 import { byUrgency, countJobs, foldSteps, type JobProblem } from './select.ts';
+import { SharedCauses } from './shared-causes.ts';
 import { readSymptoms } from './symptoms.ts';
 
 export interface Survey {
@@ -56,10 +56,13 @@ export class AttentionReader implements AttentionReads {
   /** The job index replaces an entry when any row of its job changes. */
   readonly #examined = new WeakMap<JobEntry, Examined>();
   #shared: { readonly survey: Promise<Survey>; untilMs: number } | undefined;
-  #troubledJobs = 0;
+  #checks: readonly Check[] = [];
+  readonly #causes: SharedCauses;
 
   constructor(options: AttentionOptions) {
     this.#options = options;
+    // All readers share these descriptions, so they must mention no other job.
+    this.#causes = new SharedCauses(options.clock, (problems) => this.describe(problems, { fits: () => false }));
   }
 
   async list(filter: AttentionFilter): ReturnType<AttentionReads['list']> {
@@ -67,7 +70,9 @@ export class AttentionReader implements AttentionReads {
     const { problems, index } = name === undefined ? await this.survey() : await this.ofJobs([name]);
     const own = foldSteps(problems.filter(({ job }) => hasMetadata(job, metadata) && fits?.(job) !== false));
     const { items, total } = await selectPage(own, { fits: () => true, compare: byUrgency, start: 0, end: limit });
-    return { items: await this.describe(items, filter), total, ...countJobs(own), index };
+    const page = await this.describe(items, filter);
+    const causes = filter.isGrouped ? await this.#causes.group(own, page) : [];
+    return { items: page, all: own, causes, total, ...countJobs(own), index };
   }
 
   async ofJobs(names: readonly string[]): ReturnType<AttentionReads['ofJobs']> {
@@ -87,11 +92,9 @@ export class AttentionReader implements AttentionReads {
     return described;
   }
 
-  /** A health warning, as of the last survey. It names no job, because `/readyz` needs no token. */
+  /** A health warning, as of the last survey. */
   checks(): readonly Check[] {
-    const count = this.#troubledJobs;
-    const detail = `${pluralize(count, 'job')} ${count === 1 ? 'needs' : 'need'} attention: see carillon run failures`;
-    return count === 0 ? [] : [{ name: 'jobs', isOk: true, detail }];
+    return this.#checks;
   }
 
   async survey(): Promise<Survey> {
@@ -101,7 +104,11 @@ export class AttentionReader implements AttentionReads {
     const watched = all.filter(({ isWatched }) => isWatched);
     const examine = async (): Promise<Survey> => {
       const problems = await this.#problems(watched);
-      this.#troubledJobs = countJobs(foldSteps(problems)).jobs;
+      const open = foldSteps(problems).filter(({ taken }) => taken === undefined);
+      this.#checks = jobChecks(
+        countJobs(open).jobs,
+        open.map(({ kind }) => kind),
+      );
       return { problems, watched, jobs: all, index };
     };
     if (watched.length <= FRESH_JOBS_MAX) return examine();

@@ -1,3 +1,4 @@
+import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { writeAcknowledgement } from '../job-json.ts';
 import type { JsonOut } from '../json.ts';
@@ -6,7 +7,7 @@ import { unknownJob } from '../problem.ts';
 import { readFields, readMetadata } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, pageHeaders } from '../request.ts';
 import { ATTENTION_OPERATIONS } from './definitions.ts';
-import type { DescribedProblem } from './reads.ts';
+import type { DescribedProblem, SharedCause } from './reads.ts';
 
 export async function listAttention({ backend }: ApiContext, { query }: ApiRequest): Promise<ApiResponse> {
   const { job, limit = 100 } = readFields(ATTENTION_OPERATIONS.attention.query, query);
@@ -14,17 +15,20 @@ export async function listAttention({ backend }: ApiContext, { query }: ApiReque
   const metadata = readMetadata(query);
   const isFiltered = job !== undefined || Object.keys(metadata).length > 0;
   const undelivered = isFiltered ? undefined : await summarizeUndelivered(backend);
-  const page = await backend.attention.list({ job, metadata, limit });
-  const { items, total, jobs, acknowledged } = page;
+  const page = await backend.attention.list({ job, metadata, limit, isGrouped: true });
+  const { total, jobs, acknowledged } = page;
+  const items = page.items.map((problem) => writeProblem(problem, page.causes));
+  const causes = page.causes.map(({ sinceMs, ...cause }) => ({ ...cause, since: writeInstant(sinceMs) }));
   return {
     status: 200,
     headers: pageHeaders(page),
-    body: { items: items.map(writeProblem), total, jobs, acknowledged, undelivered },
+    body: { items, total, jobs, acknowledged, undelivered, ...(causes.length > 0 && { causes }) },
   };
 }
 
-function writeProblem(problem: DescribedProblem): JsonOut {
+function writeProblem(problem: DescribedProblem, causes: readonly SharedCause[]): JsonOut {
   const { kind, job, count, sinceMs, summary, cause, run = null, group, workflow, step, taken } = problem;
+  const shared = taken === undefined ? sharedCauseOf(problem) : undefined;
   return {
     ...{ kind, job: job.name, displayname: job.displayName, zone: job.timing.zone },
     is_queue: job.queue?.isLasting === true,
@@ -33,6 +37,7 @@ function writeProblem(problem: DescribedProblem): JsonOut {
     ...{ count, since: writeInstant(sinceMs), summary, cause, run, step },
     group: kind === 'failed-run' ? undefined : group,
     workflow: kind === 'failed-workflow' || kind === 'pending-approval' ? workflow : undefined,
+    shared_cause: causes.find(({ key }) => key === shared)?.key,
     taken: taken && writeAcknowledgement(taken),
   };
 }

@@ -7,7 +7,7 @@ import type { Indexed } from '../state/stored-state.ts';
 import type { countJobs, JobProblem } from './select.ts';
 
 export interface AttentionReads {
-  list(filter: AttentionFilter): Promise<Page<DescribedProblem> & ReturnType<typeof countJobs> & Indexed>;
+  list(filter: AttentionFilter): Promise<AttentionPage>;
   /** Always up to date, and without folding steps into their workflow runs. */
   ofJobs(names: readonly string[]): Promise<{ readonly problems: readonly JobProblem[] } & Indexed>;
 }
@@ -15,6 +15,21 @@ export interface AttentionReads {
 export interface AttentionFilter extends JobScope, Pick<JobFilter, 'metadata'> {
   readonly job: string | undefined;
   readonly limit: number;
+  /** Whether to find the shared causes. */
+  readonly isGrouped?: boolean;
+}
+
+interface AttentionPage extends Page<DescribedProblem>, ReturnType<typeof countJobs>, Indexed {
+  /** Includes the problems beyond the limit. */
+  readonly all: readonly JobProblem[];
+  readonly causes: readonly SharedCause[];
+}
+
+/** `kind` and `cause` are those of its most urgent problem. */
+export interface SharedCause extends Pick<DescribedProblem, 'kind' | 'cause' | 'sinceMs'> {
+  readonly key: string;
+  readonly jobs: number;
+  readonly names: readonly string[];
 }
 
 export type DescribedProblem = JobProblem & Description;

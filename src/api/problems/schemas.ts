@@ -53,11 +53,25 @@ export const ATTENTION_ITEM = object(
     group: optional(text('the error group of `cause`, among the retrying runs or kept failures')),
     workflow: optional(text('the ID of the workflow run that has failed or needs an approval')),
     step: optional(text('the job of its first failed step, to which `run` belongs')),
+    shared_cause: optional(text('the `key` of the entry in `causes` that counts this problem')),
     taken: optional(as(TAKEN, 'who has acknowledged the problem, if anyone')),
   },
   'AttentionItem',
 );
 export type AttentionItem = Omit<ValueOf<typeof ATTENTION_ITEM>, 'kind'> & { readonly kind: AttentionKind };
+
+const ATTENTION_CAUSE = object(
+  {
+    key: text('identifies the cause'),
+    kind: text('the kind of its most urgent problem'),
+    cause: text('the `cause` of that problem'),
+    since: time('when its oldest problem began'),
+    jobs: integer('the number of affected jobs, including those beyond `limit`'),
+    names: listOf(text(), 'at most 50 of those jobs'),
+  },
+  'AttentionCause',
+);
+export type AttentionCause = ValueOf<typeof ATTENTION_CAUSE>;
 
 export const ATTENTION = object(
   {
@@ -65,6 +79,9 @@ export const ATTENTION = object(
     total: integer('the number of problems, including those beyond `limit`'),
     jobs: integer('the number of jobs with a problem that is not acknowledged'),
     acknowledged: integer('the number of jobs whose problems are all acknowledged'),
+    causes: optional(
+      listOf(ATTENTION_CAUSE, 'the causes that unacknowledged problems of several jobs share; the 50 largest'),
+    ),
     undelivered: optional(
       as(UNDELIVERED_SUMMARY, 'notifications that have failed and are not dismissed; absent with `job` or `metadata`'),
     ),

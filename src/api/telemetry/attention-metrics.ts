@@ -1,6 +1,7 @@
-/** Metrics of the jobs that need attention, and of workflows. Like those of queues, only the leader exports them. */
+/** Metrics of job and cluster problems, and of workflows. Like those of queues, only the leader exports them. */
 import type { SeriesSets } from '../../base/telemetry.ts';
 import { isWorkflowFinished, WORKFLOW_STATES } from '../../jobs/workflows/workflow.ts';
+import type { ProblemName } from '../../messages/cluster-events.ts';
 import type { AttentionReader } from '../problems/attention-reader.ts';
 import { byUrgency, countJobs, foldSteps } from '../problems/select.ts';
 import { selectPage } from '../state/page.ts';
@@ -46,4 +47,12 @@ export async function refreshAttentionMetrics(options: AttentionMetricsOptions):
     ),
   );
   return urgent;
+}
+
+export function refreshProblemMetrics(
+  { metrics, isLeader }: Pick<AttentionMetricsOptions, 'metrics' | 'isLeader'>,
+  problems: readonly ProblemName[],
+): void {
+  const series = problems.map(({ kind, subject }) => ({ labels: { kind, subject }, value: 1 }));
+  metrics.replace('carillon_cluster_problem', isLeader() ? series : []);
 }

@@ -9,6 +9,7 @@ const KINDS = {
     command: 'cluster status',
     section: 'disaster-recovery#recovery-scenarios',
     afterMs: 60_000,
+    alert: 'CarillonNodeFailed',
   },
   'no-quorum': {
     title: 'loss of quorum',
@@ -17,6 +18,7 @@ const KINDS = {
     command: 'health',
     section: 'troubleshooting#no-leader',
     afterMs: 60_000,
+    alert: 'CarillonNoLeader',
   },
   'broken-link': {
     title: 'broken links between servers',
@@ -25,6 +27,7 @@ const KINDS = {
     command: 'cluster status',
     section: 'troubleshooting#broken-links',
     afterMs: 60_000,
+    alert: 'CarillonLinkBroken',
     feature: 'broken-links',
   },
   'low-disk': {
@@ -42,6 +45,7 @@ const KINDS = {
     command: 'cluster disk',
     section: 'operations#low-disk-space',
     afterMs: 0,
+    severity: 'critical',
   },
   'token-expiry': {
     title: 'expiring tokens',
@@ -50,6 +54,7 @@ const KINDS = {
     command: 'token list',
     section: 'monitoring#expiry',
     afterMs: 0,
+    alert: 'CarillonExpiresSoon',
   },
   expiry: {
     title: 'expiring certificates, credentials or calendars',
@@ -58,6 +63,7 @@ const KINDS = {
     command: 'doctor',
     section: 'monitoring#expiry',
     afterMs: 0,
+    alert: 'CarillonExpiresSoon',
   },
   'stalled-clock': {
     title: 'stalled cluster time',
@@ -66,6 +72,7 @@ const KINDS = {
     command: 'doctor',
     section: 'disaster-recovery#a-clock-was-ahead',
     afterMs: 30_000,
+    alert: 'CarillonClockWasAhead',
   },
   'foreign-backups': {
     title: 'backups of another cluster',
@@ -100,6 +107,7 @@ const KINDS = {
     command: 'doctor',
     section: 'disaster-recovery#damaged-data',
     afterMs: 0,
+    alert: 'CarillonDataDamaged',
   },
 } satisfies Record<string, ProblemDefinition>;
 

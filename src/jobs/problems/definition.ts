@@ -18,6 +18,8 @@ export interface ProblemDefinition {
   readonly feature?: Feature;
   /** The hand-written rule in `deploy/alerts.yml` that covers the kind. Otherwise, `npm run reference` generates a rule. */
   readonly alert?: string;
+  /** Of the generated rule; `warning` by default. */
+  readonly severity?: 'critical' | 'info';
 }
 
 export interface JobProblemDefinition extends ProblemDefinition {

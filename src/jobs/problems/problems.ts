@@ -1,4 +1,5 @@
 /** Looks up any kind of problem, of a job or of the cluster. */
+import { sectionFile } from '../manual-sections.ts';
 import { PROBLEM_KINDS } from './cluster-kinds.ts';
 import type { ProblemDefinition } from './definition.ts';
 import { JOB_PROBLEM_KINDS } from './job-kinds.ts';
@@ -37,4 +38,14 @@ export function nextCommand({ kind, job, run, workflow }: CommandTarget): string
     .map((word) => (values.has(word) ? values.get(word) : word));
   if (words.every(Boolean)) return `carillon ${words.join(' ')}`;
   return job === undefined ? 'carillon run failures' : `carillon job why ${job}`;
+}
+
+/** The remedy, the next command and the manual's section, for the output of the command `shownBy`. */
+export function adviceFor(
+  { kind, advice }: { readonly kind: string; readonly advice?: string },
+  shownBy: string,
+): string {
+  const { remedy, command, section } = definitionOf(kind);
+  const next = command === shownBy ? '' : `${nextCommand({ kind })} and `;
+  return `${advice || remedy} See ${next}${sectionFile(section)}`;
 }

@@ -20,6 +20,11 @@ const OUTAGES: readonly (readonly [text: string, key: string])[] = [
   ['no node with slots was online', 'no-nodes'],
 ];
 
+/** If not, grouping need not read the problem's cause. */
+export function mayShareCause({ kind, lostNode }: Pick<CausedProblem, 'kind' | 'lostNode'>): boolean {
+  return lostNode !== undefined || OF_ERRORS.includes(kind) || OF_PLACEMENT.includes(kind);
+}
+
 /** Returns undefined if the cause is the job's own. If the cause is a cluster problem, the key is that problem's key. */
 export function sharedCauseOf({ kind, cause, group, lostNode }: CausedProblem): string | undefined {
   if (lostNode !== undefined) return `agent-down ${lostNode}`;

@@ -87,6 +87,12 @@ export const QUEUE_METRICS: Readonly<Record<string, MetricDefinition>> = {
     'job_name',
     'kind',
   ),
+  carillon_cluster_problem: transientGauge(
+    '1 for each current problem of the cluster itself.',
+    'only on the leader; at most 100',
+    'kind',
+    'subject',
+  ),
   carillon_workflow_runs_total: {
     ...counter(
       'Ended workflow runs, by root job.',

@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { Cluster, Links } from '../../../api/cluster/schemas.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { adviceFor } from '../../../jobs/problems/problems.ts';
 import { table } from '../common/output.ts';
 import {
   answerOf,
@@ -35,7 +36,10 @@ export function addServerCommands(cluster: Command): void {
       .command('status')
       .description("show each server's role and replication lag, servers waiting to be added, and broken links"),
     () => ({ operation: 'cluster' }),
-    (reply) => describeCluster(answerOf(reply)) + describeLinks(answerOf(reply).links),
+    (reply) =>
+      describeCluster(answerOf(reply)) +
+      describeLinks(answerOf(reply).links) +
+      describeProblems(answerOf(reply).problems),
   );
   addMembershipChange(
     cluster
@@ -178,6 +182,12 @@ function describeCluster(view: Cluster): string {
     waiting.length === 0 ? '' : `waiting to be added: ${waiting.join(', ')}\n`,
   ];
   return lines.join('');
+}
+
+export function describeProblems(problems: Cluster['problems'] = []): string {
+  return problems
+    .map((problem) => `problem: ${cellText(problem.text)}\n  -> ${cellText(adviceFor(problem, 'cluster status'))}\n`)
+    .join('');
 }
 
 /** Prints nothing for an older server or an external NATS, since nothing was checked. */

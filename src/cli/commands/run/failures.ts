@@ -7,7 +7,7 @@ import { metadataQuery } from '../common/name-values.ts';
 import { duration, pastTime, relativeTime, staleCaveat, table } from '../common/output.ts';
 import { answerOf, type ClientFlags, cellText, collect, sessionAction, wholeNumber } from '../common/session.ts';
 import type { Reply } from '../common/typed-calls.ts';
-import { attentionText, mostPressing } from './attention-text.ts';
+import { attentionText, mostPressing, sharedCausesText } from './attention-text.ts';
 
 type Failure = Failures['items'][number];
 
@@ -55,9 +55,10 @@ function failuresText(reply: Reply<'failures'>, attention: Attention | undefined
   const items = ranked(answerOf(reply).items, attention);
   const [nowMs, caveat] = [Date.now(), staleCaveat(reply)];
   const problems = attention === undefined ? '' : attentionText(attention, new Set(items.map(({ job }) => job)), nowMs);
-  if (items.length > 0) return `${failuresTable(items, nowMs)}${problems && `\n${problems}`}${caveat}`;
+  const shared = sharedCausesText(attention ?? {}, nowMs);
+  if (items.length > 0) return `${failuresTable(items, nowMs)}${problems && `\n${problems}`}${shared}${caveat}`;
   const nothing = caveat === '' ? 'nothing failed and no time was missed' : 'no failures are known to this server';
-  return `${problems || `${nothing}\n`}${caveat}`;
+  return `${problems || `${nothing}\n`}${shared}${caveat}`;
 }
 
 /** Jobs with a current problem come first, in the order of their problems. */

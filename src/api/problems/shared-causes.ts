@@ -1,0 +1,71 @@
+/** Groups the problems that one reader sees by their cause, including those beyond the page. */
+import type { Clock } from '../../base/clock.ts';
+import type { AttentionKind } from '../../jobs/attention.ts';
+import { mayShareCause, sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
+import { NAMES_MAX } from '../../messages/incidents/report.ts';
+import type { JobEntry } from '../state/job-entry.ts';
+import type { DescribedProblem, SharedCause } from './reads.ts';
+import { byUrgency, type JobProblem } from './select.ts';
+
+type Describe = (problems: readonly JobProblem[]) => Promise<readonly DescribedProblem[]>;
+
+interface KnownCause extends Pick<DescribedProblem, 'cause' | 'lostNode'> {
+  readonly key: string | undefined;
+  readonly untilMs: number;
+}
+
+const CAUSES_MAX = 50;
+/** A cause can also depend on the nodes, whose changes replace no job entry. */
+const VALID_MS = 60_000;
+/** Concurrent requests use each other's finished batches. */
+const BATCH = 100;
+
+export class SharedCauses {
+  readonly #clock: Pick<Clock, 'monotonic'>;
+  readonly #describe: Describe;
+  /** Describing a problem reads rows. The job index replaces an entry when any row of its job changes. */
+  readonly #known = new WeakMap<JobEntry, Partial<Record<AttentionKind, KnownCause>>>();
+
+  constructor(clock: Pick<Clock, 'monotonic'>, describe: Describe) {
+    this.#clock = clock;
+    this.#describe = describe;
+  }
+
+  /** Returns the causes with the most jobs first. `page` has those of the problems that were just described. */
+  async group(problems: readonly JobProblem[], page: readonly DescribedProblem[]): Promise<readonly SharedCause[]> {
+    const open = problems.filter((problem) => problem.taken === undefined && mayShareCause(problem));
+    this.#remember(page);
+    for (let at = 0; at < open.length; at += BATCH)
+      this.#remember(await this.#describe(open.slice(at, at + BATCH).filter((problem) => !this.#isKnown(problem))));
+    const groups = new Map<string, Pick<SharedCause, 'kind' | 'cause'> & { sinceMs: number; names: Set<string> }>();
+    for (const { job, kind, sinceMs } of open.sort(byUrgency)) {
+      const { key, cause = '' } = this.#known.get(job)?.[kind] ?? {};
+      if (key === undefined) continue;
+      const group = groups.get(key) ?? { kind, cause, sinceMs, names: new Set() };
+      group.sinceMs = Math.min(group.sinceMs, sinceMs);
+      group.names.add(job.name);
+      groups.set(key, group);
+    }
+    return [...groups]
+      .filter(([, { names }]) => names.size > 1)
+      .map(([key, { names, ...group }]) => ({ ...group, key, jobs: names.size, names: [...names].slice(0, NAMES_MAX) }))
+      .sort((left, right) => right.jobs - left.jobs)
+      .slice(0, CAUSES_MAX);
+  }
+
+  #isKnown({ job, kind, lostNode }: JobProblem): boolean {
+    const known = this.#known.get(job)?.[kind];
+    return known !== undefined && known.lostNode === lostNode && this.#clock.monotonic() < known.untilMs;
+  }
+
+  #remember(problems: readonly DescribedProblem[]): void {
+    const untilMs = this.#clock.monotonic() + VALID_MS;
+    for (const problem of problems) {
+      const { job, kind, cause, lostNode } = problem;
+      this.#known.set(job, {
+        ...this.#known.get(job),
+        [kind]: { key: sharedCauseOf(problem), cause, lostNode, untilMs },
+      });
+    }
+  }
+}

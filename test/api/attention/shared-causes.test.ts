@@ -1,0 +1,60 @@
+/** Problems of several jobs are grouped by their cause. */
+import assert from 'node:assert/strict';
+import type { Attention } from '../../../src/api/problems/schemas.ts';
+import { sharedCausesText } from '../../../src/cli/commands/run/attention-text.ts';
+import { sharedCauseOf } from '../../../src/jobs/problems/shared-cause.ts';
+import { describeMiss, describeWait } from '../../../src/jobs/runs/describe-wait.ts';
+import { test } from '../../helpers/slow.ts';
+import { workflowFixture } from '../workflow-fixture.ts';
+
+test('an error is a shared cause only if it says more than how the run ended', () => {
+  const keyOf = (cause: string) => sharedCauseOf({ kind: 'failed-run', cause, group: 'ab' });
+
+  assert.equal(keyOf('exit code 1: db1: connection refused'), 'error ab');
+  for (const bare of ['', 'exit code 1', 'ended by SIGKILL', 'timed out', 'other errors'])
+    assert.equal(keyOf(bare), undefined, bare);
+});
+
+test('missed times and backlogs share a lost agent, missing tags or an outage, but not a missing worker', () => {
+  const context = { lack: { matching: 0, full: 0, drained: 0 }, tags: { role: 'db' }, nodes: [] };
+  const noWorker = { ...context, executor: 'worker', lack: { ...context.lack, matching: 1, incapable: 1 } };
+
+  const keys = [
+    { kind: 'missed', cause: describeMiss('no-target', context), lostNode: 'a1' },
+    { kind: 'missed', cause: describeMiss('no-target', context) },
+    { kind: 'unattended-backlog', cause: describeWait('', context) },
+    { kind: 'missed', cause: describeMiss('no-target', { ...context, tags: null }) },
+    { kind: 'missed', cause: describeMiss('window-passed', { ...context, lack: undefined }) },
+    { kind: 'unattended-backlog', cause: describeWait('', noWorker) },
+  ].map(sharedCauseOf);
+
+  assert.deepEqual(keys, ['agent-down a1', 'tags role=db', 'tags role=db', 'no-nodes', 'no-quorum', undefined]);
+});
+
+test('a shared cause counts the jobs beyond the page, but none that is out of scope or acknowledged', {
+  slow: true,
+}, async () => {
+  const job = (role: string) => ({ schedule: '@every 1m', start_within: '5s', tags: { role } });
+  const victims = Array.from({ length: 60 }, (_, at) => [`report-${at}`, job('db')]);
+  const { cluster, ok } = await workflowFixture({ ...Object.fromEntries(victims), unrelated: job('gpu') });
+  await cluster.runFor(80_000);
+  await ok('POST', '/v1/jobs/report-0/take?kind=missed');
+
+  const attention = (await ok('GET', '/v1/attention?limit=2')) as Attention;
+  const listing = cluster.context.backend.attention.list({
+    ...{ job: undefined, metadata: {}, limit: 1, isGrouped: true },
+    fits: ({ name }) => ['report-7', 'report-8'].includes(name),
+  });
+  const scoped = await cluster.settled(listing);
+
+  assert.deepEqual(
+    attention.causes?.map(({ key, jobs, names }) => [key, jobs, names.length]),
+    [['tags role=db', 59, 50]],
+  );
+  assert.equal(attention.items[0]?.shared_cause, 'tags role=db');
+  assert.match(sharedCausesText(attention, 0), /^no node matched the tag role=db +59 +missed scheduled times /m);
+  assert.deepEqual(
+    scoped.causes.map(({ jobs, names }) => [jobs, names]),
+    [[2, ['report-7', 'report-8']]],
+  );
+});
