@@ -146,9 +146,10 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     {
       prefix: 'carillon notification add ops',
       before:
+        'carillon dev; until_up; carillon job put --name backup --schedule @daily --command date; ' +
         `node -e 'http.createServer((_, response) => response.end()).listen(8083, "127.0.0.1")' >/dev/null 2>&1 & ` +
         'nodes+=($!:); SLACK_URL=http://127.0.0.1:8083; PING_URL=$SLACK_URL; TICKETS_URL=$SLACK_URL; ' +
-        'carillon dev; until_up; carillon job put --name backup --schedule @daily --command date',
+        'until curl --silent $SLACK_URL; do command sleep 0.1; done',
     },
     { prefix: 'carillon notification add oncall', skipped: 'needs an SMTP server: stored-receivers.test.ts covers it' },
     ...['pager', 'teams', 'phone'].map((name) => ({
