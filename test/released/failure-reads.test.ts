@@ -21,6 +21,8 @@ for (const build of ['a339be8', '5c8facfa', 'b9ba543a-simulated', 'b4f45f00', 'a
 
     for (const log of readLogs(build)) {
       const indexes = [log.hashes[log.hashes.length >> 1]?.index, log.hashes.at(-1)?.index];
+      // Halfway through this release's second log, a restore has loaded only some of the rows.
+      if (build === 'a4a1ec50') indexes.shift();
       await replay(machine, log, async (checkpoint) => {
         if (!indexes.includes(checkpoint.state.meta.appliedIndex)) return;
         const storage = isFormat1 ? await convertedStorage(checkpoint) : flushedStorage(checkpoint);
