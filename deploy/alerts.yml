@@ -513,6 +513,26 @@ groups:
           description: "Start a worker, or a node with the job's tags and executor. See `carillon run failures`."
           runbook: docs/on-call.md#a-queue-is-behind
 
+      - alert: CarillonProblemFullQueue
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="full-queue"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: full queues"
+          description: "Add workers, or raise max_backlog. See `carillon run failures`."
+          runbook: docs/queue.md#backpressure
+
+      - alert: CarillonProblemSnoozedRuns
+        expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="snoozed-runs"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job_name }}: runs that only snooze"
+          description: "Fix whatever the handler is waiting for. If the wait is normal, set notify.slower_than. See `carillon run failures`."
+          runbook: docs/troubleshooting.md#a-queue-only-snoozes
+
       - alert: CarillonProblemSlowRun
         expr: max by (job, cluster_name, job_name) (carillon_job_attention{kind="slow-run"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
         for: 1m
@@ -572,6 +592,26 @@ groups:
           summary: "{{ $labels.job_name }}: pending approvals"
           description: "Approve or reject the step. See `carillon run failures`."
           runbook: docs/workflows.md#approvals
+
+      - alert: CarillonProblemAgentDown
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="agent-down"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: lost agents"
+          description: "Start the agent. If it is gone for good, drain it. See `carillon node list`."
+          runbook: docs/troubleshooting.md#an-agent-is-down
+
+      - alert: CarillonProblemRefusingReceiver
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="refusing-receiver"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: receivers that refuse notifications"
+          description: "Fix the receiver and send it a test notification, or remove it. See `carillon notification test`."
+          runbook: docs/troubleshooting.md#a-receiver-refuses-notifications
 
       - alert: CarillonProblemLowDisk
         expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="low-disk"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)

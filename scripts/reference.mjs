@@ -205,7 +205,7 @@ A rule gets these event types only if \`on\` lists them. Its \`labels\` and \`ow
 
 ${meanings('Event type', CLUSTER_EVENTS)}
 
-The servers check every ten seconds, and for expiry every minute. Agents are not checked.
+The servers check every ten seconds, and for expiry every minute. Agents are checked only for being reachable.
 
 [Problems](problems.md#cluster-problems) lists the kinds.
 

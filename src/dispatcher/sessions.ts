@@ -20,6 +20,7 @@ import type { StateEvent } from '../scheduler/state/model/event.ts';
 import { hasFeature } from '../scheduler/state/model/feature-level.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { NodeRow } from '../scheduler/state/model/rows.ts';
+import { episodesOf, findEpisode } from '../scheduler/state/notifications/cluster-problems.ts';
 import { FailureDetector } from './failure-detector.ts';
 
 export interface SessionsOptions {
@@ -287,6 +288,9 @@ export class Sessions {
     const nowMs = this.#nowMs;
     const gone: Target[] = [];
     const present = openNames(() => rows);
+    // Forgetting a lost agent would end its problem with a false recovery.
+    const isReportedDown = (subject: string): boolean =>
+      findEpisode(episodesOf(this.#options.state), { kind: 'agent-down', subject })?.endedMs === null;
     for (const { node, name, session, closedMs, hasLeft, isDrained, isRetired } of rows.filter(
       ({ isOpen }) => !isOpen,
     )) {
@@ -296,7 +300,7 @@ export class Sessions {
       // If another node uses its name, this one was replaced or restarted with an empty disk, and will never return.
       const isReplaced = present.has(name);
       const keptMs = isDrained ? DRAINED_KEPT_MS : hasLeft ? LEFT_KEPT_MS : FAILED_KEPT_MS;
-      if (isReplaced || isRetired || goneMs > keptMs) gone.push({ node, session });
+      if (isReplaced || isRetired || (goneMs > keptMs && !isReportedDown(name))) gone.push({ node, session });
       if (gone.length === FORGOTTEN_PER_COMMAND * Math.ceil(rows.length / 1_000)) break;
     }
     const { state, propose } = this.#options;

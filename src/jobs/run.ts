@@ -151,4 +151,6 @@ export interface NodeShortage {
   readonly drained: number;
   /** Nodes without the job's executor, which are not counted as full or drained. Absent if there are none. */
   readonly incapable?: number;
+  /** The name of the unavailable agent that could have taken the run. From the feature `stoppage-kinds`. */
+  readonly lostNode?: string;
 }

@@ -11,6 +11,7 @@ import { quorumReport } from './incidents/quorum-report.ts';
 import { withMaskedErrors } from './masked-errors.ts';
 import type { DeliveryFailure, JobNotification, Notifier, Undelivered } from './notification.ts';
 import { oneLine } from './plain-text.ts';
+import { ReceiverOutcomes } from './receiver-outcomes.ts';
 import type { Send, Tools } from './receivers/receiver.ts';
 import {
   incidentNotification,
@@ -69,6 +70,7 @@ const MAILS_MAX = 4;
 const PAUSE_MS_MAX = 10_000;
 
 export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'recipients' | 'send'> {
+  readonly outcomes: ReceiverOutcomes = new ReceiverOutcomes(() => this.#config);
   readonly #options: NotificationSenderOptions;
   readonly #sendMail: SendMail;
   readonly #listeners: ((subscriptions: readonly NotificationSubscription[]) => void)[] = [];
@@ -179,11 +181,11 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'r
     const { clock } = this.#options;
     const attempt = async (receiver: string): Promise<DeliveryFailure | null> => {
       const send = (signal: AbortSignal): Promise<void> => this.#sendOne(receiver, rendered, signal);
-      const failure = await attemptDelivery(clock, send);
+      const failure = await this.#attempt(receiver, send);
       const pauseMs = failure?.pauseMs;
       if (pauseMs === undefined || pauseMs > pauseMsMax) return failure;
       await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
-      return attemptDelivery(clock, send);
+      return this.#attempt(receiver, send);
     };
     const mails: Promise<DeliveryFailure | null>[] = [];
     return Promise.all(
@@ -196,6 +198,13 @@ export class NotificationSender implements Pick<Notifier, 'onSubscriptions' | 'r
         return { receiver, failure: await mailed };
       }),
     );
+  }
+
+  async #attempt(receiver: string, send: (signal: AbortSignal) => Promise<void>): Promise<DeliveryFailure | null> {
+    const { clock } = this.#options;
+    const failure = await attemptDelivery(clock, send);
+    this.outcomes.record(receiver, failure, clock.now());
+    return failure;
   }
 
   async #sendOne(name: string, rendered: RenderedNotification, signal: AbortSignal): Promise<void> {

@@ -10,6 +10,7 @@ import { startWatches } from '../api/problems/start-watches.ts';
 import type { ApiContext } from '../api/request.ts';
 import { levelOf } from '../base/features.ts';
 import type { Log } from '../base/telemetry.ts';
+import { isConfigured } from '../messages/receiver-outcomes.ts';
 import type { NotificationSender } from '../messages/sender.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { NodeBackups } from './node-backups.ts';
@@ -41,7 +42,12 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   let backupFailure: string | null | undefined = options.backups === undefined ? null : undefined;
   const report = async (problemsOfLeader?: unknown): Promise<BriefReport> => {
     current.replace(problemsOfLeader);
-    return { ...options.report(), quorum: quorum.standing, links: member?.presence.links };
+    return {
+      ...options.report(),
+      quorum: quorum.standing,
+      links: member?.presence.links,
+      receivers: sender.outcomes.list(),
+    };
   };
   const survey = openServerSurvey(member, self.node, report, 'problems');
   const quorum = new QuorumWatch({
@@ -52,6 +58,8 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const problems = new ProblemWatch({
     ...{ backend, reader, clock, makeRequestId, survey, current },
     servers: async () => (await clusterStatus(context)).servers,
+    neededAgents: () => backend.attention.neededAgents(),
+    hasReceiver: (name) => isConfigured(sender.post, name),
     archiveLag: options.archiveLag,
     backupFailure: () => backupFailure,
     foreignBackups: () => (options.backups === undefined ? null : options.backups.foreign),

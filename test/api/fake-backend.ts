@@ -386,6 +386,7 @@ export class FakeBackend implements Backend {
 
   readonly attention: Backend['attention'] = {
     list: async () => ({ items: [], all: [], causes: [], total: 0, jobs: 0, acknowledged: 0, index: 0 }),
+    neededAgents: async () => [],
     ofJobs: async () => ({ problems: [], index: 0 }),
   };
 

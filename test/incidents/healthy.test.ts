@@ -66,6 +66,26 @@ const SITUATIONS: Record<string, (scene: Scene) => Promise<unknown>> = {
     await scene.queue({ command: 'true' });
     await scene.enqueue(144);
   },
+  async 'a backlog that takes forty minutes to drain'(scene) {
+    scene.durations.set('work', MINUTE_MS);
+    await scene.queue({ command: 'true' });
+    await scene.enqueue(240);
+    await scene.pass(11);
+    assert.deepEqual(await scene.shown(), ['growing-backlog']);
+  },
+  async 'a burst that fills a queue for a moment'(scene) {
+    await scene.queue({ max_backlog: 2 });
+    await scene.enqueue(2);
+    assert.ok((await scene.call('POST /v1/jobs/work/run?wait=false')).status >= 400);
+    scene.worker();
+  },
+  async 'a single run that polls by snoozing'(scene) {
+    await scene.queue();
+    const worker = scene.worker('snoozing');
+    await scene.enqueue(1);
+    await scene.pass(13);
+    worker.mode = 'working';
+  },
   async 'a nightly job that always takes three hours'(scene) {
     // The clock skips most of each run, and of each day.
     scene.durations.set('work', 3 * MINUTE_MS);

@@ -20,7 +20,7 @@ export const FOREVER_MS = 1_000 * MINUTE_MS;
 const STEP_MS = 5_000;
 
 interface Worker {
-  mode: 'working' | 'hanging' | 'throwing' | 'dead';
+  mode: 'working' | 'hanging' | 'throwing' | 'snoozing' | 'dead';
 }
 
 export class Scene {
@@ -215,9 +215,12 @@ export class Scene {
     let place: string | null = null;
     this.activities.add(async () => {
       if (worker.mode === 'dead') return;
-      const end = { working: { ended: true }, throwing: { ended: true, error: 'no database' }, hanging: {} }[
-        worker.mode
-      ];
+      const end = {
+        working: { ended: true },
+        throwing: { ended: true, error: 'no database' },
+        snoozing: { ended: true, snooze: '5m' },
+        hanging: {},
+      }[worker.mode];
       const runs = [...attempts].map((execution) => ({ execution, ...end }));
       const { status, json } = await this.call('POST /v1/work', { ...identity, ...fields, place, runs }, headers);
       if (status !== 200) return;

@@ -134,6 +134,39 @@ const QUEUES: readonly Stoppage[] = [
     },
   ],
   [
+    'every handler snoozes',
+    ...incident('snoozed-runs'),
+    async (scene) => {
+      await scene.queue();
+      const worker = scene.worker();
+      await scene.enqueue(2);
+      await scene.pass(0.5);
+      worker.mode = 'snoozing';
+      await scene.enqueue(4);
+      return () => Object.assign(worker, { mode: 'working' });
+    },
+  ],
+  [
+    'a full queue refuses runs, although none waits long',
+    ...incident('full-queue'),
+    async (scene) => {
+      await scene.queue({ max_backlog: 2 });
+      scene.worker('working', { slots: 1 });
+      scene.activities.add(() => scene.call('POST /v1/jobs/work/runs', { runs: [{}, {}] }));
+      return () => scene.worker('working', { slots: 50 });
+    },
+  ],
+  [
+    'delayed runs fill a queue, which has refused a run',
+    ...incident('full-queue'),
+    async (scene) => {
+      await scene.queue({ max_backlog: 2 });
+      await scene.enqueue(2, { delay: '5h' });
+      await scene.call('POST /v1/jobs/work/run?wait=false');
+      return () => scene.queue({ max_backlog: 10 });
+    },
+  ],
+  [
     'runs arrive faster than the workers finish them',
     ...BEHIND,
     async (scene) => {

@@ -51,6 +51,7 @@ export function scopedAudit({ unscoped, own, job }: ScopeGuard): Backend['audit'
 export function scopedAttention({ unscoped, own }: ScopeGuard): Backend['attention'] {
   return {
     list: (filter) => unscoped.attention.list({ ...filter, ...own }),
+    neededAgents: () => unscoped.attention.neededAgents(own),
     async ofJobs(names) {
       const { problems, index } = await unscoped.attention.ofJobs(names);
       return { problems: problems.filter((problem) => own.fits(problem.job)), index };

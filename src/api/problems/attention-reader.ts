@@ -21,6 +21,7 @@ import type { JobEntry } from '../state/job-entry.ts';
 import { hasMetadata, type JobScope } from '../state/job-filters.ts';
 import { selectPage } from '../state/page.ts';
 import { describeProblem } from './describe.ts';
+import { blockingAgentOf, type Fleet, neededAgents, readFleet } from './lost-agents.ts';
 import type { AttentionFilter, AttentionReads, DescribedProblem } from './reads.ts';
 import { problemsOf, type Symptoms } from './rule.ts';
 import { byUrgency, countJobs, foldSteps, type JobProblem } from './select.ts';
@@ -82,6 +83,12 @@ export class AttentionReader implements AttentionReads {
     return { problems: await this.#problems(watched), index };
   }
 
+  async neededAgents({ fits = () => true }: JobScope = {}): Promise<readonly string[]> {
+    const { reader, stored, jobs } = this.#options;
+    const fleet = await readFleet(reader);
+    return fleet.lost.length === 0 ? [] : neededAgents(fleet, [...(await jobs(await stored()))].filter(fits));
+  }
+
   async describe(problems: readonly JobProblem[], scope: JobScope = {}): Promise<readonly DescribedProblem[]> {
     const explainer = new RunExplainer(this.#options);
     const described: DescribedProblem[] = [];
@@ -124,6 +131,7 @@ export class AttentionReader implements AttentionReads {
     const { reader, backend, clock, growth } = this.#options;
     const [nowMs, clusterMs, { pauses }] = [clock.now(), clusterNow(this.#options), reader];
     const problems: JobProblem[] = [];
+    let fleet: Fleet | undefined;
     for (const [at, job] of jobs.entries()) {
       if (at % JOBS_PER_TURN === JOBS_PER_TURN - 1) await pause();
       const examined = this.#examined.get(job) ?? (await this.#examine(job));
@@ -140,7 +148,12 @@ export class AttentionReader implements AttentionReads {
           (examined.taken ?? examined.takenProblems) === null
             ? undefined
             : acknowledgementOf(examined, withErrorGroups(reader, job.uid, problem), nowMs);
-        problems.push({ ...problem, job, taken });
+        let { lostNode } = problem;
+        if (lostNode === undefined && problem.mayLackNode && job.executor !== 'worker') {
+          fleet ??= await readFleet(reader);
+          lostNode = blockingAgentOf(fleet, job);
+        }
+        problems.push({ ...problem, job, taken, lostNode });
       }
     }
     return problems;

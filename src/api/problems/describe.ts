@@ -1,10 +1,9 @@
 /** Puts a problem into words, and finds its cause. Only the problems that are shown or sent pay for this. */
 
 import { pluralize } from '../../base/text/pluralize.ts';
-import { runIdOf } from '../../jobs/ids.ts';
-import { CAUSE } from '../../jobs/run.ts';
+import { hashKey } from '../../jobs/ids.ts';
 import { describeRanges, summarizeRanges } from '../../jobs/runs/describe-ranges.ts';
-import { describeMiss, describeWait } from '../../jobs/runs/describe-wait.ts';
+import { describeLostAgent, describeMiss, describeWait } from '../../jobs/runs/describe-wait.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { shortDuration } from '../../jobs/values/field-types.ts';
 import { logicalDateOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
@@ -13,13 +12,13 @@ import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
 import { newestMiss, runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
+import { behindPrefix, idsIn } from '../../scheduler/state/model/run-index.ts';
 import { findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
 import type { StepRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow } from '../../scheduler/state/model/workflow-views.ts';
-import { finishedRuns } from '../runs/job-runs.ts';
 import type { RunExplainer } from '../runs/run-explainer.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope } from '../state/job-filters.ts';
@@ -28,8 +27,21 @@ import { commonestFailure, commonestRetry } from './commonest-error.ts';
 import { hasOverlapSince } from './longest-run.ts';
 import type { Description } from './reads.ts';
 import type { JobProblem } from './select.ts';
+import { missedRun } from './symptoms.ts';
 
 export async function describeProblem(
+  reader: DiskReader,
+  explainer: RunExplainer,
+  problem: JobProblem,
+  scope: JobScope,
+): Promise<Description> {
+  const description = await describeKind(reader, explainer, problem, scope);
+  if (problem.lostNode === undefined) return description;
+  const [{ cause }, loss] = [description, describeLostAgent(problem.lostNode)];
+  return cause.includes(loss) ? description : { ...description, cause: cause === '' ? loss : `${loss}; ${cause}` };
+}
+
+async function describeKind(
   reader: DiskReader,
   explainer: RunExplainer,
   problem: JobProblem,
@@ -57,6 +69,13 @@ export async function describeProblem(
       };
     case 'growing-backlog':
       return { summary: `behind, with ${pluralize(count, 'run')} waiting`, cause: await waitOf(explainer, run) };
+    case 'full-queue':
+      return { summary: 'its queue is full and refuses new runs', cause: `${pluralize(count, 'run')} in the backlog` };
+    case 'snoozed-runs':
+      return {
+        summary: `${pluralize(count, 'run')} unfinished`,
+        cause: 'the handler keeps snoozing, and no run succeeds',
+      };
     case 'slow-run':
       return { summary: 'a run is taking too long', cause: blockedWork(reader, status, problem) };
     case 'missed-deadline': {
@@ -111,27 +130,15 @@ export async function describeProblem(
 
 function blockedWork(reader: DiskReader, status: StatusRow, { job, run = '', sinceMs }: JobProblem): string {
   if (hasOverlapSince(reader, job.uid, status, { run, sinceMs })) return 'later scheduled times are being skipped';
+  const key = findRun(reader, run)?.line;
+  if (key && hasRunsBehind(reader, job.uid, key)) return `it blocks the concurrency key ${JSON.stringify(key)}`;
   const { waiting } = runCounts(status);
   return waiting === 0 ? '' : `${pluralize(waiting, 'run')} waiting`;
 }
 
-const RECENT_RUNS_MAX = 20;
-
-/** The run records what it lacked. A dependent job's run has no ID that follows from its time. */
-async function missedRun(
-  reader: DiskReader,
-  uid: string,
-  status: StatusRow,
-  atMs: number,
-): Promise<RunRow | undefined> {
-  const scheduled = findRun(reader, runIdOf(uid, CAUSE.schedule, atMs));
-  if (scheduled !== undefined) return scheduled;
-  let left = RECENT_RUNS_MAX;
-  for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) {
-    if (run.triggeredMs === atMs) return run;
-    if (--left === 0) break;
-  }
-  return undefined;
+function hasRunsBehind(reader: DiskReader, uid: string, key: string): boolean {
+  const [next] = idsIn(reader, uid, { prefix: behindPrefix(hashKey(key)) });
+  return next !== undefined;
 }
 
 function errorOf(reader: DiskReader, run: RunRow | undefined): Pick<Description, 'cause' | 'group'> {
@@ -145,6 +152,8 @@ async function waitOf(explainer: RunExplainer, run: RunRow | undefined): Promise
   if (run === undefined) return '';
   const view = { ...runView(run), state: 'pending' } as const;
   const context = await explainer.lacking(view);
+  if (context.blocker === 'concurrency_key')
+    return `the concurrency key ${JSON.stringify(run.line)} is blocked by an earlier run`;
   const limits = (context.limits ?? []).map((limit) => ({ ...limit, holders: [] }));
   return `waiting ${describeWait(view.reason, { ...context, limits })}`;
 }

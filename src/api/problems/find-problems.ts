@@ -2,6 +2,7 @@
 import { type LinkReport, readLinkReport } from '../../cluster/discovery/link-report.ts';
 import type { ForeignBackups } from '../../backup/foreign-backups.ts';
 import type { ProblemKind, ProblemName } from '../../messages/cluster-events.ts';
+import { MAIL_SERVER, type ReceiverOutcome } from '../../messages/receiver-outcomes.ts';
 import { type ClusterShortage, shortageText } from '../../scheduler/state/model/meta-fields.ts';
 import type { ProblemNote } from '../../scheduler/state/model/notification-rows.ts';
 import { type DamageReport, isDamageReport } from '../../store/damage.ts';
@@ -11,11 +12,13 @@ import type { Outlook } from '../doctor/node-report.ts';
 import { SPACE_ADVICE } from '../doctor/outlook-rules.ts';
 import { LINK_ADVICE } from '../doctor/survival-rules.ts';
 import { EXPIRY_KINDS, expiryText, readDueExpiries } from '../expiry/expiry.ts';
+import type { ReceiverFacts } from './refusing-receivers.ts';
 
 /** What a server knows about itself without any I/O. Other versions read it; an absent field is unknown. */
 export interface BriefReport extends Partial<Outlook> {
   readonly damage?: readonly DamageReport[];
   readonly quorum?: QuorumStanding;
+  readonly receivers?: readonly ReceiverOutcome[];
   /** Also absent with an external NATS. */
   readonly links?: LinkReport | undefined;
 }
@@ -31,6 +34,9 @@ export interface WatchedServer {
 
 export interface WatchedFacts {
   readonly servers: readonly WatchedServer[];
+  /** The names of the lost agents that jobs need; undefined if they could not be read. */
+  readonly neededAgents: readonly string[] | undefined;
+  readonly receivers: ReceiverFacts;
   readonly shortage: ClusterShortage | undefined;
   /** How far logged time is ahead of this server's clock. */
   readonly loggedAheadMs: number;
@@ -53,9 +59,12 @@ export interface Finding extends ProblemNote {
 export const TEXT_MAX = 500;
 
 export function findProblems(facts: WatchedFacts): readonly Finding[] {
-  return [...clusterFindings(facts), ...facts.servers.flatMap((server) => [...serverFindings(server, facts)])].map(
-    (found) => ({ ...found, subject: found.subject.slice(0, TEXT_MAX), text: found.text.slice(0, TEXT_MAX) }),
-  );
+  return [
+    ...clusterFindings(facts),
+    ...facts.servers.flatMap((server) => [...serverFindings(server, facts)]),
+    ...receiverFindings(facts),
+    ...agentFindings(facts),
+  ].map((found) => ({ ...found, subject: found.subject.slice(0, TEXT_MAX), text: found.text.slice(0, TEXT_MAX) }));
 }
 
 function* clusterFindings({
@@ -85,6 +94,21 @@ function* clusterFindings({
       text: backupFailure,
       advice: 'Fix the cause. The leader keeps trying.',
     };
+}
+
+function* agentFindings({ neededAgents = [] }: WatchedFacts): Generator<Finding> {
+  for (const name of neededAgents) {
+    const advice = `Start it. If it is gone for good, run carillon node drain ${name}.`;
+    yield { kind: 'agent-down', subject: name, text: `agent ${name} is unreachable, and jobs need it`, advice };
+  }
+}
+
+function* receiverFindings({ receivers }: WatchedFacts): Generator<Finding> {
+  for (const { name, status } of receivers.refusing) {
+    const receiver = name === MAIL_SERVER ? 'the SMTP server' : `receiver ${name}`;
+    const text = `${receiver} accepts no notifications${status === undefined ? '' : ` (status ${status})`}`;
+    yield { kind: 'refusing-receiver', subject: name, text, advice: 'Fix it, then run carillon notification test.' };
+  }
 }
 
 /** One firewall rule or certificate breaks several links, so they are one problem. `server-down` covers a server's links. */
@@ -139,6 +163,8 @@ export function isGone({ kind, subject }: ProblemName, facts: WatchedFacts): boo
   const rules: Readonly<Record<ProblemKind, () => boolean>> = {
     'server-down': () => own.every(({ alive }) => alive === true),
     'no-quorum': () => true,
+    'agent-down': () => facts.neededAgents !== undefined,
+    'refusing-receiver': () => facts.receivers.hasRecovered(subject),
     'broken-link': () => facts.servers.every(hasAllLinks),
     'low-disk': () => own.every(({ reply }) => reply !== undefined && reply.report.diskRemainingSeconds !== 0),
     'storage-low': () => true,

@@ -1,5 +1,5 @@
 /**
- * The leader's search for the cluster's own problems (decision 0062). It reads a few rows and no job.
+ * The leader's search for the cluster's own problems (decision 0062). It reads jobs only while an agent is lost.
  *
  *   Raft status, reports ─► findings ─► lasted, or gone for long enough ─► note-problem ─► notification queue
  */
@@ -17,6 +17,7 @@ import type { Cluster } from '../cluster/schemas.ts';
 import { mayBeInUse } from '../expiry/stored-expiries.ts';
 import type { CurrentProblems } from './current-problems.ts';
 import { type Finding, findProblems, isGone, type WatchedFacts } from './find-problems.ts';
+import { judgeReceivers } from './refusing-receivers.ts';
 
 export interface ProblemWatchOptions {
   readonly backend: Pick<Backend, 'isLeading' | 'submit'>;
@@ -28,6 +29,8 @@ export interface ProblemWatchOptions {
   /** Collects `BriefReport`s, including this server's. */
   readonly survey: Survey;
   readonly current: CurrentProblems;
+  readonly neededAgents: () => Promise<readonly string[]>;
+  readonly hasReceiver: (name: string) => boolean;
   readonly foreignBackups: () => WatchedFacts['foreignBackups'];
   readonly archiveLag: () => WatchedFacts['archiveLag'];
   readonly backupFailure: () => WatchedFacts['backupFailure'];
@@ -92,12 +95,15 @@ export class ProblemWatch {
   }
 
   async #gather(): Promise<WatchedFacts> {
-    const { reader, clock, survey, backupFailure, current } = this.#options;
+    const { reader, clock, survey, backupFailure, current, hasReceiver } = this.#options;
     const servers = await this.#options.servers();
     const replies = await survey(
       servers.filter(({ alive }) => alive !== false).map(({ node }) => node),
       current.list(),
     );
+    // Damaged job rows must not hide the other problems.
+    const neededAgents = await this.#options.neededAgents().catch(() => undefined);
+    const outcomes = [...replies.values()].flatMap(({ report }) => Object(report).receivers ?? []);
     const meta = reader.get(keys.meta);
     const { shortage, loggedMs = 0 } = meta ?? {};
     return {
@@ -105,6 +111,8 @@ export class ProblemWatch {
         const reply = replies.get(node);
         return { name: name || node.slice(0, 8), alive, reply: reply && { ...reply, report: Object(reply.report) } };
       }),
+      neededAgents,
+      receivers: judgeReceivers(outcomes, { nowMs: clock.now(), episodes: episodesOf(reader), hasReceiver }),
       shortage,
       loggedAheadMs: loggedMs - clock.now(),
       // An older leader fails on an episode whose kind it does not know.

@@ -10,6 +10,8 @@ export interface AttentionReads {
   list(filter: AttentionFilter): Promise<AttentionPage>;
   /** Always up to date, and without folding steps into their workflow runs. */
   ofJobs(names: readonly string[]): Promise<{ readonly problems: readonly JobProblem[] } & Indexed>;
+  /** The names of the lost agents that jobs need. */
+  neededAgents(scope?: JobScope): Promise<readonly string[]>;
 }
 
 export interface AttentionFilter extends JobScope, Pick<JobFilter, 'metadata'> {

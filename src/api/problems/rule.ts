@@ -1,6 +1,6 @@
 /** Decides what needs attention. The overview, the command line, health, notifications and metrics all use this rule. */
 
-import { MINUTE_MS } from '../../base/time-units.ts';
+import { HOUR_MS, MINUTE_MS } from '../../base/time-units.ts';
 import { ATTENTION_KINDS, type AttentionKind } from '../../jobs/attention.ts';
 import { type Blocker, isHeldBy } from '../../jobs/runs/blockers.ts';
 import { needsAttention, type StreamRange, sizeOf } from '../../jobs/runs/stream-ranges.ts';
@@ -16,6 +16,10 @@ export interface Symptom {
   readonly run?: string | undefined;
   /** The workflow run that has failed, or to which `run` belongs. */
   readonly workflow?: string | undefined;
+  /** The name of the lost agent that causes the problem. */
+  readonly lostNode?: string | undefined;
+  /** If the job cannot run without an agent that is now lost, that agent is the cause. */
+  readonly mayLackNode?: true;
 }
 
 /** The job's run that has been running longest. The functions read rows, so call them only for an old run. */
@@ -35,6 +39,8 @@ export interface Symptoms {
   /** Present while a run is being retried. For `excess`, see `FailureTrend`. */
   readonly attempts?: (Symptom & { readonly excess: number }) | undefined;
   readonly backlog?: (Symptom & { readonly run: string }) | undefined;
+  readonly refusals?: (Symptom & { readonly lastMs: number; readonly isStillFull: boolean }) | undefined;
+  readonly snoozes?: (Symptom & Pick<LongestRun, 'ownLimitMs'>) | undefined;
   readonly workflow?: Symptom | undefined;
   readonly running?: LongestRun | undefined;
   readonly deadline?: Symptom | undefined;
@@ -59,10 +65,8 @@ export interface Circumstances {
 
 export interface Problem extends Symptom {
   readonly kind: AttentionKind;
-  /** A backlog that does not grow, and waits only for its rate limit. It is shown, but is no incident. */
+  /** It is shown, but is no incident: a backlog that drains soon or at its rate limit, or a briefly full queue. */
   readonly isHarmless?: boolean;
-  /** The name of the lost agent that causes the problem. */
-  readonly lostNode?: string | undefined;
 }
 
 const EXCESS_FAILURES_MIN = 5;
@@ -71,6 +75,10 @@ const FAILING_MS = 10_000;
 /** Long enough to restart a worker, or to scale up from zero. */
 const UNATTENDED_MS = 60_000;
 const GROWING_MS = 120_000;
+/** A burst may fill a queue for less than `harmless`. The latest refusal stays listed for `shown`. */
+const REFUSALS_MS = { harmless: MINUTE_MS, shown: 2 * MINUTE_MS };
+/** Fewer snoozing runs are probably polling for something, so they get more time. */
+const SNOOZING_RUNS_MIN = 3;
 const HELD_BY_RUNS: ReadonlySet<Blocker | null> = new Set(['overlap', 'concurrency_key', 'limit', 'slot']);
 
 /** Most urgent first. A pause explains a backlog, but not a failure: `pause_after` pauses a job because it fails. */
@@ -88,6 +96,8 @@ export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): re
   const found: Partial<Record<AttentionKind, Symptom | undefined>> = {
     'broken-source': source,
     'failing-attempts': isFailing ? attempts : undefined,
+    'full-queue': fullQueue(symptoms, nowMs),
+    'snoozed-runs': isPaused ? undefined : endlessSnoozes(symptoms, nowMs),
     'slow-run': slowRun(symptoms, circumstances),
     'failed-workflow': workflow,
     'failed-run': lastRun,
@@ -102,10 +112,25 @@ export function problemsOf(symptoms: Symptoms, circumstances: Circumstances): re
   return ATTENTION_KINDS.flatMap((kind) => (found[kind] === undefined ? [] : { ...found[kind], kind }));
 }
 
+function fullQueue({ refusals }: Symptoms, nowMs: number): Omit<Problem, 'kind'> | undefined {
+  if (refusals === undefined) return undefined;
+  const { count, sinceMs } = refusals;
+  const untilMs = refusals.isStillFull ? nowMs : refusals.lastMs;
+  if (nowMs - untilMs > REFUSALS_MS.shown) return undefined;
+  return { count, sinceMs, isHarmless: untilMs - sinceMs < REFUSALS_MS.harmless };
+}
+
+function endlessSnoozes({ snoozes }: Symptoms, nowMs: number): Symptom | undefined {
+  if (snoozes === undefined) return undefined;
+  const { ownLimitMs, ...symptom } = snoozes;
+  const limitMs = ownLimitMs ?? (symptom.count < SNOOZING_RUNS_MIN ? HOUR_MS : LONG_WAIT_MS);
+  return nowMs - symptom.sinceMs >= limitMs ? symptom : undefined;
+}
+
 function slowRun({ running, backlog }: Symptoms, { nowMs, isPaused, blocker }: Circumstances): Symptom | undefined {
   if (running === undefined) return undefined;
   const { run, sinceMs, ownLimitMs } = running;
-  const [symptom, ranMs] = [{ count: 1, sinceMs, run }, nowMs - sinceMs];
+  const [symptom, ranMs] = [{ count: 1, sinceMs, run, mayLackNode: true } as const, nowMs - sinceMs];
   if (ranMs <= (ownLimitMs ?? SLOW_MS_MIN)) return undefined;
   if (ownLimitMs !== undefined || ranMs > running.limits().usualMs) return symptom;
   if (isPaused || ranMs <= running.limits().blockingMs) return undefined;
@@ -117,7 +142,7 @@ function missedTimes({ missed, scheduleMisses = [] }: Symptoms, nowMs: number): 
   const recent = recentMisses(scheduleMisses, nowMs);
   if (recent === undefined) return missed;
   const { count = 0, sinceMs = recent.firstMs } = missed ?? {};
-  return { count: count + recent.count, sinceMs: Math.min(sinceMs, recent.firstMs) };
+  return { ...missed, count: count + recent.count, sinceMs: Math.min(sinceMs, recent.firstMs) };
 }
 
 function missedMessages({ ranges = [] }: Symptoms, nowMs: number): Symptom | undefined {
@@ -140,11 +165,17 @@ function problemOfBacklog(
   if (waitedMs < UNATTENDED_MS || circumstances.isPaused) return undefined;
   const blocker = circumstances.blocker(run) ?? undefined;
   if (isHeldBy(blocker) || blocker === 'purged' || blocker === 'parents') return undefined;
-  if (blocker === 'node' || blocker === 'executor') return { ...backlog, kind: 'unattended-backlog' };
+  if (blocker === 'node' || blocker === 'executor')
+    return { ...backlog, kind: 'unattended-backlog', mayLackNode: true };
   // A rate limit releases runs in bursts, which the last minute may just miss. The longer span is slow to show a repair.
   const growth = Math.min(circumstances.growth(MINUTE_MS), circumstances.growth(waitedMs));
   const isGrowing = waitedMs >= GROWING_MS && growth > 0;
-  const isBehind = waitedMs >= LONG_WAIT_MS && count + (growth * LONG_WAIT_MS) / MINUTE_MS >= 0;
+  const drainsWithin = (spanMs: number): boolean => count + (growth * spanMs) / MINUTE_MS < 0;
+  const isBehind = waitedMs >= LONG_WAIT_MS && !drainsWithin(LONG_WAIT_MS);
   if (!isGrowing && !isBehind) return undefined;
-  return { ...backlog, kind: 'growing-backlog', isHarmless: blocker === 'rate' && !isGrowing };
+  return {
+    ...backlog,
+    kind: 'growing-backlog',
+    isHarmless: drainsWithin(HOUR_MS) || (blocker === 'rate' && !isGrowing),
+  };
 }

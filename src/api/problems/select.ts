@@ -20,7 +20,12 @@ export function foldSteps(problems: readonly JobProblem[]): readonly JobProblem[
   for (const problem of problems) {
     const root = workflows.get(problem.workflow);
     if (root === undefined || (problem.count > 1 && problem.job.queue?.isDefined === true)) others.push(problem);
-    else workflows.set(problem.workflow, { ...root, taken: root.taken ?? sharedWith(root, problem) });
+    else
+      workflows.set(problem.workflow, {
+        ...root,
+        lostNode: root.lostNode ?? problem.lostNode,
+        taken: root.taken ?? sharedWith(root, problem),
+      });
   }
   return [...workflows.values(), ...others];
 }

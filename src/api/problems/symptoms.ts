@@ -1,10 +1,12 @@
 /** Reads a job's symptoms from its counters and a few rows, however many runs it has. */
 
-import { causeOfRun } from '../../jobs/ids.ts';
+import { causeOfRun, runIdOf } from '../../jobs/ids.ts';
 import { CAUSE } from '../../jobs/run.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { jobRow } from '../../scheduler/state/core/apply-context.ts';
+import { lostAgentOfRun } from '../../scheduler/state/failures/lost-agent.ts';
+import { isBacklogFull } from '../../scheduler/state/limits/backlog-caps.ts';
 import { workOfRun, workOfStep } from '../../scheduler/state/model/owed-work.ts';
 import { newestMiss } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
@@ -24,6 +26,7 @@ import { oldestWaitingRun } from '../runs/waiting-runs.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import { longestRun } from './longest-run.ts';
 import type { Symptoms } from './rule.ts';
+import { snoozedRuns } from './snoozed-runs.ts';
 
 /** A larger workflow run needs attention until it is retried, or its failed steps are marked. */
 const STEPS_MAX = 100;
@@ -38,10 +41,12 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
     ranges: visibleRanges(status.streamLedger),
     missed:
       miss && !(await areTriggersSettled(reader, uid, status, miss))
-        ? { count: miss.count, sinceMs: miss.firstMs }
+        ? await missedTimes(reader, uid, status, miss)
         : undefined,
     scheduleMisses: scheduleMisses(reader, uid),
     attempts: failedAttempts(reader, uid, status),
+    refusals: refusedRuns(reader, uid, status),
+    snoozes: snoozedRuns(reader, uid, status),
     running: longestRun(reader, uid, status),
     deadline: missedDeadline(reader, uid, status),
     kept: keptFailures(reader, uid, status),
@@ -54,6 +59,44 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
     lastRun: await failedRun(reader, uid, status),
     backlog: await backlog(reader, uid, status),
   };
+}
+
+async function missedTimes(
+  reader: DiskReader,
+  uid: string,
+  status: StatusRow,
+  miss: MissView,
+): Promise<Symptoms['missed']> {
+  const symptom = { count: miss.count, sinceMs: miss.firstMs };
+  if (miss.reason !== 'no-target') return symptom;
+  const run = await missedRun(reader, uid, status, miss.lastMs);
+  return { ...symptom, mayLackNode: true, lostNode: lostAgentOfRun(reader, run) };
+}
+
+/** The run records what it lacked. A dependent job's run has no ID that follows from its time. */
+export async function missedRun(
+  reader: DiskReader,
+  uid: string,
+  status: StatusRow,
+  atMs: number,
+): Promise<RunRow | undefined> {
+  const scheduled = findRun(reader, runIdOf(uid, CAUSE.schedule, atMs));
+  if (scheduled !== undefined) return scheduled;
+  let left = RECENT_RUNS_MAX;
+  for await (const { run } of finishedRuns(reader, uid, status, status.finishedNext)) {
+    if (run.triggeredMs === atMs) return run;
+    if (--left === 0) break;
+  }
+  return undefined;
+}
+
+function refusedRuns(reader: DiskReader, uid: string, status: StatusRow): Symptoms['refusals'] {
+  const { refusals, groupMs, waitingRuns, backoffRuns, delayedRuns } = status;
+  const row = refusals && jobRow(reader, uid);
+  const meta = row && reader.get(keys.meta);
+  if (!row || !meta) return undefined;
+  const isStillFull = groupMs <= refusals.lastMs && isBacklogFull({ ...reader.asSource(), meta }, row);
+  return { ...refusals, count: waitingRuns + backoffRuns + delayedRuns, isStillFull };
 }
 
 /** Retrying or discarding the missed runs of a dependent job leaves the outcomes of their triggers unchanged. */
@@ -80,13 +123,15 @@ function failedAttempts(reader: DiskReader, uid: string, { trend }: StatusRow): 
   const oldest = running && findRun(reader, running.run);
   // A run on several nodes stays in the phase `running` between attempts.
   const run = between?.run ?? (oldest !== undefined && oldest.attempts > 1 ? oldest.id : undefined);
-  return run === undefined ? undefined : { count: trend.failed, sinceMs: trend.sinceMs, excess: trend.excess, run };
+  if (run === undefined) return undefined;
+  const lostNode = lostAgentOfRun(reader, findRun(reader, run));
+  return { count: trend.failed, sinceMs: trend.sinceMs, excess: trend.excess, run, lostNode };
 }
 
 /** Removing the deadline from the job ends the problem. */
 function missedDeadline(reader: DiskReader, uid: string, { missedDeadline: miss }: StatusRow): Symptoms['deadline'] {
   const job = miss && jobRow(reader, uid)?.job;
-  return job && hasDeadline(job, miss.what) ? { count: 1, sinceMs: miss.sinceMs } : undefined;
+  return job && hasDeadline(job, miss.what) ? { count: 1, sinceMs: miss.sinceMs, mayLackNode: true } : undefined;
 }
 
 function keptFailures(reader: DiskReader, uid: string, status: StatusRow): Symptoms['kept'] {
@@ -95,7 +140,9 @@ function keptFailures(reader: DiskReader, uid: string, status: StatusRow): Sympt
   );
   if (oldest === undefined || newest === undefined) return undefined;
   const run = `${uid}-${newest.run}`;
-  return { count: status.failedRuns, sinceMs: oldest.atMs, run, workflow: findRun(reader, run)?.workflow?.id };
+  const row = findRun(reader, run);
+  const lostNode = lostAgentOfRun(reader, row);
+  return { count: status.failedRuns, sinceMs: oldest.atMs, run, workflow: row?.workflow?.id, lostNode };
 }
 
 function failedWorkflow(reader: DiskReader, uid: string): Symptoms['workflow'] {
@@ -145,7 +192,7 @@ async function failedRun(reader: DiskReader, uid: string, status: StatusRow): Pr
   const work = run && workOfRun(reader, run);
   if (work?.state === 'done' || (work?.run !== undefined && findRun(reader, work.run)?.isDiscarded)) return undefined;
   const sinceMs = lastFailure?.sinceMs ?? run?.finishedMs ?? lastErrorMs ?? status.cursorMs;
-  return { count: 1, sinceMs, run: run?.id, workflow: run?.workflow?.id };
+  return { count: 1, sinceMs, run: run?.id, workflow: run?.workflow?.id, lostNode: lostAgentOfRun(reader, run) };
 }
 
 /** For a job that failed below feature level 12. */

@@ -77,7 +77,8 @@ export class RunExplainer {
     const pin = change?.node === undefined ? {} : { node: change.node };
     const isUnplaceable = nodes !== null && (blocker === 'node' || blocker === 'executor');
     // The recorded shortage may be outdated: since then a node may have come that only lacks a slot.
-    const isOutdated = blocker === 'slot' && lack !== undefined && shortageBlocker(lack) !== 'slot';
+    const isOutdated =
+      blocker === 'slot' && lack !== undefined && (shortageBlocker(lack) !== 'slot' || lack.lostNode !== undefined);
     return {
       lack:
         (isUnplaceable ? shortageAmong(nodes, { ...job, tags, ...pin }) : undefined) ?? (isOutdated ? undefined : lack),

@@ -20,7 +20,8 @@ import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/mode
 import type { WorkflowListsRow } from '../../scheduler/state/model/workflow-rows.ts';
 import type { DiskReader } from './disk-reader.ts';
 
-export interface JobEntry extends Pick<Job, 'name' | 'displayName' | 'disabled' | 'metadata' | 'tags' | 'owner'> {
+export interface JobEntry
+  extends Pick<Job, 'name' | 'displayName' | 'disabled' | 'metadata' | 'tags' | 'targets' | 'executor' | 'owner'> {
   readonly uid: string;
   readonly timing: ScheduledJob;
   readonly successCount: number;
@@ -148,6 +149,8 @@ export class JobEntries {
       displayName: job.displayName,
       disabled: job.disabled,
       owner: job.owner,
+      targets: job.targets,
+      executor: job.executor,
       metadata: shared(this.#labels, JSON.stringify(job.metadata), () => job.metadata),
       tags: shared(this.#labels, JSON.stringify(job.tags), () => job.tags),
       timing: this.#timingOf(row),
@@ -204,9 +207,9 @@ export class JobEntries {
 function mayNeedAttention(row: StatusRow): boolean {
   const { quarantine, natsProblem, trend, missedDeadline, failedRuns, told } = row;
   if (hasUnresolvedFailure(row) || (quarantine ?? natsProblem ?? trend ?? missedDeadline) !== null) return true;
-  if (visibleRanges(row.streamLedger).length > 0) return true;
-  const { waiting, running } = runCounts(row);
-  return failedRuns + waiting + running + (told?.attention?.length ?? 0) > 0;
+  if (row.refusals !== null || visibleRanges(row.streamLedger).length > 0) return true;
+  const { waiting, running, retrying } = runCounts(row);
+  return failedRuns + waiting + running + retrying + (told?.attention?.length ?? 0) > 0;
 }
 
 function backlogIn(fits: BacklogScope['fits'], entry: JobEntry | undefined): number {

@@ -45,6 +45,30 @@ const KINDS = {
     status: 'late',
     category: 'Backlog',
   },
+  'full-queue': {
+    title: 'full queues',
+    meaning:
+      'its [full backlog](../queue.md#backpressure) has refused a run in the last two minutes, or has stayed full since',
+    remedy: 'Add workers, or raise max_backlog.',
+    command: 'queue show JOB',
+    section: 'queue#backpressure',
+    afterMs: 0,
+    feature: 'stoppage-kinds',
+    status: 'bad',
+    category: 'Backlog',
+  },
+  'snoozed-runs': {
+    title: 'runs that only snooze',
+    meaning:
+      'runs snooze repeatedly, and none has succeeded for ten minutes, or for an hour with fewer than three runs',
+    remedy: 'Fix whatever the handler is waiting for. If the wait is normal, set notify.slower_than.',
+    command: 'run show RUN',
+    section: 'troubleshooting#a-queue-only-snoozes',
+    afterMs: 0,
+    feature: 'stoppage-kinds',
+    status: 'late',
+    category: 'Retrying',
+  },
   'slow-run': {
     title: 'hung or slow runs',
     meaning:
@@ -124,7 +148,7 @@ const KINDS = {
   'growing-backlog': {
     title: 'growing backlogs',
     meaning:
-      'a run has waited for two minutes and the backlog is growing, or for ten and it will not drain in ten more',
+      'a run has waited for two minutes and the backlog is growing, or for ten and it will not drain in ten more. It is no incident if it will drain within an hour',
     remedy: 'Add workers, or raise the limit that the oldest run is waiting for.',
     command: 'queue show JOB',
     section: 'on-call#a-queue-is-behind',

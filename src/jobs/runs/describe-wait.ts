@@ -60,7 +60,8 @@ function describeLimitWait({ name, rate, holders }: ExhaustedLimit): string {
 
 /** Explains a missed or skipped scheduled time, or a run that could not start. */
 export function describeMiss(reason: string, context: WaitContext): string {
-  const { matching = 1, incapable } = context.lack ?? {};
+  const { matching = 1, incapable, lostNode } = context.lack ?? {};
+  if (lostNode !== undefined && reason === 'no-target') return describeLostAgent(lostNode);
   if (matching === 0 && reason === 'no-target') return missingTags(context);
   if (matching === incapable && reason === 'no-target') return noExecutor(context);
   if (context.lack !== undefined && lacksDiskSpace(context.lack) && reason === 'no-target')
@@ -77,7 +78,8 @@ export function describeMiss(reason: string, context: WaitContext): string {
 /** Returns a suffix that explains why no node was available, or ''. */
 export function describeNodeShortage(context: WaitContext): string {
   if (context.lack === undefined) return '';
-  const { matching, full, drained, incapable = 0, diskFull = 0 } = context.lack;
+  const { matching, full, drained, incapable = 0, diskFull = 0, lostNode } = context.lack;
+  if (lostNode !== undefined) return `: ${describeLostAgent(lostNode)}`;
   if (matching === 0) return `: ${missingTags(context)}`;
   if (matching === incapable) return `: ${noExecutor(context)}`;
   const parts = [
@@ -89,6 +91,10 @@ export function describeNodeShortage(context: WaitContext): string {
   const nodes = `${matching} ${matching === 1 ? 'node' : 'nodes'} matched`;
   const last = parts.pop();
   return `: ${nodes}${last === undefined ? '' : `, ${parts.length === 0 ? '' : `${parts.join(', ')} and `}${last}`}`;
+}
+
+export function describeLostAgent(name: string): string {
+  return `agent ${name} was unavailable`;
 }
 
 function noExecutor({ executor }: WaitContext): string {

@@ -225,7 +225,7 @@ export class Firing {
       const chosen = mayStart ? placed.targets : [];
       if (links.length > 0 && targets.length + chosen.length > COMMAND_TARGETS_MAX) break;
       const isUnplaced = placed !== null && placed.type !== 'placed';
-      links.push({ ...item, targets: chosen, ...(isUnplaced ? { lack: roster.lackFor(job) } : {}) });
+      links.push({ ...item, targets: chosen, ...(isUnplaced ? { lack: roster.lackToRecord(state, job) } : {}) });
       targets = [...targets, ...chosen];
       // Reserve immediately, so that the next link cannot use the same slots.
       reservations.hold(uid, targets, monotonicMs);

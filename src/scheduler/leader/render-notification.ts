@@ -3,7 +3,13 @@
 import { partsOfRun } from '../../jobs/ids.ts';
 import { hasPauseEnded, type Pause } from '../../jobs/pause.ts';
 import { describeEnding } from '../../jobs/runs/describe-outcome.ts';
-import { describeMiss, describeNodeShortage, describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
+import {
+  describeLostAgent,
+  describeMiss,
+  describeNodeShortage,
+  describeWait,
+  type WaitContext,
+} from '../../jobs/runs/describe-wait.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';
@@ -12,6 +18,7 @@ import type { DeliveryRequest } from '../../messages/notifier-actor.ts';
 import { clusterNotification, incidentNotification } from '../../messages/render.ts';
 import { jobOfRun, jobRow } from '../state/core/apply-context.ts';
 import type { State } from '../state/core/state.ts';
+import { lostAgentOfRun } from '../state/failures/lost-agent.ts';
 import type { MessageRow, NotifiedEvent, RunSummary } from '../state/model/notification-rows.ts';
 import { keys } from '../state/model/row-keys.ts';
 import { findRun, stateOfRun } from '../state/model/run-lookup.ts';
@@ -75,7 +82,7 @@ function reasonOf(state: State, event: NotifiedEvent, roster: Roster): string {
     case 'failed':
       return run === null ? '' : describeFailure(state, event.uid, run);
     case 'missed':
-      return `${count > 1 ? `${count} scheduled times: ` : ''}${describeMiss(reason, recordedWaitContext(event, roster))}`;
+      return `${count > 1 ? `${count} scheduled times: ` : ''}${describeMissed(state, event, roster)}`;
     case 'waiting':
       return `it has waited for ${shortDuration(limitMs)} ${describeWait(event.reason, currentWaitContext(state, event, roster))}`;
     case 'recovered':
@@ -97,6 +104,13 @@ function reasonOf(state: State, event: NotifiedEvent, roster: Roster): string {
   }
 }
 
+function describeMissed(state: State, event: NotifiedEvent, roster: Roster): string {
+  const lostNode = event.run === null ? undefined : lostAgentOfRun(state, findRun(state, event.run.id));
+  return lostNode === undefined
+    ? describeMiss(event.reason, recordedWaitContext(event, roster))
+    : describeLostAgent(lostNode);
+}
+
 function describeApproval({ happening, approvalIn, job, limitMs = 0 }: NotifiedEvent): string {
   return happening === 'missed'
     ? `it was not approved in time (to ask again: carillon workflow retry ${approvalIn})`
@@ -113,7 +127,7 @@ function describeFailure(state: State, uid: string, run: RunSummary): string {
 /** Describes the nodes as they are now, since the run is still waiting. */
 function currentWaitContext(state: State, { reason, run }: NotifiedEvent, roster: Roster): WaitContext {
   const job = run === null || reason !== '' ? undefined : jobOfRun(state, run.id);
-  return { lack: job && roster.lackFor(job), tags: job?.tags ?? null, nodes: roster.tagsPresent };
+  return { lack: job && roster.lackToRecord(state, job), tags: job?.tags ?? null, nodes: roster.tagsPresent };
 }
 
 function recordedWaitContext({ lack, tags = null }: NotifiedEvent, roster: Roster): WaitContext {

@@ -6,6 +6,7 @@ import type { BriefReport, WatchedFacts } from '../../../src/api/problems/find-p
 import { ProblemWatch } from '../../../src/api/problems/problem-watch.ts';
 import { ROUND_MS } from '../../../src/api/problems/start-watches.ts';
 import { problemKey } from '../../../src/messages/cluster-events.ts';
+import { ReceiverOutcomes } from '../../../src/messages/receiver-outcomes.ts';
 import { EPISODES_MAX, episodesOf } from '../../../src/scheduler/state/notifications/cluster-problems.ts';
 import { Machine, NOON_MS } from '../../scheduler/machine.ts';
 
@@ -20,6 +21,8 @@ class World {
   backupFailure: string | null | undefined = null;
   archiveLag: WatchedFacts['archiveLag'] = null;
   foreignBackups: WatchedFacts['foreignBackups'] = null;
+  neededAgents: string[] = [];
+  readonly receivers = new Map([['ops', {}]]);
   isLeading = true;
   submissions = 0;
   #watch = this.#newWatch();
@@ -73,6 +76,8 @@ class World {
             typeof report === 'string' ? [] : [[node, { report, aheadMs: 0, errorMs: 0 }]],
           ),
         ),
+      neededAgents: async () => this.neededAgents,
+      hasReceiver: (name) => this.receivers.has(name),
       archiveLag: () => this.archiveLag,
       foreignBackups: () => this.foreignBackups,
       backupFailure: () => this.backupFailure,
@@ -346,3 +351,42 @@ test("a follower's round succeeds and reports nothing, so that the other watches
 
   assert.equal((await world.pass(600)).length, 1);
 });
+
+test('a needed agent is shown at level 15, and reported once from level 16, across failovers', async () => {
+  const world = new World();
+  const { state } = world.machine;
+  world.neededAgents = ['a1'];
+
+  state.meta = { ...state.meta, featureLevel: 15 };
+  assert.deepEqual([await world.pass(30), world.current.list().map(problemKey)], [[], ['agent-down a1']]);
+  state.meta = { ...state.meta, featureLevel: 16 };
+  assert.deepEqual(await world.pass(10), ['+agent-down a1']);
+  world.failOver();
+  assert.deepEqual(await world.pass(120), []);
+  world.neededAgents = [];
+  assert.deepEqual(await world.pass(60), ['-agent-down a1']);
+});
+
+for (const remedy of ['a delivery from any server', 'its removal'])
+  test(`a receiver that has refused everything for 30 seconds is a problem until ${remedy}`, async () => {
+    const world = new World();
+    const outcomes = new ReceiverOutcomes(() => ({ receivers: world.receivers, mail: null }));
+    const attempt = (server: string, failure: { error: string } | null) => {
+      outcomes.record('ops', failure, world.machine.clock.now());
+      world.servers.set(server, { ...HEALTHY, receivers: outcomes.list() });
+      return world.pass(20);
+    };
+    const refusal = { error: 'status 500' };
+
+    await attempt('s2', null);
+    for (const failure of [refusal, refusal, null, refusal, refusal])
+      assert.deepEqual(await attempt('s1', failure), []);
+    assert.deepEqual(await attempt('s1', refusal), ['+refusing-receiver ops']);
+    world.servers.set('s1', HEALTHY);
+    world.failOver();
+    assert.deepEqual(await world.pass(120), []);
+    if (remedy === 'its removal') world.receivers.clear();
+    else await attempt('s3', null);
+
+    assert.deepEqual(await world.pass(60), ['-refusing-receiver ops']);
+  });

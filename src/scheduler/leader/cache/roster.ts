@@ -20,6 +20,8 @@ import type { JobOfRun, NodeShortage } from '../../../jobs/run.ts';
 import { jobOfRun } from '../../state/core/apply-context.ts';
 import type { State } from '../../state/core/state.ts';
 import type { Target } from '../../state/model/command.ts';
+import { isExpectedAgent } from '../../state/model/expected-agents.ts';
+import { hasFeature } from '../../state/model/feature-level.ts';
 import type { NodeRow } from '../../state/model/rows.ts';
 import { NodePool } from './node-pool.ts';
 import { NodeSlots } from './node-slots.ts';
@@ -253,6 +255,22 @@ export class Roster {
     return incapable > 0 ? { ...lack, incapable } : lack;
   }
 
+  /** Adds the lost agent, if any. A frequent job misses times even before that agent's session is closed. */
+  lackToRecord(state: State, job: JobOfRun): NodeShortage {
+    const lack = this.lackFor(job);
+    if (job.executor === 'worker' || !hasFeature(state, 'stoppage-kinds')) return lack;
+    const tags = parseTags(job.tags);
+    let lostNode: string | undefined;
+    for (const node of this.#nodes.values()) {
+      const { row } = node;
+      if (node.slots === 0 || !hasExecutor(row, job) || !matchesPin(row, job)) continue;
+      if (tags.type === 'fault' || !matchesTags(node, tags.conditions)) continue;
+      if (node.isLive || node.isAwaited || node.isFull) return lack;
+      if ((lostNode === undefined || row.name < lostNode) && isExpectedAgent(state, row)) lostNode = row.name;
+    }
+    return lostNode === undefined ? lack : { ...lack, lostNode };
+  }
+
   /** Finds a node by name or id prefix. If several share the name, prefers one with an open session. */
   find(name: string): NodeRow | undefined {
     const named = this.rows.filter((row) => row.name === name);
@@ -414,7 +432,7 @@ export function nodeShortageLookup(state: State, roster: Roster): (run: string) 
     const wanted = JSON.stringify([job?.tags, job?.executor, job?.node]);
     const counted = known.get(wanted);
     if (counted !== undefined || known.size >= roster.placementsPerTurn) return counted ?? {};
-    const lack = job === undefined ? {} : { lack: roster.lackFor(job) };
+    const lack = job === undefined ? {} : { lack: roster.lackToRecord(state, job) };
     known.set(wanted, lack);
     return lack;
   };

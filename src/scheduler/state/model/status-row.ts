@@ -111,6 +111,8 @@ export interface StatusRow extends ResultSummary {
   readonly missedDeadline: MissedDeadline | null;
   /** The deleted jobs whose runs it has received. From feature level 15. */
   readonly restores: readonly JobRestore[] | null;
+  /** The latest period in which its full backlog has refused runs. From feature level 16. */
+  readonly refusals: { readonly sinceMs: number; readonly lastMs: number } | null;
 }
 
 /** The results of a job so far. */
@@ -264,6 +266,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   blockedCycle: null,
   missedDeadline: null,
   restores: null,
+  refusals: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

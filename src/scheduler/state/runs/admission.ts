@@ -11,7 +11,7 @@ import { pausedThroughMs, pausesOf } from '../../../jobs/pause.ts';
 import { CAUSE, isRequestedCause } from '../../../jobs/run.ts';
 import { describeReason } from '../../../jobs/runs/describe-outcome.ts';
 import { type ApplyContext, statusRow } from '../core/apply-context.ts';
-import { backlogRefusal, mustShed } from '../limits/backlog-caps.ts';
+import { backlogRefusal, mustShed, noteRefusal } from '../limits/backlog-caps.ts';
 import { isDiskScarce } from '../limits/backpressure.ts';
 import { hasReachedMaxRuns } from '../limits/max-runs.ts';
 import { capRefusal } from '../limits/waiting-cap.ts';
@@ -153,6 +153,7 @@ function capacityRefusal(
   const mustWait = admission.type !== 'start';
   if (!isRequestedCause(cause)) return isDiskScarce(state) || mustShed(state, row, mustWait) ? SHED : undefined;
   const full = backlogRefusal(state, row, { isDelayed: isDeferred(admission), mustWait, reservesKey, change });
+  if (full !== undefined) noteRefusal(applying, row);
   return full ?? (mustWait ? capRefusal(applying) : undefined) ?? (isBehindRefusal ? BEHIND_REFUSAL : undefined);
 }
 
