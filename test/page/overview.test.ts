@@ -98,7 +98,7 @@ test('the overview shows 200 problems in six rows, fits a phone screen, and can 
 });
 
 test('the overview shows every kind of problem with its link to the manual', async () => {
-  const [failed] = (await node.call('GET', '/v1/attention?job=backup')).items;
+  const [failed] = (await node.call('GET', '/v1/attention?job=backup')).body['items'] as readonly object[];
   const { body: cluster } = await node.call('GET', '/v1/cluster');
   const items = ATTENTION_KINDS.map((kind) => ({ ...failed, kind, summary: `<${kind}>` }));
   const problems = Object.keys(PROBLEM_KINDS).map((kind) => ({ kind, subject: '', text: `<${kind}>`, advice: '' }));
