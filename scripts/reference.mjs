@@ -187,6 +187,7 @@ export const WRITTEN_PAGES = {
   'api.md': ['API conventions', 'headers, stale reads, phases, partial writes, WebSockets'],
   'web-ui.md': ['Web UI', 'markers, keys and actions'],
   'receivers.md': ['Receivers', 'defaults, the incident event, heartbeats, the rules file, delivery order'],
+  'incidents.md': ['Incidents', 'how problems are grouped, and when receivers are told'],
   'monitoring.md': ['Monitoring', 'problems, health warnings, links, queue figures'],
   'doctor.md': ['Doctor', 'fault tolerance and go-live checks'],
   'nodes.md': ['Nodes and installations', 'the package, Helm, Compose, restores, quarantine, proxies'],
