@@ -6,7 +6,7 @@ import { type Random, seededRandom } from '../../src/base/random.ts';
 import { DAY_MS, MINUTE_MS } from '../../src/base/time-units.ts';
 import { planReports } from '../../src/messages/incidents/plan-reports.ts';
 import type { TrackedIncident } from '../../src/messages/incidents/track-incident.ts';
-import { streakAfterFailure, streakAfterSuccess } from '../../src/scheduler/state/failures/failure-streak.ts';
+import { streakAfterFailure, streakAfterSuccess } from '../../src/scheduler/state/notifications/failure-streak.ts';
 import type { FailureStreak } from '../../src/scheduler/state/model/incident-rows.ts';
 import { pick, SEED } from '../helpers/seed.ts';
 import { chance } from '../sim/draw.ts';
@@ -58,7 +58,7 @@ function messagesOfTwoDays(random: Random, intervalMs: number, errorOf: ErrorOf)
     }
     if (streak === undefined) continue;
     const facts = { nowMs, streak, isUnresolved: inRow > 0, isAcknowledged: false, isQueue: intervalMs < MINUTE_MS };
-    const alerts = failureAlerts({ ...facts, lostNode: undefined, workflow: undefined }).map((alert) => ({
+    const alerts = failureAlerts({ ...facts, nextMs: null, lostNode: undefined, workflow: undefined }).map((alert) => ({
       ...alert,
       key: alert.key ?? 'own',
       job: 'work',

@@ -3,7 +3,7 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { MINUTE_MS } from '../../base/time-units.ts';
 import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
 import { type Alert, STRAY_FAILURES } from '../../messages/incidents/alerts.ts';
-import { PERSISTENT, SELDOM_MS, straysOf, unlessOver } from '../../scheduler/state/failures/failure-streak.ts';
+import { PERSISTENT, SELDOM_MS, straysOf, unlessOver } from '../../scheduler/state/notifications/failure-streak.ts';
 import type { FailureStreak, StrayFailures } from '../../scheduler/state/model/incident-rows.ts';
 import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
 
@@ -18,6 +18,8 @@ export interface FailureFacts {
   readonly isAcknowledged: boolean;
   /** In a queue, the latest run says no more than any other. */
   readonly isQueue: boolean;
+  /** When the job runs next: infinity while it is paused, and null if it has no schedule. */
+  readonly nextMs: number | null;
   readonly lostNode: string | undefined;
   readonly workflow: string | undefined;
 }
@@ -47,11 +49,11 @@ export function failureAlerts(facts: FailureFacts): readonly JobAlert[] {
   return isNews ? [...others, { ...alert, state: 'past', lastMs }] : others;
 }
 
-/** Time alone can make a streak persistent, if no further run ends. */
-function isPersistent({ streak, nowMs, isUnresolved, isQueue }: FailureFacts): boolean {
+/** A failure is also persistent if no further run ends for a long time, or none is due. */
+function isPersistent({ streak, nowMs, isUnresolved, isQueue, nextMs }: FailureFacts): boolean {
   if (streak.isPersistent || !isUnresolved) return streak.isPersistent;
   if (streak.excess >= PERSISTENT.excess) return nowMs - streak.sinceMs >= PERSISTENT.afterMs;
-  return !isQueue && nowMs - streak.lastMs >= SELDOM_MS;
+  return (nextMs ?? 0) - streak.lastMs >= SELDOM_MS || (!isQueue && nowMs - streak.lastMs >= SELDOM_MS);
 }
 
 function strayAlert({ sinceMs, count, errors }: StrayFailures, { isAcknowledged }: FailureFacts): JobAlert {

@@ -1,6 +1,7 @@
 /** Turns one job's problems and recorded failures into alerts, and remembers between rounds what that needs. */
 import { pluralize } from '../../base/text/pluralize.ts';
 import type { AttentionKind } from '../../jobs/attention.ts';
+import { hasPauseEnded } from '../../jobs/pause.ts';
 import { sharedCauseOf } from '../../jobs/problems/shared-cause.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';
 import type { Alert } from '../../messages/incidents/alerts.ts';
@@ -117,12 +118,15 @@ function failedRuns(job: TroubledJob, round: Round): readonly JobAlert[] {
   const isRecorded = streak !== undefined && streak.lastMs >= (status.lastFailure?.sinceMs ?? 0);
   const unrecorded = problem === undefined ? [] : unrecordedFailure(job, problem, isUnresolved && !isRecorded, round);
   if (streak === undefined) return unrecorded;
+  const isQueue = entry.queue?.isDefined === true && !entry.queue.isScheduled;
+  const isPaused = entry.paused !== null && !hasPauseEnded(entry.paused, nowMs);
   return unrecorded.concat(
     failureAlerts({
       ...{ nowMs, streak, lostNode: problem?.lostNode, workflow: problem?.workflow },
       isUnresolved: isUnresolved && isRecorded,
       isAcknowledged: problem?.taken !== undefined || isInMaintenance(status, nowMs),
-      isQueue: entry.queue?.isDefined === true && !entry.queue.isScheduled,
+      nextMs: isPaused ? Number.POSITIVE_INFINITY : entry.nextMs,
+      isQueue,
     }),
   );
 }

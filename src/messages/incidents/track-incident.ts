@@ -88,13 +88,21 @@ function withNews(tracked: TrackedIncident, current: Incident, nowMs: number): T
   const names = new Set([...current.names, ...known.names]);
   const jobs = Math.max(current.jobs, known.names.length === known.jobs ? names.size : known.jobs);
   const isEscalated = current.isEscalated === true && known.isEscalated !== true;
-  if (jobs <= known.jobs && !isEscalated) return tracked;
+  if (jobs <= known.jobs && !isEscalated) return withStrays(tracked, current, nowMs);
   const incident = {
     ...{ ...current, jobs, names: firstNames(names), sinceMs: Math.min(current.sinceMs, known.sinceMs) },
     ...(known.isEscalated && { isEscalated: known.isEscalated }),
   };
   if (unsent !== null && unsent !== 'updated') return { ...tracked, incident };
   return { ...tracked, incident, unsent: isEscalated ? 'escalated' : 'updated', changedMs: nowMs };
+}
+
+/** Stray failures may be over by the next message, so their latest errors and count are stored, though not with each failure. */
+function withStrays(tracked: TrackedIncident, { kind, cause, count }: Incident, nowMs: number): TrackedIncident {
+  const { incident, unsent, changedMs } = tracked;
+  const isOutdated = kind === STRAY_FAILURES && unsent === null && count > incident.count;
+  if (!isOutdated || elapsedMs(changedMs, nowMs) < MINUTE_MS) return tracked;
+  return { ...tracked, incident: { ...incident, cause, count }, changedMs: nowMs };
 }
 
 function whileGone(tracked: TrackedIncident, past: readonly Alert[], nowMs: number): TrackedIncident {

@@ -23,7 +23,6 @@ import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { historyEntry } from '../../../src/scheduler/state/model/run-history.ts';
 import { type ClusterSettings, DEFAULT_CLUSTER_SETTINGS } from '../../../src/scheduler/state/model/settings.ts';
 import { findWorkflow, stepsOf } from '../../../src/scheduler/state/model/workflow-views.ts';
-import { openingIntent } from '../../helpers/incidents.ts';
 import { openRunsOf } from '../checks/active-runs.ts';
 import { chance, pick } from '../draw.ts';
 import { drawAgentChange } from './agent-draws.ts';
@@ -32,6 +31,7 @@ import { drawBulkAction } from './bulk-action-draws.ts';
 import type { JobDrawContext } from './job-draw-types.ts';
 import { drawJob, drawName, drawTags, drawZone, LIMITS, TEAMS } from './job-draws.ts';
 import { RUN_KEYS } from './job-field-draws.ts';
+import { NOTIFICATION_DRAWS } from './notification-draws.ts';
 import { drawPromotion } from './promotion-draws.ts';
 import { RANGE_DRAWS } from './range-draws.ts';
 import { drawWorkflow } from './recent-workflow.ts';
@@ -297,37 +297,7 @@ const INTENTS: IntentDraws = {
       ],
     }),
   },
-  'note-attention': {
-    weight: 1,
-    level: 12,
-    draw: ({ random, state }) => {
-      const uid = state && jobNamed(state, drawName(random))?.uid;
-      const note = {
-        kind: pick(random, ['missed', 'failed-run', 'slow-run'] as const),
-        ...(state &&
-          hasFeature(state, 'incidents') &&
-          chance(random, 0.6) && { incident: pick(random, ['confirmed', 'open', 'closed', 'ended'] as const) }),
-        ...(state && hasFeature(state, 'last-word') && state.meta.appliedIndex % 4 === 0 && { onlyTo: ['late'] }),
-        text: chance(random, 0.5) ? 'trouble' : null,
-      };
-      return uid === undefined ? undefined : { type: 'note-attention', notes: [{ uid, ...note }] };
-    },
-  },
-  'report-incidents': {
-    weight: 1,
-    level: 16,
-    draw: ({ random, nowMs }) => openingIntent([pick(random, ['error 1', 'error 2', 'server-down s2'])], nowMs),
-  },
-  'note-problem': {
-    weight: 1,
-    level: 14,
-    draw: ({ random }) => {
-      if (chance(random, 0.1)) return { type: 'note-problem', note: null };
-      const text = chance(random, 0.5) ? 'trouble' : null;
-      const note = { kind: 'damage', subject: pick(random, ['s1', 's2']), text, advice: 'Wait.' } as const;
-      return { type: 'note-problem', note: chance(random, 0.5) ? note : { ...note, occurrence: '1' } };
-    },
-  },
+  ...NOTIFICATION_DRAWS,
   'note-deliveries': {
     weight: 1,
     draw: ({ random, nowMs }) => {

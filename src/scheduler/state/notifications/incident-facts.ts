@@ -3,20 +3,23 @@
 import { isInMaintenance } from '../core/acknowledgements.ts';
 import { type ApplyContext, statusRow } from '../core/apply-context.ts';
 import type { State } from '../core/state.ts';
-import { errorGroupOf } from '../failures/error-groups.ts';
-import { streakAfterFailure, streakAfterSuccess } from '../failures/failure-streak.ts';
 import { hasFeature } from '../model/feature-level.ts';
+import type { RunError } from '../model/incident-rows.ts';
 import type { JobRow } from '../model/rows.ts';
 import type { RunRow } from '../model/run-row.ts';
+import { streakAfterFailure, streakAfterSuccess } from './failure-streak.ts';
 import { QUIET_MS } from './incidents.ts';
 import { hasSubscribers, notificationStateOf, patchNotificationState } from './subscribers.ts';
 
-export function recordFailure({ state, loggedMs }: ApplyContext, row: JobRow, run: RunRow, inRow: number): void {
+/** Reads a run's error, which only a job with subscribers pays for. */
+export type ErrorReader = (state: State, run: RunRow) => Omit<RunError, 'run'>;
+
+export function recordFailure({ state, loggedMs }: ApplyContext, row: JobRow, run: RunRow, errorOf: ErrorReader): void {
   if (!isRecorded(state, row)) return;
   const status = statusRow(state, row.uid);
-  const { group, error } = errorGroupOf(state, run);
+  const { group, error } = errorOf(state, run);
   const streak = streakAfterFailure(status.told?.streak, {
-    ...{ group, error, run: run.id, inRow },
+    ...{ group, error, run: run.id, inRow: status.told?.failures ?? 1 },
     atMs: loggedMs,
     ended: status.finishedNext,
     isSilenced: isInMaintenance(status, loggedMs),

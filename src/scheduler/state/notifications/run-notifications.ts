@@ -15,7 +15,7 @@ import type { ExecutionRow, JobRow } from '../model/rows.ts';
 import { findRun } from '../model/run-lookup.ts';
 import type { EndedRun, RunRow } from '../model/run-row.ts';
 import { addCheck, takeChecks } from './checks.ts';
-import { recordFailure, recordMisses, recordSuccess } from './incident-facts.ts';
+import { type ErrorReader, recordFailure, recordMisses, recordSuccess } from './incident-facts.ts';
 import { queueNotification } from './notification-queue.ts';
 import { endOfRun, summarizeRun } from './run-summary.ts';
 import { isDeadlineWatched } from './sla-deadlines.ts';
@@ -63,7 +63,7 @@ export function notifyMiss(
 }
 
 /** Runs that do not affect the job's status (cancelled, or with an overridden command) cause no notification. */
-export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): void {
+export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun, errorOf: ErrorReader): void {
   const { state } = applying;
   const { uid, job } = row;
   if (run.phase === 'missed') restoreStartDeadline(state, row, run);
@@ -89,7 +89,7 @@ export function notifyEnd(applying: ApplyContext, row: JobRow, run: EndedRun): v
     const failures = before + 1;
     const isEarly = failures < (job.notify?.after ?? 1);
     patchNotificationState(state, uid, { failures, isTroubled: isTroubled || !isEarly });
-    if (!isEarly) recordFailure(applying, row, run, failures);
+    if (!isEarly) recordFailure(applying, row, run, errorOf);
     return notifySubscribers(applying, row, { happening: 'failed', ...about, failures }, isEarly);
   }
   if (precedesProblem(state, uid, run))

@@ -18,6 +18,7 @@ import {
 import { releaseResponse } from '../core/response-expiry.ts';
 import type { State } from '../core/state.ts';
 import { markEnded, markRunning } from '../core/transitions.ts';
+import { errorGroupOf } from '../failures/error-groups.ts';
 import { acknowledgedRunError, noteRunError } from '../failures/new-errors.ts';
 import { endBackfill, fireTimeOf, resolveFire } from '../history/fires.ts';
 import { affectsStatus, statusAfterRun } from '../history/job-status.ts';
@@ -116,7 +117,7 @@ export function endRun(
   if (isSerial) leaveKey(applying, job, run);
   if (status.queued !== null) overtakeLongWaits(applying, job, true);
   if (!isSerial) leaveKey(applying, job, run);
-  notifyEnd(applying, job, run);
+  notifyEnd(applying, job, run, errorGroupOf);
   events.push(endEvent(state, job, status, run));
   scheduleRemoval(state, job);
   endStepOfRun(applying, run);
