@@ -13,7 +13,7 @@ import { chance } from '../sim/draw.ts';
 
 type ErrorOf = (random: Random, run: number) => string | false;
 
-const ROUND_MS = 30_000;
+const ROUND_MS = 10_000;
 const ERRORS = ['invalid address', 'mailbox full', 'unknown template', 'no subject', 'bad encoding', 'too large'];
 const STRAY: ErrorOf = (random) => chance(random, 0.01) && pick(random, ERRORS);
 

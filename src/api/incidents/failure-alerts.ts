@@ -25,11 +25,14 @@ export interface FailureFacts {
 }
 
 export function failureAlerts(facts: FailureFacts): readonly JobAlert[] {
-  const { nowMs, streak, isUnresolved, isAcknowledged, lostNode, workflow } = facts;
+  const { nowMs, streak, isUnresolved, lostNode, workflow } = facts;
   const { sinceMs, lastMs, count, excess } = streak;
   const isStray = streak.gapMs !== null && !isPersistent(facts);
+  const areStraysAcknowledged = facts.isAcknowledged || nowMs < streak.acknowledgedUntilMs;
+  const isAcknowledged = isStray ? areStraysAcknowledged : facts.isAcknowledged;
   const strays = isStray ? straysOf(streak, nowMs) : unlessOver(streak.strays, nowMs);
-  const others = strays !== null && strays.lastMs - strays.sinceMs >= MINUTE_MS ? [strayAlert(strays, facts)] : [];
+  const others =
+    strays !== null && strays.lastMs - strays.sinceMs >= MINUTE_MS ? [strayAlert(strays, areStraysAcknowledged)] : [];
   const isEscalated = streak.gapMs !== null && !isStray;
   const { error: cause, group, run } = streak.cause ?? streak.latest;
   const hasVariedErrors = isEscalated && count > 1 && !streak.isConfirmed;
@@ -56,7 +59,7 @@ function isPersistent({ streak, nowMs, isUnresolved, isQueue, nextMs }: FailureF
   return (nextMs ?? 0) - streak.lastMs >= SELDOM_MS || (!isQueue && nowMs - streak.lastMs >= SELDOM_MS);
 }
 
-function strayAlert({ sinceMs, count, errors }: StrayFailures, { isAcknowledged }: FailureFacts): JobAlert {
+function strayAlert({ sinceMs, count, errors }: StrayFailures, isAcknowledged: boolean): JobAlert {
   return {
     ...{ key: STRAY_FAILURES, sinceMs, count },
     kind: STRAY_FAILURES,

@@ -4,6 +4,7 @@
  *   survey ─► alerts by recipient ─► plan, from the stored incidents ─► report-incidents ─► notification queue
  */
 import { pause } from '../../base/system-clock.ts';
+import type { Alert } from '../../messages/incidents/alerts.ts';
 import { planReports } from '../../messages/incidents/plan-reports.ts';
 import type { Incident } from '../../messages/incidents/report.ts';
 import { clusterRecipients, type Rules, storedSubscriptions } from '../../messages/routing.ts';
@@ -30,9 +31,14 @@ export interface ReporterOptions extends Pick<ApiContext, 'clock' | 'makeRequest
   readonly rules: () => Promise<Rules>;
 }
 
+/** Job names by incident key. */
+type Members = ReadonlyMap<string, Set<string>>;
+
 export class IncidentReporter {
   readonly #options: ReporterOptions;
   #router = new AlertRouter();
+  /** By recipient. */
+  #members = new Map<string, Members>();
 
   constructor(options: ReporterOptions) {
     this.#options = options;
@@ -62,11 +68,15 @@ export class IncidentReporter {
     });
     const stored = await readIncidents(reader);
     const caveatOf = this.#caveats(survey, rules, meta);
+    const earlier = this.#members;
+    this.#members = new Map();
     let queued: ReadonlyMap<string, readonly QueuedReport[]> | undefined;
     for (const name of new Set([...alerts.keys(), ...stored.keys()])) {
       await pause();
       const { readers } = rules.receivers.get(name) ?? EMAIL_DEFAULTS;
       const [known = new Map<string, IncidentRow>(), nowMs] = [stored.get(name), clock.now()];
+      const members = membersOf(earlier.get(name), known, alerts.get(name) ?? []);
+      this.#members.set(name, members);
       const isRemoved = !rules.receivers.has(name) && !name.includes('@') && !alerts.has(name);
       const plan = isRemoved
         ? { tracked: new Map(), due: [], open: 0 }
@@ -74,6 +84,7 @@ export class IncidentReporter {
             nowMs,
             readers,
             known,
+            members,
             alerts: alerts.get(name) ?? [],
             caveatOf: (one) => caveatOf(name, one),
           });
@@ -109,6 +120,19 @@ export class IncidentReporter {
       return condition && `${incident.jobs === 1 ? 'the job is' : 'some of the jobs are'} ${condition}`;
     };
   }
+}
+
+function membersOf(
+  earlier: Members | undefined,
+  known: ReadonlyMap<string, IncidentRow>,
+  alerts: readonly Alert[],
+): Members {
+  const isNeeded = (row?: IncidentRow): boolean =>
+    row !== undefined && !(row.tracked.isResolved && row.tracked.unsent === null);
+  const members = new Map([...(earlier ?? [])].filter(([key]) => isNeeded(known.get(key))));
+  for (const { key, job } of alerts)
+    if (job !== undefined) members.set(key, (members.get(key) ?? new Set<string>()).add(job));
+  return members;
 }
 
 async function readIncidents(reader: DiskReader): Promise<ReadonlyMap<string, ReadonlyMap<string, IncidentRow>>> {

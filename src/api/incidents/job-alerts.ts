@@ -51,7 +51,7 @@ export class JobAlerts {
   /** When each problem was first found. A new leader starts the time again. */
   #foundMs = new Map<string, number>();
   readonly #described = new Map<AttentionKind, { readonly problem: DescribedProblem; readonly atMs: number }>();
-  readonly #latest = new Map<Alert['kind'], Pick<Alert, 'key' | 'sinceMs'> & { readonly seenMs: number }>();
+  readonly #latest = new Map<Alert['kind'], Readonly<{ key: string; occurrence: unknown; seenMs: number }>>();
 
   async find(job: TroubledJob, round: Round): Promise<readonly Alert[]> {
     const { entry, problems } = job;
@@ -95,12 +95,17 @@ export class JobAlerts {
   }
 
   /** A problem stays in its incident when it is over, and when the lost agent that caused it has returned. */
-  #keyOf({ key: shared, kind, sinceMs, state }: JobAlert, { name }: JobEntry, { monotonicMs }: Round): string {
+  #keyOf(
+    { key: shared, kind, sinceMs, state, run, workflow }: JobAlert,
+    { name }: JobEntry,
+    { monotonicMs }: Round,
+  ): string {
     const latest = this.#latest.get(kind);
-    const key = shared ?? `job ${name} ${SAME_INCIDENT[kind] ?? kind}`;
+    const own = kind === 'pending-approval' ? `${kind} ${workflow}` : (SAME_INCIDENT[kind] ?? kind);
+    const [key, occurrence] = [shared ?? `job ${name} ${own}`, kind === 'failed-run' ? run : sinceMs];
     if (state === 'past') return latest !== undefined && monotonicMs - latest.seenMs <= 2 * QUIET_MS ? latest.key : key;
-    const kept = latest?.sinceMs === sinceMs && latest.key.startsWith('agent-down ') ? latest.key : key;
-    if (state !== 'stray') this.#latest.set(kind, { key: kept, sinceMs, seenMs: monotonicMs });
+    const kept = latest?.key.startsWith('agent-down ') && latest.occurrence === occurrence ? latest.key : key;
+    if (state !== 'stray') this.#latest.set(kind, { key: kept, occurrence, seenMs: monotonicMs });
     return kept;
   }
 }
@@ -168,5 +173,14 @@ function pastMisses({ status, problems }: TroubledJob, { nowMs }: Round): readon
     describeMiss(reason, { lack: undefined, tags: null, nodes: null }),
     `missed ${pluralize(times.count, 'scheduled time')}`,
   ];
-  return [{ ...times, kind: 'missed', state: 'past', key: sharedCauseOf({ kind: 'missed', cause }), cause, summary }];
+  return [
+    {
+      ...times,
+      kind: 'missed',
+      state: 'past',
+      key: sharedCauseOf({ kind: 'missed', cause }) ?? `missed ${reason}`,
+      cause,
+      summary,
+    },
+  ];
 }

@@ -14,7 +14,7 @@ const OF_PLACEMENT: readonly string[] = ['missed', 'unattended-backlog'];
 /** Unrelated jobs end like this too. */
 const BARE_ERROR = /^(|exit code -?\d+|ended by \S+|timed out|failed|not started|missed(: \S+)?|other errors)$/;
 const OUTAGES: readonly (readonly [text: string, key: string])[] = [
-  [FIRE_WORDS['window-passed'], 'no-quorum'],
+  [FIRE_WORDS['window-passed'], 'outage'],
   [FIRE_WORDS.restored, 'restore'],
   [FIRE_WORDS.shed, 'overload'],
   ['no node with slots was online', 'no-nodes'],

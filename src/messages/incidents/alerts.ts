@@ -30,6 +30,11 @@ export function groupAlerts(alerts: readonly Alert[]): ReadonlyMap<string, reado
     if (group === undefined) groups.set(alert.key, [alert]);
     else group.push(alert);
   }
+  for (const [key, group] of groups) {
+    // The acknowledgements of all its victims also cover the cluster's problem, such as a lost agent.
+    const ofJobs = group.filter(({ job }) => job !== undefined);
+    if (ofJobs.length > 0 && ofJobs.every(({ state }) => state === 'acknowledged')) groups.set(key, ofJobs);
+  }
   return groups;
 }
 

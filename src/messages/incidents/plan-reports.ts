@@ -11,6 +11,8 @@ export interface Situation {
   readonly alerts: readonly Alert[];
   /** By key. */
   readonly known: ReadonlyMap<string, { readonly tracked: TrackedIncident }>;
+  /** By key: all jobs that this leader has seen in the incident, which itself keeps only a few names. */
+  readonly members?: ReadonlyMap<string, ReadonlySet<string>>;
   /** Returns why an incident has ended without a repair, such as a pause. */
   readonly caveatOf: (incident: Incident) => string | undefined;
 }
@@ -34,7 +36,8 @@ const URGENCY: readonly IncidentChange['change'][] = ['opened', 'updated', 'reso
 
 export function planReports(situation: Situation): Plan {
   const { nowMs, readers, known } = situation;
-  const groups = groupAlerts(situation.alerts);
+  // While cluster time is ahead of the clock, a past problem would look new in every round.
+  const groups = groupAlerts(situation.alerts.filter(({ lastMs = 0 }) => lastMs <= nowMs));
   const tracked = new Map<string, TrackedIncident>();
   for (const key of new Set([...known.keys(), ...groups.keys()])) {
     const next = trackIncident(known.get(key)?.tracked, groups.get(key) ?? [], nowMs);
@@ -48,7 +51,7 @@ export function planReports(situation: Situation): Plan {
     const { unsent, goneMs } = one;
     const change = unsent === 'escalated' ? 'updated' : (unsent ?? 'repeated');
     const incident = refreshed(one, currentIncident(groups.get(one.incident.key) ?? []));
-    const caveat = change === 'resolved' && (situation.caveatOf(incident) ?? otherTrouble(incident, troubles));
+    const caveat = change === 'resolved' && caveatOf(incident, situation, troubles);
     return {
       change: {
         ...incident,
@@ -126,6 +129,21 @@ function troublesOf(
     for (const { job, kind, state } of alerts)
       if (job !== undefined && state !== 'past') add(job, kind === STRAY_FAILURES || state === 'stray');
   return troubles;
+}
+
+function caveatOf(
+  incident: Incident,
+  situation: Situation,
+  troubles: ReadonlyMap<string, boolean>,
+): string | undefined {
+  const unnamed = incident.jobs > incident.names.length ? situation.members?.get(incident.key) : [];
+  const whole = { ...incident, names: [...new Set([...incident.names, ...(unnamed ?? [])])] };
+  const unchecked = `only ${whole.names.length} of the jobs could be checked after a change of leader`;
+  return (
+    situation.caveatOf(whole) ??
+    otherTrouble(whole, troubles) ??
+    (whole.names.length < whole.jobs ? unchecked : undefined)
+  );
 }
 
 function otherTrouble({ names, jobs }: Incident, troubles: ReadonlyMap<string, boolean>): string | undefined {

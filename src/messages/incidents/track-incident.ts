@@ -43,7 +43,10 @@ export function trackIncident(
   const isAcknowledged = !isActive && present.some(({ state }) => state === 'acknowledged');
   if (isAcknowledged && before.toldMs === null) return undefined;
   const current = currentIncident(alerts);
-  const tracked = current === undefined ? before : withNews(before, current, nowMs);
+  const tracked =
+    current === undefined
+      ? before
+      : (isActive && hasShrunk(before, alerts) ? withFewerJobs : withNews)(before, current, nowMs);
   if (present.length === 0) return whileGone(tracked, alerts, nowMs);
   const back =
     tracked.goneMs === null ? tracked : { ...tracked, goneMs: null, relapses: relapsesAfter(tracked, nowMs) };
@@ -88,13 +91,24 @@ function withNews(tracked: TrackedIncident, current: Incident, nowMs: number): T
   const names = new Set([...current.names, ...known.names]);
   const jobs = Math.max(current.jobs, known.names.length === known.jobs ? names.size : known.jobs);
   const isEscalated = current.isEscalated === true && known.isEscalated !== true;
-  if (jobs <= known.jobs && !isEscalated) return withStrays(tracked, current, nowMs);
+  const hasGrown = jobs > known.jobs || (current.kind === 'pending-approval' && current.count > known.count);
+  if (!hasGrown && !isEscalated) return withStrays(tracked, current, nowMs);
   const incident = {
     ...{ ...current, jobs, names: firstNames(names), sinceMs: Math.min(current.sinceMs, known.sinceMs) },
     ...(known.isEscalated && { isEscalated: known.isEscalated }),
   };
   if (unsent !== null && unsent !== 'updated') return { ...tracked, incident };
   return { ...tracked, incident, unsent: isEscalated ? 'escalated' : 'updated', changedMs: nowMs };
+}
+
+/** The few jobs that keep an incident open must not hide the next outage of all the others. */
+function hasShrunk({ incident, unsent }: TrackedIncident, alerts: readonly Alert[]): boolean {
+  const left = alerts.filter(({ job }) => job !== undefined).length;
+  return unsent === null && incident.kind !== STRAY_FAILURES && left > 0 && left <= incident.jobs / 2;
+}
+
+function withFewerJobs(tracked: TrackedIncident, incident: Incident, nowMs: number): TrackedIncident {
+  return { ...tracked, incident, unsent: 'updated', changedMs: nowMs };
 }
 
 /** Stray failures may be over by the next message, so their latest errors and count are stored, though not with each failure. */

@@ -66,6 +66,8 @@ type Lane = DeliveryLane<Delivery>;
 /** Across all lanes; further deliveries wait. */
 const IN_FLIGHT_MAX = 2_000;
 const ANSWER_MS = ATTEMPT_MS + 10_000;
+/** The end of an incident is sent only once, so its report must outlast a weekend. */
+const REPORT_WINDOW_MS = 7 * RETRY_WINDOW_MS;
 const ROUTE_RETRY_MS = 1_000;
 const CLUSTER_TOPIC = 'cluster';
 const NOT_TRIED = 'other messages are still on their way to it';
@@ -121,13 +123,13 @@ export class Deliveries {
   /** Reports what waits for a failing receiver, and abandons it after a day, or to leave capacity for other receivers. */
   review(): void {
     const { leader, clock } = this.#options;
-    const expiredMs = leader.nowMs - RETRY_WINDOW_MS;
     const share = DUE_MAX.retry / this.#lanes.size;
     for (const { deliveries } of this.#routed)
       for (const delivery of deliveries) {
         const { error, isSlowed, size } = delivery.lane;
         if (error !== undefined && !delivery.hasFailed) this.#report(delivery, { error });
         const isExcess = this.#routed.size > DUE_MAX.retry && size > share && delivery.topic !== CLUSTER_TOPIC;
+        const expiredMs = leader.nowMs - (delivery.isUrgent ? REPORT_WINDOW_MS : RETRY_WINDOW_MS);
         if (delivery.hasFailed && (isExcess || delivery.sinceMs <= expiredMs)) this.#abandon(delivery);
         else if (isSlowed && isExcess) this.#abandon(delivery, `${DUE_MAX.retry} others were waiting`);
       }

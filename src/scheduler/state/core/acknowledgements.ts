@@ -52,7 +52,7 @@ export function acknowledgeJob(
   if (row === undefined) return refused('not-found', noSuch('job', name));
   const status = statusRow(state, row.uid);
   if (untilMs === null) {
-    patchStatus(state, row.uid, released(status, kind));
+    patchStatus(state, row.uid, { ...released(status, kind), ...(kind === undefined && coverStrays(status, 0)) });
     return appliedToJob(state, row);
   }
   const isMaintenance = command.isMaintenance === true && hasFeature(state, 'maintenance-periods');
@@ -72,11 +72,19 @@ export function acknowledgeJob(
   const taken = { sinceMs: own?.sinceMs ?? loggedMs, untilMs, ...signature };
   const change =
     problem === undefined
-      ? { taken: { ...taken, ...(isMaintenance ? { isMaintenance } : problems && { problems }) } }
+      ? {
+          taken: { ...taken, ...(isMaintenance ? { isMaintenance } : problems && { problems }) },
+          ...coverStrays(status, untilMs),
+        }
       : { takenProblems: [...(without(status, problem.kind).takenProblems ?? []), { ...taken, problems: [problem] }] };
   // A problem may have ended since the caller saw it.
   endEmptiedProblems(state, [[row.uid, patchStatus(state, row.uid, change)]]);
   return appliedToJob(state, row);
+}
+
+/** Streaks exist from feature level 16. */
+function coverStrays({ told }: StatusRow, acknowledgedUntilMs: number): Partial<StatusRow> {
+  return told?.streak === undefined ? {} : { told: { ...told, streak: { ...told.streak, acknowledgedUntilMs } } };
 }
 
 export function isInMaintenance({ taken }: Acknowledgements, nowMs: number): boolean {

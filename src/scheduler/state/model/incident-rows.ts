@@ -47,6 +47,8 @@ export interface FailureStreak {
   readonly isPersistent: boolean;
   /** The latest failure was in a maintenance period. */
   readonly isSilenced: boolean;
+  /** The end of the job's latest acknowledgement. A success ends that earlier, but not for stray failures. */
+  readonly acknowledgedUntilMs: number;
   readonly latest: RunError;
   /** Consecutive failures with the latest error. */
   readonly sameInRow: number;

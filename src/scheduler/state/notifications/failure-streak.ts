@@ -75,6 +75,7 @@ function emptyStreak(before: FailureStreak | undefined, { atMs, ended, group, er
   return {
     ...{ sinceMs: atMs, lastMs: atMs, ended, count: 0, excess: 0, isPersistent: false, isSilenced: false },
     ...{ latest: { group, error, run }, sameInRow: 0, cause: null, isConfirmed: false },
+    acknowledgedUntilMs: before?.acknowledgedUntilMs ?? 0,
     gapMs: isRepeat ? gapMs : null,
     strays,
   };
@@ -89,6 +90,7 @@ function causeAfter(
   const { cause, isConfirmed } = streak;
   const sameInRow = latest.group === streak.latest.group ? streak.sameInRow + 1 : 1;
   if (cause?.group === latest.group) return { cause: latest, sameInRow, isConfirmed: true };
-  const isReplaced = cause === null || sameInRow >= (isConfirmed ? 3 : 2) || atMs - streak.lastMs >= SELDOM_MS;
+  const isSeldom = atMs - streak.lastMs >= (isConfirmed || streak.count === 1 ? SELDOM_MS : DAY_MS / 2);
+  const isReplaced = cause === null || sameInRow >= (isConfirmed ? 3 : 2) || isSeldom;
   return isReplaced ? { cause: latest, sameInRow, isConfirmed: sameInRow > 1 } : { cause, sameInRow, isConfirmed };
 }
