@@ -28,7 +28,7 @@ test('missed times and backlogs share a lost agent, missing tags or an outage, b
     { kind: 'unattended-backlog', cause: describeWait('', noWorker) },
   ].map(sharedCauseOf);
 
-  assert.deepEqual(keys, ['agent-down a1', 'tags role=db', 'tags role=db', 'no-nodes', 'no-quorum', undefined]);
+  assert.deepEqual(keys, ['agent-down a1', 'tags role=db', 'tags role=db', 'no-nodes', 'outage', undefined]);
 });
 
 test('a shared cause counts the jobs beyond the page, but none that is out of scope or acknowledged', {
