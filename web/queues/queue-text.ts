@@ -41,6 +41,8 @@ const PROBLEMS: Readonly<Record<AttentionKind, QueueState>> = {
   'broken-source': { kind: 'bad', text: 'not receiving' },
   'failing-attempts': { kind: 'bad', text: 'failing' },
   'unattended-backlog': { kind: 'bad', text: 'unattended' },
+  'full-queue': { kind: 'bad', text: 'full' },
+  'snoozed-runs': { kind: 'late', text: 'snoozing' },
   'slow-run': { kind: 'late', text: 'slow run' },
   'missed-deadline': { kind: 'late', text: 'missed deadline' },
   'failed-workflow': { kind: 'bad', text: 'workflow failed' },
