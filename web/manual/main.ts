@@ -40,7 +40,9 @@ function revealCurrentPage(): void {
 }
 
 function addCopyButton(block: Element): void {
-  const code = block.textContent.trimEnd();
+  const text = block.textContent.trimEnd();
+  // From a terminal session, copy only the commands, with their continuation lines.
+  const code = (text.startsWith('$ ') && text.match(/(?<=^\$ )(?:.*\\\n)*.*/gm)?.join('\n')) || text;
   const button = block.appendChild(create('button', 'Copy'));
   button.addEventListener('click', async () => {
     button.textContent = await navigator.clipboard.writeText(code).then(
