@@ -26,6 +26,12 @@ test('an incident says what, how many, since when and why, with a link, a comman
   assert.match(slackText(sampleReport([{ sinceMs: Date.parse('2026-12-23T22:00Z') }])), /since 2026-12-23 23:00/);
 });
 
+test('job names are sorted, so that readers can find their own', () => {
+  const report = sampleReport([{ jobs: 3, names: ['report-10', 'report-2', 'backup'] }]);
+
+  assert.match(slackText(report), /^backup, report-2, report-10$/m);
+});
+
 test('an end with a caveat does not read as a recovery', () => {
   const text = slackText(sampleReport([{ ...ONE_JOB, change: 'resolved', caveat: 'the job is paused' }]));
 

@@ -20,7 +20,9 @@ const OUTPUT_NAMES_MAX = 10;
 
 /** The incident takes the place of the job, as a cluster problem does. */
 export function renderReport(message: JobNotification, report: IncidentReport, sender: RenderContext): RenderedReport {
-  const text = describeReport(report, message.mayBeRepeated, sender);
+  const byName = new Intl.Collator('en', { numeric: true }).compare;
+  const changes = report.changes.map((one) => ({ ...one, names: one.names.toSorted(byName) }));
+  const text = describeReport({ ...report, changes }, message.mayBeRepeated, sender);
   const [first] = text.changes;
   if (first === undefined) throw new Error('the incident report has no changes');
   const { change, detail, command, link } = first;
