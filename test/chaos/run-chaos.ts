@@ -28,6 +28,7 @@ import { checkArchive } from './workload/archive.ts';
 import { type Backup, checkBackup, takeBackup, takeIdleBackup } from './workload/backups.ts';
 import type { Coverage } from './workload/coverage.ts';
 import { readFinalState, runRemainingWork } from './workload/drain.ts';
+import { stopIncidentReports } from './workload/incident-receiver.ts';
 import { readOutsideScope } from './workload/isolation.ts';
 import { ManualRuns } from './workload/manual-runs.ts';
 import { RepairLoad } from './workload/mixed-repairs.ts';
@@ -175,6 +176,7 @@ export async function runChaos(options: ChaosOptions, context: RunContext): Prom
       findings.push(...(await teamLoad.checkResumption()));
       coverage.add('checked', 'rollbacks');
     }
+    await stopIncidentReports(world);
     const results = await checkCluster({
       cluster,
       load,

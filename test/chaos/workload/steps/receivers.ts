@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Messages, Tested } from '../../../../src/api/notifications/schemas.ts';
 import { levelOf } from '../../../../src/base/features.ts';
+import { subscribeToIncidents } from '../incident-receiver.ts';
 import { LASTING } from '../reads.ts';
 import type { Steps } from './step.ts';
 
@@ -12,6 +13,7 @@ export const RECEIVER_STEPS: Steps = {
     checks: ['test-notifications'],
     async run(team) {
       const { admin, witness, coverage, level } = team.world;
+      await subscribeToIncidents(team.world);
       // A name is used once, so that a delayed request cannot affect a later step.
       const name = team.job(String(team.nextSerial()));
       const path = `/v1/receivers/${name}`;
