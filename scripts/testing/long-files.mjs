@@ -78,7 +78,7 @@ export const LONG = {
     'integration/upgrade-to-encryption',
   ],
   damage: ['integration/seeded-damage'],
-  stoppages: ['integration/stopped-work'],
+  stoppages: ['integration/incident-storms', 'integration/stopped-work'],
   page: ['page/'],
   clients: ['clients/installation', 'clients/outbox'],
   apps: ['apps/'],

@@ -125,7 +125,7 @@ const EXTENDED = {
     conda: { 'python3.14': 'python=3.14' },
   },
   stoppages: {
-    about: 'notifications about stopped work, on the real clock',
+    about: 'notifications about stopped work and large incidents, on the real clock',
     items: testsOf('stoppages'),
   },
   proxies: {
