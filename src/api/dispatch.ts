@@ -17,6 +17,7 @@ import { AGENT_HANDLERS } from './agents/handlers.ts';
 import { listAttention } from './problems/handlers.ts';
 import { AUDIT_HANDLERS } from './audit/handlers.ts';
 import { BACKFILL_HANDLERS } from './backfills/handlers.ts';
+import { unlessAwaitingRestore } from './backup/await-restore.ts';
 import { BACKUP_HANDLERS } from './backup/handlers.ts';
 import { JOB_RESTORE_HANDLERS } from './backup/job-restore-handlers.ts';
 import { CALENDAR_HANDLERS } from './calendars/handlers.ts';
@@ -176,7 +177,10 @@ async function attempt(
 ): Promise<ApiResponse> {
   const { name, run, isRead, level } = operation;
   try {
-    const { context, call: request } = await authorizeRequest(fullContext, transport, operation, given);
+    const authorization = authorizeRequest(fullContext, transport, operation, given);
+    const { context, call: request } = await (fullContext.restoreGate?.isDecided === false
+      ? unlessAwaitingRestore(fullContext, operation, authorization)
+      : authorization);
     if (name in SELECTORS) {
       const isInBody = SELECTORS[name as OperationName]?.some((field) => field in (operation.fields ?? {}));
       rejectEmptySelectors(name as OperationName, isInBody ? Object(jsonOf(request)) : request.query);

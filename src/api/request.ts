@@ -1,5 +1,6 @@
 /** The transport-independent types of the API: the handlers' context, requests, responses and streamed events. */
 
+import type { RestoreGate } from '../backup/restore-gate.ts';
 import type { Clock } from '../base/clock.ts';
 import { CodedError } from '../base/errors.ts';
 import type { Log, Metrics } from '../base/telemetry.ts';
@@ -62,6 +63,10 @@ export interface ApiContext {
   readonly doctor?: DoctorPort;
   /** The path or URL of `backup-dir`, if continuous backup is on. */
   readonly archiveLocation?: string;
+  /** Present with `await-restore`. */
+  readonly restoreGate?: RestoreGate;
+  /** If so, the cluster refuses a full restore. */
+  readonly hadJobs?: () => boolean;
   readonly clusterUuid?: string;
   /** Covers all jobs, whatever the caller's scope. */
   readonly diskUsage: () => Promise<DiskUsage>;

@@ -1,10 +1,12 @@
 /** A server's use of `backup-dir`: the schedule, the watch for other clusters' backups, and the report for `doctor`. */
 import type { BackupReport } from '../api/doctor/node-report.ts';
 import type { ServerBackend } from '../api/server-backend.ts';
+import { readSpans } from '../backup/archive/span.ts';
 import type { TreeStore } from '../backup/backup-store.ts';
-import { BackupCatalog, type BackupOwner } from '../backup/catalog.ts';
+import { BackupCatalog, type BackupListing, type BackupOwner } from '../backup/catalog.ts';
 import { type ForeignBackups, judgeForeignBackups } from '../backup/foreign-backups.ts';
 import { limitedStore } from '../backup/limited-store.ts';
+import { RestoreGate } from '../backup/restore-gate.ts';
 import { type ScheduleOptions, startBackupSchedule } from '../backup/schedule.ts';
 import { packBackup } from '../backup/state-items.ts';
 import { openStore } from '../backup/system-backup-location.ts';
@@ -32,8 +34,7 @@ const SKEW_MS_MAX = 60_000;
 export class NodeBackups {
   readonly store: TreeStore;
   readonly catalog: BackupCatalog;
-  /** Undefined until the location has been listed. */
-  foreign: ForeignBackups | null | undefined;
+  #listed: { readonly listing: BackupListing; readonly nowMs: number } | undefined;
   readonly #options: NodeBackupsOptions;
   readonly #startedMs: number;
   #startedEmpty: boolean;
@@ -81,21 +82,56 @@ export class NodeBackups {
 
   /** Lists the location, and logs a problem when it appears. */
   async inspect(): Promise<BackupFindings> {
-    const { settings, reader, clock, log } = this.#options;
+    const { clock, log } = this.#options;
     const listing = await this.catalog.list();
     const nowMs = clock.now();
     // A server that joins an existing cluster starts without jobs too.
     if (this.foreign === undefined && listing.own.length > 0) this.#startedEmpty = false;
-    const { restoring, restored } = reader.get(keys.meta) ?? {};
-    const foreign = judgeForeignBackups(listing, {
-      ...{ nowMs, everyMs: settings.backupEveryMs, startedMs: this.#startedMs, startedEmpty: this.#startedEmpty },
-      restoredMs: restoring === undefined ? restored?.untilMs : nowMs,
-    });
-    if (foreign?.isProblem === true && foreign.text !== this.foreign?.text)
-      log.warn(`${foreign.text}. ${foreign.advice}`);
-    this.foreign = foreign;
+    const before = this.foreign;
+    this.#listed = { listing, nowMs };
+    const { foreign } = this;
+    if (foreign?.isProblem === true && foreign.text !== before?.text) log.warn(`${foreign.text}. ${foreign.advice}`);
     const newest = listing.own.find(({ atMs }) => atMs <= nowMs + SKEW_MS_MAX);
     return { ageMs: newest === undefined ? 'none' : Math.max(0, nowMs - newest.atMs), ...(foreign && { foreign }) };
+  }
+
+  /** Undefined until the location has been listed. It follows the current state, so a restore ends the alarm at once. */
+  get foreign(): ForeignBackups | null | undefined {
+    if (this.#listed === undefined) return undefined;
+    const { settings, reader } = this.#options;
+    const { listing, nowMs } = this.#listed;
+    const { restoring, restored } = reader.get(keys.meta) ?? {};
+    return judgeForeignBackups(listing, {
+      ...{ nowMs, everyMs: settings.backupEveryMs, startedMs: this.#startedMs },
+      startedEmpty: this.#startedEmpty,
+      restoredMs: restoring === undefined ? restored?.untilMs : nowMs,
+    });
+  }
+
+  createRestoreGate(): RestoreGate {
+    const { clock, reader } = this.#options;
+    return new RestoreGate({
+      clock,
+      place: this.store.place,
+      meta: () => reader.get(keys.meta),
+      findPredecessor: () => this.#findPredecessor(),
+    });
+  }
+
+  async #findPredecessor(): Promise<readonly string[] | undefined> {
+    const { place } = this.store;
+    const { own, others } = await this.catalog.list();
+    // This server is joining a cluster that has data.
+    if (own.length > 0) return undefined;
+    const file = others.find(({ head }) => head !== undefined) ?? others[0];
+    const [span] = (await readSpans(this.store))
+      .filter(
+        ({ timeline: { name } }) => name.cluster === this.#options.settings.cluster && name.uuid !== this.#options.uuid,
+      )
+      .sort((left, right) => right.lastMs - left.lastMs);
+    if (span !== undefined && span.lastMs >= (file?.head?.loggedMs ?? 0))
+      return [place, '--timeline', span.timeline.id];
+    return file && [`${place.replace(/\/$/, '')}/${file.name}`];
   }
 
   #hadJobs(): boolean {

@@ -40,6 +40,7 @@ import { type RunningNode, startNode } from '../node/node.ts';
 import type { NodeConfig, Platform } from '../node/platform.ts';
 import { ServerSide } from '../node/server-side.ts';
 import { readMeta } from '../scheduler/state/core/state.ts';
+import { keys } from '../scheduler/state/model/row-keys.ts';
 import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
 import { markFormat, repairPointer } from '../scheduler/storage/state-names.ts';
 import type { Disk } from '../store/disk.ts';
@@ -248,6 +249,8 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     clusterProblems: () => backend.clusterProblems.list(),
     diskUsage: outlook.diskUsage,
     ...(backups && archiver && { archiveLocation: backups.store.place }),
+    ...(backups && settings.awaitRestore && { restoreGate: backups.createRestoreGate() }),
+    hadJobs: () => (rows.reader.get(keys.meta)?.namesIndex ?? 0) > 0,
     refused: (refusal) => {
       logRefusal(refusal);
       refusals.add(refusal);

@@ -95,10 +95,21 @@ async function loadSsoFile(
   return { sso, warnings };
 }
 
-function checkArchive({ backupDir, backupContinuous }: Partial<NodeSettings>): readonly ValidationError[] {
-  if (backupContinuous !== true || backupDir !== '') return [];
+function checkArchive({
+  backupDir,
+  backupContinuous,
+  awaitRestore,
+}: Partial<NodeSettings>): readonly ValidationError[] {
+  if (!(backupContinuous || awaitRestore) || backupDir !== '') return [];
   const allowed = 'a directory, or s3://BUCKET/PREFIX';
-  return [{ field: 'backup-dir', value: undefined, allowed, message: 'is required with backup-continuous' }];
+  return [
+    {
+      field: 'backup-dir',
+      value: undefined,
+      allowed,
+      message: `is required with ${backupContinuous ? 'backup-continuous' : 'await-restore'}`,
+    },
+  ];
 }
 
 /** S3 credentials come from the standard AWS environment variables, not from settings. */

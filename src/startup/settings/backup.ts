@@ -34,6 +34,9 @@ export const BACKUP_SETTINGS = {
   'backup-continuous': flag('backupContinuous', forServers('false'), {
     help: 'also ship the log to backup-dir every few seconds, for point-in-time recovery',
   }),
+  'await-restore': flag('awaitRestore', forServers('false'), {
+    help: "while the cluster is empty and backup-dir has an earlier cluster's backups, respond to writes with 503 until carillon restore has run",
+  }),
   'backup-log-keep': {
     key: 'backupLogKeepMs',
     placeholder: 'DURATION',

@@ -15,10 +15,12 @@ import { answerOf, type ClientFlags, collect, itemsOf, type Session, sessionActi
 import type { Ask } from '../common/typed-calls.ts';
 import { addArchiveOptions, openBackupArgument } from './backup-argument.ts';
 import type { JobRestoreFlags } from './restore-job.ts';
+import { startEmpty } from './start-empty.ts';
 
 interface RestoreFlags extends ClientFlags, JobRestoreFlags {
   readonly job?: readonly string[];
   readonly keepWaiting?: boolean;
+  readonly startEmpty?: boolean;
   readonly jobsOnly?: boolean;
   readonly schedules?: boolean;
 }
@@ -33,7 +35,7 @@ export function restoreCommand(): Command {
   const restore = new Command('restore')
     .description('restore a backup into a new cluster, or its jobs or one deleted job into any cluster')
     .exitOverride(exitOnUsageError)
-    .argument('<file>', 'backup file, s3://BUCKET/KEY, or the --backup-dir of a continuous backup')
+    .argument('[file]', 'backup file, s3://BUCKET/KEY, or the --backup-dir of a continuous backup')
     .option(
       '--keep-waiting',
       'keep waiting and retrying runs in order, although some may have run since, and pause all jobs with --hold',
@@ -42,6 +44,10 @@ export function restoreCommand(): Command {
       '--job <name>',
       'restore a deleted job with its runs, kept failures and queue schedules, and pause it; repeatable',
       collect,
+    )
+    .option(
+      '--start-empty',
+      'restore nothing, and let a cluster with await-restore accept writes; the backups are kept',
     )
     .option('--merge', 'with --job: add to a job that has been created again, and keep its definition')
     .option('--dry-run', 'with --job: show what would be restored, and change nothing')
@@ -56,9 +62,13 @@ export function restoreCommand(): Command {
       'after',
       '\nWith --schedules, schedules start now, without their history. Those removed since the backup return too.\n\nExamples:\n  carillon restore carillon.backup\n  carillon restore carillon.backup --jobs-only\n  carillon restore carillon.backup --job mail',
     );
-  addArchiveOptions(restore);
+  addArchiveOptions(restore).hook('preAction', () => {
+    if (restore.args.length === 0 && !restore.opts<RestoreFlags>().startEmpty)
+      restore.error("error: missing required argument 'file'", { code: 'commander.missingArgument' });
+  });
   sessionAction<RestoreFlags>(restore, async (session, flags, file = '') => {
     const { jobsOnly, replace, schedules, keepWaiting = false } = flags;
+    if (flags.startEmpty) return restoreNothing(session, file, flags);
     if (flags.job !== undefined) return restoreEach(session, file, flags.job, flags);
     if (flags.merge || flags.dryRun || flags.yes)
       throw new CodedError('invalid', '--merge, --dry-run and --yes can only be used with --job');
@@ -69,6 +79,7 @@ export function restoreCommand(): Command {
     const backup = await openBackup((await openBackupArgument(file, flags, session)).file);
     if (jobsOnly === true) {
       const { restoreJobs } = await import('./restore-jobs.ts');
+      await startEmpty(session);
       return restoreJobs(session, backup, { isReplacing: replace === true, hasSchedules: schedules === true });
     }
     if (backup.head.isJobsOnly)
@@ -79,6 +90,17 @@ export function restoreCommand(): Command {
     return 0;
   });
   return restore;
+}
+
+async function restoreNothing(session: Session, file: string, flags: RestoreFlags): Promise<number> {
+  if (file !== '' || flags.job || flags.jobsOnly || flags.dryRun)
+    throw new CodedError('invalid', '--start-empty cannot be used with a backup, --job, --jobs-only or --dry-run');
+  const changed = await startEmpty(session);
+  const text = changed
+    ? 'the cluster starts empty, and accepts writes'
+    : 'the cluster is not awaiting a restore: nothing has changed';
+  session.print(`${session.isJson ? JSON.stringify({ changed }) : text}\n`);
+  return 0;
 }
 
 async function restoreEach(

@@ -1,0 +1,56 @@
+/** A cluster that starts empty next to its predecessor's backups, while applications keep writing. */
+import assert from 'node:assert/strict';
+import { cp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { before, type TestContext, test } from 'node:test';
+import { type DevNode, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { eventually } from '../helpers/stream-job.ts';
+
+const lostStore = join(await temporaryDirectory(), 'store');
+const start = (store: string, ...args: string[]) =>
+  startDevNode({ args: ['--backup-dir', store, '--backup-continuous', ...args] });
+const createQueue = (node: DevNode) => node.call('PUT', '/v1/queues/mail', { body: {} });
+const enqueue = (node: DevNode) => node.call('POST', '/v1/jobs/mail/runs', { body: { runs: [{}, {}] } });
+const contents = async (node: DevNode) => (await node.call('GET', '/v1/jobs/mail/contents')).text;
+
+before(async () => {
+  const node = await start(lostStore, '--await-restore');
+  try {
+    assert.ok((await createQueue(node)).status < 300, 'a first start accepts writes at once');
+    await enqueue(node);
+    await eventually(/backup \S+ is in/, async () => node.log());
+    await eventually(0, async () => (await node.cli('backup', 'show', lostStore)).code);
+  } finally {
+    await node.stop();
+  }
+});
+
+async function successor(t: TestContext, ...args: string[]): Promise<{ node: DevNode; store: string }> {
+  const store = await temporaryDirectory();
+  await cp(lostStore, store, { recursive: true });
+  const node = await start(store, ...args);
+  t.after(() => node.stop());
+  return { node, store };
+}
+
+async function runPrinted(node: DevNode, text: string, label: string): Promise<void> {
+  const command = new RegExp(`${label}: carillon (.*)`).exec(text)?.[1] ?? assert.fail(text);
+  const { code, error } = await node.cli(...command.split(' '));
+  assert.equal(code, 0, error);
+}
+
+for (const [decision, runs] of [
+  ['to restore', 2],
+  ['to start empty', 0],
+] as const)
+  test(`writes get 503 until an admin decides ${decision}`, async (t) => {
+    const { node } = await successor(t, '--await-restore');
+    const refusal = await createQueue(node);
+    assert.deepEqual([refusal.status, (await enqueue(node)).status], [503, 503]);
+
+    await runPrinted(node, JSON.parse(refusal.text).detail, decision);
+
+    assert.ok((await createQueue(node)).status < 300);
+    assert.match(await contents(node), new RegExp(`"active_runs":${runs}`));
+    assert.doesNotMatch((await node.call('GET', '/v1/cluster')).text, /foreign-backups|awaits_restore/);
+  });
