@@ -13,6 +13,7 @@ import { channelWarnings } from '../notifications/handlers.ts';
 import { listReceivers } from '../notifications/receiver-handlers.ts';
 import { undismissed } from '../notifications/undelivered.ts';
 import { OPERATIONS } from '../operation-table.ts';
+import { ALL_JOBS } from '../jobs/list-jobs.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 import type { Facts, JobFacts, NodeFacts } from './facts.ts';
 import { readNodeReport } from './node-report.ts';
@@ -87,8 +88,6 @@ const UNSEEN_SERVER = {
   version: '',
   executors: [],
 };
-
-const ALL_JOBS = { metadata: {}, text: '', status: null, disabled: null, sort: 'name', isDescending: false } as const;
 
 async function gatherJobs(context: ApiContext): Promise<Pick<Facts, 'jobs' | 'unreadJobs' | 'hasJobs'>> {
   const subscriptions = context.doctor?.subscriptions() ?? [];

@@ -27,6 +27,15 @@ export interface JobFilter extends JobScope, Order<keyof typeof SORT_KEYS> {
   readonly isRoot?: boolean;
 }
 
+export const ALL_JOBS = {
+  metadata: {},
+  text: '',
+  status: null,
+  disabled: null,
+  sort: 'name',
+  isDescending: false,
+} as const;
+
 interface JobSource {
   readonly reader: DiskReader;
   readonly marks: SparseNameIndex;

@@ -12,6 +12,7 @@ import type { JobView, ListedRun } from '../../../scheduler/state/model/views.ts
 import { shareOfEntry } from '../../../scheduler/state/runs/settle-failures.ts';
 import { droppedFailures } from '../../failures/replay-runs.ts';
 import { startReview } from '../../failures/start-review.ts';
+import { ALL_JOBS } from '../../jobs/list-jobs.ts';
 import { afterWrite, readAfterWrite } from '../../partial-write.ts';
 import { readFields } from '../../query.ts';
 import {
@@ -49,6 +50,9 @@ const DEFAULT_PHASES: Readonly<Record<BulkAction, readonly RunPhase[]>> = {
   now: ['delayed', 'retrying'],
   discard: FINISHED_PHASES,
 };
+
+/** Beyond this number, only jobs with a matching run are checked for dropped runs. */
+const CHECKED_JOBS_MAX = 1_000;
 
 async function act(context: ApiContext, request: ApiRequest, action: BulkAction): Promise<ApiResponse> {
   await context.backend.catchUp();
@@ -116,7 +120,12 @@ async function act(context: ApiContext, request: ApiRequest, action: BulkAction)
     until: isPreview ? writeInstant(Math.min(untilMs, given.nowMs)) : undefined,
     ...(dropped.length > 0 && { dropped }),
   };
-  const undone = sparesCancelled ? [] : views.flatMap((found) => found?.job ?? []);
+  // A job whose cancelled runs have all been dropped has no match.
+  const isUndoOfAll = action === 'retry' && !sparesCancelled && job === undefined;
+  const filter = { ...ALL_JOBS, metadata: given.selector.labels ?? {}, start: 0, end: CHECKED_JOBS_MAX };
+  const listed = isUndoOfAll ? (await readAfterWrite(context.backend.jobs.list(filter))).items : [];
+  const unmatched = listed.filter((view) => !jobs.has(view.job.name));
+  const undone = sparesCancelled ? [] : [...views.flatMap((found) => found?.job ?? []), ...unmatched];
   const gaps = await readAfterWrite(retentionWarnings(context, undone, sinceMs));
   const headers = warningHeader([...periodWarnings(selection), ...gaps, ...(review?.warnings ?? [])]);
   return { status: 200, headers, body: { ...own, ...writeProgress(progress) } };

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../../base/errors.ts';
+import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { type ClientFlags, type Document, fail, withClientFlags, withSession } from '../common/session.ts';
 import { lacksUrl, misplacedUrlError } from './misplaced-url.ts';
 import { jobDocuments, QUOTE_SCHEDULE } from './put-documents.ts';
@@ -28,7 +29,7 @@ Examples:
       let documents: readonly Document[];
       try {
         if (args.length > 1)
-          throw new CodedError('invalid', `one file at a time, not ${args.length}; ${QUOTE_SCHEDULE}`);
+          throw new CodedError('invalid', `one file at a time, not ${args.length}; ${excessHint(put)}`);
         documents = await jobDocuments(file, flags);
         if (flags.url !== undefined && documents.length > 0 && documents.every(lacksUrl)) throw misplacedUrlError();
       } catch (error) {
@@ -39,4 +40,13 @@ Examples:
       await withSession(flags, (session) => putJobs(session, documents, options));
     },
   );
+}
+
+function excessHint({ args, parent }: Command): string {
+  // The parent's arguments still have the separator.
+  const given = parent?.args ?? [];
+  const command = given.includes('--') ? given.slice(given.indexOf('--') + 1) : [];
+  if (command.length === 0) return QUOTE_SCHEDULE;
+  const name = args.length > command.length ? shellQuote(args[0] ?? '') : 'NAME';
+  return `to create a job that runs this command, pass the options to: carillon job add ${name} --command ${shellQuote(command.map(shellQuote).join(' '))}`;
 }

@@ -61,22 +61,18 @@ test('undoing a purge warns if keep_runs has dropped runs of the period', SLOW, 
   assert.doesNotMatch((await cli('run retry --job mail --all')).error, WARNING);
 });
 
-test(
-  'expected failure: an undo without --job does not warn of a job that has no cancelled run left',
-  SLOW,
-  async () => {
-    const { cli, enqueue, ok, settle } = await virtualCli({ keep_runs: 1 });
-    for (const tenant of ['dropped', 'kept']) {
-      await enqueue({ delay: '3d', headers: { tenant } });
-      await ok('queue purge mail --no-wait');
-      await settle();
-    }
-    const undo = 'run retry --header tenant=dropped --phase cancelled --since 1h';
+test('an undo without --job warns of a job that has no cancelled run left', SLOW, async () => {
+  const { cli, enqueue, ok, settle } = await virtualCli({ keep_runs: 1 });
+  for (const tenant of ['dropped', 'kept']) {
+    await enqueue({ delay: '3d', headers: { tenant } });
+    await ok('queue purge mail --no-wait');
+    await settle();
+  }
+  const undo = 'run retry --header tenant=dropped --phase cancelled --since 1h';
 
-    assert.match((await cli(`${undo} --job mail`)).error, WARNING);
-    assert.deepEqual(await cli(undo), { code: 0, out: '0 runs retried\n', error: '' });
-  },
-);
+  assert.match((await cli(`${undo} --job mail`)).error, WARNING);
+  assert.match((await cli(undo)).error, WARNING);
+});
 
 test('undoing a purge warns once the default retention has dropped runs', SLOW, async () => {
   const { cli, cluster, settle } = await purgedQueue(105);
@@ -109,10 +105,10 @@ test('with a continuous backup, deleting an idle job prints the command that und
   assert.equal((await cli(['job', 'delete', 'a'])).error, 'to undo this: carillon restore /mnt/backups --job a\n');
 });
 
-test('expected failure: a command after -- is reported as an unquoted schedule', async () => {
+test('`job create NAME -- COMMAND` points to `job add`', async () => {
   const { cli } = await serve();
 
   const { error } = await cli(['job', 'create', 'backup', '--cron', '0 2 * * *', '--', './backup.sh']);
 
-  assert.match(error, /a schedule with spaces must be quoted/);
+  assert.match(error, /carillon job add backup .*--command \.\/backup\.sh/);
 });
