@@ -67,6 +67,8 @@ export interface ApiContext {
   readonly restoreGate?: RestoreGate;
   /** If so, the cluster refuses a full restore. */
   readonly hadJobs?: () => boolean;
+  /** Whether a full restore or a recovery has given the cluster its state. */
+  readonly wasRestored?: () => boolean;
   readonly clusterUuid?: string;
   /** Covers all jobs, whatever the caller's scope. */
   readonly diskUsage: () => Promise<DiskUsage>;

@@ -39,7 +39,7 @@ export function judgeForeignBackups({ own, others }: BackupListing, history: Own
     return {
       isProblem: true,
       text: `this cluster started empty, but backup-dir has backups of an earlier cluster of the same name (${newest.head?.uuid})`,
-      advice: `If data was lost, run carillon restore on a cluster that has had no job: with backup-dir and --timeline if carillon backup list shows a timeline of that cluster, or else with ${newest.name}. If not, ${REMOVAL}.`,
+      advice: `If data was lost, run carillon restore, which explains how to keep any new work too: with backup-dir and --timeline if carillon backup list shows a timeline of that cluster, or else with ${newest.name}. If not, ${REMOVAL}.`,
     };
   const uuids = [...new Set(others.map(({ head }) => head?.uuid ?? 'unreadable'))];
   return {

@@ -17,32 +17,42 @@ import { findAttempt } from '../scheduler/state/model/run-lookup.ts';
 import { hasEnded, type RunRow, waitsOn } from '../scheduler/state/model/run-row.ts';
 import { reservedUntilMs } from '../scheduler/state/queue/run-keys.ts';
 import type { Storage } from '../store/storage.ts';
+import type { Loss } from './archive/lost-runs.ts';
 import { pagesOf, putRows } from './verify/scratch.ts';
 
 export type BackupState = Pick<StateSource, 'get' | 'meta'>;
 
 export const INTERRUPTED = { phase: 'missed', reason: RESTORED } as const;
 
-/** Sorts the runs into `sorted`, an empty storage. The order depends only on the backup, so a restore can resume. */
+/** See `archive/lost-runs.ts` for the rule. */
+export interface RunChoice extends Pick<Loss, 'purge' | 'fates'> {
+  /** An earlier state, whose runs the job has already. */
+  readonly restored?: BackupState | undefined;
+  /** Whether the cluster knows `isSettled`. Otherwise settled runs return as missed. */
+  readonly canSkip?: boolean;
+}
+
+/** Sorts the runs into `sorted`. The order depends only on the backup, so a restore can resume. */
 export async function sortJobRuns(
   state: BackupState,
   uid: string,
   { rows, sorted }: Record<'rows' | 'sorted', Storage>,
+  choice: RunChoice = {},
 ): Promise<void> {
   for await (const page of pagesOf(rows, keys.run(uid, ''))) {
     const entries = page.flatMap(({ value }) => {
       const run = decodeRow<RunRow>(value);
-      const restored = restoredRun(state, run);
+      const restored = lostRun(state, run, choice);
       return restored === undefined
         ? []
-        : { key: `${orderOf(run)} ${run.group} ${run.id}`, value: Buffer.from(JSON.stringify(restored)) };
+        : { key: `${uid}/${orderOf(run)} ${run.group} ${run.id}`, value: Buffer.from(JSON.stringify(restored)) };
     });
     if (entries.length > 0) await putRows(sorted, entries);
   }
 }
 
-export async function* sortedRuns(sorted: Storage): AsyncGenerator<RestoredRun> {
-  for await (const page of pagesOf(sorted))
+export async function* sortedRuns(sorted: Storage, uid: string): AsyncGenerator<RestoredRun> {
+  for await (const page of pagesOf(sorted, `${uid}/`))
     for (const { value } of page) yield JSON.parse(Buffer.from(value).toString());
 }
 
@@ -56,6 +66,25 @@ function orderOf(run: RunRow): string {
 
 function dueTimeOf({ phase, beginsMs, linedUpMs, createdMs }: RunRow): number {
   return (phase === 'delayed' ? beginsMs : linedUpMs) ?? createdMs;
+}
+
+function lostRun(
+  state: BackupState,
+  run: RunRow,
+  { purge, fates, restored, canSkip }: RunChoice,
+): RestoredRun | undefined {
+  if (purge && (hasEnded(run) || run.phase === 'running' || (purge.only ?? run.phase) !== run.phase)) return undefined;
+  if (restored?.get(keys.run(...partsOfRun(run.id))) !== undefined) return undefined;
+  const found = restoredRun(state, run);
+  if (found === undefined) return undefined;
+  const fate = fates?.get(run.id);
+  if (fate === 'settled' && canSkip)
+    return { phase: 'missed', cause: found.cause, dueMs: 0, scheduledAtMs: null, isSettled: true };
+  // A backfill or a workflow retry can do a run's work without mentioning the run.
+  const mayBeRepaired = purge !== undefined && (run.scheduledAtMs !== null || run.workflow !== undefined);
+  const mayRetryRestored = restored !== undefined && (run.isRepair ?? run.retriesFailure) === true;
+  const isUncertain = fate !== undefined || mayBeRepaired || mayRetryRestored;
+  return { ...found, ...(isUncertain && INTERRUPTED), ...(purge && { original: run.id }) };
 }
 
 /** Returns undefined for a run whose work is done or was cancelled. */

@@ -8,6 +8,8 @@ export interface RestoreGateOptions {
   readonly clock: Clock;
   readonly place: string;
   readonly meta: () => Pick<MetaRow, 'namesIndex' | 'restoring'> | undefined;
+  /** Resolves when `meta` shows every acknowledged write, such as the end of a restore. */
+  readonly catchUp: () => Promise<unknown>;
   /** Returns the arguments with which `carillon restore` reads the predecessor's backup, if there is one. */
   readonly findPredecessor: () => Promise<readonly string[] | undefined>;
 }
@@ -34,6 +36,13 @@ export class RestoreGate {
 
   /** Returns why writes must wait, or undefined if they need not. */
   async refusal(): Promise<string | undefined> {
+    const refusal = await this.#localRefusal();
+    // Without a leader, the local result stands.
+    if (refusal !== undefined) await this.#options.catchUp().catch(() => {});
+    return this.isDecided ? undefined : refusal;
+  }
+
+  async #localRefusal(): Promise<string | undefined> {
     const { clock, meta } = this.#options;
     if (this.isDecided) return undefined;
     if (meta()?.restoring !== undefined)

@@ -39,6 +39,7 @@ export const FEATURES = {
   'late-eviction': [13, 'Only an accepted payload evicts others, evictions are counted, and unused uploads are freed'],
   'last-word': [16, 'The last event that a receiver gets agrees with the open problems of the job'],
   'logical-recovery': [12, 'Recovery and deadlines compare logical times'],
+  'lost-runs': [16, '`restore --job` undoes purges, skips finished work, and asks producers to retry meanwhile'],
   'maintenance-periods': [14, 'An acknowledgement with `maintenance` outlasts successful runs'],
   'metrics-role': [12, 'The token role `metrics`'],
   'nats-logins': [12, 'New tokens can log in to the built-in NATS'],

@@ -100,20 +100,22 @@ export class NodeBackups {
     if (this.#listed === undefined) return undefined;
     const { settings, reader } = this.#options;
     const { listing, nowMs } = this.#listed;
-    const { restoring, restored } = reader.get(keys.meta) ?? {};
+    const { restoring, restored, mergedBackupMs = Infinity } = reader.get(keys.meta) ?? {};
     return judgeForeignBackups(listing, {
       ...{ nowMs, everyMs: settings.backupEveryMs, startedMs: this.#startedMs },
-      startedEmpty: this.#startedEmpty,
+      startedEmpty: this.#startedEmpty && mergedBackupMs > this.#startedMs,
       restoredMs: restoring === undefined ? restored?.untilMs : nowMs,
     });
   }
 
   createRestoreGate(): RestoreGate {
-    const { clock, reader } = this.#options;
+    const { clock, reader, backend } = this.#options;
     return new RestoreGate({
       clock,
       place: this.store.place,
       meta: () => reader.get(keys.meta),
+      // Any read through the backend waits until the reader has the applied entries.
+      catchUp: () => backend.catchUp().then(() => backend.jobs.get('')),
       findPredecessor: () => this.#findPredecessor(),
     });
   }

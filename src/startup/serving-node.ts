@@ -40,6 +40,7 @@ import { type RunningNode, startNode } from '../node/node.ts';
 import type { NodeConfig, Platform } from '../node/platform.ts';
 import { ServerSide } from '../node/server-side.ts';
 import { readMeta } from '../scheduler/state/core/state.ts';
+import { EMPTY_BACKUP } from '../scheduler/state/model/meta-fields.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import { summarizeJob } from '../scheduler/state/notifications/subscribers.ts';
 import { markFormat, repairPointer } from '../scheduler/storage/state-names.ts';
@@ -251,6 +252,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     ...(backups && archiver && { archiveLocation: backups.store.place }),
     ...(backups && settings.awaitRestore && { restoreGate: backups.createRestoreGate() }),
     hadJobs: () => (rows.reader.get(keys.meta)?.namesIndex ?? 0) > 0,
+    wasRestored: () => (rows.reader.get(keys.meta)?.restored?.backup ?? EMPTY_BACKUP) !== EMPTY_BACKUP,
     refused: (refusal) => {
       logRefusal(refusal);
       refusals.add(refusal);

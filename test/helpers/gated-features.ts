@@ -1,6 +1,7 @@
 /** How a caller asks for each gated feature, on a node from `held-node.ts`. A new feature needs an entry in one of the lists. */
 import type { Feature } from '../../src/base/features.ts';
 import type { ClientCall } from '../../src/client/client.ts';
+import { restoredRun, restoreStep } from './job-restore.ts';
 
 const ANCHORED = '@every 1h from 2079-01-04T09:00:00+00:00';
 
@@ -78,6 +79,14 @@ export const GATED_REQUESTS: readonly (readonly [Feature, ClientCall])[] = [
   [
     'job-restores',
     { operation: 'job-restore', name: 'mail', body: JSON.stringify({ part: { id: 'a', index: 0, data: '' } }) },
+  ],
+  [
+    'lost-runs',
+    {
+      operation: 'job-restore',
+      name: 'mail',
+      body: JSON.stringify({ restore: restoreStep('1-0', { runs: [restoredRun({ isSettled: true })] }) }),
+    },
   ],
   ['row-parts', call('restore', { backup: 'a', step: 'part', key: 'a', index: 0, count: 1, data: '' })],
   ['schedule-backfills', { operation: 'queue-schedule-backfill', name: 'mail', query: { from: '1h' } }],

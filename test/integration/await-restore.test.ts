@@ -54,3 +54,16 @@ for (const [decision, runs] of [
     assert.match(await contents(node), new RegExp(`"active_runs":${runs}`));
     assert.doesNotMatch((await node.call('GET', '/v1/cluster')).text, /foreign-backups|awaits_restore/);
   });
+
+test('if an application was quicker, the restore is refused before its replay, with a way to keep all work', async (t) => {
+  const { node, store } = await successor(t);
+  await createQueue(node);
+  await enqueue(node);
+
+  const { error } = await node.cli('restore', store);
+  await runPrinted(node, error, 'the new work');
+
+  assert.doesNotMatch(error, /replayed/);
+  assert.match(await contents(node), /"active_runs":4/);
+  assert.doesNotMatch((await node.cli('doctor')).out, /^failed .*started empty/im);
+});

@@ -146,6 +146,63 @@ test('a restore that is interrupted before its first step, or between its runs, 
   assert.deepEqual([disabled, displayname, await delayedRuns('resumed')], [false, '', original]);
 });
 
+test('an early --as-of omits work that has run since, and a later restore adds only the later runs', async () => {
+  await call('POST', 'jobs', { name: 'early', schedule: '@manually', command: 'true' });
+  await enqueueDelayed('early', 'ran', 'kept');
+  const asOf = `entry:${JSON.parse(await call('GET', 'cluster')).commit_index}`;
+  await cli('run', 'now', '--job', 'early', '--header', 'kind=ran');
+  await eventually(/"active_runs":1/, () => call('GET', 'jobs/early/contents'));
+  await enqueueDelayed('early', 'later', 'later');
+  await call('DELETE', 'jobs/early');
+
+  assert.match(await cli('restore', store, '--job', 'early', '--as-of', asOf), /restored with 1 run,.*omitted 1 run/s);
+  assert.match(await cli('restore', store, '--job', 'early'), /restored with 2 runs/);
+
+  assert.match(await cli('restore', store, '--job', 'early'), /restored already/);
+  assert.match(await call('GET', 'jobs/early/contents'), /"active_runs":3,.*"kept_failures":0/);
+});
+
+test('the command that a purge prints returns dropped runs, but none that was retried', async () => {
+  await call('PUT', 'queues/purged', {});
+  await enqueueDelayed('purged', 'retried', 'dropped', 'listed');
+  const undo = /undo it later: carillon (.*)/.exec(await cli('queue', 'purge', 'purged'))?.[1] ?? assert.fail();
+  const retry = ['run', 'retry', '--job', 'purged', '--phase', 'cancelled', '--as-scheduled'];
+  await cli(...retry, '--header', 'kind=retried');
+  await call('POST', 'jobs', {
+    name: 'purged',
+    schedule: '@manually',
+    executor: 'worker',
+    keep_runs: 1,
+    keep_results_for: '0s',
+  });
+
+  assert.match(await cli(...undo.split(' ')), /just before its purge.*restored with 2 runs/s);
+
+  assert.match(await cli(...undo.split(' ')), /restored already/);
+  assert.match(await cli(...retry), /^0 runs retried/);
+  assert.match(await call('GET', 'jobs/purged/contents'), /"active_runs":3,/);
+});
+
+test('a running run returns as missed and a waiting one as waiting, but only if all names are right', async () => {
+  await call('POST', 'jobs', { name: 'busy', schedule: '@manually', command: 'sleep 3' });
+  await call('POST', 'jobs/busy/runs', { runs: [{ concurrency_key: 'a' }, { concurrency_key: 'a' }] });
+  await eventually(/"job_name":"busy"/, () => call('GET', 'busy'));
+  await call('DELETE', 'jobs/busy');
+
+  assert.match(
+    (await node.cli('restore', store, '--job', 'busy', '--job', 'bsuy')).error,
+    /no job 'bsuy' since .*check the name/,
+  );
+  assert.match(
+    (await node.cli('restore', join(directory, 'unmounted'), '--job', 'busy')).error,
+    /backup-dir is mounted/,
+  );
+  assert.equal((await node.call('GET', '/v1/jobs/busy')).status, 404);
+
+  assert.match(await cli('restore', store, '--job', 'busy'), /1 waiting run\n.*\n +1 run that may have run/);
+  assert.match(await call('GET', 'jobs/busy/contents'), /"active_runs":1,.*"kept_failures":1/);
+});
+
 // Last, because each later restore would replay these runs.
 test('the command that a deletion prints returns delayed runs with their payloads, keys, order and due times', async () => {
   await call('PUT', 'queues/remind', {});
@@ -174,6 +231,12 @@ async function call(method: string, path: string, body?: object): Promise<string
   const { status, text } = await node.call(method, url, { body, timeoutMs: 120_000 });
   assert.ok(status < 300, `${path}: ${text}`);
   return text;
+}
+
+function enqueueDelayed(job: string, ...kinds: string[]): Promise<string> {
+  return call('POST', `jobs/${job}/runs`, {
+    runs: kinds.map((kind, at) => ({ delay: `${72 + at}h`, headers: { kind } })),
+  });
 }
 
 async function cli(...args: string[]): Promise<string> {

@@ -10,6 +10,8 @@ const JOB_RESTORES = object(
         source: text('identifies the deleted job'),
         runs: integer('the number of runs restored so far'),
         missed: integer('those that are `missed: restored`'),
+        skipped: optional(integer('those that were omitted, because their work had been done or retried')),
+        backup_index: optional(integer('the log index of the backup')),
         merged: bool('whether the job existed before the restore'),
         done: bool('whether the restore is complete'),
       }),

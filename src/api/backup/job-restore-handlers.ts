@@ -1,8 +1,9 @@
 /** The steps and the progress of `carillon restore --job`. */
+import { levelOf } from '../../base/features.ts';
 import type { JobView } from '../../scheduler/state/model/views.ts';
 import { checkBodySize, parseBody } from '../json.ts';
 import { unknownJob } from '../problem.ts';
-import type { ApiContext, ApiRequest, ApiResponse } from '../request.ts';
+import { type ApiContext, type ApiRequest, type ApiResponse, requireFeatureLevel } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
 import { readJobRestoreStep } from './job-restore-step.ts';
 
@@ -25,15 +26,19 @@ async function applyStep(context: ApiContext, request: ApiRequest): Promise<ApiR
     expectResult(await submit(context, request, { type: 'stage-payload', name, ...step.part }, { body }), 'noted');
     return restoresOf({});
   }
+  if (step.restore.runs.some(({ original, isSettled }) => (original ?? isSettled) !== undefined))
+    await requireFeatureLevel(context, 'restoring purged runs', levelOf('lost-runs'));
   const result = await submit(context, request, { type: 'restore-runs', name, ...step.restore }, { body });
   return restoresOf(expectResult(result, 'job').job);
 }
 
 function restoresOf({ restores = [] }: Pick<JobView, 'restores'>): ApiResponse {
-  const items = restores.map(({ source, runs, missed, isMerged: merged, isDone: done }) => ({
+  const items = restores.map(({ source, runs, missed, skipped = 0, backupIndex, isMerged: merged, isDone: done }) => ({
     source,
     runs,
     missed,
+    skipped,
+    backup_index: backupIndex,
     merged,
     done,
   }));

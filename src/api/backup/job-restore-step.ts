@@ -106,6 +106,8 @@ const BATCH = shapeOf<Required<RestoredRun>['afterBatch']>({
 const RUN = shapeOf<RestoredRun>({
   phase: word(['waiting', 'delayed', 'failed', 'partially-failed', 'missed']),
   cause: word([CAUSE.hand, CAUSE.event, CAUSE.backfill]),
+  original: optional(TEXT),
+  isSettled: optional(bool()),
   dueMs: NUMBER,
   scheduledAtMs: orNull(INTEGER),
   change: optional(OVERRIDES),

@@ -181,6 +181,7 @@ export const CLUSTER = object(
     archive: optional(text("this server's `backup-dir`, if it has `backup-continuous`")),
     uuid: optional(text("with `archive`: the cluster's UUID, which identifies its timeline")),
     had_jobs: optional(bool('`true` if the cluster has had a job or a restore, and therefore refuses a full restore')),
+    restored: optional(bool('`true` if its state came from a full restore or a recovery')),
     awaits_restore: optional(bool('`true` while `await-restore` makes this server refuse writes')),
     level_issues: optional(listOf(text(), 'why the feature level is below the highest that this server supports')),
   },

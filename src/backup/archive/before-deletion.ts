@@ -8,6 +8,8 @@ export interface DeletedJob {
   readonly name: string;
   /** The job that now has this name, which is not the deleted one. */
   readonly liveUid?: string | undefined;
+  /** Searches only since the last base backup, because the name may be mistyped. */
+  readonly isRecentOnly?: boolean;
 }
 
 export interface BeforeDeletion extends Replayed {
@@ -19,12 +21,13 @@ export interface BeforeDeletion extends Replayed {
 export async function replayBeforeDeletion(
   span: Span,
   target: ReplayTarget,
-  { name, liveUid }: DeletedJob,
+  { name, liveUid, isRecentOnly }: DeletedJob,
   options: ReplayOptions,
 ): Promise<BeforeDeletion | undefined> {
   const bases = basesFor(span, target);
   for (const [at, base] of [...bases.entries()].reverse()) {
     const next = bases[at + 1];
+    if (next !== undefined && isRecentOnly) break;
     if (next !== undefined && !(await mayDelete(span, name, [base.index, next.index], options))) continue;
     // A deletion in the log may have been refused, which only applying it shows.
     let deletedIndex: number | undefined;

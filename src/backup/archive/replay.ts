@@ -2,9 +2,11 @@
 import { promisify } from 'node:util';
 import { CodedError, messageOf } from '../../base/errors.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import type { Entry } from '../../raft/model/raft-protocol.ts';
 import { apply } from '../../scheduler/state/apply.ts';
 import { HASH_KEY } from '../../scheduler/state/core/overlay.ts';
 import { State } from '../../scheduler/state/core/state.ts';
+import type { Command } from '../../scheduler/state/model/command.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
 import { commandOf } from '../../scheduler/storage/entry-command.ts';
 import type { Storage } from '../../store/storage.ts';
@@ -28,6 +30,8 @@ export interface ReplayOptions {
   readonly openStorage: () => Promise<Storage>;
   readonly onProgress: (text: string) => void;
   readonly warn: (text: string) => void;
+  /** The state has not been flushed. */
+  readonly beforeEntry?: (replayed: Replayed, entry: Entry, command: Command | null) => Promise<void>;
   readonly onEvents?: (index: number, events: readonly StateEvent[]) => void;
 }
 
@@ -78,6 +82,7 @@ export async function replayAvailable(span: Span, target: ReplayTarget, options:
         const command = commandOf(state, entry);
         if (command === 'format-1') throw new BrokenLog(`entry ${entry.index} is in data format 1`);
         if ((command?.nowMs ?? 0) > untilMs) return { state, base };
+        if (options.beforeEntry !== undefined) await options.beforeEntry({ state, base }, entry, command);
         const events = apply(state, entry, command);
         options.onEvents?.(entry.index, events);
         entries += 1;

@@ -1,15 +1,22 @@
 /** Replays a continuous backup in a temporary directory, and reports its progress. */
 import { rmSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import {
   type BeforeDeletion,
   type DeletedJob,
   mayDelete,
   replayBeforeDeletion,
 } from '../../../backup/archive/before-deletion.ts';
-import { packReplayed, type ReplayOptions, type ReplayTarget, replay } from '../../../backup/archive/replay.ts';
+import {
+  packReplayed,
+  type Replayed,
+  type ReplayOptions,
+  type ReplayTarget,
+  replay,
+} from '../../../backup/archive/replay.ts';
 import { chooseSpan, readSpans, type Span } from '../../../backup/archive/span.ts';
 import { backupName, type TreeStore } from '../../../backup/backup-store.ts';
 import { CodedError } from '../../../base/errors.ts';
@@ -46,13 +53,13 @@ const CLOCK_SKEW_MS = 60_000;
 const PROGRESS_EVERY_MS = 5_000;
 /** By then, a deletion from just before the command has been shipped. */
 const SHIPPED_WITHIN_MS = 6_000;
-const LAG_WAIT_MS = 30_000;
-const LAG_POLL_MS = 1_000;
+export const LAG_WAIT_MS = 30_000;
+export const LAG_POLL_MS = 1_000;
 
 export async function replayArchive(
   store: TreeStore,
   request: ArchiveRequest,
-  { note, warn }: Pick<Session, 'note' | 'warn'>,
+  reporter: Pick<Session, 'note' | 'warn'>,
 ): Promise<BackupArgument> {
   const target = readTarget(request.asOf);
   const findSpan = async (): Promise<Span> => {
@@ -60,6 +67,18 @@ export async function replayArchive(
     if (spans.length === 0) throw new CodedError('invalid', `the archive in ${store.place} has no base backup`);
     return chooseSpan(spans, { ...request, ...target });
   };
+  await untilDeletionShipped(findSpan, request);
+  return withReplays(reporter, async (options, save) => {
+    const replayed = await replayRequest(findSpan, target, request, options);
+    return { file: await save(replayed), isReplayed: true, reachesDeletion: replayed.reachesDeletion };
+  });
+}
+
+/** Gives `work` temporary storage for replays. `save` writes a state to a backup file, which lasts until the process exits. */
+export async function withReplays<Result>(
+  { note, warn }: Pick<Session, 'note' | 'warn'>,
+  work: (options: ReplayOptions, save: (replayed: Replayed) => Promise<string>) => Promise<Result>,
+): Promise<Result> {
   exitOnSignals();
   const directory = createDirectory();
   process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
@@ -83,23 +102,27 @@ export async function replayArchive(
       note(text);
     },
   };
-  try {
-    await untilDeletionShipped(findSpan, request);
-    const replayed = await replayRequest(findSpan, target, request, options);
-    const { cluster, appliedIndex, loggedMs } = replayed.state.meta;
-    const file = join(directory, backupName(cluster, loggedMs));
-    await writeFile(file, packReplayed(replayed, options), { mode: 0o600 });
+  let saved = { index: -1, file: '' };
+  const save = async (replayed: Replayed): Promise<string> => {
+    const { cluster, appliedIndex: index, loggedMs } = replayed.state.meta;
+    if (saved.index === index) return saved.file;
+    await promisify(replayed.state.flush.bind(replayed.state))();
+    saved = { index, file: join(await mkdtemp(join(directory, 'backup-')), backupName(cluster, loggedMs)) };
+    await writeFile(saved.file, packReplayed(replayed, options), { mode: 0o600 });
     note(
-      `replayed the archive of cluster ${cluster} to ${formatTime(loggedMs)} (to repeat or resume, use --as-of entry:${appliedIndex})`,
+      `replayed the archive of cluster ${cluster} to ${formatTime(loggedMs)} (to repeat or resume, use --as-of entry:${index})`,
     );
-    return { file, isReplayed: true, reachesDeletion: replayed.reachesDeletion };
+    return saved.file;
+  };
+  try {
+    return await work(options, save);
   } finally {
     await discard();
   }
 }
 
-/** A job is restored only once, so a lagging archive would lose its latest runs for good. */
-async function untilDeletionShipped(
+/** A lagging archive lacks the job's latest runs. */
+export async function untilDeletionShipped(
   findSpan: () => Promise<Span>,
   { asOf, clusterUuid, deletedMs }: ArchiveRequest,
 ): Promise<void> {
@@ -153,7 +176,7 @@ function requireUnbroken(found: BeforeDeletion, { untilIndex, untilMs }: ReplayT
   );
 }
 
-function readTarget(asOf: string | undefined): ReplayTarget {
+export function readTarget(asOf: string | undefined): ReplayTarget {
   if (asOf === undefined) return {};
   const index = /^entry:(\d{1,15})$/.exec(asOf)?.[1];
   if (index !== undefined) return { untilIndex: Number(index) };

@@ -14,12 +14,13 @@ import { formatTime } from '../common/output.ts';
 import { answerOf, type ClientFlags, collect, itemsOf, type Session, sessionAction } from '../common/session.ts';
 import type { Ask } from '../common/typed-calls.ts';
 import { addArchiveOptions, openBackupArgument } from './backup-argument.ts';
+import { requireNewCluster, usedCluster } from './require-new-cluster.ts';
 import type { JobRestoreFlags } from './restore-job.ts';
 import { startEmpty } from './start-empty.ts';
 
 interface RestoreFlags extends ClientFlags, JobRestoreFlags {
   readonly job?: readonly string[];
-  readonly keepWaiting?: boolean;
+  readonly allJobs?: boolean;
   readonly startEmpty?: boolean;
   readonly jobsOnly?: boolean;
   readonly schedules?: boolean;
@@ -42,13 +43,14 @@ export function restoreCommand(): Command {
     )
     .option(
       '--job <name>',
-      'restore a deleted job with its runs, kept failures and queue schedules, and pause it; repeatable',
+      'restore a deleted job with its runs, kept failures and queue schedules, or undo its first purge after --as-of, and pause it; repeatable',
       collect,
     )
     .option(
       '--start-empty',
       'restore nothing, and let a cluster with await-restore accept writes; the backups are kept',
     )
+    .option('--all-jobs', 'like --job for each job in the backup')
     .option('--merge', 'with --job: add to a job that has been created again, and keep its definition')
     .option('--dry-run', 'with --job: show what would be restored, and change nothing')
     .option('--yes', 'with --job: do not ask for confirmation on a terminal')
@@ -69,13 +71,14 @@ export function restoreCommand(): Command {
   sessionAction<RestoreFlags>(restore, async (session, flags, file = '') => {
     const { jobsOnly, replace, schedules, keepWaiting = false } = flags;
     if (flags.startEmpty) return restoreNothing(session, file, flags);
-    if (flags.job !== undefined) return restoreEach(session, file, flags.job, flags);
+    if (flags.job !== undefined || flags.allJobs) return restoreEach(session, file, flags.job, flags);
     if (flags.merge || flags.dryRun || flags.yes)
       throw new CodedError('invalid', '--merge, --dry-run and --yes can only be used with --job');
     if (keepWaiting && jobsOnly)
       throw new CodedError('invalid', '--keep-waiting and --jobs-only cannot be used together');
     if ((replace || schedules) && jobsOnly !== true)
       throw new CodedError('invalid', `${replace ? '--replace' : '--schedules'} can only be used with --jobs-only`);
+    if (jobsOnly !== true) await requireNewCluster(session, file, flags);
     const backup = await openBackup((await openBackupArgument(file, flags, session)).file);
     if (jobsOnly === true) {
       const { restoreJobs } = await import('./restore-jobs.ts');
@@ -86,14 +89,18 @@ export function restoreCommand(): Command {
       throw new CodedError('invalid', `${file} contains only jobs: restore them with --jobs-only`);
     // Check first: once a restore has begun, the cluster refuses other writes.
     backup.assertRestorable();
-    await restoreAll(session, backup, keepWaiting);
+    await restoreAll(session, backup, keepWaiting).catch((error: unknown) => {
+      throw error instanceof CodedError && /the cluster has (had )?jobs/.test(error.message)
+        ? usedCluster(session, file, flags)
+        : error;
+    });
     return 0;
   });
   return restore;
 }
 
 async function restoreNothing(session: Session, file: string, flags: RestoreFlags): Promise<number> {
-  if (file !== '' || flags.job || flags.jobsOnly || flags.dryRun)
+  if (file !== '' || flags.job || flags.allJobs || flags.jobsOnly || flags.dryRun)
     throw new CodedError('invalid', '--start-empty cannot be used with a backup, --job, --jobs-only or --dry-run');
   const changed = await startEmpty(session);
   const text = changed
@@ -106,21 +113,14 @@ async function restoreNothing(session: Session, file: string, flags: RestoreFlag
 async function restoreEach(
   session: Session,
   file: string,
-  names: readonly string[],
+  names: readonly string[] | undefined,
   flags: RestoreFlags,
 ): Promise<number> {
-  if (flags.jobsOnly || flags.schedules || flags.keepWaiting)
-    throw new CodedError('invalid', '--job cannot be used with --jobs-only, --schedules or --keep-waiting');
+  if (flags.jobsOnly || flags.schedules || (names && flags.allJobs))
+    throw new CodedError('invalid', '--job cannot be used with --jobs-only, --schedules or --all-jobs');
   if (flags.merge && flags.replace) throw new CodedError('invalid', '--merge and --replace cannot be used together');
   rejectEmptySelectors('carillon restore', { '--job': names });
-  const { restoreJob } = await import('./restore-job.ts');
-  const left = new Set(names);
-  const restore = async (name: string): Promise<void> => {
-    if (!names.includes(name))
-      throw new CodedError('conflict', `the parent job ${name} does not exist either: add --job ${name}`);
-    if (left.delete(name)) await restoreJob(session, file, name, flags, restore);
-  };
-  for (const name of names) await restore(name);
+  await (await import('./plan-job-restores.ts')).restoreNamedJobs(session, file, names, flags);
   return 0;
 }
 

@@ -2,8 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { Purge } from '../../../api/queues/purge-definitions.ts';
 import { CodedError } from '../../../base/errors.ts';
+import { levelOf } from '../../../base/features.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
 import { retrying } from '../../../client/retry.ts';
+import { shellQuote } from '../../../jobs/options/split-words.ts';
 import { describeBacklog, PURGED_KINDS, type PurgedKind } from '../../../jobs/runs/queue-purge.ts';
 import { bulkAction, DRY_RUN } from '../common/bulk-action.ts';
 import { confirm, isInteractive, readBacklog } from '../common/confirm.ts';
@@ -46,18 +48,26 @@ export function addPurge(queue: Command): void {
       const started = await startPurge(session, name, only, deletePayloads);
       const last = wait ? await awaitPurge(session, started) : started;
       session.print(session.isJson ? `${JSON.stringify(last)}\n` : purgeText(last));
-      noteUndo(session, last);
+      await noteUndo(session, last);
       return 0;
     },
   );
 }
 
-function noteUndo({ isJson, note, where }: Session, purge: Purge): void {
+async function noteUndo({ ask, isJson, note, where }: Session, purge: Purge): Promise<void> {
   if (isJson || purge.runs === 0 || purge.deletes_payloads) return;
   const command = undoPurgeCommand(purge.name, purge.started_at);
   // A retry would omit the runs that are not yet recorded as cancelled.
   const when = purge.done ? '' : 'once it is done, and ';
   note(`to undo this ${when}before retention drops the cancelled runs (by default after an hour): ${command}${where}`);
+  // The purge has succeeded, even if this request fails.
+  const reply = await ask({ operation: 'cluster' }).catch(() => undefined);
+  const { archive, feature_level: level = 0 } = reply === undefined ? {} : answerOf(reply);
+  if (archive === undefined || level < levelOf('lost-runs')) return;
+  const asOf = new Date(Date.parse(purge.started_at) - 1).toISOString();
+  note(
+    `to undo it later: carillon restore ${shellQuote(archive)} --job ${shellQuote(purge.name)} --as-of ${asOf}${where}`,
+  );
 }
 
 export async function startPurge(

@@ -88,6 +88,7 @@ const META: Readonly<Record<keyof MetaRow, 'backup' | 'own'>> = {
   ledTerm: 'own',
   restoring: 'own',
   restored: 'own',
+  mergedBackupMs: 'own',
   formerClusters: 'own',
 };
 

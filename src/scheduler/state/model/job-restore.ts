@@ -47,6 +47,10 @@ export interface RestoredRun
     | 'afterBatch'
   > {
   readonly phase: 'waiting' | 'delayed' | 'failed' | 'partially-failed' | 'missed';
+  /** The purged run whose work it takes over. From feature level 16, as is the next field. */
+  readonly original?: string;
+  /** Its work has been done since. It only keeps its position, so that an interrupted restore can resume. */
+  readonly isSettled?: boolean;
   /** When it fell or falls due. */
   readonly dueMs: number;
   /** The end of its key's reservation. */
@@ -73,6 +77,13 @@ export interface RestoredRun
 /** A uid alone could be that of another cluster's job. */
 export function restoreSourceOf({ uid, createdMs }: Pick<JobRow, 'uid' | 'createdMs'>): string {
   return `${uid}@${createdMs}`;
+}
+
+export const PLACEHOLDER_PREFIX = 'unfinished restore of ';
+
+/** The display name until the runs are restored. It identifies the job if the command is interrupted after creating it. */
+export function placeholderName(row: JobRow): string {
+  return `${PLACEHOLDER_PREFIX}${restoreSourceOf(row)}`;
 }
 
 export function mayHaveRun({ phase, dueMs }: RestoredRun, reachesDeletion: boolean, nowMs: number): boolean {

@@ -33,6 +33,9 @@ export interface FormerCluster {
   readonly index: number;
 }
 
+/** The `backup` of `restore --start-empty`. */
+export const EMPTY_BACKUP = 'start-empty';
+
 export interface Restored {
   readonly backup: string;
   /** When the restore finished. Scheduled times up to here have an unknown outcome unless the backup records one. */

@@ -40,6 +40,8 @@ export interface MetaRow extends ClusterLevel {
   readonly jobs: number;
   /** Index of the last entry that added or removed a job name. Listings cache the name order until it changes. */
   readonly namesIndex: number;
+  /** The oldest backup time from which a job was restored into the running cluster. From feature level 16. */
+  readonly mergedBackupMs?: number;
   /** Number of runs and targets waiting for a slot. */
   readonly waits: number;
   /** The number of lanes with waits. */

@@ -170,6 +170,8 @@ export interface JobRestore {
   readonly runs: number;
   /** Those of `runs` that are `missed: restored`. */
   readonly missed: number;
+  /** Those of `runs` that were not needed any more. From feature level 16. */
+  readonly skipped?: number;
   readonly isDone: boolean;
 }
 

@@ -3,7 +3,7 @@
  * backlog limit or overlap policy refuses them. Ended runs become kept failures without notifications or dependent runs.
  */
 import type { FireReason } from '../../../jobs/fire.ts';
-import { executionIdOf, orderedRunIdOf } from '../../../jobs/ids.ts';
+import { executionIdOf, orderedRunIdOf, parseRunId } from '../../../jobs/ids.ts';
 import type { RunEnd } from '../../../jobs/run.ts';
 import {
   type Applied,
@@ -31,6 +31,7 @@ import {
 import { RESTORED } from '../model/meta-fields.ts';
 import { keys } from '../model/row-keys.ts';
 import type { JobRow } from '../model/rows.ts';
+import { findRun } from '../model/run-lookup.ts';
 import type { Run, RunRow } from '../model/run-row.ts';
 import type { JobRestore } from '../model/status-row.ts';
 import { isKeyBusy } from '../queue/key-turns.ts';
@@ -38,6 +39,7 @@ import { setPause } from '../queue/pauses.ts';
 import { acquireKey } from '../queue/run-keys.ts';
 import { unpurgedRunWithKey } from './apply-enqueue.ts';
 import { followAdmission, requestOf } from './apply-runs.ts';
+import { markSettled } from './record-repairs.ts';
 import { retainRun } from './retention.ts';
 
 /** Per job. A further restore is refused, because a forgotten one could be repeated. */
@@ -64,6 +66,9 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
     );
   if (position > before.runs) return refused('conflict', `job '${name}' lacks earlier runs: repeat the restore`);
   const added = runs.slice(before.runs - position);
+  const knowsLosses = hasFeature(state, 'lost-runs');
+  if (knowsLosses && statusRow(state, row.uid).purge?.cursor && source.startsWith(`${restoreSourceOf(row)}~`))
+    return refused('overloaded', `job '${name}' is still being purged: try again when that is done`);
   const noRoom = added[0]?.change?.storedPayload?.upload && admitPayload(applying, row, added[0].change);
   if (noRoom) return { result: noRoom, answer: noRoom };
 
@@ -72,14 +77,33 @@ export function restoreRuns(applying: ApplyContext, step: RestoreRuns): Applied 
     restoreStream(applying, row, step);
     if (step.startedRuns) countRun(applying, row, step.startedRuns);
   }
-  let { missed } = before;
-  for (const given of added) {
+  let { missed, skipped = 0 } = before;
+  for (const { original = '', isSettled, ...given } of added) {
+    const purged = knowsLosses && parseRunId(original)?.uid === row.uid ? findRun(state, original) : undefined;
+    if ((knowsLosses && isSettled) || (purged !== undefined && !isLost(purged))) {
+      skipped += 1;
+      continue;
+    }
     const run = restoreRun(applying, row, given, step.reachesDeletion);
+    if (purged !== undefined) markSettled(applying, original, { retriedAs: run.id });
     if (run.phase === 'missed' && run.reason === RESTORED) missed += 1;
   }
-  const after = { ...before, runs: before.runs + added.length, missed, isDone: step.isLast === true };
+  const after = {
+    ...before,
+    runs: before.runs + added.length,
+    missed,
+    ...(skipped > 0 && { skipped }),
+    isDone: step.isLast === true,
+  };
+  if (knowsLosses && after.isDone && step.backupMs < (state.meta.mergedBackupMs ?? Infinity))
+    state.meta = { ...state.meta, mergedBackupMs: step.backupMs };
   patchStatus(state, row.uid, { restores: [...restores.filter((restore) => restore !== known), after] });
   return appliedToJob(state, row);
+}
+
+/** The run may have been retried since the command read the archive. */
+function isLost({ phase, retriedAs, supersededBy }: RunRow): boolean {
+  return phase === 'cancelled' && (retriedAs ?? supersededBy) === undefined;
 }
 
 /** A recreated job that has read the stream keeps its own position. */

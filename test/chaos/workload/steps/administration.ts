@@ -101,29 +101,11 @@ export const ADMINISTRATION_STEPS: Steps = {
       await team.write(`DELETE /v1/jobs/${job.name}`, edit(job.name));
     },
   },
-  'job-restore': {
-    level: levelOf('job-restores'),
-    operations: ['job-restore'],
-    async run(team) {
-      const { admin } = team.world;
-      const name = team.job(String(team.nextSerial()));
-      const created = await team.send<{ uid: string }>(admin, 'POST /v1/jobs', edit(name), {
-        ...temporaryJob(team),
-        name,
-      });
-      const restore = restoreStep(created.body.uid, { runs: [restoredRun(), restoredRun({ phase: 'failed' })] });
-      for (const _copy of created.outcome === 'accepted' ? [1, 2] : []) {
-        const { outcome, body } = await team.send<{ items: { runs: number }[] }>(
-          admin,
-          `POST /v1/jobs/${name}/restores`,
-          edit(name),
-          { restore },
-        );
-        if (outcome === 'accepted') team.compare('effect', `the restored runs of ${name}`, body.items[0]?.runs, 2);
-      }
-      if (created.outcome === 'accepted') await team.require(`DELETE /v1/jobs/${name}`, edit(name));
-    },
-  },
+  'job-restore': jobRestore(levelOf('job-restores'), [restoredRun(), restoredRun({ phase: 'failed' })]),
+  'purge-restore': jobRestore(levelOf('lost-runs'), [
+    restoredRun({ original: 'dropped' }),
+    restoredRun({ isSettled: true }),
+  ]),
   import: {
     operations: ['restore-jobs', 'note-results'],
     async run(team) {
@@ -200,4 +182,30 @@ async function interrupt(team: Team, begin: string, end: string): Promise<void> 
 /** Its name is a prefix of a queue's name, which deleting it must not affect. */
 function temporaryJob(team: Team): { readonly name: string; readonly [field: string]: unknown } {
   return { name: team.job('mai'), schedule: '@manually', command: 'true', metadata: { team: team.options.name } };
+}
+
+function jobRestore(level: number, runs: readonly ReturnType<typeof restoredRun>[]): Steps[string] {
+  return {
+    level,
+    operations: ['job-restore'],
+    async run(team) {
+      const { admin } = team.world;
+      const name = team.job(String(team.nextSerial()));
+      const created = await team.send<{ uid: string }>(admin, 'POST /v1/jobs', edit(name), {
+        ...temporaryJob(team),
+        name,
+      });
+      const restore = restoreStep(created.body.uid, { runs });
+      for (const _copy of created.outcome === 'accepted' ? [1, 2] : []) {
+        const { outcome, body } = await team.send<{ items: { runs: number }[] }>(
+          admin,
+          `POST /v1/jobs/${name}/restores`,
+          edit(name),
+          { restore },
+        );
+        if (outcome === 'accepted') team.compare('effect', `the restored runs of ${name}`, body.items[0]?.runs, 2);
+      }
+      if (created.outcome === 'accepted') await team.require(`DELETE /v1/jobs/${name}`, edit(name));
+    },
+  };
 }

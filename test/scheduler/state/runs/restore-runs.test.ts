@@ -117,3 +117,25 @@ test("a restored failure does not trigger the job's children again", () => {
 
   assert.deepEqual(phases(), ['failed']);
 });
+
+test('a purged run returns once, and neither an active nor a settled run returns', () => {
+  const { machine, uid, send, phases } = setup();
+  machine.submit({ type: 'run-job', name: 'job', terms: { delayMs: MINUTE_MS } });
+  const [original = ''] = [...machine.rows().values()].flatMap((row) => (row.type === 'run' ? row.id : []));
+  const run = restoredRun({ original });
+
+  send({ runs: [run, restoredRun({ isSettled: true })] });
+  machine.submit({ type: 'purge-queue', name: 'job', only: null });
+  send({ runs: [run, run], position: 2 });
+
+  assert.deepEqual([phases(), machine.status(uid).restores?.[0]?.skipped], [['cancelled', 'waiting'], 3]);
+});
+
+test('a job that is disabled for its restore asks producers to retry', () => {
+  const machine = new Machine();
+  machine.put({ name: 'job', disabled: true, displayName: 'unfinished restore of 1-0@0' });
+
+  const result = machine.submit({ type: 'run-job', name: 'job' });
+
+  assert.match(JSON.stringify(result), /overloaded.*being restored/);
+});
