@@ -123,7 +123,19 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'curl -N http', skipped: 'never terminates: covered by events-routes.test.ts' },
     { prefix: 'nats req', before: 'carillon dev; until_up; export NATS_URL=$(printed_nats_url)' },
   ],
-  'docs/backup.md': [{ prefix: 'carillon backup .', before: 'carillon dev; until_up' }],
+  'docs/backup.md': [
+    { prefix: 'carillon backup .', before: 'begin_archived_queue' },
+    {
+      prefix: 'carillon restore prod.jsonl.gz --job',
+      skipped: 'needs another deletion: restore-job.test.ts covers it',
+    },
+    { prefix: 'carillon queue failures', skipped: 'needs the ID of a group' },
+    { prefix: 'carillon restore prod.jsonl.gz --keep', before: 'carillon dev --data-dir new; until_up' },
+    {
+      prefix: 'carillon restore --start-empty',
+      before: 'carillon dev --data-dir empty --backup-dir backups --await-restore; until_up',
+    },
+  ],
   'docs/access.md': [
     { prefix: 'carillon login', skipped: 'needs an identity provider and a browser' },
     { prefix: 'token=$(carillon token create', before: 'carillon dev; until_up' },
@@ -182,7 +194,11 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'export CARILLON_TOKEN', skipped: NEEDS_ROOT },
     { prefix: 'sudo', skipped: NEEDS_ROOT },
     { prefix: 'carillon health --json', skipped: NEEDS_ROOT },
-    { prefix: 'carillon backup show', skipped: 'needs the backup of a lost cluster' },
+    {
+      prefix: 'carillon restore',
+      before:
+        'carillon dev; until_up; carillon job add report --schedule @yearly --command true; carillon backup prod.jsonl.gz; carillon dev --data-dir new; until_up',
+    },
   ],
   'docs/secrets.md': [{ prefix: 'printf %s', before: 'carillon dev; until_up' }],
   'docs/troubleshooting.md': [
