@@ -46,7 +46,7 @@ export async function isArchive(argument: string, { asOf, timeline }: ArchiveFla
       (found) => found.isDirectory(),
       // The reader of a file reports its own errors.
       (error: unknown) =>
-        needsArchive || (isAbsolute(argument) && extname(argument) === '') ? Promise.reject(unreadable(error)) : false,
+        isAbsolute(argument) && extname(argument) === '' ? Promise.reject(unreadable(error)) : false,
     ));
   if (isDirectory || (isS3(argument) && !argument.endsWith('.gz'))) {
     const list = async (): Promise<readonly unknown[]> => listTimelines(openStore(argument));
