@@ -66,7 +66,7 @@ export interface ApiContext {
   /** Present with `await-restore`. */
   readonly restoreGate?: RestoreGate;
   /** If so, the cluster refuses a full restore. */
-  readonly hadJobs?: () => boolean;
+  readonly hadJobs?: () => Promise<boolean>;
   /** Whether a full restore or a recovery has given the cluster its state. */
   readonly wasRestored?: () => boolean;
   readonly clusterUuid?: string;

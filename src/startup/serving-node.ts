@@ -210,6 +210,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
   ]);
   const logRefusal = createDenialLogger({ clock: node.system.clock, log, metrics });
   const refusals = new DenialAuditor({ backend, clock: node.system.clock, makeRequestId: randomUUID });
+  const hadJobs = (): boolean => (rows.reader.get(keys.meta)?.namesIndex ?? 0) > 0;
   const context: ApiContext = {
     operations: API,
     clusterUuid: node.self.clusterUuid,
@@ -251,7 +252,8 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
     diskUsage: outlook.diskUsage,
     ...(backups && archiver && { archiveLocation: backups.store.place }),
     ...(backups && settings.awaitRestore && { restoreGate: backups.createRestoreGate() }),
-    hadJobs: () => (rows.reader.get(keys.meta)?.namesIndex ?? 0) > 0,
+    // A read through the backend waits until the reader has the applied entries.
+    hadJobs: async () => hadJobs() || backend.jobs.get('').then(hadJobs, hadJobs),
     wasRestored: () => (rows.reader.get(keys.meta)?.restored?.backup ?? EMPTY_BACKUP) !== EMPTY_BACKUP,
     refused: (refusal) => {
       logRefusal(refusal);

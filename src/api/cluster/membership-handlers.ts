@@ -120,7 +120,7 @@ async function sendMembershipRequest(context: ApiContext, request: MembershipReq
     ...writeLinks(context),
     ...(problems.length > 0 && { problems }),
     ...(context.archiveLocation !== undefined && { archive: context.archiveLocation, uuid: context.clusterUuid ?? '' }),
-    ...(context.hadJobs?.() === true && { had_jobs: true }),
+    ...((await context.hadJobs?.()) === true && { had_jobs: true }),
     ...(context.wasRestored?.() === true && { restored: true }),
     ...((await context.restoreGate?.refusal()) !== undefined && { awaits_restore: true }),
     ...(issues.length > 0 && { level_issues: issues }),

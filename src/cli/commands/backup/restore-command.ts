@@ -89,10 +89,11 @@ export function restoreCommand(): Command {
       throw new CodedError('invalid', `${file} contains only jobs: restore them with --jobs-only`);
     // Check first: once a restore has begun, the cluster refuses other writes.
     backup.assertRestorable();
-    await restoreAll(session, backup, keepWaiting).catch((error: unknown) => {
-      throw error instanceof CodedError && /the cluster has (had )?jobs/.test(error.message)
-        ? usedCluster(session, file, flags)
-        : error;
+    await restoreAll(session, backup, keepWaiting).catch(async (error: unknown) => {
+      if (!(error instanceof CodedError && /the cluster has (had )?jobs/.test(error.message))) throw error;
+      // A job may have been created during the replay.
+      await requireNewCluster(session, file, flags);
+      throw usedCluster(session, file, flags);
     });
     return 0;
   });

@@ -135,7 +135,7 @@ test('a job that is disabled for its restore asks producers to retry', () => {
   const machine = new Machine();
   machine.put({ name: 'job', disabled: true, displayName: 'unfinished restore of 1-0@0' });
 
-  const result = machine.submit({ type: 'run-job', name: 'job' });
+  const result = machine.submit({ type: 'run-job', name: 'job', terms: { delayMs: MINUTE_MS } });
 
   assert.match(JSON.stringify(result), /overloaded.*being restored/);
 });
