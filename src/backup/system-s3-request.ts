@@ -1,9 +1,11 @@
 /** Sends signed HTTP requests to S3 or a compatible object store. */
 import { createHash, getFips } from 'node:crypto';
-import type { IncomingHttpHeaders } from 'node:http';
+import type { Agent, IncomingHttpHeaders } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { SecureContext } from 'node:tls';
 import { CodedError, messageOf } from '../base/errors.ts';
-import { openRequest } from '../base/net/system-outbound-request.ts';
+import { createPool, openRequest } from '../base/net/system-outbound-request.ts';
+import { trustedContext } from '../base/net/system-outgoing.ts';
 import { NameTakenError } from './backup-store.ts';
 
 export interface S3Account {
@@ -97,13 +99,32 @@ export function elementsOf(xml: string, name: string): string[] {
 
 const ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', quot: '"', apos: "'", amp: '&' };
 
+/** An idle connection outlasts the pause between two segments, but closes before Amazon closes it. */
+const POOL_OPTIONS = { keepAlive: true, maxFreeSockets: 16, timeout: 4_500 } as const;
+const pools = new Map<string, { readonly pool: Agent; readonly secureContext: SecureContext | undefined }>();
+/** The signer adds one key for each day and account. */
+const signingKeys = new Map<string, ArrayBuffer>();
+const SIGNING_KEYS_MAX = 16;
+
+/** If the store closes a pooled connection just as it is reused, the request is retried like any other failure. */
+function poolFor({ protocol }: URL): Agent {
+  const secureContext = protocol === 'https:' ? trustedContext() : undefined;
+  const known = pools.get(protocol);
+  if (known !== undefined && known.secureContext === secureContext) return known.pool;
+  const pool = createPool(protocol, { ...POOL_OPTIONS, ...(secureContext && { secureContext }) });
+  pools.set(protocol, { pool, secureContext });
+  return pool;
+}
+
 async function send({ url: base, ...account }: S3Account, request: S3Request): Promise<S3Reply> {
   const { method, key, query = {}, body = new Uint8Array(0), signal } = request;
   const { AwsV4Signer } = await import('aws4fetch');
   const path = key.split('/').map(encodeURIComponent).join('/');
+  if (signingKeys.size > SIGNING_KEYS_MAX) signingKeys.clear();
   const signer = new AwsV4Signer({
     ...account,
     service: 's3',
+    cache: signingKeys,
     method,
     url: `${base}/${path}?${new URLSearchParams(query)}`,
     headers: { ...request.headers, ...(request.isExclusive && { 'If-None-Match': '*' }), ...checksumsOf(method, body) },
@@ -113,9 +134,12 @@ async function send({ url: base, ...account }: S3Account, request: S3Request): P
     const outgoing = openRequest(url, {
       method,
       headers: { ...Object.fromEntries(headers), 'Content-Length': body.length },
+      pool: poolFor(url),
       timeout: IDLE_TIMEOUT_MS,
       ...(signal === undefined ? {} : { signal }),
     });
+    // A new connection would otherwise have the pool's short timeout while it connects.
+    outgoing.on('socket', (socket) => socket.setTimeout(IDLE_TIMEOUT_MS));
     outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${IDLE_TIMEOUT_MS / 1_000} s`)));
     outgoing.on('error', (cause) => reject(new CodedError('invalid', `${url.host}: ${messageOf(cause)}`, { cause })));
     outgoing.on('response', (response) => {

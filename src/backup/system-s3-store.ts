@@ -7,6 +7,8 @@ import { elementsOf, requestS3, type S3Account } from './system-s3-request.ts';
 const PART_BYTES = 16 * 1024 * 1024;
 const READ_BYTES = 4 * 1024 * 1024;
 const PAGES_MAX = 1_000;
+/** The root element is `ListBucketResult`, or a similar name in some stores. */
+const LISTING_END = /<\/List\w+>|<List\w+[^<>]*\/>/;
 
 export function isS3(location: string): boolean {
   return /^s3:/i.test(location);
@@ -64,8 +66,8 @@ export function openS3Store(location: string, environment: NodeJS.ProcessEnv, pa
       const paths: string[] = [];
       for await (const text of listPages(account, { prefix, delimiter: '/' }))
         paths.push(...elementsOf(text, 'Prefix'));
-      // The response also repeats the requested prefix.
-      return paths.map((found) => found.slice(prefix.length, -1)).filter((name) => name !== '');
+      // The response also repeats the requested prefix, and a folder may span two pages.
+      return [...new Set(paths)].map((found) => found.slice(prefix.length, -1)).filter((name) => name !== '');
     },
     // A folder exists only as a prefix of its objects.
     removeFolder: async () => {},
@@ -94,15 +96,27 @@ export function openS3Store(location: string, environment: NodeJS.ProcessEnv, pa
   };
 }
 
+/** Throws unless the listing is complete and has each key once, because retention deletes files by it. */
 async function* listPages(account: S3Account, filter: Readonly<Record<string, string>>): AsyncGenerator<string> {
-  let token: string | undefined;
-  for (let page = 0; page < PAGES_MAX; page += 1) {
-    const query = { 'list-type': '2', ...filter, ...(token !== undefined && { 'continuation-token': token }) };
+  const failure = (why: string): CodedError =>
+    new CodedError('invalid', `the store's listing of '${filter['prefix']}' ${why}`);
+  const [keys, tokens] = [new Set<string>(), new Set<string>()];
+  const addOnce = (seen: Set<string>, value: string): void => {
+    if (seen.has(value)) throw failure('repeats itself');
+    seen.add(value);
+  };
+  for (let token = ''; tokens.size < PAGES_MAX; addOnce(tokens, token)) {
+    const query = { 'list-type': '2', ...filter, ...(token !== '' && { 'continuation-token': token }) };
     const text = String((await requestS3(account, { method: 'GET', key: '', query })).body);
+    if (!LISTING_END.test(text)) throw failure('is incomplete');
+    for (const key of elementsOf(text, 'Key')) addOnce(keys, key);
     yield text;
-    token = elementsOf(text, 'NextContinuationToken')[0];
-    if (token === undefined) return;
+    token = elementsOf(text, 'NextContinuationToken')[0] ?? '';
+    const truncated = elementsOf(text, 'IsTruncated')[0]?.trim().toLowerCase();
+    if (truncated === 'false' || (truncated === undefined && token === '')) return;
+    if (token === '') throw failure('is incomplete: it has no continuation token');
   }
+  throw failure(`has more than ${PAGES_MAX} pages`);
 }
 
 /**

@@ -1,11 +1,10 @@
 /** One HTTP server of a client: its connections, and what all requests to it have in common. */
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
-import type { SecureContext } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import { CALLER_HEADER } from '../api/http-constants.ts';
 import { CodedError } from '../base/errors.ts';
 import { http, https } from '../base/net/system-http.ts';
-import { CONNECT_ATTEMPT_MS, KEEP_ALIVE_PROBE_MS, trustedCas } from '../base/net/system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, KEEP_ALIVE_PROBE_MS, trustedCas, trustedContext } from '../base/net/system-outgoing.ts';
 import {
   type ClientOptions,
   type ClientReply,
@@ -55,7 +54,7 @@ export class HttpTarget implements Target {
       keepAlive: true,
       keepAliveMsecs: KEEP_ALIVE_PROBE_MS,
       autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
-      ...(trust.ca === undefined ? {} : { secureContext: secureContextOf(trust.ca) }),
+      ...(trust.ca === undefined ? {} : { secureContext: trustedContext() }),
     });
     if (caPin !== undefined) pinAgent(agent, base, caPin);
     this.endpoint = { url: base.origin + this.#prefix, headers, agent, ...trust };
@@ -136,15 +135,6 @@ export class HttpTarget implements Target {
     request.on('error', (cause) => fail((isSent && isOpen ? unanswered : unreachable)(this, cause, timeoutMs)));
     request.end(body);
   }
-}
-
-const secureContexts = new WeakMap<readonly string[], SecureContext>();
-
-/** Given only `ca`, Node parses and stores all the certificates again for each connection. */
-function secureContextOf(ca: readonly string[]): SecureContext {
-  const context = secureContexts.get(ca) ?? process.getBuiltinModule('node:tls').createSecureContext({ ca: [...ca] });
-  secureContexts.set(ca, context);
-  return context;
 }
 
 function timeOut(request: ClientRequest): void {

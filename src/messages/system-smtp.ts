@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { connect as connectTls } from 'node:tls';
 import { atAddress, messageOf } from '../base/errors.ts';
-import { CONNECT_ATTEMPT_MS, trustedCas } from '../base/net/system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, trustedContext } from '../base/net/system-outgoing.ts';
 import type { Renderer } from '../jobs/options/templates.ts';
 import { PermanentFailure } from './delivery-attempt.ts';
 
@@ -59,7 +59,7 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
     // Fall back to plain text if a server offers STARTTLS but cannot do it, for example without a certificate.
     opportunisticTLS: !hasLogin,
     // Where plain text would be acceptable, so is any certificate, as between mail servers.
-    tls: { ca: trustedCas().certificates, rejectUnauthorized: needsTls || port === 465 },
+    tls: { secureContext: trustedContext(), rejectUnauthorized: needsTls || port === 465 },
     autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
     connectionTimeout: GREETING_MS,
     greetingTimeout: GREETING_MS,

@@ -8,7 +8,7 @@ import { isIP, type Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import { messageOf } from '../errors.ts';
 import { http, https } from './system-http.ts';
-import { CONNECT_ATTEMPT_MS, trustedCas } from './system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, trustedContext } from './system-outgoing.ts';
 import { bareHost } from './system-proxy-bypass.ts';
 import { connectToProxy, ProxyError, refusal } from './system-proxy-connection.ts';
 import { type ProxyServer, proxyFor } from './system-proxy-settings.ts';
@@ -27,7 +27,7 @@ export function openRequest(url: URL, { pool, ...given }: OutboundOptions): Clie
   const { request: send } = isTls ? https() : http;
   const options = {
     autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
-    ...(isTls && given.secureContext === undefined && pool === undefined ? { ca: trustedCas().certificates } : {}),
+    ...(isTls && given.secureContext === undefined && pool === undefined ? { secureContext: trustedContext() } : {}),
     // Otherwise Node derives SNI from the `Host` header, which may be a virtual host without a certificate.
     ...(isTls && isIP(bareHost(url)) === 0 ? { servername: url.hostname } : {}),
     ...given,

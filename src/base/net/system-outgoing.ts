@@ -1,6 +1,7 @@
 /** Timeouts and trusted CAs for outgoing connections, chosen to reach the same servers as curl and Go do. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { SecureContext } from 'node:tls';
 import { messageOf } from '../errors.ts';
 
 /**
@@ -44,6 +45,17 @@ export function trustedCas(): TrustedCas {
   );
   cached = { stamp, certificates };
   return cached;
+}
+
+const contexts = new WeakMap<TrustedCas, SecureContext>();
+
+/** The shared TLS context for `trustedCas`. Given only `ca`, Node spends about 30 ms parsing them for each connection. */
+export function trustedContext(): SecureContext {
+  const cas = trustedCas();
+  const context =
+    contexts.get(cas) ?? process.getBuiltinModule('node:tls').createSecureContext({ ca: cas.certificates });
+  contexts.set(cas, context);
+  return context;
 }
 
 /** Returns a string that changes with the file or a directory's listing; '' if the path does not exist. */

@@ -2,10 +2,9 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { connect, isIP, type Socket } from 'node:net';
-import type { SecureContext } from 'node:tls';
 import { messageOf } from '../errors.ts';
 import { http } from './system-http.ts';
-import { CONNECT_ATTEMPT_MS, trustedCas } from './system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, trustedContext } from './system-outgoing.ts';
 import { bareHost, portOf } from './system-proxy-bypass.ts';
 import type { ProxyServer } from './system-proxy-settings.ts';
 
@@ -60,16 +59,11 @@ export function refusal(proxy: ProxyServer, what: string, { statusCode, statusMe
   );
 }
 
-/** Cached, because loading all CAs takes about 30 ms. */
-let trust: { readonly stamp: string; readonly secureContext: SecureContext } | null = null;
-
 /** A job's TLS options apply only to its destination, never to the proxy. */
 function dial(url: URL): Socket {
   const host = bareHost(url);
   const options = { host, port: portOf(url), noDelay: true, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS };
   if (url.protocol === 'http:') return connect(options);
   const tls = process.getBuiltinModule('node:tls');
-  const { stamp, certificates } = trustedCas();
-  if (trust?.stamp !== stamp) trust = { stamp, secureContext: tls.createSecureContext({ ca: certificates }) };
-  return tls.connect({ ...options, secureContext: trust.secureContext, ...(isIP(host) ? {} : { servername: host }) });
+  return tls.connect({ ...options, secureContext: trustedContext(), ...(isIP(host) ? {} : { servername: host }) });
 }

@@ -2,7 +2,7 @@
 
 import { compatibilityPartitioner, type ProduceResult, Producer, stringSerializers } from '@platformatic/kafka';
 import { messageOf } from '../../base/errors.ts';
-import { trustedCas } from '../../base/net/system-outgoing.ts';
+import { trustedContext } from '../../base/net/system-outgoing.ts';
 import type { KAFKA } from '../../jobs/executor-kinds/kafka-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
@@ -62,7 +62,7 @@ function producerFor(options: Options): Producer<string, string, string, string>
     partitioner: compatibilityPartitioner,
     ...(tlsEnable
       ? {
-          tls: { rejectUnauthorized: !tlsInsecureSkipVerify, ca: trustedCas().certificates },
+          tls: { rejectUnauthorized: !tlsInsecureSkipVerify, secureContext: trustedContext() },
           tlsServerName: true,
         }
       : {}),

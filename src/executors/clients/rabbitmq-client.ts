@@ -3,7 +3,7 @@
 import { type ChannelModel, type ConfirmChannel, connect, credentials } from 'amqplib';
 import { messageOf } from '../../base/errors.ts';
 import { percentDecoded } from '../../base/net/percent-decode.ts';
-import { CONNECT_ATTEMPT_MS, trustedCas } from '../../base/net/system-outgoing.ts';
+import { CONNECT_ATTEMPT_MS, trustedContext } from '../../base/net/system-outgoing.ts';
 import type { RABBITMQ } from '../../jobs/executor-kinds/rabbitmq-kind.ts';
 import type { OptionValues } from '../../jobs/options/option.ts';
 import { AttemptFailure } from '../attempt-failure.ts';
@@ -132,7 +132,7 @@ async function open(options: Options, { task, signal }: ClientContext): Promise<
     ...(hasCredentials
       ? { credentials: credentials.plain(percentDecoded(url.username), percentDecoded(url.password)) }
       : {}),
-    ...(url.protocol === 'amqps:' ? { ca: trustedCas().certificates } : {}),
+    ...(url.protocol === 'amqps:' ? { secureContext: trustedContext() } : {}),
   };
   try {
     return await abortable(signal, connect(url.href, settings), (late) => late.close());
