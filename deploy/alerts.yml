@@ -653,6 +653,36 @@ groups:
           description: "Fix the cause. The leader keeps trying. See `carillon doctor`."
           runbook: docs/backup.md#continuous-backup
 
+      - alert: CarillonProblemUnsharedArchive
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="unshared-archive"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: servers that do not share the archive"
+          description: "Set backup-continuous on every server, with a backup-dir that they all share. See `carillon doctor`."
+          runbook: docs/troubleshooting.md#the-servers-do-not-share-the-archive
+
+      - alert: CarillonProblemArchiveAhead
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="archive-ahead"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: archived writes that the cluster has lost"
+          description: "Restore what you need from the earlier timeline, then delete its folder. See `carillon doctor`."
+          runbook: docs/troubleshooting.md#the-archive-is-ahead-of-the-cluster
+
+      - alert: CarillonProblemDamagedArchive
+        expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="damaged-archive"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ or $labels.subject $labels.cluster_name }}: damaged archive segments"
+          description: "Check the store. Replace the file with an intact copy, or delete it to accept the gap. See `carillon doctor`."
+          runbook: docs/troubleshooting.md#an-archive-segment-is-damaged
+
       - alert: CarillonProblemFailedBackup
         expr: max by (job, cluster_name, subject) (carillon_cluster_problem{kind="failed-backup"} * on (job, instance) group_left (cluster_name) carillon_cluster_info)
         for: 1m

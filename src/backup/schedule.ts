@@ -31,6 +31,8 @@ export interface ScheduleOptions {
   readonly notify: (text: string) => void;
   /** Gets the failure of each attempt, null if the newest backup is good, and undefined while that is not known here. */
   readonly onOutcome?: (failure: string | null | undefined) => void;
+  /** Gets the reason why old backups could not be removed, or null once they are. */
+  readonly onRemoval?: (failure: string | null) => void;
 }
 
 const POLL_MS = 5_000;
@@ -71,6 +73,7 @@ export class BackupSchedule {
   /** When the next missing backup is or was due; null if not computed. */
   #dueMs: number | null = null;
   #retryAtMs = 0;
+  #removalRetryAtMs = Infinity;
   #collisions = 0;
   #hasNotified = false;
   #isWorking = false;
@@ -91,6 +94,8 @@ export class BackupSchedule {
       this.#options.onOutcome?.(undefined);
     } else if (this.#isDue() && !this.#isWorking && clock.now() >= this.#retryAtMs) {
       await this.#attempt().catch((error: unknown) => this.#fail(error));
+    } else if (!this.#isDue() && !this.#isWorking && clock.now() >= this.#removalRetryAtMs) {
+      await this.#removeOld();
     }
     this.#publishMetrics();
   }
@@ -140,9 +145,7 @@ export class BackupSchedule {
     this.#dueMs = null;
     this.#hasNotified = false;
     log.info(`backup ${name} is in ${store.place}`, { bytes, ms: clock.now() - nowMs });
-    await this.#removeOld(stored).catch((error: unknown) =>
-      log.warn(`old backups in ${store.place} could not be removed: ${messageOf(error)}`),
-    );
+    await this.#removeOld(stored);
   }
 
   async #findVerified(backups: readonly StoredBackup[], signal: AbortSignal): Promise<StoredBackup | undefined> {
@@ -185,9 +188,22 @@ export class BackupSchedule {
       throw new Error(`${name} did not pass verification, so older backups are kept: ${problem.message}`);
   }
 
-  async #removeOld(backups: readonly StoredBackup[]): Promise<void> {
-    const { keep, store } = this.#options;
-    for (const { name } of backups.slice(keep)) await store.remove(name);
+  /** Never rejects. */
+  async #removeOld(listed?: readonly StoredBackup[]): Promise<void> {
+    const { keep, store, clock, log, onRemoval } = this.#options;
+    this.#removalRetryAtMs = Infinity;
+    try {
+      const backups = listed ?? (await this.#list());
+      const verified = backups.findIndex(({ name }) => name === this.#newest?.name);
+      if (verified < 0) throw new Error('the newest verified backup is not listed');
+      for (const { name } of backups.slice(Math.max(keep, verified + 1))) await store.remove(name);
+      onRemoval?.(null);
+    } catch (error) {
+      const failure = `old backups in ${store.place} could not be removed: ${messageOf(error)}`;
+      this.#removalRetryAtMs = clock.now() + RETRY_MS;
+      log.warn(failure);
+      onRemoval?.(failure);
+    }
   }
 
   /** Lists this cluster's backups, newest first. Ignores those dated in the future by a skewed clock. */

@@ -26,7 +26,10 @@ export const FEATURES = {
   incidents: [15, '`problem` and `resolved` notifications, `mail_owners`, and further reasons to need attention'],
   'interrupted-runs': [13, "Runs that a restore ends are kept failures, whatever their job's limits"],
   'incident-reports': [16, 'The event type `incident`, and heartbeat URLs'],
-  'stoppage-kinds': [16, 'Lost agents, refusing receivers, full queues and snoozing queues are recorded as problems'],
+  'stoppage-kinds': [
+    16,
+    'Lost agents, refusing receivers, full or snoozing queues and archive faults are recorded as problems',
+  ],
   'job-contents': [13, 'A deletion reports all runs and schedules that went with the job'],
   'job-restores': [15, "A deleted job's runs can be restored into a running cluster"],
   'job-defaults': [14, 'Jobs and clusters store their set of `defaults`, and `expectCode` accepts `2xx`'],

@@ -6,6 +6,7 @@ import type { RunningNode } from '../node/node.ts';
 import type { ExportAnswer } from '../raft/model/raft-protocol.ts';
 import { keys } from '../scheduler/state/model/row-keys.ts';
 import type { RowLookup } from '../scheduler/state/model/state-row.ts';
+import { episodesOf } from '../scheduler/state/notifications/cluster-problems.ts';
 import type { NodeBackups } from './node-backups.ts';
 import type { ServerSettings } from './settings/read-settings.ts';
 
@@ -43,6 +44,11 @@ export function createArchiver({
       // A new cluster that awaits a restore must not add a timeline to choose from.
       return meta === undefined || meta.namesIndex === 0 ? null : (progress()?.term ?? null);
     },
+    hadJobs: () => (reader.get(keys.meta)?.namesIndex ?? 0) > 0,
+    reportedDamage: () =>
+      [...backend.clusterProblems.list(), ...episodesOf(reader).map(({ problem }) => problem)]
+        .filter(({ kind }) => kind === 'damaged-archive')
+        .map(({ subject }) => subject),
     appliedIndex: () => progress()?.appliedIndex ?? 0,
     catchUp: () => backend.catchUp(),
     take: () => backend.backup({ isJobsOnly: false, hasOutputs: false }),

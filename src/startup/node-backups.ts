@@ -57,7 +57,7 @@ export class NodeBackups {
   }
 
   /** Returns a stop function. Followers watch too, so that they know the files' owners when `doctor` asks. */
-  start(reporting: Pick<ScheduleOptions, 'notify' | 'onOutcome'>): () => void {
+  start(reporting: Pick<ScheduleOptions, 'notify' | 'onOutcome' | 'onRemoval'>): () => void {
     const { settings, backend, clock } = this.#options;
     const { cluster, backupEveryMs: everyMs, backupKeep: keep } = settings;
     const endSchedule = startBackupSchedule({

@@ -17,7 +17,7 @@ import type { NodeBackups } from './node-backups.ts';
 import { openServerSurvey, type SurveyMember } from './node-survey.ts';
 
 interface NodeProblemsOptions
-  extends Pick<ProblemWatchOptions, 'reader' | 'current' | 'archiveLag'>,
+  extends Pick<ProblemWatchOptions, 'reader' | 'current' | 'archive'>,
     Pick<QuorumWatchOptions, 'self' | 'disk'> {
   readonly context: ApiContext;
   readonly sender: NotificationSender;
@@ -30,6 +30,7 @@ interface NodeProblemsOptions
 export interface NodeProblems {
   /** For the backup schedule; see `ScheduleOptions`. */
   readonly onOutcome: (failure: string | null | undefined) => void;
+  readonly onRemoval: (failure: string | null) => void;
   readonly notify: (text: string) => void;
   readonly stop: () => void;
 }
@@ -40,10 +41,13 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   const level = levelOf('cluster-problems');
   const hasLevel = (wanted: number = level): boolean => (reader.get(keys.meta)?.featureLevel ?? 0) >= wanted;
   let backupFailure: string | null | undefined = options.backups === undefined ? null : undefined;
+  let removalFailure: string | null = null;
   const report = async (problemsOfLeader?: unknown): Promise<BriefReport> => {
     current.replace(problemsOfLeader);
+    const archive = options.archive();
     return {
       ...options.report(),
+      ...(archive && { archive: { end: archive.end } }),
       quorum: quorum.standing,
       links: member?.presence.links,
       receivers: sender.outcomes.list(),
@@ -60,7 +64,10 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
     servers: async () => (await clusterStatus(context)).servers,
     neededAgents: () => backend.attention.neededAgents(),
     hasReceiver: (name) => isConfigured(sender.post, name),
-    archiveLag: options.archiveLag,
+    archive() {
+      const status = options.archive();
+      return status && { ...status, maintenance: removalFailure ?? status.maintenance };
+    },
     backupFailure: () => backupFailure,
     foreignBackups: () => (options.backups === undefined ? null : options.backups.foreign),
   });
@@ -82,6 +89,9 @@ export function watchProblems(options: NodeProblemsOptions): NodeProblems {
   return {
     onOutcome(failure) {
       backupFailure = failure;
+    },
+    onRemoval(failure) {
+      removalFailure = failure;
     },
     notify: (text) => void sender.notify(text, hasLevel(), hasLevel(levelOf('incident-reports'))),
     stop() {

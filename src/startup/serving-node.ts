@@ -318,7 +318,7 @@ export async function startServing(options: ServingOptions): Promise<ServingNode
         self: { node: node.self.node, name: settings.nodeName },
         current: backend.clusterProblems,
         backups,
-        archiveLag: () => (archiver === undefined ? null : archiver.problem),
+        archive: () => archiver?.status ?? null,
         report: () => ({ ...outlook.latest(), damage: node.damage() }),
       });
       const endBackups = backups?.start(problems);

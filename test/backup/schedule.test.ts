@@ -25,6 +25,19 @@ async function pack(rows: readonly BackupRow[]): Promise<Buffer> {
 }
 
 describe('scheduled backups', () => {
+  test('a failed removal of old backups is reported, and retried after five minutes', async (t) => {
+    const { clock, files, poll, store, removals } = setup(Date.UTC(2026, 0, 5), { keep: 1 });
+    files.set(OLDER, BACKUP.length);
+    t.mock.method(store, 'remove', () => Promise.reject(new Error('access denied')), { times: 1 });
+
+    await poll();
+    clock.advance(5 * 60_000);
+    await poll();
+
+    assert.deepEqual(removals, ['old backups in memory could not be removed: access denied', null]);
+    assert.deepEqual([...files.keys()], [NEWER]);
+  });
+
   test('a scheduled backup is taken immediately if no backup exists, and then at intervals aligned to midnight', async () => {
     const { clock, files, poll } = setup(Date.UTC(2026, 0, 1, 11, 17, 5));
 
@@ -235,6 +248,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false }
   const clock = new VirtualClock(startMs);
   const files = new Map<string, number>();
   const notifications: string[] = [];
+  const removals: (string | null)[] = [];
   const metrics = new Map<string, readonly Sample[]>();
   let failure: Error | null = null;
   let isStalled = false;
@@ -278,6 +292,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false }
         isLeader: () => isLeader,
         hadJobs: () => hadJobs,
         metrics: { replace: (name, samples) => void metrics.set(name, samples) },
+        onRemoval: (text) => void removals.push(text),
         notify: (text) => void notifications.push(text),
       },
       new AbortController().signal,
@@ -290,7 +305,7 @@ function setup(startMs: number, { keep = 10, hadJobs = true, isDamaged = false }
     };
   };
   return {
-    ...{ clock, files, notifications },
+    ...{ clock, files, notifications, store, removals },
     ...createServer(true),
     addFollower: () => createServer(false),
     stallUploads: () => {

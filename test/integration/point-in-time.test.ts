@@ -57,6 +57,7 @@ test('an archive is read as of a time, and a recovery starts another timeline', 
   await cluster.stop('s1');
 
   assert.equal(status['archive'], place);
+  assert.match((await carillon(['backup', 'list', place, '--verify'])).out, /\n {2}restorable from /);
   assert.match((await show('--verify')).out, /2 jobs.*\nlast .*the state is consistent/s);
   assert.match((await show('--as-of', time)).out, /2 jobs.*\nsecond /s);
   assert.match((await show('--as-of', '1h')).error, /reaches back only to/);

@@ -43,6 +43,7 @@ const SKEW_MS_MAX = 1_000;
 /** The thresholds of the alerts `CarillonDiskSlow` and `CarillonBackupLate`. */
 const SYNC_MS_MAX = 50;
 const BACKUP_LATE_MS_MAX = 3_600_000;
+const ARCHIVE_PROBLEMS: readonly string[] = ['archive-lag', 'unshared-archive', 'archive-ahead', 'damaged-archive'];
 
 /** Compares with the median server, so that a wrong clock on the responding server is blamed on that server. */
 function checkClocks(facts: Facts): readonly Result[] {
@@ -148,7 +149,7 @@ function checkBackups(facts: Facts): readonly Result[] {
     ...(foreign?.isProblem === true && !facts.hasJobs ? [] : about(lacking, describeLack)),
     ...(foreign === undefined ? [] : [(foreign.isProblem ? failed : warning)(foreign.text, foreign.advice)]),
     ...(facts.cluster.problems ?? []).flatMap(({ kind, text, advice }) =>
-      kind === 'archive-lag' ? failed(text, advice) : [],
+      ARCHIVE_PROBLEMS.includes(kind) ? failed(text, advice) : [],
     ),
     ...silentServers(facts),
   ];

@@ -1,5 +1,6 @@
 /** Splits the findings of `carillon doctor` and the health checks into single problems. It has no thresholds of its own. */
 import { type LinkReport, readLinkReport } from '../../cluster/discovery/link-report.ts';
+import type { ArchiveStatus } from '../../backup/archive/archiver.ts';
 import type { ForeignBackups } from '../../backup/foreign-backups.ts';
 import type { ProblemKind, ProblemName } from '../../messages/cluster-events.ts';
 import { MAIL_SERVER, type ReceiverOutcome } from '../../messages/receiver-outcomes.ts';
@@ -12,11 +13,13 @@ import type { Outlook } from '../doctor/node-report.ts';
 import { SPACE_ADVICE } from '../doctor/outlook-rules.ts';
 import { LINK_ADVICE } from '../doctor/survival-rules.ts';
 import { EXPIRY_KINDS, expiryText, readDueExpiries } from '../expiry/expiry.ts';
+import { type ArchiveReport, archiveFindings, isArchiveProblemGone } from './archive-problems.ts';
 import type { ReceiverFacts } from './refusing-receivers.ts';
 
 /** What a server knows about itself without any I/O. Other versions read it; an absent field is unknown. */
 export interface BriefReport extends Partial<Outlook> {
   readonly damage?: readonly DamageReport[];
+  readonly archive?: ArchiveReport;
   readonly quorum?: QuorumStanding;
   readonly receivers?: readonly ReceiverOutcome[];
   /** Also absent with an external NATS. */
@@ -44,8 +47,8 @@ export interface WatchedFacts {
   readonly backupFailure: string | null | undefined;
   /** Undefined until this leader knows. */
   readonly foreignBackups: ForeignBackups | null | undefined;
-  /** Why continuous backup is behind; null if it is not or is off, and undefined until this leader knows. */
-  readonly archiveLag: string | null | undefined;
+  /** Null if this leader lacks `backup-continuous`. */
+  readonly archive: ArchiveStatus | null;
   /** Servers forget the use of a token when they restart, so their reports cannot end its problem. */
   readonly mayBeInUse: (token: string) => boolean;
 }
@@ -61,6 +64,7 @@ export const TEXT_MAX = 500;
 export function findProblems(facts: WatchedFacts): readonly Finding[] {
   return [
     ...clusterFindings(facts),
+    ...archiveFindings(facts),
     ...facts.servers.flatMap((server) => [...serverFindings(server, facts)]),
     ...receiverFindings(facts),
     ...agentFindings(facts),
@@ -73,7 +77,6 @@ function* clusterFindings({
   loggedAheadMs,
   backupFailure,
   foreignBackups,
-  archiveLag,
 }: WatchedFacts): Generator<Finding> {
   if (shortage !== undefined) {
     const text = `disk space is low, so new jobs and runs are refused with 507 (free: ${shortageText(shortage)})`;
@@ -85,8 +88,6 @@ function* clusterFindings({
     yield { kind: 'stalled-clock', subject: '', text: detail, advice: advice ?? '' };
   if (foreignBackups?.isProblem === true)
     yield { kind: 'foreign-backups', subject: '', text: foreignBackups.text, advice: foreignBackups.advice };
-  if (typeof archiveLag === 'string')
-    yield { kind: 'archive-lag', subject: '', text: archiveLag, advice: 'Fix the cause. The leader keeps trying.' };
   if (typeof backupFailure === 'string')
     yield {
       kind: 'failed-backup',
@@ -160,6 +161,7 @@ function* damageFindings(name: string, reports: readonly DamageReport[]): Genera
 /** Whether the facts show that a problem without a finding is gone. The problems of a removed server go with it. */
 export function isGone({ kind, subject }: ProblemName, facts: WatchedFacts): boolean {
   const own = facts.servers.filter(({ name }) => name === subject);
+  const archiveRule = (): boolean => isArchiveProblemGone({ kind, subject }, facts);
   const rules: Readonly<Record<ProblemKind, () => boolean>> = {
     'server-down': () => own.every(({ alive }) => alive === true),
     'no-quorum': () => true,
@@ -172,7 +174,10 @@ export function isGone({ kind, subject }: ProblemName, facts: WatchedFacts): boo
     expiry: () => facts.servers.every(({ reply }) => reply?.report.expiring !== undefined),
     'stalled-clock': () => true,
     'foreign-backups': () => facts.foreignBackups !== undefined,
-    'archive-lag': () => facts.archiveLag === null,
+    'archive-lag': archiveRule,
+    'unshared-archive': archiveRule,
+    'archive-ahead': archiveRule,
+    'damaged-archive': archiveRule,
     'failed-backup': () => facts.backupFailure === null,
     damage: () => own.every(({ reply }) => reply !== undefined),
   };

@@ -32,7 +32,7 @@ export interface ProblemWatchOptions {
   readonly neededAgents: () => Promise<readonly string[]>;
   readonly hasReceiver: (name: string) => boolean;
   readonly foreignBackups: () => WatchedFacts['foreignBackups'];
-  readonly archiveLag: () => WatchedFacts['archiveLag'];
+  readonly archive: () => WatchedFacts['archive'];
   readonly backupFailure: () => WatchedFacts['backupFailure'];
 }
 
@@ -117,7 +117,7 @@ export class ProblemWatch {
       loggedAheadMs: loggedMs - clock.now(),
       // An older leader fails on an episode whose kind it does not know.
       foreignBackups: meta && hasFeature({ meta }, 'backup-problems') ? this.#options.foreignBackups() : null,
-      archiveLag: this.#options.archiveLag(),
+      archive: this.#options.archive(),
       backupFailure: backupFailure(),
       mayBeInUse: (token) => mayBeInUse(reader, token, clock.now()),
     };

@@ -5,6 +5,8 @@
  *   base    after a gap, or when a replay would take too long: take a base backup
  *   review  every minute: check that the files are still intact and of this history, and apply the retention
  *
+ * Followers check that the log arrives in their own `backup-dir`.
+ *
  * Nothing else waits for these tasks. Unshipped entries stay in the Raft log, up to its own limit.
  */
 import { pauseOn, type Timer } from '../../base/clock.ts';
@@ -12,16 +14,34 @@ import { messageOf } from '../../base/errors.ts';
 import type { SeriesSets } from '../../base/telemetry.ts';
 import { type BaseOptions, storeBase } from './base-backup.ts';
 import { BaseChecks } from './base-checks.ts';
+import { EndCheck } from './end-check.ts';
 import { applyRetention, type RetentionOptions } from './retention.ts';
+import { SegmentScrub } from './segment-scrub.ts';
 import { openBranch, openShipper, type Shipper, type ShipperOptions } from './shipper.ts';
-import { listTimelines } from './timeline.ts';
+import { listTimelines, pathOf, type Timeline } from './timeline.ts';
 
 export interface ArchiverOptions extends ShipperOptions, BaseOptions, RetentionOptions {
   /** This server's term while it leads a cluster that has something to back up; otherwise null. */
   readonly leadingTerm: () => number | null;
   /** Asks the Raft log to keep the entries after this index. */
   readonly retainLog: (after: number) => void;
+  readonly hadJobs: () => boolean;
+  /** The names of the segments that are reported as damaged, which a new leader checks first. */
+  readonly reportedDamage: () => readonly string[];
   readonly metrics: SeriesSets;
+}
+
+/** Each field is null if all is well, and undefined until this server knows. A follower knows only `end`. */
+export interface ArchiveStatus {
+  /** Why the archive is behind. */
+  readonly lag?: string | null | undefined;
+  /** Why old files cannot be checked or removed. */
+  readonly maintenance?: string | null | undefined;
+  readonly damaged?: { readonly name: string; readonly path: string } | null | undefined;
+  /** An earlier timeline with this cluster's UUID, which the cluster's log does not continue. */
+  readonly abandoned?: { readonly id: string; readonly place: string; readonly folder: string } | null | undefined;
+  /** What is wrong with the archive in a follower's own `backup-dir`. */
+  readonly end?: string | null | undefined;
 }
 
 const TICK_MS = 1_000;
@@ -50,6 +70,9 @@ interface Leadership {
   safeMs?: number;
   baseRetryMs: number;
   readonly checks: BaseChecks;
+  scrub?: SegmentScrub;
+  abandoned?: Timeline | null;
+  isReviewed?: boolean;
 }
 
 export class Archiver {
@@ -58,11 +81,13 @@ export class Archiver {
   readonly #recentIndexes: number[] = [0];
   /** Outlasts a leadership, so that a hanging store never holds more than one call of each task. */
   readonly #running = new Map<Task, Promise<void>>();
+  readonly #endCheck: EndCheck;
   #leadership: Leadership | undefined;
   #timer: Timer | undefined;
 
   constructor(options: ArchiverOptions) {
     this.#options = options;
+    this.#endCheck = new EndCheck(options);
     this.#startedMs = options.clock.now();
   }
 
@@ -85,15 +110,22 @@ export class Archiver {
     leadership.ending.abort();
   }
 
-  /** Why the archive is behind or cannot be pruned; null if all is well, and undefined until this leader knows. */
-  get problem(): string | null | undefined {
+  get status(): ArchiveStatus {
     const leadership = this.#leadership;
-    if (leadership === undefined) return undefined;
+    if (leadership === undefined) return { end: this.#endCheck.problem };
+    const { abandoned, scrub } = leadership;
+    return {
+      lag: this.#lagProblem(leadership),
+      maintenance: maintenanceProblem(leadership),
+      damaged: scrub?.damaged && { name: scrub.damaged.name, path: pathOf(scrub.damaged) },
+      abandoned: abandoned && { id: abandoned.id, place: this.#options.store.place, folder: abandoned.store.place },
+      end: null,
+    };
+  }
+
+  #lagProblem(leadership: Leadership): ArchiveStatus['lag'] {
     const { failures, shipper, safeMs } = leadership;
-    if (this.#lagMs(leadership) <= LAG_MS_MAX) {
-      if (failures.has('review')) return `continuous backup: ${TASK_NAMES.review} failed: ${failures.get('review')}`;
-      return safeMs === undefined ? undefined : null;
-    }
+    if (this.#lagMs(leadership) <= LAG_MS_MAX) return safeMs === undefined ? undefined : null;
     const slow = shipper?.hasBase === false ? 'a base backup is not yet complete' : 'the store is slow';
     const why = failures.get('ship') ?? failures.get('base') ?? slow;
     return `continuous backup to ${this.#options.store.place} is more than a minute behind: ${why}`;
@@ -107,7 +139,7 @@ export class Archiver {
     retainLog((leadership === undefined ? this.#recentIndexes[0] : leadership.shipper?.index) ?? 0);
     const lag = leadership === undefined ? [] : [{ labels: {}, value: this.#lagMs(leadership) / 1_000 }];
     metrics.replace('carillon_backup_lag_seconds', lag);
-    if (leadership === undefined) return;
+    if (leadership === undefined) return this.#endCheck.tick();
     const tasks = [this.#run(leadership, 'ship', () => this.#ship(leadership))];
     const { shipper, failures } = leadership;
     if (shipper !== undefined && !failures.has('ship')) {
@@ -168,6 +200,7 @@ export class Archiver {
     leadership.dueMs.ship = clock.monotonic() + SHIP_MS - TICK_MS / 2;
     leadership.shipper ??= await openShipper(this.#options, this.#startedMs);
     const { shipper } = leadership;
+    if (leadership.abandoned === undefined) await this.#readTimelines(leadership, shipper);
     while (!signal.aborted) {
       const [startedMs, index] = [clock.monotonic(), shipper.index];
       const isComplete = await shipper.ship(signal);
@@ -196,12 +229,11 @@ export class Archiver {
     dueMs.review = this.#options.clock.monotonic() + REVIEW_MS;
     if (await shipper.hasDiverged()) {
       leadership.shipper = await openBranch(this.#options, this.#options.clock.now());
+      await this.#readTimelines(leadership, leadership.shipper);
       return;
     }
     const { baseIndex } = shipper;
-    // A copy of this cluster may have branched off, which changes the bases that readers use.
-    const timeline =
-      (await listTimelines(this.#options.store)).find(({ id }) => id === shipper.timeline.id) ?? shipper.timeline;
+    const timeline = await this.#readTimelines(leadership, shipper);
     const scheduled = await this.#options.scheduled();
     const bases = await timeline.bases(scheduled.own);
     try {
@@ -212,6 +244,9 @@ export class Archiver {
       // A base backup that cannot be read must not hide a lost segment.
       await shipper.checkUploads();
       await shipper.checkInherited();
+      leadership.scrub ??= new SegmentScrub(this.#options.reportedDamage());
+      for (const file of await leadership.scrub.step(timeline, shipper.baseIndex))
+        if (file.last > shipper.baseIndex) shipper.recordGap(file.last, `${pathOf(file)} is damaged`);
     }
     // Where scheduled backups are no bases, retention needs a base backup for each of them.
     const { uuid, loggedMs = 0 } = scheduled.own[0]?.head ?? {};
@@ -225,7 +260,23 @@ export class Archiver {
       shipper.unbrokenAfter = Math.max(shipper.unbrokenAfter, index);
     };
     await applyRetention(this.#options, { timeline, bases, checks, scheduled, onFloor }, ending.signal);
+    leadership.isReviewed = true;
   }
+
+  /** Returns the shipper's timeline. A copy of this cluster may have branched off, which changes the bases that readers use. */
+  async #readTimelines(leadership: Leadership, { timeline }: Shipper): Promise<Timeline> {
+    const { uuid, fromMs = 0 } = timeline.name;
+    const timelines = await listTimelines(this.#options.store);
+    leadership.abandoned = timelines.findLast(({ name }) => name.uuid === uuid && (name.fromMs ?? 0) < fromMs) ?? null;
+    return timelines.find(({ id }) => id === timeline.id) ?? timeline;
+  }
+}
+
+function maintenanceProblem({ failures, isReviewed }: Leadership): ArchiveStatus['maintenance'] {
+  // An outage of the store is reported as a lag.
+  if (failures.has('ship')) return undefined;
+  if (failures.has('review')) return `continuous backup: ${TASK_NAMES.review} failed: ${failures.get('review')}`;
+  return isReviewed ? null : undefined;
 }
 
 const TASK_NAMES: Readonly<Record<Task, string>> = {

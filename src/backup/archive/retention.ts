@@ -4,7 +4,7 @@ import type { TreeStore } from '../backup-store.ts';
 import type { BackupListing } from '../catalog.ts';
 import type { BaseChecks } from './base-checks.ts';
 import { readSpan } from './span.ts';
-import { type Base, listTimelines, type Timeline } from './timeline.ts';
+import { type ArchiveFile, type Base, listTimelines, type Timeline } from './timeline.ts';
 
 export interface RetentionOptions {
   readonly store: TreeStore;
@@ -56,6 +56,8 @@ export async function applyRetention(
 }
 
 const SKEW_MS_MAX = 60_000;
+/** A few undeletable files do not keep the others. After this many, the removal waits for the next review. */
+const FAILURES_MAX = 10;
 
 /** Removes what a replay from the base backup at `index` does not need. */
 async function removeBefore(
@@ -64,14 +66,20 @@ async function removeBefore(
   index: number,
   signal: AbortSignal,
 ): Promise<void> {
-  for (const base of bases) if (!base.isScheduled && base.index < index) await base.store.remove(base.name);
+  const failures: unknown[] = [];
+  const remove = ({ store, name }: ArchiveFile): Promise<void> =>
+    store.remove(name).catch((error: unknown) => {
+      if (failures.push(error) === FAILURES_MAX) throw failures[0];
+    });
+  for (const base of bases) if (!base.isScheduled && base.index < index) await remove(base);
   const folders = await timeline.folders();
   for (const folder of folders.filter((first) => first <= index)) {
-    for (const { store, name, last } of await timeline.segments(folder)) {
+    for (const file of await timeline.segments(folder)) {
       signal.throwIfAborted();
-      if (last <= index) await store.remove(name);
+      if (file.last <= index) await remove(file);
     }
     // An upload may be about to use the newest folder.
     if (folder !== folders.at(-1) || index === Infinity) await timeline.folder(folder).removeFolder();
   }
+  if (failures.length > 0) throw failures[0];
 }

@@ -166,7 +166,7 @@ export class Shipper {
       const expected = neededIn(folder);
       const stored = new Set((await this.timeline.segments(folder)).map(({ last, bytes }) => `${last} ${bytes}`));
       const lost = expected.findLast(({ last, bytes }) => !stored.has(`${last} ${bytes}`));
-      if (lost !== undefined) this.#recordGap(lost.last, 'a segment of the archive has vanished or changed');
+      if (lost !== undefined) this.recordGap(lost.last, 'a segment of the archive has vanished or changed');
       const needed = neededIn(folder);
       this.#uploaded.delete(folder);
       if (needed.length > 0) this.#uploaded.set(folder, needed);
@@ -187,7 +187,7 @@ export class Shipper {
       }
     } catch (error) {
       if (!(error instanceof BrokenLog)) throw error;
-      this.#recordGap(this.#firstIndex, error.message);
+      this.recordGap(this.#firstIndex, error.message);
     }
   }
 
@@ -215,7 +215,7 @@ export class Shipper {
     while (last < target && bytes < SEGMENT_BYTES) {
       const answer = await this.#options.exportLog(last);
       if (answer.type === 'not-exported' && blocks.length === 0) {
-        this.#recordGap(answer.appliedIndex, `the log no longer has entry ${last + 1}, which the archive lacks`);
+        this.recordGap(answer.appliedIndex, `the log no longer has entry ${last + 1}, which the archive lacks`);
         this.index = answer.appliedIndex;
       }
       if (answer.type !== 'exported') break;
@@ -233,7 +233,7 @@ export class Shipper {
     return last >= target;
   }
 
-  #recordGap(index: number, why: string): void {
+  recordGap(index: number, why: string): void {
     if (this.hasBase) this.#options.log.warn(`continuous backup needs a new base backup: ${why}`);
     this.unbrokenAfter = Math.max(this.unbrokenAfter, index);
   }

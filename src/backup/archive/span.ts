@@ -67,9 +67,9 @@ export async function readSpan(timeline: Timeline, scheduled: readonly StoredBac
 }
 
 /** The last segments may be damaged, or have only the empty entries of new leaders. */
-const SEARCHED_MAX = 5;
+export const SEARCHED_MAX = 5;
 
-async function lastLoggedMs(timeline: Timeline, files: readonly SegmentFile[]): Promise<number> {
+export async function lastLoggedMs(timeline: Timeline, files: readonly SegmentFile[]): Promise<number> {
   for (const file of files.slice(0, SEARCHED_MAX)) {
     // A replay that needs the file reports the failure.
     const segment = await timeline.unpack(file, await download(file).catch(() => new Uint8Array()));

@@ -118,6 +118,17 @@ export class Timeline {
     return found.flat().sort((left, right) => right.last - left.last);
   }
 
+  /** Also true if this file alone cannot be read. Throws during an outage of the store. */
+  async isDamaged(file: SegmentFile): Promise<boolean> {
+    let bytes = await download(file).catch(() => undefined);
+    if (bytes === undefined) {
+      // Retention may have removed it since it was listed.
+      if ((await file.store.list(file.name)).length === 0) return false;
+      bytes = await download(file).catch(() => new Uint8Array());
+    }
+    return (await this.unpack(file, bytes)) === undefined;
+  }
+
   /** Returns undefined if the segment is damaged. */
   async unpack({ first, last }: SegmentFile, bytes: Uint8Array): Promise<Segment | undefined> {
     const segment = await unpackSegment(bytes, this.name.uuid);
@@ -137,12 +148,16 @@ export function pathOf({ store, name }: ArchiveFile): string {
   return `${store.place.replace(/\/+$/, '')}/${name}`;
 }
 
-export function baseName({ index, loggedMs }: BackupHead): string {
+export function baseName({ index, loggedMs }: Pick<BackupHead, 'index' | 'loggedMs'>): string {
   return `carillon-${padded(index)}-${Math.ceil(loggedMs)}.jsonl.gz`;
 }
 
 export function segmentName(first: number, last: number): string {
   return `carillon-${padded(first)}-${padded(last)}.log.gz`;
+}
+
+export function firstIndexOf(segment: string): number {
+  return numbersIn(segment, 'log')[0] ?? 0;
 }
 
 function numbersIn(name: string, type: 'jsonl' | 'log'): readonly number[] {

@@ -19,7 +19,7 @@ class World {
   readonly servers = new Map<string, BriefReport | 'down' | 'silent'>(NAMES.map((name) => [name, HEALTHY]));
   readonly current = new CurrentProblems(this.machine.clock);
   backupFailure: string | null | undefined = null;
-  archiveLag: WatchedFacts['archiveLag'] = null;
+  archive: WatchedFacts['archive'] = null;
   foreignBackups: WatchedFacts['foreignBackups'] = null;
   neededAgents: string[] = [];
   readonly receivers = new Map([['ops', {}]]);
@@ -78,7 +78,7 @@ class World {
         ),
       neededAgents: async () => this.neededAgents,
       hasReceiver: (name) => this.receivers.has(name),
-      archiveLag: () => this.archiveLag,
+      archive: () => this.archive,
       foreignBackups: () => this.foreignBackups,
       backupFailure: () => this.backupFailure,
     });
@@ -117,20 +117,68 @@ test("another cluster's backups are a problem from level 15, until they are only
 
 test('a lagging archive is a problem until a leader knows that it has caught up', async () => {
   const world = new World();
-  world.archiveLag = 'the store is slow';
+  world.archive = { lag: 'the store is slow' };
 
   assert.deepEqual(await world.pass(60), ['+archive-lag']);
-  world.archiveLag = undefined;
+  world.archive = { lag: undefined };
   assert.deepEqual(await world.pass(60), []);
-  world.archiveLag = null;
+  world.archive = { lag: null };
 
   assert.deepEqual(await world.pass(60), ['-archive-lag']);
+});
+
+test('each fault of the archive is a problem of its own, which outlasts a failover', async () => {
+  const world = new World();
+  const [damaged, abandoned] = [
+    { name: 'a.gz', path: '/b/a.gz' },
+    { id: 'old', place: '/b', folder: '/b/old' },
+  ];
+  const faults = ['archive-lag maintenance', 'damaged-archive a.gz', 'archive-ahead'];
+  world.archive = { lag: null, maintenance: 'access denied', damaged, abandoned };
+
+  assert.deepEqual(
+    await world.pass(60),
+    faults.map((key) => `+${key}`),
+  );
+  world.archive = { lag: 'the store is slow' };
+  world.failOver();
+  assert.deepEqual(await world.pass(60), ['+archive-lag']);
+  world.archive = { lag: 'the store is slow', maintenance: null, damaged: null, abandoned: null };
+
+  assert.deepEqual(new Set(await world.pass(60)), new Set(faults.map((key) => `-${key}`)));
+});
+
+for (const [fault, archive, end] of [
+  ['a leader without continuous backup', null, null],
+  ['a folder that is not shared', { lag: null }, 'lacks writes'],
+] as const)
+  test(`${fault} is a problem until the followers find the log`, async () => {
+    const world = new World();
+    world.archive = archive;
+    world.servers.set('s2', { ...HEALTHY, archive: { end } });
+
+    assert.deepEqual(await world.pass(60), ['+unshared-archive']);
+    world.archive = { lag: null };
+    world.servers.set('s2', { ...HEALTHY, archive: {} });
+    assert.deepEqual(await world.pass(60), []);
+    world.servers.set('s2', { ...HEALTHY, archive: { end: null } });
+
+    assert.deepEqual(await world.pass(60), ['-unshared-archive']);
+  });
+
+test('an outage of the store is not reported as an unshared folder', async () => {
+  const world = new World();
+
+  world.archive = { lag: 'the store is slow' };
+  world.servers.set('s2', { ...HEALTHY, archive: { end: 'lacks writes' } });
+
+  assert.deepEqual(await world.pass(120), ['+archive-lag']);
 });
 
 test('at level 14, a lagging archive is shown but not recorded', async () => {
   const world = new World();
   world.machine.state.meta = { ...world.machine.state.meta, featureLevel: 14 };
-  world.archiveLag = 'the store is slow';
+  world.archive = { lag: 'the store is slow' };
 
   assert.deepEqual([await world.pass(60), world.current.list().map(problemKey)], [[], ['archive-lag']]);
 });

@@ -63,6 +63,11 @@ export class ArchivedCluster {
     return archived;
   }
 
+  get problem(): string | null | undefined {
+    const { lag, maintenance } = this.archiver.status;
+    return lag || maintenance || lag;
+  }
+
   newArchiver(overrides: Partial<ArchiverOptions> = {}): Archiver {
     const { cluster, store } = this;
     const owner = { cluster: 'test', uuid: CLUSTER_UUID };
@@ -75,6 +80,8 @@ export class ArchivedCluster {
           this.lagSeconds = sample?.value;
         },
       },
+      hadJobs: () => true,
+      reportedDamage: () => [],
       formerUuids: () => [],
       scheduled: () => catalog.list(),
       leadingTerm: () => cluster.state.meta.appliedTerm,

@@ -21,7 +21,7 @@ test('an idle cluster uploads nothing, and has no lag', SLOW, async (t) => {
   await archived.tick(2 * REVIEW_TICKS);
 
   assert.deepEqual([archived.files('base').length, archived.files('log').length], [1, 1]);
-  assert.deepEqual([archived.lagSeconds, archived.archiver.problem], [3, null]);
+  assert.deepEqual([archived.lagSeconds, archived.problem], [3, null]);
 });
 
 test('a new leader continues without a base backup, and its segments may overlap', SLOW, async (t) => {
@@ -49,14 +49,14 @@ test('an outage of the store is reported, and the log on disk then fills it in',
   // More than the log caches, and than one segment holds.
   for (let count = 0; count < 170; count += 1) await archived.ship('x'.repeat(60_000));
   const last = await archived.enqueue();
-  assert.match(archived.archiver.problem ?? '', /more than a minute behind: ENOTDIR/);
+  assert.match(archived.problem ?? '', /more than a minute behind: ENOTDIR/);
   assert.deepEqual([archived.lagSeconds, archived.retainedAfter], [510, before.index]);
 
   rmSync(archive);
   renameSync(`${archive}.away`, archive);
   await archived.tick(2);
 
-  assert.deepEqual([archived.archiver.problem, archived.files('base').length], [null, 1]);
+  assert.deepEqual([archived.problem, archived.files('base').length], [null, 1]);
   assert.deepEqual(await archived.replayed(), last);
 });
 
@@ -68,7 +68,7 @@ test('a gap starts a base backup, also if the leader that found it took none', S
   archived.archiver = archived.newArchiver({ take: () => Promise.reject(new Error('no snapshot')) });
   await archived.tick(REVIEW_TICKS);
   await archived.ship();
-  assert.match(archived.archiver.problem ?? '', /no snapshot/);
+  assert.match(archived.problem ?? '', /no snapshot/);
 
   archived.archiver = archived.newArchiver();
   await archived.tick(2);
@@ -308,5 +308,5 @@ test('a failing retention is a problem', SLOW, async (t) => {
 
   await archived.tick(REVIEW_TICKS, archiver);
 
-  assert.match(archiver.problem ?? '', /removing old files failed: access denied/);
+  assert.match(archiver.status.maintenance ?? '', /removing old files failed: access denied/);
 });

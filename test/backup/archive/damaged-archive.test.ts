@@ -1,6 +1,6 @@
 /** Archive files that are damaged or removed after their upload. */
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { openBackup } from '../../../src/backup/backup-file.ts';
 import { openBackupArgument } from '../../../src/cli/commands/backup/backup-argument.ts';
@@ -59,7 +59,7 @@ for (const [kind, file] of [
     truncateSync(archived.files(kind)[0] ?? '');
     await archived.tick(REVIEW_TICKS);
 
-    assert.equal(archived.archiver.problem, null);
+    assert.equal(archived.problem, null);
     assert.deepEqual(await archived.replayed(), last);
   });
 
@@ -90,7 +90,7 @@ test('a vanished segment is noticed while the newest base backup cannot be read'
   rmSync(archived.files('log').at(-1) ?? '');
   await archived.tick(REVIEW_TICKS);
 
-  assert.match(archived.archiver.problem ?? '', /EIO/);
+  assert.match(archived.problem ?? '', /EIO/);
   t.mock.restoreAll();
   assert.deepEqual(await archived.replayed(), last);
 });
@@ -116,20 +116,4 @@ test("each review reads a further part of the earlier leaders' segments", SLOW, 
     await archived.tick(REVIEW_TICKS);
     assert.equal(archived.files('base').length, bases);
   }
-});
-
-test('expected failure: only a replay finds a corrupt segment that has kept its size', SLOW, async (t) => {
-  const archived = await ArchivedCluster.start(t);
-  const readable = await archived.ship();
-  await archived.ship();
-  await archived.tick(REVIEW_TICKS);
-  const segment = archived.files('log').at(-1) ?? '';
-
-  writeFileSync(segment, readFileSync(segment).fill(0, 50));
-  await archived.tick(4 * REVIEW_TICKS);
-
-  assert.equal(archived.archiver.problem, null);
-  assert.equal(archived.files('base').length, 1);
-  await assert.rejects(archived.replayed(), /damaged/);
-  assert.deepEqual(await archived.replayed({ untilIndex: readable.index }), readable);
 });

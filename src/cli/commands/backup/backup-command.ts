@@ -2,7 +2,6 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Command } from 'commander';
-import { readSpans, spanText } from '../../../backup/archive/span.ts';
 import { BackupContents, readBackupFile } from '../../../backup/backup-file.ts';
 import type { BackupItem } from '../../../backup/backup-format.ts';
 import { readBackupName } from '../../../backup/backup-store.ts';
@@ -12,7 +11,7 @@ import { canCheckRows, RestoreCheck } from '../../../backup/restorable.ts';
 import { openStore, readBytes } from '../../../backup/system-backup-location.ts';
 import { writeFileAtomically } from '../../../backup/system-folder-store.ts';
 import { isS3 } from '../../../backup/system-s3-store.ts';
-import { CodedError } from '../../../base/errors.ts';
+import { CodedError, messageOf } from '../../../base/errors.ts';
 import type { ClientFile } from '../../../client/client.ts';
 import { writeInstant } from '../../../jobs/schedule/time/instant.ts';
 import { exitOnSignals, exitOnUsageError, STATE_INCONSISTENT } from '../../exit-codes.ts';
@@ -25,6 +24,7 @@ import {
   sessionAction,
 } from '../common/session.ts';
 import { printOut } from '../common/terminal.ts';
+import { reportPeriods } from './archive-periods.ts';
 import { type ArchiveFlags, addArchiveOptions, openBackupArgument } from './backup-argument.ts';
 import { contentsJson, contentsText, jobsText, type ListedBackup, listText, Progress } from './backup-text.ts';
 
@@ -227,9 +227,10 @@ function showCommand(): Command {
 
 function listCommand(): Command {
   const list = new Command('list')
-    .description('list scheduled backups, newest first')
-    .argument('<place>', "the servers' --backup-dir: a directory or s3://BUCKET/PREFIX");
-  return offlineAction(list, async (place) => {
+    .description('list scheduled backups, newest first, and the restorable periods of a continuous backup')
+    .argument('<place>', "the servers' --backup-dir: a directory or s3://BUCKET/PREFIX")
+    .option('--verify', 'read every file of a continuous backup, not only the newest; exits with 1 if one is damaged');
+  return offlineAction(list, async (place, flags: Pick<ShowFlags, 'verify' | 'json'>) => {
     if (!isS3(place) && !existsSync(place)) throw new CodedError('invalid', `${place}: there is no such directory`);
     const store = openStore(place);
     const found: ListedBackup[] = [];
@@ -241,9 +242,17 @@ function listCommand(): Command {
     }
     found.sort((left, right) => right.atMs - left.atMs);
     const json = found.map(({ atMs, uuid, ...rest }) => ({ ...rest, time: writeInstant(atMs), cluster_uuid: uuid }));
-    // Credentials may allow listing only the scheduled backups.
-    const timelines = (await readSpans(store).catch(() => [])).map((span) => `timeline ${spanText(span)}\n`).join('');
-    return { json, text: `${listText(found, store.place)}${timelines && `\n${timelines}`}` };
+    if (flags.json && !flags.verify) return { json, text: '' };
+    const { warn } = createReporter(flags.json === true);
+    const archive = await reportPeriods(store, flags.verify).catch((error: unknown) => {
+      if (flags.verify) throw error;
+      // Credentials may allow listing only the scheduled backups.
+      warn(`any continuous backup is not shown: ${messageOf(error)}`);
+      return undefined;
+    });
+    if (flags.verify && archive?.hasDamage) process.exitCode = STATE_INCONSISTENT;
+    const text = `${listText(found, store.place)}${archive?.text ? `\n${archive.text}` : ''}`;
+    return { json: { backups: json, timelines: archive?.json }, text };
   });
 }
 

@@ -1,6 +1,7 @@
 /** The steps of a drill: verify the state, try the key, restore, and report. */
 import { type Backup, BackupContents, openBackup } from '../../../backup/backup-file.ts';
 import type { BackupItem } from '../../../backup/backup-format.ts';
+import { openStore } from '../../../backup/system-backup-location.ts';
 import { CodedError } from '../../../base/errors.ts';
 import { SecretBox } from '../../../cluster/secret-box.ts';
 import { sealedName } from '../../../messages/stored-receivers.ts';
@@ -11,6 +12,7 @@ import { readKey } from '../../../startup/secret-bytes.ts';
 import { SecretFileReader } from '../../../startup/secrets.ts';
 import { DRILL_FAILED, DRILL_INCOMPLETE } from '../../exit-codes.ts';
 import { createReporter, withSession } from '../common/session.ts';
+import { reportPeriods } from './archive-periods.ts';
 import { type ArchiveFlags, openBackupArgument } from './backup-argument.ts';
 import { contentsJson, contentsText } from './backup-text.ts';
 import { restoreAll } from './restore-command.ts';
@@ -35,11 +37,13 @@ export async function drill(file: string, flags: DrillFlags, version: string): P
   const { clusterKeyFile = [], ui = false, json = false } = flags;
   const box = await readKeys(clusterKeyFile);
   const openingMs = performance.now();
-  const backup = await openBackup((await openBackupArgument(file, flags, createReporter(json))).file);
+  const argument = await openBackupArgument(file, flags, createReporter(json));
+  const backup = await openBackup(argument.file);
   const readMs = performance.now() - openingMs;
   if (backup.head.isJobsOnly)
     throw new CodedError('invalid', `${file} contains only jobs: a drill needs a full backup`);
   backup.assertRestorable();
+  const archive = argument.isReplayed ? await reportPeriods(openStore(file)) : undefined;
   const contents = new BackupContents();
   const secrets: SecretsCheck = { count: 0, undecryptable: box === undefined ? null : [] };
   const state = await verifyState(inspected(backup, contents, secrets, box), false);
@@ -47,7 +51,8 @@ export async function drill(file: string, flags: DrillFlags, version: string): P
   const { startDrillNode } = await import('../../../startup/drill-node.ts');
   const { url, token, stop } = await startDrillNode(version);
   await withSession({ saved: { name: 'drill', url, token }, json }, async (session) => {
-    if (!json) session.print(`${contentsText(contents)}\n${state.verdict}${secretsText(secrets)}\n`);
+    if (!json)
+      session.print(`${contentsText(contents)}\n${state.verdict}${secretsText(secrets)}\n${archive?.text ?? ''}`);
     const startedMs = performance.now();
     // Its advice is for a cluster that continues the work.
     await restoreAll({ ...session, isJson: true, print: () => {}, warn: () => {} }, backup, false);
@@ -56,6 +61,7 @@ export async function drill(file: string, flags: DrillFlags, version: string): P
       ...contentsJson(contents),
       ...state.json,
       secrets,
+      ...(archive && { timelines: archive.json }),
       restore_seconds: seconds,
       ...(ui && { url, token }),
     };
