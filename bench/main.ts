@@ -55,6 +55,7 @@ import type { Scale } from './scale.ts';
 import { outage } from './schedules/outage.ts';
 import { DUE_AT_ONCE_TARGET, SCHEDULE_LOADS, SCHEDULE_TARGETS, schedules } from './schedules/schedules.ts';
 import { ARCHIVE_TARGETS, archive } from './archive.ts';
+import { ARCHIVE_S3_TARGETS, archiveS3 } from './archive-s3.ts';
 import { SCRUB_TARGETS, scrub } from './scrub.ts';
 import { SEARCH_TARGETS, search } from './search.ts';
 import { measureWakeUp } from './wake-up.ts';
@@ -78,6 +79,7 @@ const BENCHMARKS: ReadonlyMap<string, Benchmark> = new Map([
   ['search', search],
   ['scrub', scrub],
   ['archive', archive],
+  ['archive-s3', archiveS3],
   ['format-switch', formatSwitch],
   ['burst', burst],
   ['herd', herd],
@@ -166,6 +168,7 @@ const targets = [
   ...SEARCH_TARGETS,
   ...SCRUB_TARGETS,
   ...ARCHIVE_TARGETS,
+  ...ARCHIVE_S3_TARGETS,
   ...SOAK_TARGETS,
   ...MEMORY_TARGETS,
   ...WORKFLOW_TARGETS,
@@ -254,6 +257,7 @@ function readScale(): Scale {
     jobCounts: parseSizes('stored', values.stored) ?? FULL_SCALE.jobCounts,
     backlogs: parseSizes('backlogs', values.backlogs) ?? FULL_SCALE.backlogs,
     searchedRuns: parseInteger('runs', values.runs, FULL_SCALE.searchedRuns, 10_000_000),
+    archivedSegments: parseInteger('runs', values.runs, FULL_SCALE.archivedSegments, 10_000_000),
     dueSchedules: parseInteger('runs', values.runs, FULL_SCALE.dueSchedules, 10_000_000),
     switchRuns: parseInteger('runs', values.runs, FULL_SCALE.switchRuns, 10_000_000),
     switchServers: parseInteger('servers', values.servers, FULL_SCALE.switchServers, 5),

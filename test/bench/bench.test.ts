@@ -85,6 +85,7 @@ const SMALL_CONTEXT: BenchContext = {
     jobCounts: [300],
     jobsAtOnce: 20,
     jobsPutSeconds: 15,
+    archivedSegments: 300,
     searchedRuns: 300,
     dueSchedules: 300,
     switchRuns: 300,
