@@ -18,7 +18,6 @@ import { readMeta } from '../../../scheduler/state/core/state.ts';
 import { placeholderName, type RestoredRun, restoreSourceOf } from '../../../scheduler/state/model/job-restore.ts';
 import type { RowSource } from '../../../scheduler/state/model/reader.ts';
 import { decodeRow } from '../../../scheduler/state/model/row-bytes.ts';
-import { keys } from '../../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../../scheduler/state/model/rows.ts';
 import type { Storage } from '../../../store/storage.ts';
 import { askIfSupported } from '../common/ask-if-supported.ts';
@@ -112,7 +111,7 @@ async function loadSnapshot({ warn }: Session, file: string, rows: Storage): Pro
 
 async function jobNames({ rows }: Snapshot): Promise<readonly string[]> {
   const names: string[] = [];
-  for await (const page of pagesOf(rows, keys.job('')))
+  for await (const page of pagesOf(rows, 'job/'))
     names.push(...page.map(({ value }) => decodeRow<JobRow>(value).job.name));
   return names;
 }
