@@ -13,11 +13,14 @@ const createQueue = (node: DevNode) => node.call('PUT', '/v1/queues/mail', { bod
 const enqueue = (node: DevNode) => node.call('POST', '/v1/jobs/mail/runs', { body: { runs: [{}, {}] } });
 const contents = async (node: DevNode) => (await node.call('GET', '/v1/jobs/mail/contents')).text;
 
+let token = '';
+
 before(async () => {
   const node = await start(lostStore, '--await-restore');
   try {
     assert.ok((await createQueue(node)).status < 300, 'a first start accepts writes at once');
     await enqueue(node);
+    token = (await node.cli('token', 'create', 'app', '--role', 'operator')).out.trim();
     await eventually(/backup \S+ is in/, async () => node.log());
     await eventually(0, async () => (await node.cli('backup', 'show', lostStore)).code);
   } finally {
@@ -46,7 +49,11 @@ for (const [decision, runs] of [
   test(`writes get 503 until an admin decides ${decision}`, async (t) => {
     const { node } = await successor(t, '--await-restore');
     const refusal = await createQueue(node);
-    assert.deepEqual([refusal.status, (await enqueue(node)).status], [503, 503]);
+    const withOldToken = await node.call('POST', '/v1/jobs/mail/run', {
+      headers: { authorization: `Bearer ${token}` },
+    });
+    assert.deepEqual([refusal.status, withOldToken.status], [503, 503]);
+    assert.match(withOldToken.text, /does not know your token yet/);
 
     await runPrinted(node, JSON.parse(refusal.text).detail, decision);
 

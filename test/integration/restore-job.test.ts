@@ -11,7 +11,7 @@ import { openBackup } from '../../src/backup/backup-file.ts';
 import { backupName } from '../../src/backup/backup-store.ts';
 import { decodeRow } from '../../src/scheduler/state/model/row-bytes.ts';
 import type { RunRow } from '../../src/scheduler/state/model/run-row.ts';
-import { startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
+import { carillon, startDevNode, temporaryDirectory } from '../helpers/dev-node.ts';
 import { bySize } from '../helpers/size.ts';
 import { eventually } from '../helpers/stream-job.ts';
 
@@ -183,7 +183,7 @@ test('the command that a purge prints returns dropped runs, but none that was re
   assert.match(await call('GET', 'jobs/purged/contents'), /"active_runs":3,/);
 });
 
-test('a running run returns as missed and a waiting one as waiting, but only if all names are right', async () => {
+test('a running run returns as missed and a waiting one as waiting, but only if the names and the role are right', async () => {
   await call('POST', 'jobs', { name: 'busy', schedule: '@manually', command: 'sleep 3' });
   await call('POST', 'jobs/busy/runs', { runs: [{ concurrency_key: 'a' }, { concurrency_key: 'a' }] });
   await eventually(/"job_name":"busy"/, () => call('GET', 'busy'));
@@ -197,6 +197,9 @@ test('a running run returns as missed and a waiting one as waiting, but only if 
     (await node.cli('restore', join(directory, 'unmounted'), '--job', 'busy')).error,
     /backup-dir is mounted/,
   );
+  const token = (await node.cli('token', 'create', 'app', '--role', 'operator')).out.trim();
+  const denied = await carillon(['restore', store, '--job', 'busy'], { CARILLON_URL: node.url, CARILLON_TOKEN: token });
+  assert.match(denied.error, /^carillon: .*admin/);
   assert.equal((await node.call('GET', '/v1/jobs/busy')).status, 404);
 
   assert.match(await cli('restore', store, '--job', 'busy'), /1 waiting run\n.*\n +1 run that may have run/);
