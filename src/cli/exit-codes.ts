@@ -86,7 +86,7 @@ export const OTHER_EXITS = {
     {
       code: 1,
       meaning:
-        'a run failed without an exit code; a workflow run failed or is incomplete; `carillon plan`: the files would change jobs; `carillon health`: the node is unhealthy; `carillon doctor` and `drill`: a check failed; `carillon backup show --verify`: the state is inconsistent; `carillon notification add` and `test`: a receiver was not reached, or none is configured',
+        'a run failed without an exit code; a workflow run failed or is incomplete; `carillon plan`: the files would change jobs; `carillon health`: the node is unhealthy; `carillon doctor` and `drill`: a check failed; `carillon backup show --verify`: the state is inconsistent; `carillon backup list --verify`: a file is damaged; `carillon notification add` and `test`: a receiver was not reached, or none is configured',
     },
     { code: 2, meaning: '`carillon doctor` and `drill`: no check failed, but some could not be made' },
     { code: JOB_TIMED_OUT, meaning: "the run exceeded the job's timeout" },
