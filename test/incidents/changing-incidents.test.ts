@@ -1,6 +1,7 @@
 /** An open incident must not hide what happens next. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sharedCauseOf } from '../../src/jobs/problems/shared-cause.ts';
 import { at } from '../api/http-transport.ts';
 import { MINUTE_MS, Scene } from './scene.ts';
 
@@ -100,4 +101,36 @@ test('a lost agent does not explain the errors after its return', async () => {
   await scene.pass(0.5);
 
   assert.match(scene.transcript(), /opened agent-down a1.*opened error \w+ \(1\): exit code 1: no such file/s);
+});
+
+test('HTTP jobs share an error only if they call the same host', () => {
+  const keyOf = (httpHost: string) =>
+    sharedCauseOf({ kind: 'failed-run', cause: 'status 500', group: 'g', job: { httpHost } });
+
+  assert.deepEqual(['shop', 'bank:8443'].map(keyOf), ['error g shop', 'error g bank:8443']);
+});
+
+test('a job that is deleted and created again has not recovered', async () => {
+  const scene = await start();
+  await scene.job();
+  await scene.runWith('no database');
+  await after(scene, 1);
+
+  await scene.ok('DELETE /v1/jobs/work');
+  await scene.job();
+  await after(scene, 6);
+
+  assert.equal(changes(scene).at(-1)?.caveat, 'the job is still without a successful run');
+});
+
+test('a second try that fails with another error is reported', async () => {
+  const scene = await start();
+  await scene.job();
+
+  for (const error of ['no database', 'wrong password']) {
+    await scene.runWith(error);
+    await scene.pass(0.7);
+  }
+
+  assert.match(scene.transcript(), /wrong password/);
 });

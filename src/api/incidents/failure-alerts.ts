@@ -6,12 +6,14 @@ import { type Alert, STRAY_FAILURES } from '../../messages/incidents/alerts.ts';
 import { PERSISTENT, SELDOM_MS, straysOf, unlessOver } from '../../scheduler/state/notifications/failure-streak.ts';
 import type { FailureStreak, StrayFailures } from '../../scheduler/state/model/incident-rows.ts';
 import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
+import type { JobEntry } from '../state/job-entry.ts';
 
 /** Without a key, the cause is the job's own. */
 export type JobAlert = Omit<Alert, 'job' | 'zone' | 'key'> & { readonly key: string | undefined };
 
 export interface FailureFacts {
   readonly nowMs: number;
+  readonly job?: Pick<JobEntry, 'httpHost'>;
   readonly streak: FailureStreak;
   /** The latest run has failed, and has not been repaired or discarded. */
   readonly isUnresolved: boolean;
@@ -37,7 +39,13 @@ export function failureAlerts(facts: FailureFacts): readonly JobAlert[] {
   const { error: cause, group, run } = streak.cause ?? streak.latest;
   const hasVariedErrors = isEscalated && count > 1 && !streak.isConfirmed;
   const alert: Omit<JobAlert, 'state'> = {
-    key: sharedCauseOf({ kind: 'failed-run', cause, group: hasVariedErrors ? undefined : group, lostNode }),
+    key: sharedCauseOf({
+      kind: 'failed-run',
+      cause,
+      group: hasVariedErrors ? undefined : group,
+      lostNode,
+      job: facts.job,
+    }),
     ...{ kind: 'failed-run', sinceMs, count, cause, run, summary: `${pluralize(count, 'run')} failed` },
     ...(workflow !== undefined && { workflow }),
     ...(isEscalated && { isEscalated }),

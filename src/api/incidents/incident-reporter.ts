@@ -105,12 +105,12 @@ export class IncidentReporter {
     const { reader } = this.#options;
     const unsubscribed = 'no longer reported to this receiver';
     let byName: ReadonlyMap<string, JobEntry> | undefined;
-    const conditionOf = (recipient: string, name: string, { kind }: Incident): string | undefined => {
+    const conditionOf = (recipient: string, name: string, { kind, sinceMs }: Incident): string | undefined => {
       byName ??= new Map(jobs.map((entry) => [entry.name, entry]));
       const entry = byName.get(name);
       if (entry === undefined) return 'deleted';
       if (!this.#router.read(entry, rules, reader).recipients.includes(recipient)) return unsubscribed;
-      const isUnproven = kind === 'failed-run' && entry.hasUnresolvedFailure;
+      const isUnproven = kind === 'failed-run' && (entry.hasUnresolvedFailure || (entry.lastSuccessMs ?? 0) < sinceMs);
       return idleReasonOf(reader, meta, entry) ?? (isUnproven ? 'still without a successful run' : undefined);
     };
     return (recipient, incident) => {

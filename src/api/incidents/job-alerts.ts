@@ -79,7 +79,7 @@ export class JobAlerts {
     const isYoung = round.monotonicMs - (this.#foundMs.get(holdKeyOf(problem)) ?? 0) < holdMs;
     return [
       {
-        key: sharedCauseOf({ kind, cause, group: isMinority ? undefined : group, lostNode }),
+        key: sharedCauseOf({ kind, cause, group: isMinority ? undefined : group, lostNode, job: problem.job }),
         state: taken !== undefined ? 'acknowledged' : isYoung || isEarly(round.reader, problem) ? 'pending' : 'active',
         ...{ kind, sinceMs, count, summary, cause, ...(run && { run }), ...(workflow && { workflow }) },
       },
@@ -127,7 +127,7 @@ function failedRuns(job: TroubledJob, round: Round): readonly JobAlert[] {
   const isPaused = entry.paused !== null && !hasPauseEnded(entry.paused, nowMs);
   return unrecorded.concat(
     failureAlerts({
-      ...{ nowMs, streak, lostNode: problem?.lostNode, workflow: problem?.workflow },
+      ...{ nowMs, streak, job: entry, lostNode: problem?.lostNode, workflow: problem?.workflow },
       isUnresolved: isUnresolved && isRecorded,
       isAcknowledged: problem?.taken !== undefined || isInMaintenance(status, nowMs),
       nextMs: isPaused ? Number.POSITIVE_INFINITY : entry.nextMs,
@@ -155,7 +155,7 @@ function unrecordedFailure(
   const state = taken !== undefined ? 'acknowledged' : isEarly(reader, problem) ? 'pending' : 'active';
   return [
     {
-      key: sharedCauseOf({ kind, cause, group, lostNode }),
+      key: sharedCauseOf({ kind, cause, group, lostNode, job: problem.job }),
       kind: isUnresolved ? 'failed-run' : kind,
       summary: isUnresolved ? 'the latest run failed' : `${pluralize(count, 'failed run')} to retry or discard`,
       ...(isPresent ? { state } : { state: 'past', lastMs }),

@@ -50,6 +50,8 @@ export interface JobEntry
   readonly wantsIncidents?: true;
   /** Its latest failed run or missed time that was recorded for incidents. */
   readonly troubleMs?: number;
+  /** The host that an `http` job calls. */
+  readonly httpHost?: string;
   /** Its `notify.to`. */
   readonly receivers?: readonly string[];
   /** The problems that its subscribers know of. */
@@ -97,6 +99,7 @@ interface NewestFire {
   readonly isCurrent: boolean;
 }
 
+const HOST_LENGTH_MAX = 260;
 /** Size limit of each intern table. Further values are not shared. */
 const SHARED_MAX = 100_000;
 /** The backlogs of this many scopes are kept up to date. The least recently used one is counted again when needed. */
@@ -169,6 +172,7 @@ export class JobEntries {
       ...(consumedSubjects(job).length === 0 ? {} : { nats: natsJobOf(row, status) }),
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
       ...queueOf(job, status),
+      ...httpHostOf(job),
       ...(job.notify?.on?.some((event) => event === 'attention' || event === 'problem') && { wantsAttention: true }),
       ...(job.notify?.on?.includes('incident') && { wantsIncidents: true }),
       ...(troubleMs > 0 && { troubleMs }),
@@ -210,6 +214,11 @@ function mayNeedAttention(row: StatusRow): boolean {
   if (row.refusals !== null || visibleRanges(row.streamLedger).length > 0) return true;
   const { waiting, running, retrying } = runCounts(row);
   return failedRuns + waiting + running + retrying + (told?.attention?.length ?? 0) > 0;
+}
+
+function httpHostOf({ executor, executorConfig }: Job): Pick<JobEntry, 'httpHost'> {
+  const url = executor === 'http' ? executorConfig?.['url'] : undefined;
+  return url !== undefined && URL.canParse(url) ? { httpHost: new URL(url).host.slice(0, HOST_LENGTH_MAX) } : {};
 }
 
 function backlogIn(fits: BacklogScope['fits'], entry: JobEntry | undefined): number {

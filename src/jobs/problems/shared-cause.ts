@@ -7,6 +7,7 @@ interface CausedProblem {
   /** The ID of the error group of `cause`. */
   readonly group?: string | undefined;
   readonly lostNode?: string | undefined;
+  readonly job?: { readonly httpHost?: string } | undefined;
 }
 
 const OF_ERRORS: readonly string[] = ['failed-run', 'failing-attempts', 'unretried-failures'];
@@ -26,7 +27,9 @@ export function mayShareCause({ kind, lostNode }: Pick<CausedProblem, 'kind' | '
 }
 
 /** Returns undefined if the cause is the job's own. If the cause is a cluster problem, the key is that problem's key. */
-export function sharedCauseOf({ kind, cause, group, lostNode }: CausedProblem): string | undefined {
+export function sharedCauseOf({ kind, cause, group: id, lostNode, job }: CausedProblem): string | undefined {
+  // Unrelated services return the same statuses.
+  const group = id && job?.httpHost ? `${id} ${job.httpHost}` : id;
   if (lostNode !== undefined) return `agent-down ${lostNode}`;
   if (OF_ERRORS.includes(kind)) return group === undefined || BARE_ERROR.test(cause) ? undefined : `error ${group}`;
   if (!OF_PLACEMENT.includes(kind)) return undefined;

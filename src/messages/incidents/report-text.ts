@@ -33,7 +33,9 @@ export function describeReport(report: IncidentReport, mayBeRepeated: boolean, s
     const since = formatSince(change, atMs, sender);
     const link = linkOf(change, sender.publicUrl);
     if (change.change === 'resolved') {
-      const lasted = roundDuration(Math.max(0, (change.endedMs ?? atMs) - change.sinceMs));
+      const lasted = roundDuration(
+        1_000 * Math.max(1, Math.round(((change.endedMs ?? atMs) - change.sinceMs) / 1_000)),
+      );
       const detail = `Open for ${lasted}, from ${since}`;
       return { change, link, detail, title: line(endTitle(change, sender.cluster)), command: '' };
     }
@@ -105,8 +107,8 @@ function detailOf(change: IncidentChange): string {
 }
 
 function commandOf({ kind, jobs, names: [job], run, workflow }: IncidentChange): string {
-  // The latest run, which `job why` explains, has probably succeeded.
-  if (kind === 'stray-failures' && jobs === 1 && run !== undefined) return `carillon run show ${run}`;
+  // The latest run, which `job why` explains, may have succeeded.
+  if (isFailing({ kind }) && jobs === 1 && run !== undefined) return `carillon run show ${run}`;
   return nextCommand({ kind, ...(jobs === 1 && { job, run, workflow }) });
 }
 
@@ -126,7 +128,7 @@ function formatSince({ sinceMs, zone }: IncidentChange, atMs: number, { zones }:
   return `${writeInstantIn(atMs, table).startsWith(date) ? '' : `${date} `}${since.slice(11, 16)} ${table.zone}`;
 }
 
-function isFailing({ kind }: IncidentChange): boolean {
+function isFailing({ kind }: Pick<IncidentChange, 'kind'>): boolean {
   return kind === 'failed-run' || kind === 'stray-failures';
 }
 

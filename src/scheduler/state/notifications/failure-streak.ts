@@ -21,6 +21,8 @@ export const SELDOM_MS = 15 * MINUTE_MS;
 /** However long an outage was, this many successes end it. */
 const EXCESS_MAX = 10;
 const RECOVERED_MS = 5 * MINUTE_MS;
+/** After this time without a failure, a single new error replaces the cause. The more errors have varied, the longer it takes. */
+const NEW_CAUSE_MS = { second: 30_000, confirmed: SELDOM_MS, varied: DAY_MS / 2 };
 const STRAY_ERRORS_MAX = 3;
 const STRAYS_LAST = { gaps: 100, minMs: MINUTE_MS, maxMs: DAY_MS - HOUR_MS };
 
@@ -81,7 +83,7 @@ function emptyStreak(before: FailureStreak | undefined, { atMs, ended, group, er
   };
 }
 
-/** Only an error that repeats replaces the cause. Otherwise a job whose errors all differ would open an incident with each run. */
+/** In a busy job, only an error that repeats replaces the cause. Otherwise a job whose errors all differ would open an incident with each run. */
 function causeAfter(
   streak: FailureStreak,
   latest: RunError,
@@ -90,7 +92,8 @@ function causeAfter(
   const { cause, isConfirmed } = streak;
   const sameInRow = latest.group === streak.latest.group ? streak.sameInRow + 1 : 1;
   if (cause?.group === latest.group) return { cause: latest, sameInRow, isConfirmed: true };
-  const isSeldom = atMs - streak.lastMs >= (isConfirmed || streak.count === 1 ? SELDOM_MS : DAY_MS / 2);
+  const stage = streak.count === 1 ? 'second' : isConfirmed ? 'confirmed' : 'varied';
+  const isSeldom = atMs - streak.lastMs >= NEW_CAUSE_MS[stage];
   const isReplaced = cause === null || sameInRow >= (isConfirmed ? 3 : 2) || isSeldom;
   return isReplaced ? { cause: latest, sameInRow, isConfirmed: sameInRow > 1 } : { cause, sameInRow, isConfirmed };
 }
