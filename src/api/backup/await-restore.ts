@@ -1,5 +1,5 @@
 /** Responds to writes with 503 while the cluster awaits a restore. */
-import { CodedError } from '../../base/errors.ts';
+import { CodedError, type ErrorReason } from '../../base/errors.ts';
 import type { ApiContext, Operation } from '../request.ts';
 
 /** A restore would overwrite these, or keep them in place of the backup's. Membership and access stay manageable. */
@@ -14,15 +14,21 @@ export async function unlessAwaitingRestore<Authorized>(
   const isHeld = changes === 'cluster' ? HELD_CLUSTER_WRITES.test(name) : changes !== undefined && changes !== 'nodes';
   if (!isHeld) return authorization;
   const authorized = await Promise.resolve(authorization).catch(async (error: unknown) => {
-    // An application's token returns with the backup, and a 401 would make it give up.
-    if (!(error instanceof CodedError && error.reason === 'token-unknown' && (await restoreGate?.refusal())))
-      throw error;
-    throw new CodedError(
-      'no-leader',
-      'this cluster is empty and does not know your token yet: an admin must run carillon restore with a backup, or carillon restore --start-empty',
-    );
+    throw (error instanceof CodedError && (await unknownTokenRefusal(restoreGate, error.reason))) || error;
   });
   const refusal = await restoreGate?.refusal();
   if (refusal !== undefined) throw new CodedError('no-leader', refusal);
   return authorized;
+}
+
+/** An application's token returns with the backup, and a 401 would make it give up. The text omits the backups' location. */
+export async function unknownTokenRefusal(
+  gate: ApiContext['restoreGate'],
+  reason: ErrorReason | undefined,
+): Promise<CodedError | undefined> {
+  if (reason !== 'token-unknown' || (await gate?.refusal()) === undefined) return undefined;
+  return new CodedError(
+    'no-leader',
+    'this cluster is empty and does not know your token yet: an admin must run carillon restore with a backup, or carillon restore --start-empty',
+  );
 }

@@ -11,6 +11,7 @@ import { http } from '../../base/net/system-http.ts';
 import type { AuthPolicy } from '../access/authenticate.ts';
 import type { CallerPermissions } from '../access/credentials.ts';
 import { bearerToken, hashOfToken, SESSION_PREFIX } from '../access/token-format.ts';
+import { unknownTokenRefusal } from '../backup/await-restore.ts';
 import { EVENTS_TYPE } from '../http-constants.ts';
 import { BODY_BYTES_MAX, JOB_LIMIT_HINT, writeJson, writePrettyJson } from '../json.ts';
 import { PROBLEM_TYPE, problem, problemOf, unknownRouteMessage } from '../problem.ts';
@@ -67,7 +68,7 @@ export interface HttpTransport {
 
 export function createBaseServer(
   options: HttpServerOptions,
-  context: ProbeContext,
+  context: ProbeContext & Pick<ApiContext, 'restoreGate'>,
   addRoutes: (instance: FastifyInstance) => void,
 ): HttpTransport {
   const {
@@ -142,7 +143,12 @@ export function createBaseServer(
     // Use the matched route, not the raw URL, which has many spellings.
     const path = request.routeOptions.url ?? '';
     if (openRoutes?.has(path) || (OPEN_PATHS.has(path) && lock.openTo === null)) return;
-    const refusal = await authenticateRequest(request, guard, { isLoopback, hasTokens: tokens !== null });
+    const refusal = await authenticateRequest(
+      request,
+      guard,
+      { isLoopback, hasTokens: tokens !== null },
+      context.restoreGate,
+    );
     if (refusal === undefined) return;
     drainBody(request, reply);
     return sendResponse(reply, refusal, undefined);
@@ -198,6 +204,7 @@ async function authenticateRequest(
   request: FastifyRequest,
   guard: ReturnType<typeof createGuard>,
   { isLoopback, hasTokens }: { readonly isLoopback: boolean; readonly hasTokens: boolean },
+  restoreGate: ApiContext['restoreGate'],
 ): Promise<ApiResponse | undefined> {
   const { authorization } = request.headers;
   // A node without replicated state cannot verify a client token. Let the request through: it only gets an error.
@@ -207,6 +214,8 @@ async function authenticateRequest(
   const header = (name: string): readonly string[] => request.raw.headersDistinct[name] ?? [];
   const found = await guard({ authorization, peer: { address: unmapped(request.socket.remoteAddress ?? ''), header } });
   if ('advice' in found) {
+    const refusal = await unknownTokenRefusal(restoreGate, found.code);
+    if (refusal !== undefined) return problem(refusal.code, refusal.message);
     const isScrape = request.routeOptions.url === '/metrics' && found.code === 'token-missing';
     const remedy = isScrape ? '; to create one for metrics: carillon token create prometheus --role metrics' : '';
     const answer = problem('unauthorized', found.advice + remedy, { reason: found.code });
