@@ -15,7 +15,7 @@ import { unknownTokenRefusal } from '../backup/await-restore.ts';
 import { EVENTS_TYPE } from '../http-constants.ts';
 import { BODY_BYTES_MAX, JOB_LIMIT_HINT, writeJson, writePrettyJson } from '../json.ts';
 import { PROBLEM_TYPE, problem, problemOf, unknownRouteMessage } from '../problem.ts';
-import { type ApiResponse, isPresent, type Query } from '../request.ts';
+import { type ApiContext, type ApiResponse, isPresent, type Query } from '../request.ts';
 import { enableHttps, HANDSHAKE_MS, refusePlainHttp, type ServerCertificate } from './fastify-https.ts';
 import { HEADER_BYTES_MAX, limitHeader } from './header-limit.ts';
 import { createGuard, crossOriginReason, isLoopbackHost, originHeaders } from './http-guard.ts';
