@@ -15,7 +15,7 @@ export const SHELLS = ['dash', 'bash', 'busybox'] as const;
 export type Shell = (typeof SHELLS)[number];
 export type Day = 'work' | 'idle' | 'failure';
 
-const pathOf = (name: string): string => findProgram(name, process.env['PATH'] ?? '', '') ?? '';
+export const pathOf = (name: string): string => findProgram(name, process.env['PATH'] ?? '', '') ?? '';
 export const NEEDS_SHELLS = { skip: SHELLS.some((name) => pathOf(name) === '') && 'needs dash, bash and busybox' };
 
 const REAL = 'bash awk cat cut date diff grep gzip head nice sed sleep sort tail tee tr uniq wc xargs yes';
