@@ -3,7 +3,7 @@ import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import type { Job } from '../../src/api/job-schemas.ts';
 import { RELEASED_DEFAULTS } from '../../src/jobs/defaults.ts';
-import { commandToCheck } from '../../src/jobs/options/shell-syntax.ts';
+import { textToCheck } from '../../src/jobs/options/shell-syntax.ts';
 import type { ShellJob } from '../../src/jobs/shell/advice.ts';
 import { useWriteWarnings } from '../api/write-warnings.ts';
 
@@ -13,7 +13,7 @@ export function CommandWarning({ job }: { readonly job: Job }): ReactNode {
   // The check runs here, because the server would refuse a viewer's copy of a job with masked secrets.
   const { data: warning } = useQuery({
     queryKey: ['command-warning', definition],
-    enabled: commandToCheck(definition) !== '',
+    enabled: textToCheck(definition) !== '',
     queryFn: async () => (await import('../../src/jobs/shell/advice.ts')).adviseOnCommand(definition)?.warning ?? '',
   });
   const banner = useWriteWarnings();

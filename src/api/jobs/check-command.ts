@@ -1,7 +1,7 @@
 /** Runs the shell checks for a job that is being saved, and loads their parser on first use. */
 import { pauseOn } from '../../base/clock.ts';
 import type { Job } from '../../jobs/job.ts';
-import { commandToCheck } from '../../jobs/options/shell-syntax.ts';
+import { textToCheck } from '../../jobs/options/shell-syntax.ts';
 import type { CommandAdvice } from '../../jobs/shell/advice.ts';
 import type { ApiContext, ApiRequest } from '../request.ts';
 
@@ -16,7 +16,7 @@ export async function checkCommand(
   request: ApiRequest,
   job: Job,
 ): Promise<CommandAdvice | undefined> {
-  const { length } = commandToCheck(job);
+  const { length } = textToCheck(job);
   if (length === 0) return undefined;
   checks ??= await import('../../jobs/shell/advice.ts');
   const before = checkedCharacters.get(request) ?? 0;

@@ -74,7 +74,7 @@ export function environment(about: OptionDocs) {
   });
 }
 
-function parseWords(given: string): readonly string[] | undefined {
+export function parseWords(given: string): readonly string[] | undefined {
   if (given.startsWith('[')) return parseList(given);
   const split = splitWords(given);
   // No shell is involved, so an operator and everything after it would be silently dropped.

@@ -55,15 +55,26 @@ export function lineForShell(command: unknown, shell: unknown): string {
   return isForShell ? command : '';
 }
 
-/** Returns the job's command in shell syntax, or '' if it is too simple to need the parser. */
-export function commandToCheck({ executor, executorConfig }: Pick<Job, 'executor' | 'executorConfig'>): string {
+/** Returns the text that the shell checks would read, or '' if the job is too simple to need them. */
+export function textToCheck({ executor, executorConfig }: Pick<Job, 'executor' | 'executorConfig'>): string {
+  const { command, entrypoint, manifest } = executorConfig ?? {};
+  if (executor === 'container' || executor === 'kubernetes') {
+    const text = [entrypoint, command, manifest].join(' ');
+    return /sh\b|curl/.test(text) ? text : '';
+  }
+  if (executor !== 'shell' || typeof command !== 'string' || !/[|;&\n'"`(){]|grep|curl/.test(command)) return '';
+  return command.includes('#!') || commandToCheck({ executorConfig }) !== '' ? command : '';
+}
+
+/** Returns a shell job's command in shell syntax, or '' if there is nothing for the parser to check. */
+export function commandToCheck({ executorConfig }: Pick<Job, 'executorConfig'>): string {
   const { command, shell } = executorConfig ?? {};
-  if (executor !== 'shell' || typeof command !== 'string' || !/[|;&\n'"`(){]|grep/.test(command)) return '';
+  if (typeof command !== 'string') return '';
   const line = lineForShell(command, shell);
   if (line !== '' || command.startsWith('#!')) return line;
   // No shell reads the command, but it may start one.
   const split = splitWords(command);
-  return split?.operator === null && split.words.some((word) => /(?:sh|su|runuser|flock)$/.test(word))
+  return split?.operator === null && split.words.some((word) => /(?:sh|su|runuser|flock|curl)$/.test(word))
     ? split.words.map(shellQuote).join(' ')
     : '';
 }

@@ -11,10 +11,12 @@ import type { Job } from '../job.ts';
 import { exitCodeOptionIn, readExitCodes } from '../options/exit-code-lists.ts';
 import { OptionReader, parseGoBool } from '../options/option-reader.ts';
 import { endsWithEarlyReader, suitsPipefail } from '../options/pipefail-default.ts';
-import { commandToCheck, lineForShell, SIGPIPE_STATUS } from '../options/shell-syntax.ts';
+import { commandToCheck, lineForShell, SIGPIPE_STATUS, textToCheck } from '../options/shell-syntax.ts';
 import { splitWords } from '../options/split-words.ts';
 import { withoutPlainSecrets } from '../secrets/plain-secrets.ts';
+import { pastedScriptCautions } from './cautions.ts';
 import { checkScript, type ShellSettings } from './check-script.ts';
+import { containerCommands } from './container-commands.ts';
 import type { ProblemKind } from './findings.ts';
 
 export type ShellJob = Pick<Job, 'executor' | 'executorConfig' | 'pipefail' | 'defaults' | 'background'>;
@@ -28,12 +30,22 @@ export interface CommandAdvice {
 }
 
 export function adviseOnCommand(job: ShellJob): CommandAdvice | undefined {
-  const command = commandToCheck(job);
-  if (command === '') return undefined;
-  const { problems: found, corrected } = checkScript(command, settingsOf(job, command));
-  if (found.size === 0) return undefined;
+  const text = textToCheck(job);
+  if (text === '') return undefined;
+  const isShellJob = job.executor === 'shell';
+  const commands = isShellJob ? [commandToCheck(job)] : containerCommands(job.executorConfig);
+  const cautions = new Map<string, string>();
+  const checks = commands.map((command) => checkScript(command, settingsOf(job, command), cautions));
+  const found = new Map(checks.flatMap(({ problems }) => [...problems]));
+  // An image may lack the shell that a correction needs.
+  const corrected = isShellJob ? checks[0]?.corrected : undefined;
   const shown = corrected === undefined ? undefined : describeIfSafe(job, corrected);
-  const problems = [...found].map(([kind, problem]) => (shown === undefined ? problem + (HINTS[kind] ?? '') : problem));
+  const problems = [
+    ...[...found].map(([kind, problem]) => (shown === undefined ? problem + (HINTS[kind] ?? '') : problem)),
+    ...cautions.values(),
+    ...(isShellJob ? pastedScriptCautions(text) : []),
+  ];
+  if (problems.length === 0) return undefined;
   const warning = problems.join('; ');
   return corrected && shown
     ? { warning: `${warning}. ${shown}`, problems, suggested: corrected }
@@ -42,7 +54,7 @@ export function adviseOnCommand(job: ShellJob): CommandAdvice | undefined {
 
 /** Shown in place of a corrected command. */
 const HINTS: Partial<Record<ProblemKind, string>> = {
-  hidden: ': save $? after it, and exit with that status after any cleanup',
+  hidden: ': unless that is intended, save $? after it, and exit with that status after any cleanup',
   idle: ': use if for a test, and { grep PATTERN || [ $? = 1 ]; } for a search',
   sigpipe: ': write its producer as { PRODUCER || [ $? = 141 ]; }',
 };
@@ -83,7 +95,7 @@ function settingsOf(job: ShellJob, command: string): ShellSettings {
   return {
     hasPipefail,
     accepted: successCodesOf(job).concat(allowsSigpipe ? [SIGPIPE_STATUS] : []),
-    hasSuccessCodes: successCodesOf(job).some((code) => code !== 0),
+    successCodes: successCodesOf(job).filter((code) => code !== 0),
     handlesBackground: background === 'end' || background === 'wait',
   };
 }

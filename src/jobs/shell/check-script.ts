@@ -1,5 +1,6 @@
 /** Checks everything that one shell runs: a job's command, or the script of a shell inside it. */
 import { readShebang } from '../options/shell-syntax.ts';
+import { checkCurl, checkInnerShebang, checkSharedCode } from './cautions.ts';
 import { checkStatements, withOptions } from './check-statements.ts';
 import { checkBlock, checkChain, checkPipeline, checkProgram } from './check-step.ts';
 import { counts, Findings, type ProblemKind, type Scope } from './findings.ts';
@@ -11,7 +12,7 @@ export interface ShellSettings {
   readonly hasPipefail: boolean;
   /** The exit statuses besides 0 that mean success. */
   readonly accepted: readonly number[];
-  readonly hasSuccessCodes: boolean;
+  readonly successCodes: readonly number[];
   readonly handlesBackground: boolean;
 }
 
@@ -20,15 +21,20 @@ export interface ScriptCheck {
   readonly corrected: string | undefined;
 }
 
-export function checkScript(command: string, settings: ShellSettings): ScriptCheck {
-  const { hasPipefail, accepted, hasSuccessCodes, handlesBackground } = settings;
+/** Adds the warnings that need no correction to `cautions`. */
+export function checkScript(
+  command: string,
+  settings: ShellSettings,
+  cautions: Scope['cautions'] = new Map(),
+): ScriptCheck {
+  const { hasPipefail, accepted, successCodes, handlesBackground } = settings;
   const steps = parseCommand(command);
   if (typeof steps === 'string')
     return { problems: new Map([['unchecked', `the command was not checked: ${steps}`]]), corrected: undefined };
   const interpreter = readShebang(command)?.join(' ').split(/\s+/) ?? [];
   const isExtended = interpreter.some((word) => EXTENDED_SHELL.test(word));
   const findings = new Findings(command);
-  const scope = withOptions({ ...newShell(findings), hasPipefail, accepted, hasSuccessCodes }, interpreter);
+  const scope = withOptions({ ...newShell(findings), hasPipefail, accepted, successCodes, cautions }, interpreter);
   if (command.includes('&') && !handlesBackground) checkBackground(steps, findings);
   if (command.includes('&>') && !isExtended && !hasPipefail) checkRedirects(steps, findings);
   checkStatements(steps, scope, true);
@@ -48,11 +54,13 @@ export function checkScript(command: string, settings: ShellSettings): ScriptChe
 }
 
 function check(step: Step, scope: Scope): void {
+  if (step.type === 'pipeline' || step.type === 'program') checkSharedCode(step, scope);
   if (step.type === 'pipeline') return checkPipeline(step, scope);
   if (step.type === 'chain') return checkChain(step, scope);
   if (step.type === 'block') return checkBlock(step, scope);
   checkInnerShell(step, scope);
   checkCall(step, scope);
+  checkCurl(step, scope);
   checkProgram(step, scope);
 }
 
@@ -79,6 +87,7 @@ function checkInnerShell(program: Program, outer: Scope): void {
   if (inner === undefined) return;
   const { shell, flags, script } = inner;
   const { text, requote } = unquote(script);
+  checkInnerShebang(text, shell?.text ?? 'sh', outer);
   outer.budget.characters -= text.length;
   const fits = outer.depth < INNER_SHELLS_MAX && outer.budget.characters >= 0;
   const steps = fits ? parseCommand(text) : 'it is too long or nested too deeply';
@@ -91,7 +100,9 @@ function checkInnerShell(program: Program, outer: Scope): void {
       ...newShell(findings),
       depth: outer.depth + 1,
       budget: outer.budget,
-      hasSuccessCodes: outer.hasSuccessCodes,
+      cautions: outer.cautions,
+      successCodes: outer.successCodes,
+      isCaptured: outer.isCaptured === true,
       status: outer.status,
       isGuard: outer.isGuard === true,
       accepted: outer.accepted,
@@ -132,7 +143,9 @@ function newShell(findings: Findings): Scope {
     depth: 0,
     functions: new Map(),
     budget: { characters: INNER_CHARACTERS_MAX },
-    hasSuccessCodes: false,
+    functionNames: new Set(),
+    cautions: new Map(),
+    successCodes: [],
     hasPipefail: false,
     errexit: 'off',
     status: 'counts',
@@ -145,8 +158,9 @@ function newShell(findings: Findings): Scope {
 /** With `pipefail`, more statuses count, so the script needs other corrections. */
 function withPipefail(steps: readonly Step[], scope: Scope): Findings {
   const findings = new Findings(scope.findings.source);
-  checkStatements(steps, { ...scope, findings, hasPipefail: true, accepted: [], hasSuccessCodes: false }, true);
-  findings.isCorrectable &&= scope.findings.isCorrectable && !findings.hasTestedPipeline;
+  checkStatements(steps, { ...scope, findings, hasPipefail: true, accepted: [], successCodes: [] }, true);
+  findings.isCorrectable &&=
+    scope.findings.isCorrectable && !scope.findings.isPipefailRisky && !findings.isPipefailRisky;
   return findings;
 }
 

@@ -1,6 +1,7 @@
 /** Checks one statement for failures that get lost, and for failures that only mean "nothing to do". */
 import { SIGPIPE_STATUS } from '../options/shell-syntax.ts';
 import { checkLoop, checkStatements } from './check-statements.ts';
+import { hasWildcard, mayFailWhenHealthy, raisesAlarm } from './expected-failures.ts';
 import { counts, reportFalseFailure, type Scope } from './findings.ts';
 import {
   baseName,
@@ -25,10 +26,18 @@ import {
   workOf,
 } from './tree.ts';
 
+/** The longer a script, the likelier it is to rely on a failure that these checks do not recognise. */
+const STRICT_PROGRAMS_MAX = 8;
+
 export function checkProgram(program: Program, scope: Scope): void {
   const { findings, isProducer } = scope;
   if (!counts(scope)) return;
-  const endsEarly = scope.hasSuccessCodes && scope.status === 'counts' && scope.accepted.length === 0;
+  if (scope.status === 'corrected') {
+    if (program.role === 'work') findings.strictPrograms += 1;
+    if (findings.strictPrograms > STRICT_PROGRAMS_MAX || mayFailWhenHealthy(program, scope))
+      findings.isCorrectable = false;
+  }
+  const endsEarly = scope.successCodes.length > 0 && scope.status === 'counts' && scope.accepted.length === 0;
   if (endsEarly && program.role === 'work' && !PREPARATIONS.has(program.name))
     findings.report(
       'skipped',
@@ -63,7 +72,9 @@ export function checkPipeline(pipeline: Pipeline, outer: Scope): void {
   const isTested = scope.status === 'tested' && isQuestion(last);
   const isAssertion =
     last.type === 'program' && last.role === 'search' && (isSilent(last) || checksResponse(first, last));
-  findings.hasTestedPipeline ||= isTested;
+  const mayFail = (program: Program): boolean => mayFailWhenHealthy(program, scope);
+  if (isTested || (!hasPipefail && findProgram(steps.slice(0, -1), mayFail))) findings.isPipefailRisky = true;
+  if (isAssertion && scope.status === 'corrected') findings.isCorrectable = false;
   if (!hasPipefail && !isTested && !isAssertion) {
     const producer =
       first.type === 'program' && first.role === 'search' && first.name !== 'pgrep' && counts(scope)
@@ -135,16 +146,18 @@ export function checkChain(chain: Chain, scope: Scope): void {
   const work = firstWork(tried.slice(guard + 1));
   if (isTrue && (guard >= 0 ? work : search && before.type === 'pipeline')) {
     findings.report('hidden', '|| true also hides real failures');
-    if (findProgram([before], (program) => isGrep(program) && isSilent(program))) findings.isCorrectable = false;
-    findings.replace({ pos: before.end, end: chain.end }, '');
+    findings.isCorrectable = false;
     return checkLinks(tried, operators.slice(0, -1), { ...scope, status: 'corrected' });
   }
+  // In `last=$(cat file || echo 0)`, the handler supplies a default.
   const onlyReports =
+    !scope.isCaptured &&
     work !== undefined &&
     !isQuestion(before) &&
     !findProgram([handler], (call) => !REPORTERS.has(call.name) && !hasFlag(call, /^https?:.*\/fail$/));
   if (onlyReports) findings.report('hidden', `the command after || hides the failure of ${labelOf(work)}`);
-  if (onlyReports && guard >= 0) findings.isCorrectable = false;
+  const mayBeIntended = !raisesAlarm(handler, scope) || findProgram(tried, (call) => mayFailWhenHealthy(call, scope));
+  if (onlyReports && (guard >= 0 || mayBeIntended)) findings.isCorrectable = false;
   if (onlyReports) findings.insert(handler.pos, '{ ');
   checkLinks(steps, operators, scope);
   if (onlyReports) findings.insert(handler.end, ' && false; }');
@@ -175,6 +188,7 @@ function checkLinks(steps: readonly Step[], operators: Chain['operators'], scope
   for (const [at, step] of steps.entries()) {
     const isHandled = at <= lastOr;
     const status = isHandled || isQuestion(step) ? 'tested' : scope.status;
+    if (scope.status === 'corrected' && !isHandled && at >= to && isQuestion(step)) findings.isCorrectable = false;
     if (at === steps.length - 1) scope.check(step, scope);
     else
       scope.check(step, {
@@ -194,7 +208,13 @@ function checkLinks(steps: readonly Step[], operators: Chain['operators'], scope
 export function checkBlock(block: Block, scope: Scope): void {
   const { kind, conditions, bodies } = block;
   const { findings } = scope;
-  if (block.name !== undefined) scope.functions.set(block.name, bodies.flat());
+  if (block.name !== undefined) {
+    scope.functions.set(block.name, bodies.flat());
+    scope.functionNames.add(block.name);
+  }
+  // If no file matches, the loop runs once with the pattern itself.
+  if (kind === 'each' && hasWildcard(findings.source.slice(block.pos, bodies[0]?.[0]?.pos)))
+    findings.isCorrectable = false;
   for (const condition of conditions) {
     scope.check(condition, { ...scope, status: 'tested', ignoresErrexit: true, accepted: [] });
     for (const part of condition.type === 'chain' ? condition.steps : [condition]) {
@@ -212,6 +232,7 @@ export function checkBlock(block: Block, scope: Scope): void {
     if (kind === 'each') checkLoop(block, body, scope);
     else if (kind === 'function') checkStatements(body, { ...scope, status: 'tested', ignoresErrexit: true });
     else if (kind === 'background' || kind === 'repeat') checkStatements(body, { ...scope, status: 'ignored' });
-    else checkStatements(body, { ...scope, mayExit: scope.mayExit || kind === 'subshell' || kind === 'assignment' });
+    else if (kind === 'assignment') checkStatements(body, { ...scope, mayExit: true, isCaptured: true });
+    else checkStatements(body, { ...scope, mayExit: scope.mayExit || kind === 'subshell' });
   }
 }

@@ -21,8 +21,10 @@ export class Findings {
   readonly problems = new Map<ProblemKind, string>();
   isCorrectable = true;
   needsPipefail = false;
-  /** Whether turning on `pipefail` could change the answer of a condition. */
-  hasTestedPipeline = false;
+  /** Whether turning on `pipefail` could change the answer of a condition, or fail a healthy run. */
+  isPipefailRisky = false;
+  /** How many programs the correction requires to succeed, whose failure is lost today. */
+  strictPrograms = 0;
   readonly #edits: (Span & { readonly text: string })[] = [];
 
   constructor(source: string) {
@@ -67,13 +69,18 @@ export interface Scope {
   readonly isGuard?: boolean;
   /** Whether the step writes to a pipe. */
   readonly isProducer: boolean;
+  /** Whether the step's output is assigned to a variable. */
+  readonly isCaptured?: boolean;
   /** The number of enclosing shells and function calls. */
   readonly depth: number;
   /** The bodies of the shell's functions that have not been checked for a call yet. */
   readonly functions: Map<string, readonly Step[]>;
+  readonly functionNames: Set<string>;
   /** How much more text of inner shells may be checked. All scopes of a command share it. */
   readonly budget: { characters: number };
-  readonly hasSuccessCodes: boolean;
+  /** By topic; see `cautions.ts`. All scopes of a command share them. */
+  readonly cautions: Map<string, string>;
+  readonly successCodes: readonly number[];
   readonly hasPipefail: boolean;
   /** `set -e`; `declined` after an explicit `set +e`. */
   readonly errexit: 'on' | 'off' | 'declined';

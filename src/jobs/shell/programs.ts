@@ -17,7 +17,7 @@ export interface Call {
   readonly args: readonly string[];
 }
 
-const setOf = (names: string): ReadonlySet<string> => new Set(names.split(' '));
+export const setOf = (names: string): ReadonlySet<string> => new Set(names.split(' '));
 
 const HARMLESS = setOf(
   ': true echo printf yes seq date sleep logger export local readonly declare unset set shopt shift trap umask ulimit ' +

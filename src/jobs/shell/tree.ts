@@ -118,7 +118,7 @@ export function isQuestion(step: Step): boolean {
   return step.role === 'test' || (step.role === 'search' && (isSilent(step) || outputOf(step) === undefined));
 }
 
-function outputOf({ redirects }: Program): string | undefined {
+export function outputOf({ redirects }: Program): string | undefined {
   const output = redirects.findLast(
     ({ operator, descriptor }) =>
       operator.endsWith('>') && (descriptor?.type !== 'FileDescriptor' || descriptor.value === 1),

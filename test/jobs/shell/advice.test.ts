@@ -51,7 +51,7 @@ test('a background command that outlives its run gets a warning, unless the job 
     ['cloud-proxy & ./migrate', 'cloud-proxy'],
     ['for host in a b; do backup $host & done', 'backup'],
     ['(cd /srv; ./server) & echo started', 'server'],
-    ['curl http://host/?a=1&b=2', 'curl'],
+    ['curl -f http://host/?a=1&b=2', 'curl'],
     ['wait; tail -f x &', 'tail'],
   ] as const) {
     assert.match(advise(command)?.warning ?? '', new RegExp(`^the run ends without waiting for "${program}"`));
@@ -98,7 +98,7 @@ test('a warning contains no password, and no correction keeps one from being mas
 });
 
 test('a listed success code removes the warning about that code only', () => {
-  for (const command of ['grep a log | mail root', 'test -f a && b']) {
+  for (const command of ['grep a log | sort', 'test -f a && b']) {
     assert.equal(advise(command, { success_exit_codes: '1' }), undefined);
     assert.match(advise(command, { success_exit_codes: '24' })?.warning ?? '', /nothing matches/);
   }
@@ -135,8 +135,15 @@ test('a listed success code that would skip later commands gets a warning', () =
     assert.equal(warningFor(command), '', command);
 });
 
-test('expected failure: a success code listed for grep hides the failure of its producer without a warning', () => {
-  assert.equal(advise('dump | grep a', { success_exit_codes: '1' }), undefined);
+test('a success code that several programs use gets a warning', () => {
+  for (const command of ['dump | grep a', 'tar c a | gzip > f', 'cd a && tar cf f .', 'cd a || exit; tar cf f .'])
+    assert.match(
+      advise(command, { success_exit_codes: '1' })?.warning ?? '',
+      /^success_exit_codes accepts 1 from/,
+      command,
+    );
+  assert.equal(advise('rsync a b | tee log', { success_exit_codes: '24' }), undefined);
+  assert.equal(advise('{ tar c a || [ $? = 1 ]; } | gzip > f'), undefined);
 });
 
 test('a function is checked where its status counts', () => {
@@ -155,7 +162,7 @@ test('a function is checked where its status counts', () => {
     assert.equal(advise(command), undefined, command);
 });
 
-test("expected failure: a failure in an argument's command substitution gets no warning", () => {
+test("an argument's command substitution is not checked, as documented", () => {
   assert.equal(advise('upload "$(dump)"'), undefined);
 });
 
@@ -187,4 +194,71 @@ test('with pipefail, a reader that stops early gets a warning, unless its input 
 test('a correction exits early only if that skips no cleanup or restart', () => {
   assert.match(advise('a; umount /mnt; b')?.suggested ?? '', /^a \|\| failed=.*; umount \/mnt \|\| exit; /);
   assert.match(advise('app stop; { a; b; } && c; app start')?.suggested ?? '', /\{ a \|\| failed=/);
+});
+
+test('a default value gets no warning, and a failure that may be intended gets no correction', () => {
+  assert.equal(advise('set -e; last=$(cat id || echo 0); sync $last'), undefined);
+  for (const command of [
+    'fetch > list || echo none > list',
+    'warm-cache || echo "failed, continuing"',
+    'ping -c1 laptop && rsync a laptop:; b',
+    'timeout 60 record; upload',
+    'cp report previous; generate > report',
+    'n=$(wc -l < seen); collect >> seen',
+    'list | xargs remove-all; b',
+    'a; b; c; d; e; f; g; h; i; j',
+  ])
+    assert.deepEqual(Object.keys(advise(command) ?? {}), ['warning', 'problems'], command);
+});
+
+test('curl without -f gets a warning, unless its output is tested', () => {
+  const isWarned = (command: string): boolean => /add --fail/.test(advise(command)?.warning ?? '');
+  const warned = [
+    'curl -s url',
+    '/usr/bin/curl -o f url',
+    'curl url | gzip > f',
+    'curl url || exit 1',
+    'sh -c "curl url"',
+  ];
+  const others = [
+    ...['curl -sSf url', 'curl --fail-with-body url', 'curl url | grep -q OK', 'curl url || true', 'curl $OPTS url'],
+    ...['c=$(curl -w "%{http_code}" url); [ $c = 200 ]', 'curl -o f url && grep -q OK f', 'curl -T f ftp://host'],
+  ];
+
+  assert.deepEqual([...warned, ...others].filter(isWarned), warned);
+  assert.match(advise('curl url', { shell: 'false' })?.warning ?? '', /add --fail/);
+  assert.equal(advise('curl url')?.suggested, undefined);
+  assert.equal(advise('dump; curl url')?.suggested, 'set -e; dump; curl url');
+});
+
+test('a script that relies on its location, or whose #! line is not obeyed, gets a warning', () => {
+  for (const command of ['cd "$(dirname "$0")" && a', `cd \${0%/*}`, '#!/usr/bin/python3\nopen(Path(__file__).parent)'])
+    assert.match(advise(command)?.warning ?? '', /its own location/, command);
+  for (const command of ['\n#!/bin/bash\na', '# Backup\n#!/bin/sh -e\na', "sh -c '#!/bin/bash\na'", '#!/opt/bash\na'])
+    assert.match(advise(command)?.warning ?? '', /#! line/, command);
+  for (const command of [
+    'echo $(basename $0)',
+    "awk '{print $0}' f",
+    "bash -c '#!/bin/bash\na'",
+    'cat >f <<E\n#!/bin/bash\nE',
+  ])
+    assert.equal(advise(command), undefined, command);
+});
+
+test('the shell scripts of containers and Kubernetes Jobs get warnings, but no correction', () => {
+  const pod = { initContainers: [{ command: ['sh', '-c'], args: ['dump\nprune'] }], containers: [{ image: 'a' }] };
+  const adviceFor = (executor: string, executorConfig: Job['executorConfig']) =>
+    adviseOnCommand({ ...shellJob(''), executor, executorConfig });
+
+  for (const advice of [
+    adviceFor('container', { command: 'sh -c "dump; prune"' }),
+    adviceFor('container', { entrypoint: '/bin/sh -c', command: '["dump | gzip"]' }),
+    adviceFor('kubernetes', { manifest: JSON.stringify({ spec: { template: { spec: pod } } }) }),
+    adviceFor('kubernetes', {
+      manifest: `spec:\n jobTemplate:\n  spec:\n   template:\n    spec: ${JSON.stringify(pod)}`,
+    }),
+  ])
+    assert.deepEqual([advice?.warning.includes('"dump"'), advice?.suggested], [true, undefined]);
+  assert.equal(adviceFor('container', { command: 'sh -ec "dump; prune"' }), undefined);
+  assert.equal(adviceFor('kubernetes', { manifest: 'sh: [' }), undefined);
 });

@@ -7,7 +7,7 @@ test('reading $? before the last pipeline does not keep status 141 from being li
   assert.match(acceptingLastSigpipe('work || exit $?; ls | head') ?? '', /^work \|\| exit \$\?; +\( trap /);
 });
 
-test('expected failure: any status 141 is a success if the last pipeline may read $?, or with an ERR trap or no parse', () => {
+test('as documented, any status 141 is a success if the last pipeline may read $?, or with an ERR trap or no parse', () => {
   for (const command of [
     'work && echo $? | head',
     'report() { echo $?; }; work && report | head',
