@@ -12,6 +12,7 @@ import { hasUnresolvedFailure, type StatusRow } from '../../scheduler/state/mode
 import { QUIET_MS } from '../../scheduler/state/notifications/incidents.ts';
 import { holdKeyOf, holdMsOf, isEarly } from '../problems/incident-notes.ts';
 import type { DescribedProblem } from '../problems/reads.ts';
+import { withRedirect } from '../problems/redirected-cause.ts';
 import type { JobProblem } from '../problems/select.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobEntry } from '../state/job-entry.ts';
@@ -65,6 +66,7 @@ export class JobAlerts {
     );
     return found.map((alert) => ({
       ...alert,
+      cause: withRedirect(round.reader, alert.cause, alert.run),
       ...{ job: entry.name, zone: entry.timing.zone, key: this.#keyOf(alert, entry, round) },
       state: reported.some(({ kind }) => EXPLANATIONS[alert.kind]?.includes(kind)) ? 'pending' : alert.state,
     }));

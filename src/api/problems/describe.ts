@@ -26,6 +26,7 @@ import { stepRows } from '../workflows/workflow-steps.ts';
 import { commonestFailure, commonestRetry } from './commonest-error.ts';
 import { hasOverlapSince } from './longest-run.ts';
 import type { Description } from './reads.ts';
+import { withRedirect } from './redirected-cause.ts';
 import type { JobProblem } from './select.ts';
 import { missedRun } from './symptoms.ts';
 
@@ -144,7 +145,7 @@ function hasRunsBehind(reader: DiskReader, uid: string, key: string): boolean {
 function errorOf(reader: DiskReader, run: RunRow | undefined): Pick<Description, 'cause' | 'group'> {
   if (run === undefined) return { cause: '' };
   const { error, group } = errorGroupOf(reader, run);
-  return { cause: error, group };
+  return { cause: withRedirect(reader, error, run.id), group };
 }
 
 /** Omits the holders of a limit: they change constantly, and may belong to another team. */

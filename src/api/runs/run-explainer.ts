@@ -10,6 +10,7 @@ import { isFinished } from '../../jobs/run.ts';
 import { type Blocker, shortageBlocker } from '../../jobs/runs/blockers.ts';
 import { describeEnding, describeReason } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss, describeWait, type ExhaustedLimit, type WaitContext } from '../../jobs/runs/describe-wait.ts';
+import { redirectSuffix } from '../../jobs/runs/redirected-output.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
@@ -141,11 +142,12 @@ const RUNNING: RunFilter = {
 };
 
 export function endingOf({ state, exitCode, signal, reason, reasonCode }: ExecutionView): string {
-  return describeEnding({
+  const ending = describeEnding({
     outcome: isOpen(state) ? null : state,
     exit_code: exitCode,
     signal,
     reason,
     reason_code: reasonCode,
   });
+  return ending + redirectSuffix(reason);
 }

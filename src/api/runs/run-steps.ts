@@ -4,6 +4,7 @@ import { byCallerSuffix } from '../../jobs/caller.ts';
 import { noRetrySuffix } from '../../jobs/options/exit-code-lists.ts';
 import { describeEnding, describeSkippedNodes, WAIT_DESCRIPTIONS } from '../../jobs/runs/describe-outcome.ts';
 import { describeWait, type WaitContext } from '../../jobs/runs/describe-wait.ts';
+import { redirectSuffix } from '../../jobs/runs/redirected-output.ts';
 import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { shortDuration } from '../../jobs/values/field-types.ts';
 import type { FinishedRun } from '../../scheduler/state/model/intent.ts';
@@ -72,7 +73,7 @@ function stepsOfExecution(execution: ExecutionView): readonly Step[] {
     reason,
     reason_code: execution.reasonCode,
   });
-  const why = state === 'failed' && how !== state ? how + noRetrySuffix(reason) : reason;
+  const why = state === 'failed' && how !== state ? how + redirectSuffix(reason) + noRetrySuffix(reason) : reason;
   return [...steps, { atMs: finishedMs, text: `it ended on ${nodeName}${took}: ${state}${inParentheses(why)}` }];
 }
 

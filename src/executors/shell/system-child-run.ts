@@ -5,9 +5,10 @@ import type { Timer } from '../../base/clock.ts';
 import { jobUsers } from '../../base/process/system-job-users.ts';
 import { SystemClock } from '../../base/system-clock.ts';
 import { Mask } from '../../base/text/mask.ts';
-import { SIGPIPE_STATUS } from '../../jobs/options/shell-syntax.ts';
+import { isShell, SIGPIPE_STATUS } from '../../jobs/options/shell-syntax.ts';
 import { listedSuccess, withListedRetry } from '../../jobs/options/exit-code-lists.ts';
 import type { WorkProgress } from '../../jobs/runs/progress.ts';
+import { describeRedirect } from '../../jobs/runs/redirected-output.ts';
 import { endingOf, failedEnding, MEMORY_STOP, PROCESS_STOP, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, OutputHolder } from '../executor.ts';
 import type { ChildWork, Launcher, LaunchListener } from '../hosts/host-protocol.ts';
@@ -347,6 +348,7 @@ export class ChildRun implements LaunchListener {
     if (this.#killTimer !== null) clearTimeout(this.#killTimer);
     for (const output of this.#openOutputs) output.destroy();
     const { words, directory } = this.#options.command;
+    const isSilent = this.output.tail.totalBytes === 0;
     if (exitCode === 126 || exitCode === 127) {
       const explanation =
         diagnoseScript(words, directory) ?? notStartedText(exitCode, this.#options.command, this.output.end().read());
@@ -361,7 +363,7 @@ export class ChildRun implements LaunchListener {
     const outcome = hasSucceeded ? 'succeeded' : 'failed';
     const reason = hasSucceeded
       ? [listed, this.#leftRunning && `left running: ${this.#leftRunning}`].filter(Boolean).join('; ')
-      : describeExit(exitCode, signalName);
+      : describeExit(exitCode, signalName) + (isSilent && signalName === null ? this.#redirectNote() : '');
     const reported = this.#messages?.end(hasSucceeded) ?? this.#reported(hasSucceeded);
     const code = hasSucceeded || reported.reason ? {} : { reasonCode: 'exit-status' as const };
     const how = { outcome, ...code, ...reported, reason: reported.reason || reason } as const;
@@ -372,6 +374,13 @@ export class ChildRun implements LaunchListener {
     };
     const ending = endingOf(this.output.end(), end, this.#mask);
     this.output.close(() => this.#options.ended(ending));
+  }
+
+  #redirectNote(): string {
+    const { words, interpreter } = this.#options.command;
+    if (interpreter !== null && !isShell(interpreter)) return '';
+    // Mask first, because a part of a secret would not be recognised.
+    return describeRedirect(words.map((word) => this.#mask.text(word)));
   }
 
   #reported(hasSucceeded: boolean): Partial<Ending> {

@@ -1,5 +1,6 @@
 /** Decides which problems of different jobs have the same cause. The overview and incidents both group by it. */
 import { FIRE_WORDS } from '../runs/describe-outcome.ts';
+import { redirectSuffix } from '../runs/redirected-output.ts';
 
 interface CausedProblem {
   readonly kind: string;
@@ -31,7 +32,8 @@ export function sharedCauseOf({ kind, cause, group: id, lostNode, job }: CausedP
   // Unrelated services return the same statuses.
   const group = id && job?.httpHost ? `${id} ${job.httpHost}` : id;
   if (lostNode !== undefined) return `agent-down ${lostNode}`;
-  if (OF_ERRORS.includes(kind)) return group === undefined || BARE_ERROR.test(cause) ? undefined : `error ${group}`;
+  if (OF_ERRORS.includes(kind))
+    return group === undefined || BARE_ERROR.test(cause) || redirectSuffix(cause) !== '' ? undefined : `error ${group}`;
   if (!OF_PLACEMENT.includes(kind)) return undefined;
   const tags = /no node matched the tags? (.+)$/.exec(cause)?.[1];
   if (tags !== undefined) return `tags ${tags.split(' and ').sort().join(' ')}`;

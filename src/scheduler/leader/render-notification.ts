@@ -10,6 +10,7 @@ import {
   describeWait,
   type WaitContext,
 } from '../../jobs/runs/describe-wait.ts';
+import { redirectSuffix } from '../../jobs/runs/redirected-output.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';
@@ -121,7 +122,7 @@ function describeFailure(state: State, uid: string, run: RunSummary): string {
   const job = jobRow(state, uid)?.job;
   const own = job && withRunOptions(job, findRun(state, run.id)?.options);
   const why = own === undefined ? '' : describeLostRetry(own, { outcome: run.outcome, attempt: run.attempts });
-  return `${describeEnding({ ...run, exit_code: run.exitCode, reason_code: run.reasonCode })}${why}`;
+  return `${describeEnding({ ...run, exit_code: run.exitCode, reason_code: run.reasonCode })}${redirectSuffix(run.reason)}${why}`;
 }
 
 /** Describes the nodes as they are now, since the run is still waiting. */

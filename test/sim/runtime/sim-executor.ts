@@ -8,6 +8,7 @@ export interface AttemptBehaviour {
   readonly outputBytes: number;
   /** Repeated to fill `outputBytes`. */
   readonly output?: string;
+  readonly reason?: string;
   /** The attempt ignores SIGTERM and runs until SIGKILL. By default it exits halfway through its grace period. */
   readonly ignoresSigterm?: boolean;
 }
@@ -35,6 +36,7 @@ export class SimExecutor implements Executor {
       outcome,
       outputBytes,
       output: text = 'done\n',
+      reason = '',
       ignoresSigterm = false,
     } = this.#options.onStart(task);
     if (ignoresSigterm) this.#ignoringSigterm.add(task.execution);
@@ -44,6 +46,7 @@ export class SimExecutor implements Executor {
       this.#end(task.execution, {
         ...DEFAULT_RESULT,
         outcome,
+        reason,
         exitCode: outcome === 'succeeded' ? 0 : 1,
         output,
         outputBytes,

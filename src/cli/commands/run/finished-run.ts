@@ -4,6 +4,7 @@ import { type JsonOut, writeJson } from '../../../api/json.ts';
 import { type Ended, endingLine, withoutEndingLine } from '../../../api/runs/output-text.ts';
 import { noRetrySuffix } from '../../../jobs/options/exit-code-lists.ts';
 import { reasonCodeOf } from '../../../jobs/runs/reason-code.ts';
+import { redirectSuffix } from '../../../jobs/runs/redirected-output.ts';
 import { type EndedExecution, lastAttempts } from '../../exit-codes.ts';
 import { outputText } from '../common/output.ts';
 import { cellText } from '../common/session.ts';
@@ -59,7 +60,8 @@ export function endText(execution: AttemptEnd): string {
   const which = attempt > 1 ? ` (attempt ${attempt})` : '';
   // Omit a reason that only repeats the exit code or signal.
   const reasonCode = reasonCodeOf({ outcome, reason, reasonCode: execution.reason_code });
-  const why = reason === '' || reasonCode === 'exit-status' ? noRetrySuffix(reason) : `: ${reason}`;
+  const why =
+    reason === '' || reasonCode === 'exit-status' ? redirectSuffix(reason) + noRetrySuffix(reason) : `: ${reason}`;
   return `${node}: ${cellText(outcome)}${code}${signalled}${which}${why}\n`;
 }
 

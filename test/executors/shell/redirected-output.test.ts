@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ShellWorld } from './shell-world.ts';
+
+const world = new ShellWorld('spawn');
+
+test('a failure without output says where the output is redirected', async () => {
+  for (const [command, target] of [
+    ['false >>task.log 2>&1', 'task.log'],
+    ['false > /dev/null 2>&1', '/dev/null'],
+    ['false >dump 2> "my errors"', '"my errors"'],
+    ['true 2>/dev/null; false >log-$(date +%F) 2>&1', 'log-$(date +%F)'],
+    ['exec >all.log\nexec 2>&1\nfalse', 'all.log'],
+    ['#!/bin/bash\nfalse &>>task.log', 'task.log'],
+    ["sh -c 'false >task.log 2>&1'", 'task.log'],
+    ['false 2>&1 >dump', ''],
+    ['false "2>text" # 2>comment', ''],
+    ['echo cause; false 2>log', ''],
+  ] as const) {
+    const { reason } = await world.run(command, { cwd: world.directory });
+
+    assert.equal(reason, `exit status 1${target && `, output redirected to ${target}`}`, command);
+  }
+});
