@@ -1,8 +1,9 @@
 /** `carillon calendar`: manages calendars, the days and hours on which jobs do not run. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { calendarEnd } from '../../jobs/schedule/calendar-end.ts';
 import { readClosures } from '../formats/calendar-file.ts';
+import { OBSERVANCE_CHOICES, type Observances } from '../formats/icalendar.ts';
 import { table } from './common/output.ts';
 import { putCalendar, withEnd } from './common/put-calendar.ts';
 import {
@@ -18,7 +19,7 @@ import type { Reply } from './common/typed-calls.ts';
 
 export function calendarCommands(): Command {
   const calendar = clientGroup('calendar', 'manage calendars: days and hours on which jobs do not run');
-  sessionAction<ClientFlags & { readonly ends?: string }>(
+  sessionAction<ClientFlags & { readonly ends?: string; readonly observances?: Observances }>(
     calendar
       .command('put')
       .description(
@@ -34,12 +35,18 @@ export function calendarCommands(): Command {
         '--ends <date>',
         'last day that the calendar covers, or never; warnings start 60 days before (default: its last date)',
       )
+      .addOption(
+        new Option(
+          '--observances <choice>',
+          "skip or keep the days that Google's holiday feeds mark as observances (default: keep, with a warning)",
+        ).choices(OBSERVANCE_CHOICES),
+      )
       .addHelpText(
         'after',
         "\nAll-day events become closed days, other events closed hours. Recurring events are expanded for five years.\nIf the URL cannot be fetched, the calendar is left unchanged.\n\nExamples:\n  carillon calendar put holidays holidays.ics\n  printf 'sat-sun\\n12-25\\n' | carillon calendar put holidays",
       ),
-    async ({ ask, isJson, print, warn }, { ends }, name = '', file = '-') => {
-      const { closed: read, warnings = [] } = await readClosures(file);
+    async ({ ask, isJson, print, warn }, { ends, observances }, name = '', file = '-') => {
+      const { closed: read, warnings = [] } = await readClosures(file, observances);
       for (const warning of warnings) warn(warning);
       const closed = ends === undefined ? read : withEnd(read, ends);
       const reply = await putCalendar(ask, name, closed);

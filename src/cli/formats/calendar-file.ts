@@ -7,13 +7,14 @@ import { createIntlZones } from '../../jobs/schedule/time/intl-zones.ts';
 import { extractBasicAuth } from '../commands/common/server-address.ts';
 import { readText } from '../commands/common/session.ts';
 import { type HolidayList, readHolidayList } from './holiday-list.ts';
-import { closuresOf, type ExpandedCalendar, isICalendar } from './icalendar.ts';
+import { closuresOf, type ExpandedCalendar, isICalendar, type Observances } from './icalendar.ts';
 
 const DOWNLOAD_MS_MAX = 60_000;
 const DOWNLOAD_BYTES_MAX = 20_000_000;
 
 export async function readClosures(
   file: string,
+  observances?: Observances,
 ): Promise<Pick<ExpandedCalendar, 'closed'> & Partial<ExpandedCalendar>> {
   const isAddress = /^(?:https?|webcals?):\/\//i.test(file);
   const what = isAddress ? `the response from ${hostOf(file)}` : file === '-' ? 'the input' : file;
@@ -21,7 +22,7 @@ export async function readClosures(
   const decode = (bytes: Uint8Array, subject: string): string => decodeCalendar(bytes, subject, notes);
   const text = isAddress ? decode(await download(file, what), what) : readText(file, 'calendar file', decode);
   const { warnings: own, ...calendar } = isICalendar(text)
-    ? await closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() })
+    ? await closuresOf(text, what, { zones: createIntlZones(), nowMs: Date.now() }, observances)
     : readList(text, what);
   const warnings = [...notes, ...own];
   return warnings.length === 0 ? calendar : { ...calendar, warnings };

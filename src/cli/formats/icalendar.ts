@@ -37,7 +37,14 @@ const REMARK_MAX = 60;
 /** The length of a day on which DST starts. A shorter event cannot close a whole day. */
 const SHORT_DAY_MS = 23 * 3_600_000;
 const NEEDED =
-  /^(?:BEGIN:|END:|SUMMARY[:;]|STATUS:|(?:UID|SEQUENCE|DTSTART|DTEND|DURATION|RRULE|RDATE|EXDATE|RECURRENCE-ID|TZID|TZOFFSETFROM|TZOFFSETTO|X-MICROSOFT-CDO-ALLDAYEVENT)\b)/i;
+  /^(?:BEGIN:|END:|SUMMARY[:;]|STATUS:|(?:UID|SEQUENCE|DTSTART|DTEND|DURATION|RRULE|RDATE|EXDATE|RECURRENCE-ID|TZID|TZOFFSETFROM|TZOFFSETTO|X-OBSERVANCE|X-MICROSOFT-CDO-ALLDAYEVENT)\b)/i;
+
+/** Google's description of a day that is no public holiday. In any language, its second line points to Google's settings. */
+const OBSERVANCE =
+  /^DESCRIPTION(?:;[^:]*)?:(?:Observance\s*(?:\\n.*)?|[^\\]{1,30}\\n.{0,80}Google.{0,60}\s>\s.{1,80})$/;
+
+export const OBSERVANCE_CHOICES = ['skip', 'keep'] as const;
+export type Observances = (typeof OBSERVANCE_CHOICES)[number];
 
 export function isICalendar(text: string): boolean {
   return /^\s*BEGIN:VCALENDAR\b/i.test(text);
@@ -48,12 +55,15 @@ export async function closuresOf(
   text: string,
   what: string,
   { zones, nowMs }: { readonly zones: Zones; readonly nowMs: number },
+  observances?: Observances,
 ): Promise<ExpandedCalendar> {
   const fromMs = Math.floor(nowMs / DAY_MS - PAST_DAYS) * DAY_MS;
   // Whole years, so that the result does not change from day to day.
   const toMs = Date.UTC(new Date(nowMs).getUTCFullYear() + YEARS + 1, 0);
   const calendars = await parse(text, what);
-  const all = calendars.flatMap((calendar) => occurrencesIn(calendar, what, { zones, fromMs, toMs }));
+  const isObservance = ({ start, event }: Occurrence): boolean => start.isDate && has(event, 'x-observance');
+  const inFile = calendars.flatMap((calendar) => occurrencesIn(calendar, what, { zones, fromMs, toMs }));
+  const all = observances === 'skip' ? inFile.filter((one) => !isObservance(one)) : inFile;
   const current = all.filter(({ start, endMs }) => Math.max(endMs, instantOf(start)) >= fromMs && start.wallMs < toMs);
   const isEmpty = ({ start, endMs }: Occurrence): boolean => endMs <= instantOf(start);
   const empty = [...new Set(current.filter(isEmpty).map(({ event }) => event))];
@@ -61,6 +71,11 @@ export async function closuresOf(
     const ignored = `ignored ${pluralize(empty.length, 'event')} without an end after the start`;
     return `${ignored}, such as '${summaryOf(event)}'`;
   });
+  const observed = [...new Set(current.filter(isObservance).map(({ event }) => summaryOf(event)))];
+  if (observed.length > 0 && observances === undefined)
+    warnings.push(
+      `the closed days include ${pluralize(observed.length, 'observance')}, such as '${observed[0]}', which is not a public holiday: pass --observances skip or keep, or set observances in the job file`,
+    );
   // No backfill reaches before 1970.
   const occurrences = all
     .filter((one) => !isEmpty(one) && one.endMs > 0 && one.start.wallMs < toMs)
@@ -92,6 +107,7 @@ async function parse(text: string, what: string): Promise<readonly Component[]> 
       // Unfold first: whitespace at the end of a folded line is part of the value.
       .replace(/\n[ \t]/g, '')
       .split('\n')
+      .map((line) => (OBSERVANCE.test(line) ? 'X-OBSERVANCE:TRUE' : line))
       // Other properties are often malformed, and must not make ical.js refuse the file.
       .filter((line) => NEEDED.test(line) && !/^(?:RRULE|RDATE|EXDATE)\b[^:]*:\s*$/i.test(line))
       // Rules and times are case-insensitive, but ical.js reads only upper case.

@@ -15,6 +15,7 @@ const CALENDAR = object({
   name: text(),
   closed: optional(oneOf(listOf(text(), 'closed days and hours'), text('closed days and hours, one per line'))),
   file: optional(text('instead of `closed`: a URL, or a path relative to this file')),
+  observances: optional(word(['skip', 'keep'], 'what to do with the days that `file` marks as observances')),
   ends: optional(text('the last day that the calendar covers, or `never`')),
 });
 

@@ -106,8 +106,9 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
     catch_up: isTimeless ? undefined : 'none',
     clock_change: hasFixedTime(entry.schedule) && zone !== 'UTC' ? { missing: 'next', repeated: 'once' } : undefined,
   });
+  const needsDirectory = isRelative || (!/\bcd\s+["']?[/$]/.test(own) && USES_DIRECTORY.some((use) => use.test(own)));
   const warnings = [
-    ...(directory === undefined && user === undefined && isRelative ? [HOME_NEEDED] : []),
+    ...(directory === undefined && user === undefined && needsDirectory ? [HOME_NEEDED] : []),
     ...(mayBeWeekday(entry.command) ? [WEEKDAY] : []),
     ...(input === undefined ? [] : [INPUT]),
     ...(own.includes('\\\\') ? [BACKSLASHES] : []),
@@ -122,6 +123,12 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
 
 /** Matches relative paths. */
 const RELATIVE = /(?:^|[\s;&|(<>=])(?:\.{1,2}(?:[\s/;]|$)|[\w.*-]+\/|\*)|>\s*[\w.]/;
+/** Commands that depend on the working directory, although they contain no relative path with a slash. */
+const USES_DIRECTORY: readonly RegExp[] = [
+  /(?:^|[\s;&(/])(?:cd|source|(?:ba)?sh|python[\d.]*|php[\d.]*|perl|ruby|node|Rscript)\s+(?:-[fqu]\s+)?["']?[\w.]/,
+  /(?<![;&|]|-i?name)\s[\w.-]+\.(?:py|php|js|rb|jar|sql|ya?ml|json|conf|ini|txt|csv|log|db|gz|tgz|zip)(?:[\s;]|$)/,
+  /(?:^|[;&|(]\s*|bin\/)(?:git|make|npm|yarn|bundle|rake|composer|poetry|docker[ -]compose)(?:$|\s+[a-z])/,
+];
 const HOME = /(?:^|[\s;&|(<>=])~|\$\{?HOME\b/;
 
 /** Users such as `nobody` have no home directory; most cron implementations then run the command elsewhere. */

@@ -30,6 +30,13 @@ const executorName: FieldType<string, string> = {
 
 const OPTIONS = { type: 'object', allowed: 'an object whose values are strings' };
 
+/** Older Dkron jobs have `"forward": true`. Booleans are stored as text, like every other option. */
+const processorOption: FieldType<string, string> = {
+  ...text,
+  read: (value, field, faults) => text.read(typeof value === 'boolean' ? String(value) : value, field, faults),
+};
+const processorOptions = mapOf(orNull(processorOption, ''), OPTIONS);
+
 const OPTIONS_SHAPE: Shape<Readonly<Record<string, Json>>> = {
   schema: { type: 'object', properties: describeOptions(), additionalProperties: {} },
 };
@@ -135,7 +142,7 @@ export const DKRON_FIELDS = {
   }),
   processors: field({
     json: 'processors',
-    kind: mapOf(orNull(texts, {}), { type: 'object', allowed: 'an object of objects' }),
+    kind: mapOf(orNull(processorOptions, {}), { type: 'object', allowed: 'an object of objects' }),
     standard: null,
     meaning:
       'output processors that receive the full output of each attempt, by name with their options, such as `{"files": {}}`',

@@ -176,7 +176,7 @@ for (const [changes, field, allowed] of [
   [{ executor: 'http', command: 'x' }, 'executor', 'shell, or none'],
   [{ command: 'y' }, 'executor_config.command', 'the same command, or none'],
   [{ command: 'true', executor_config: { shell: 'false' } }, 'executor_config.shell', 'true, or none'],
-  [{ processors: { log: { forward: true } } }, 'processors.log.forward', 'a string'],
+  [{ processors: { log: { forward: [] } } }, 'processors.log.forward', 'a string'],
 ] as const) {
   test(`${JSON.stringify(changes)} is a validation error in ${field}`, () => {
     assert.throws(

@@ -264,3 +264,18 @@ test('job names do not include the host name by default, so repeated imports giv
 
   assert.match(out, /^name: backup$/m, error);
 });
+
+test('a line that needs a working directory gets a warning if none is known', () => {
+  const warned = [
+    'python3 report.py',
+    '/usr/bin/php artisan schedule:run',
+    'cd app && /bin/a',
+    'docker compose pull',
+    'git pull',
+  ];
+  const others = ['python3 /srv/report.py', 'cd /srv && git pull', 'git -C /srv pull', 'backup.sh', 'ping example.com'];
+
+  const isWarned = (line: string) => read(`@daily ${line}`).jobs[0]?.notes.join().includes('--home');
+
+  assert.deepEqual([...warned, ...others].filter(isWarned), warned);
+});

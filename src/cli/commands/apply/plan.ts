@@ -15,6 +15,7 @@ import { fetchList } from '../common/pages.ts';
 import { cellText, type Document, itemsOf, type Session } from '../common/session.ts';
 import { batchesOf } from '../job/put.ts';
 import type { LoadedJob, LoadedJobs } from './job-directory.ts';
+import { withRenameWarnings } from './renamed-jobs.ts';
 import {
   allJobs,
   limitChangeWarnings,
@@ -100,8 +101,9 @@ async function planJobs(
   const { removals, faults } =
     labels === undefined ? { removals: [], faults: [] } : await findRemovals(session, labels, names);
   const refusals = await Promise.all(planned.map(errorsOf));
+  const puts = planned.filter(({ planned: { outcome } }) => outcome === 'created' || outcome === 'changed');
   return {
-    puts: planned.filter(({ planned: { outcome } }) => outcome === 'created' || outcome === 'changed'),
+    puts: await withRenameWarnings(session, puts, new Set([...names, ...removals.map(({ name }) => name)])),
     removals,
     kept: planned.flatMap(({ planned: { disabled, name } }) => (disabled === true ? [cellText(name)] : [])),
     unchanged: planned.filter(({ planned: { outcome } }) => outcome === 'unchanged').length,

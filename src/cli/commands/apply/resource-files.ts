@@ -7,6 +7,7 @@ import { type Definitions, RESOURCE_KINDS, type ResourceKind, readDefinition } f
 import { calendarEnd, declaredEnd, isEnding } from '../../../jobs/schedule/calendar-end.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { readClosures } from '../../formats/calendar-file.ts';
+import { OBSERVANCE_CHOICES } from '../../formats/icalendar.ts';
 import { type FilePosition, locationOf } from '../../formats/parse-jobs.ts';
 import { withEnd } from '../common/put-calendar.ts';
 import { declaresQueue } from '../job/put-documents.ts';
@@ -24,7 +25,7 @@ interface Collected {
 }
 
 const FIELDS: Readonly<Record<ResourceKind, readonly string[]>> = {
-  calendar: ['kind', 'name', 'closed', 'file', 'ends'],
+  calendar: ['kind', 'name', 'closed', 'file', 'ends', 'observances'],
   limit: ['kind', 'name', 'units', 'rate'],
 };
 /** Exported calendars and limits have these fields too. */
@@ -53,7 +54,7 @@ export async function readResource(
     );
     return undefined;
   }
-  const { name, file = null, closed = null, ends = null } = document;
+  const { name, file = null, closed = null, ends = null, observances = null } = document;
   const fail = async (field: string, message: string): Promise<void> => {
     faults.push(
       `${await locationOf(at, field)}: ${typeof name === 'string' ? `${kind} ${name}` : `a ${kind}`}: ${message}`,
@@ -63,11 +64,14 @@ export async function readResource(
   for (const field of Object.keys(document).filter((one) => !fields.includes(one) && !READ_ONLY_FIELDS.includes(one)))
     await fail(field, `unknown field ${withNearestName(field, fields)}; fields of a ${kind}: ${fields.join(', ')}`);
 
+  const choice = OBSERVANCE_CHOICES.find((one) => one === observances);
+  if (observances !== null && choice === undefined)
+    await fail('observances', `observances ${observances}: must be skip or keep`);
   const source = kind === 'calendar' && file !== null ? sourceOf(String(file), at.file) : undefined;
   if (source !== undefined && closed !== null) await fail('file', 'closed and file cannot be used together');
   else if (source !== undefined) {
     try {
-      const read = await readClosures(source);
+      const read = await readClosures(source, choice);
       document['closed'] = read.closed;
       warnings.push(...(read.warnings ?? []).map((warning) => `calendar ${name}: ${warning}`));
     } catch (error) {

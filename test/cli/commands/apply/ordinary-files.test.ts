@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { temporaryDirectory } from '../../../helpers/dev-node.ts';
+import { test } from '../../../helpers/slow.ts';
+import { virtualCli } from '../../virtual-cli.ts';
+
+const jobFile = (name: string, fields: object = {}): string =>
+  JSON.stringify({ name, schedule: '0 3 * * *', command: 'charge', metadata: { team: 'shop' }, ...fields });
+
+test('plan and apply warn if a renamed job would run under both names', { slow: true }, async () => {
+  const { cli } = await virtualCli();
+  await cli('apply -f -', jobFile('billing'));
+  const warns = async (line: string, file: string) => /as job billing/.test((await cli(line, file)).error);
+
+  assert.equal(await warns('plan -f -', jobFile('invoices')), true);
+  assert.equal(await warns('plan -f - --prune --label team=shop', jobFile('invoices')), false);
+  assert.equal(await warns('plan -f -', `[${jobFile('invoices')}, ${jobFile('billing')}]`), false);
+  for (const fields of [{ command: 'other' }, { schedule: '@hourly' }, { disabled: true }])
+    assert.equal(await warns('plan -f -', jobFile('invoices', fields)), false);
+  assert.equal(await warns('apply -f -', jobFile('invoices')), true);
+});
+
+test("Dkron's forward: true is accepted", { slow: true }, async () => {
+  const { cli, post, get } = await virtualCli();
+  const job = {
+    name: 'a',
+    schedule: '@daily',
+    executor: 'shell',
+    executor_config: { command: 'a' },
+    processors: { log: { forward: true } },
+  };
+
+  await post('/v1/jobs', job);
+
+  assert.deepEqual(await get('/v1/jobs/a', 'processors'), { log: { forward: 'true' } });
+  assert.match((await cli('import dkron -', JSON.stringify([job]))).out, /forward/);
+});
+
+test('observances in a holiday feed get a warning, until they are skipped or kept', { slow: true }, async () => {
+  const { cli, ok } = await virtualCli();
+  const event = (day: string, name: string, kind: string): string =>
+    `BEGIN:VEVENT\nDTSTART;VALUE=DATE:${new Date().getFullYear() + 1}${day}\nSUMMARY:${name}\nDESCRIPTION:${kind}\nEND:VEVENT\n`;
+  const events =
+    event('0415', 'Tax Day', 'Observ\n ance\\nTo hide observances') +
+    event('1225', 'Christmas', 'Observance of Christmas');
+  const file = join(await temporaryDirectory(), 'us.ics');
+  writeFileSync(file, `BEGIN:VCALENDAR\n${events}END:VCALENDAR\n`);
+  const document = `kind: calendar\nname: us\nfile: ${file}\nobservances: `;
+
+  for (const [line, input, isWarned, names] of [
+    [`calendar put us ${file}`, '', true, 'Tax Day,Christmas'],
+    [`calendar put us ${file} --observances skip`, '', false, 'Christmas'],
+    [`calendar put us ${file} --observances keep`, '', false, 'Tax Day,Christmas'],
+    ['apply -f -', `${document}skip`, false, 'Christmas'],
+  ] as const) {
+    assert.equal(/1 observance, such as 'Tax Day'/.test((await cli(line, input)).error), isWarned, line);
+    assert.equal((await ok('calendar show us')).match(/Tax Day|Christmas/g)?.join(), names, line);
+  }
+  assert.match((await cli('plan -f -', `${document}maybe`)).error, /must be skip or keep/);
+});
