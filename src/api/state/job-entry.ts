@@ -218,7 +218,7 @@ function mayNeedAttention(row: StatusRow): boolean {
 
 function httpHostOf({ executor, executorConfig }: Job): Pick<JobEntry, 'httpHost'> {
   const url = executor === 'http' ? executorConfig?.['url'] : undefined;
-  return url !== undefined && URL.canParse(url) ? { httpHost: new URL(url).host.slice(0, HOST_LENGTH_MAX) } : {};
+  return typeof url === 'string' && URL.canParse(url) ? { httpHost: new URL(url).host.slice(0, HOST_LENGTH_MAX) } : {};
 }
 
 function backlogIn(fits: BacklogScope['fits'], entry: JobEntry | undefined): number {
