@@ -37,6 +37,18 @@ defaults: null
 # Null: true for a new installation, and unchanged by an upgrade. With `helm template` or Argo CD, set it yourself.
 literalPayloads: null
 
+# Scheduled and continuous backups: see docs/production.md.
+backup:
+  # An s3:// URL, or a folder on a ReadWriteMany volume from servers.volumes and servers.volumeMounts. Empty: no backups.
+  dir: ""
+  # Name of a Secret whose keys become environment variables of the servers, such as AWS_ACCESS_KEY_ID.
+  credentialsSecret: ""
+  every: 24h
+  keep: 14
+  continuous: true
+  # Whether an empty cluster that finds its predecessor's backups refuses new work until you restore or decide not to.
+  awaitRestore: true
+
 # Lets jobs use the executor `kubernetes`: the pods get a service account that may run Jobs.
 kubernetesJobs:
   # All jobs can use the account then, and thereby any secret in these namespaces.
@@ -58,7 +70,7 @@ servers:
   resources:
     requests: { cpu: 250m, memory: 256Mi }
     limits: { memory: 1Gi }
-  # More variables, such as `CARILLON_BACKUP_DIR: /backups`, or from a secret:
+  # More variables, such as `CARILLON_LOG_LEVEL: debug`, or from a secret:
   # `AWS_SECRET_ACCESS_KEY: { valueFrom: { secretKeyRef: { name: backup, key: password } } }`
   env: {}
   # More volumes, and where they are mounted, written as in a pod.

@@ -126,6 +126,36 @@ describe('the Helm chart', { skip }, () => {
     }
   });
 
+  test('backup.dir turns on continuous backup and await-restore, and only servers get the credentials', async () => {
+    const backup = { 'backup.dir': 's3://bucket/carillon', 'backup.credentialsSecret': 'store' };
+
+    const objects = await render(backup);
+
+    const [server] = podsOf(objects.filter(({ kind }) => kind === 'StatefulSet'))[0]?.containers ?? [];
+    assert.deepEqual(server?.env.slice(-5), [
+      { name: 'CARILLON_BACKUP_DIR', value: 's3://bucket/carillon' },
+      { name: 'CARILLON_BACKUP_EVERY', value: '24h' },
+      { name: 'CARILLON_BACKUP_KEEP', value: '14' },
+      { name: 'CARILLON_BACKUP_CONTINUOUS', value: 'true' },
+      { name: 'CARILLON_AWAIT_RESTORE', value: 'true' },
+    ]);
+    assert.deepEqual(Object(server).envFrom, [{ secretRef: { name: 'store' } }]);
+    const others = [
+      objects.filter(({ kind }) => kind !== 'StatefulSet'),
+      await render(),
+      await render({ backup: null }),
+    ];
+    assert.doesNotMatch(JSON.stringify(others), /BACKUP|AWAIT_RESTORE|envFrom/);
+  });
+
+  test('a backup folder must be on an added volume', async () => {
+    const mounted = { 'servers.volumeMounts': [{ name: 'backups', mountPath: '/backups' }] };
+
+    for (const folder of ['/backups', '/backups/prod']) await render({ ...mounted, 'backup.dir': folder });
+    for (const folder of ['/data/backups', '/backups-2'])
+      await assert.rejects(render({ ...mounted, 'backup.dir': folder }), /backup.dir must be an s3/);
+  });
+
   test("a user's environment variable overrides the value set by the chart", async () => {
     const values = { env: { CARILLON_HTTP_ADDR: '0.0.0.0:8080' } };
 

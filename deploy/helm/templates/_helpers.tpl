@@ -145,6 +145,31 @@ cannot be looked up.
 - name: CARILLON_DEFAULTS
   value: {{ quote . }}
 {{- end }}
+{{- if (.Values.backup).dir }}
+{{ include "carillon.backupEnv" . }}
+{{- end }}
+{{- end }}
+
+{{- /* The defaults are repeated here, because `helm upgrade --reuse-values` does not read new ones from values.yaml. */ -}}
+{{- define "carillon.backupEnv" -}}
+{{- $backup := .Values.backup }}
+{{- $isExternal := hasPrefix "s3://" $backup.dir }}
+{{- range .Values.servers.volumeMounts }}
+{{- if hasPrefix (print (clean .mountPath) "/") (print (clean $backup.dir) "/") }}{{ $isExternal = true }}{{ end }}
+{{- end }}
+{{- if not $isExternal }}
+{{- fail "backup.dir must be an s3:// URL, or a folder on a shared volume from servers.volumes and servers.volumeMounts" }}
+{{- end }}
+- name: CARILLON_BACKUP_DIR
+  value: {{ quote $backup.dir }}
+- name: CARILLON_BACKUP_EVERY
+  value: {{ dig "every" "24h" $backup | quote }}
+- name: CARILLON_BACKUP_KEEP
+  value: {{ dig "keep" 14 $backup | quote }}
+- name: CARILLON_BACKUP_CONTINUOUS
+  value: {{ dig "continuous" true $backup | quote }}
+- name: CARILLON_AWAIT_RESTORE
+  value: {{ dig "awaitRestore" true $backup | quote }}
 {{- end }}
 
 {{- define "carillon.agentEnv" -}}

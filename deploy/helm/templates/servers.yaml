@@ -55,6 +55,10 @@ spec:
             {{- end }}
           env:
             {{- include "carillon.variables" (list (include "carillon.serverEnv" .) .Values.servers.env) | trim | nindent 12 }}
+          {{- with (.Values.backup).credentialsSecret }}
+          envFrom:
+            - secretRef: { name: {{ quote . }} }
+          {{- end }}
           resources: {{- toYaml .Values.servers.resources | nindent 12 }}
           volumeMounts:
             {{- include "carillon.mounts" . | nindent 12 }}
