@@ -27,6 +27,7 @@ const ALONE = [
   'integration/misbehaving-jobs',
   'deploy/compose-faults',
   'deploy/compose-manual',
+  'deploy/compose-recovery',
   'deploy/compose-secure',
   'kubernetes/chart',
   'kubernetes/chart-secure',

@@ -88,7 +88,7 @@ export const LONG = {
   benchmarks: ['bench/bench', 'integration/bench-raft', 'integration/study-job'],
   planted: ['differential/planted', 'linearizability/checker'],
   package: ['deploy/package', 'integration/package'],
-  compose: ['deploy/compose', 'deploy/compose-manual'],
+  compose: ['deploy/compose', 'deploy/compose-manual', 'deploy/compose-recovery'],
   deploy: ['deploy/compose-faults', 'deploy/compose-secure', 'deploy/container', 'deploy/helm'],
   systemd: ['systemd/'],
   kubernetes: ['kubernetes/'],

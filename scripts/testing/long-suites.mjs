@@ -35,7 +35,7 @@ const IN_IMAGES = ['deploy', 'examples', 'scripts/package.mjs', 'test/tsconfig.j
 const IN_PACKAGES = [...IN_IMAGES, ...JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8')).files];
 const CLIENT_SCRIPTS = ['scripts/pack-client.mjs', 'scripts/bundled-ws.mjs'];
 const EVERYTHING = readdirSync(ROOT);
-const CLONING = ['deploy/compose-manual', 'deploy/compose-secure'];
+const CLONING = ['deploy/compose-manual', 'deploy/compose-recovery', 'deploy/compose-secure'];
 const ON_OLDEST_NODE = [
   'executors/',
   'cli/',

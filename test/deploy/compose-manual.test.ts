@@ -7,20 +7,18 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
-import { parse } from 'yaml';
 import { until } from '../helpers/dev-node.ts';
 import { shellBlocksOf } from '../helpers/markdown.ts';
-import { projectRoot } from '../helpers/project-root.ts';
 import { LATEST_RELEASE } from '../helpers/released-build.ts';
 import { SERVERS } from './compose-cluster.ts';
+import { blockOf, blocksOf, PAGE, RECOVERY_SECTIONS, servicesOf } from './compose-page.ts';
 import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-daemon.ts';
-import { SecureCluster, untilScraped, WAIT_MS } from './secure-cluster.ts';
+import { installNatsCli, SecureCluster, untilScraped, WAIT_MS } from './secure-cluster.ts';
 import { withSteadyWork } from './steady-work.ts';
 
 /** When this version replaces a container, it stops all that depend on it. */
 const COMPOSE_VERSION = '2.29.7';
 const ROLL_MS = 1_500_000;
-const PAGE = await readFile(join(projectRoot(), 'docs', 'compose.md'), 'utf8');
 /** Grafana's image is not available offline. This one reads the same files as the same user. */
 const GRAFANA = {
   image: 'debian:bookworm-slim',
@@ -39,6 +37,7 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
   const blocksRun = new Set<string>();
   before(async () => {
     daemon = await startDockerDaemon();
+    await installNatsCli();
     cluster = await SecureCluster.clone(daemon, COMPOSE_VERSION);
     await shell(`git tag under-test; git checkout --force ${LATEST_RELEASE}`);
   });
@@ -52,10 +51,8 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
 
   const shell = (script: string) => cluster.shell(`umask 077; PREVIOUS=${LATEST_RELEASE}\n${script}`);
   function runBlock(heading: string, index = 0): Promise<string> {
-    const block = shellBlocksOf(sectionOf(heading))[index];
-    assert.ok(block, `${heading} has no block ${index}`);
     blocksRun.add(`${heading} ${index}`);
-    return shell(block.lines.join('\n'));
+    return shell(blockOf(heading, index).lines.join('\n'));
   }
   const killRollWhen = (condition: string) =>
     shell(`set -m; deploy/roll.sh >&2 & until ${condition}; do kill -0 $!; sleep 0.2; done; kill -KILL -- -$!`);
@@ -89,7 +86,7 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
   test('the latest release starts, and runs jobs from the command line and NATS', async () => {
     await shell(`echo '- {name: report, schedule: "@daily", command: date, targets: 1}' >jobs.yaml`);
 
-    const token = await runBlock('Docker Compose');
+    const token = await runBlock('Start the cluster');
     await cluster.compose('up', '--detach', '--scale', 'agent=3');
     await cluster.signIn();
     await cluster.cli('job', 'put', '--name=hello', '--schedule=@every 1m', '--command=date', '--targets=1');
@@ -133,7 +130,7 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
   test('the command line adds, runs and applies jobs', async () => {
     await cluster.cli('job', 'delete', 'hello');
 
-    assert.match(await runBlock('Docker Compose', 1), /job hello is stored/);
+    assert.match(await runBlock('Run commands'), /job hello is stored/);
   });
 
   test('Prometheus can read its configuration', () => untilScraped(6));
@@ -187,8 +184,11 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
   });
 
   test('the script resumes after it is killed or times out, and the example image has Python', async () => {
-    const { agent } = parse(/```yaml\n(.*?)```/s.exec(sectionOf('Custom agent image'))?.[1] ?? '').services;
-    await cluster.override({ agent: { ...agent, build: { context: agent.build, network: 'host' } }, grafana: GRAFANA });
+    const { agent } = servicesOf('Custom agent image');
+    await cluster.override({
+      agent: { ...agent, build: { context: agent?.['build'], network: 'host' } },
+      grafana: GRAFANA,
+    });
     const finish = await startLongJob('longer');
 
     await killRollWhen('docker ps | grep -q carillon-placeholder-');
@@ -230,10 +230,11 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
     await shell('install -d -o 1234 -g 2345 -m 700 ~/backups');
 
     await runBlock('Backup and restore');
+    await runBlock('Take a single backup');
     const { uid, gid, mode } = await stat(join(cluster.home, 'backups', 'carillon.jsonl.gz'));
     await shell('chown root: ~/backups/*');
     await cluster.remove();
-    await runBlock('Backup and restore', 1);
+    await runBlock('Take a single backup', 1);
 
     assert.deepEqual([uid, gid, mode & 0o777], [1234, 2345, 0o600]);
     await cluster.signIn();
@@ -247,19 +248,16 @@ describe('the commands of docs/compose.md', { skip: skipReason !== undefined }, 
   });
 
   test('scheduled backups reach a new named volume', async () => {
-    const override = /```yaml\n(.*?)```/s.exec(sectionOf('Scheduled backups'))?.[1];
+    const server = { ...servicesOf('Continuous backup')['s1'], volumes: ['backups:/backups'] };
+    const override = JSON.stringify({ services: { s1: server, s2: server, s3: server }, volumes: { backups: {} } });
 
-    await shell(`cat >compose.override.yaml <<'END'\n${override}END\ndocker compose up --detach --wait s1 s2 s3`);
+    await shell(`cat >compose.override.yaml <<'END'\n${override}\nEND\ndocker compose up --detach --wait s1 s2 s3`);
 
     const isVerified = async () => /backup \S+ is in \/backups/.test(await shell('docker compose logs s1 s2 s3'));
     await until('a backup is verified', async () => (await isVerified()) || undefined, WAIT_MS);
   });
 
   test('every block of commands has run', () => {
-    assert.equal(blocksRun.size, shellBlocksOf(PAGE).length);
+    assert.equal(blocksRun.size + RECOVERY_SECTIONS.flatMap(blocksOf).length, shellBlocksOf(PAGE).length);
   });
 });
-
-function sectionOf(heading: string): string {
-  return PAGE.split(/^#+ /m).find((section) => section.startsWith(`${heading}\n`)) ?? '';
-}

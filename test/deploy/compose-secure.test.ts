@@ -9,7 +9,7 @@ import { assertServesManual } from '../manual/site.ts';
 import { type Item, SERVERS } from './compose-cluster.ts';
 import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-daemon.ts';
 import { makeSecrets } from './secrets.ts';
-import { SecureCluster, untilScraped, WAIT_MS } from './secure-cluster.ts';
+import { installNatsCli, SecureCluster, untilScraped, WAIT_MS } from './secure-cluster.ts';
 
 const HTTPS = 'https://127.0.0.1:8081,https://127.0.0.1:8082,https://127.0.0.1:8083';
 const API = 'carillon.carillon.api';
@@ -26,6 +26,7 @@ describe('the recommended Compose cluster', { skip: skipReason !== undefined }, 
   let shopToken = '';
   before(async () => {
     daemon = await startDockerDaemon();
+    await installNatsCli();
     cluster = await SecureCluster.clone(daemon);
     // CRLF line ends are the worst that a Windows checkout can have.
     await cluster.shell(`echo '* text=auto eol=crlf' >.git/info/attributes; git reset --hard`);

@@ -43,9 +43,10 @@ export async function prepareDocker(): Promise<string | undefined> {
 /**
  * Starts a private daemon, with its socket, images and containers in a temporary directory. It leaves the host's
  * network unchanged: bridges are temporary, no firewall rules are added, and ports use the userland proxy. Set
- * `CARILLON_DOCKER_CACHE` to a folder to keep images and layers between runs.
+ * `CARILLON_DOCKER_CACHE` to a folder to keep images and layers between runs. A detached daemon does not get the
+ * terminal's Ctrl-C, so the caller can still remove containers.
  */
-export async function startDockerDaemon(): Promise<DockerDaemon> {
+export async function startDockerDaemon({ isDetached = false } = {}): Promise<DockerDaemon> {
   const directory = await mkdtemp(join(tmpdir(), 'carillon-docker-'));
   const path = (name: string) => join(directory, name);
   const environment = {
@@ -67,7 +68,7 @@ export async function startDockerDaemon(): Promise<DockerDaemon> {
       '--ip6tables=false',
       '--ip-forward=false',
     ],
-    { env: environment, stdio: ['ignore', log.fd, log.fd] },
+    { env: environment, stdio: ['ignore', log.fd, log.fd], detached: isDetached },
   );
   await log.close();
   // When signalled, the daemon stops its containers first.

@@ -35,16 +35,18 @@ export class SecureCluster {
   /** Clones the repository without checking out a commit. Starts nothing. Uses the latest Compose by default. */
   static async clone(daemon: DockerDaemon, composeVersion?: string): Promise<SecureCluster> {
     await assertPortsFree();
-    const compose = await installTools(process.env['CARILLON_COMPOSE_VERSION'] || composeVersion);
-    await buildStandIns(daemon, projectRoot(), 'Dockerfile');
+    const compose = await installCompose(process.env['CARILLON_COMPOSE_VERSION'] || composeVersion);
+    const image = process.env['CARILLON_COMPOSE_IMAGE'];
+    await buildStandIns(daemon, projectRoot(), image ? 'deploy/Dockerfile' : 'Dockerfile');
     const directory = await temporaryDirectory();
     await mkdir(join(directory, 'cli-plugins'));
     await symlink(compose, join(directory, 'cli-plugins', 'docker-compose'));
     const cluster = new SecureCluster(daemon, directory);
     await run('git', ['clone', '--no-checkout', projectRoot(), cluster.clone]);
     await cluster.override({});
+    if (image) await daemon.run('docker', ['tag', image, 'carillon:compose']);
     // A cached daemon may have the image of an earlier commit.
-    await daemon.run('docker', ['image', 'rm', '--force', '--no-prune', 'carillon:compose']);
+    else await daemon.run('docker', ['image', 'rm', '--force', '--no-prune', 'carillon:compose']);
     return cluster;
   }
 
@@ -58,12 +60,12 @@ export class SecureCluster {
   /** Runs a script in the clone, and fails at its first failing command. */
   shell(script: string): Promise<string> {
     const environment = { DOCKER_CONFIG: this.home, HOME: this.home, NATS_CLI };
-    const args = ['-ec', `exec </dev/null; PATH=$PATH:$NATS_CLI\n${script}`];
+    const args = ['-O', 'expand_aliases', '-ec', `exec </dev/null; PATH=$PATH:$NATS_CLI\n${script}`];
     return this.#daemon.run('bash', args, { cwd: this.clone, environment, timeoutMs: BUILD_MS });
   }
 
   compose(...args: readonly string[]): Promise<string> {
-    const environment = { DOCKER_CONFIG: this.home };
+    const environment = { DOCKER_CONFIG: this.home, HOME: this.home };
     return this.#daemon.run('docker', ['compose', ...args], { cwd: this.clone, environment, timeoutMs: BUILD_MS });
   }
 
@@ -145,14 +147,17 @@ export async function untilScraped(nodes = 5): Promise<void> {
 }
 
 /** Returns the path of Compose. Debian's version 1.29 is too old. */
-async function installTools(version?: string): Promise<string> {
+async function installCompose(version?: string): Promise<string> {
   const prefix = join(projectRoot(), '.build', 'conda', version ? `docker-compose-${version}` : 'docker-compose');
   const compose = join(prefix, 'bin', 'docker-compose');
   const wanted = version ? `docker-compose=${version}` : 'docker-compose>=2';
   if (!existsSync(compose))
     await run('micromamba', ['create', '--yes', '--prefix', prefix, '--channel', 'conda-forge', wanted]);
+  return compose;
+}
+
+export async function installNatsCli(): Promise<void> {
   const env = { ...process.env, GOBIN: NATS_CLI };
   if (!existsSync(join(NATS_CLI, 'nats')))
     await run('go', ['install', `github.com/nats-io/natscli/nats@${NATS_CLI_VERSION}`], { env });
-  return compose;
 }

@@ -55,6 +55,8 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
     { prefix: 'echo CARILLON_DEFAULTS', skipped: NEEDS_DOCKER },
     { prefix: 'docker compose', skipped: NEEDS_DOCKER },
     { prefix: 'mkdir', skipped: NEEDS_DOCKER },
+    { prefix: 'alias carillon', skipped: NEEDS_DOCKER },
+    { prefix: 'carillon', skipped: NEEDS_DOCKER },
     { prefix: 'deploy/roll.sh', skipped: NEEDS_DOCKER },
     { prefix: 'cp deploy/roll.sh', skipped: NEEDS_DOCKER },
   ],
@@ -172,6 +174,7 @@ const OVERRIDES: Readonly<Record<string, readonly BlockOverride[]>> = {
   'docs/production.md': [
     { prefix: 'carillon cluster key carillon.key', skipped: 'needs several machines: cluster-join.test.ts covers it' },
     { prefix: 'docker build', skipped: 'needs Docker and a Kubernetes cluster: helm.test.ts renders the chart' },
+    { prefix: 'kubectl', skipped: 'needs a Kubernetes cluster: helm.test.ts renders the chart' },
     { prefix: 'npm ci && npm run package', skipped: NEEDS_ROOT },
     { prefix: 'sudo', skipped: NEEDS_ROOT },
     { prefix: 'export CARILLON_TOKEN', skipped: NEEDS_ROOT },

@@ -1,0 +1,143 @@
+/**
+ * Makes an operator's mistakes in the deployment of `game-day/`, and repairs them with the commands that Carillon and
+ * docs/compose.md print. The application runs throughout. Each test continues with the same deployment.
+ */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { blocksOf, RECOVERY_SECTIONS } from './compose-page.ts';
+import { type DockerDaemon, prepareDocker, startDockerDaemon } from './docker-daemon.ts';
+import { Deployment } from './game-day/deployment.ts';
+import { SecureCluster, untilScraped, WAIT_MS } from './secure-cluster.ts';
+
+/** Only the attempts that are running during a deletion or a shutdown may be repeated. */
+const WORKER_SLOTS = 4;
+
+const isEnabled = process.env['CARILLON_TEST_DEPLOY'] === '1';
+const skipReason = isEnabled ? await prepareDocker() : 'starts containers: run it with `npm run test:deploy`';
+if (skipReason !== undefined) test('a deployment recovers from mistakes', { skip: skipReason }, () => {});
+
+describe('a deployment with a running application', { skip: skipReason !== undefined }, () => {
+  let daemon: DockerDaemon;
+  let deployment: Deployment;
+  let repeats = 0;
+  before(async () => {
+    daemon = await startDockerDaemon();
+    deployment = new Deployment(await SecureCluster.clone(daemon));
+    await deployment.start();
+  });
+  after(async () => {
+    try {
+      await deployment?.remove();
+    } finally {
+      await daemon?.stop();
+    }
+  });
+
+  const read = async (path: string) => (await deployment.cluster.call('GET', path)).body;
+  const paste = (output: string, label: string) => deployment.shell(printedCommand(output, label));
+
+  async function untilAccepted(more: number): Promise<void> {
+    const wanted = (await deployment.ledger()).accepted.length + more;
+    await eventually(async () => assert.ok((await deployment.ledger()).accepted.length >= wanted, 'no new orders'));
+  }
+
+  /** Retries the failures until every order that has been accepted so far is done. */
+  async function assertBalanced(repeatsMax: number): Promise<string> {
+    const { accepted } = await deployment.ledger();
+    await eventually(async () => {
+      const failures = await deployment.cluster.list('/v1/queues/mail/failures');
+      if (failures.length > 0) await deployment.shell('carillon queue retry mail --all');
+      const { done } = await deployment.ledger();
+      assert.deepEqual({ missing: accepted.filter((order) => !done.includes(order)) }, { missing: [] });
+    });
+    const { done, failed } = await deployment.ledger();
+    const earlier = repeats;
+    repeats = done.length - new Set(done).size;
+    assert.ok(repeats - earlier <= repeatsMax, `${repeats - earlier} orders were repeated`);
+    return `${accepted.length} orders, ${failed.length} failed once, ${repeats} repeated`;
+  }
+
+  test('the service cli can read the continuous backup', async () => {
+    await untilAccepted(30);
+
+    await eventually(() => deployment.runBlock('Continuous backup'));
+  });
+
+  test('a deletion is undone after the application has created its queue again', async (t) => {
+    const deletion = await deployment.runBlock('Undo a deletion');
+    await untilAccepted(5);
+
+    const undone = await deployment.runBlock('Undo a deletion', 1);
+
+    const commands = blocksOf('Undo a deletion')[1]?.lines.filter((line) => line !== '');
+    assert.deepEqual(commands, [printedCommand(deletion, 'to undo this'), printedCommand(undone, 'to let it run')]);
+    t.diagnostic(await assertBalanced(WORKER_SLOTS));
+  });
+
+  test('a purge is undone with the command that it prints', async (t) => {
+    const purge = await deployment.shell('carillon queue purge mail --yes');
+
+    await paste(purge, 'to undo this');
+
+    t.diagnostic(await assertBalanced(0));
+  });
+
+  test('a purge that deleted the payloads is undone from the continuous backup', async (t) => {
+    const purge = await deployment.shell('carillon queue purge mail --delete-payloads --yes');
+
+    await paste(await paste(purge, 'to undo this'), 'to let it run');
+
+    t.diagnostic(await assertBalanced(0));
+  });
+
+  test('after `down -v`, the empty cluster refuses work, and the restore returns every accepted order', async (t) => {
+    await deployment.shell('docker compose down -v');
+
+    await deployment.runBlock('Restore a lost cluster');
+    await assert.rejects(deployment.shell('carillon queue create mail'), /to restore: carillon restore \/backups/);
+    await deployment.runBlock('Restore a lost cluster', 1);
+    await deployment.runBlock('Restore a lost cluster', 2);
+
+    await untilAccepted(5);
+    t.diagnostic(await assertBalanced(WORKER_SLOTS));
+  });
+
+  test('no problem is left open, and backups, agents, Prometheus and Slack work again', async (t) => {
+    await deployment.shell('touch ~/shop/closed');
+    await deployment.cluster.untilAllOnline();
+    await untilScraped();
+
+    t.diagnostic(await assertBalanced(0));
+    await eventually(async () => {
+      assert.deepEqual((await read('/v1/cluster'))['problems'] ?? [], []);
+      assert.deepEqual((await read('/v1/attention'))['items'], []);
+      const { data } = Object(await (await fetch('http://127.0.0.1:9090/api/v1/alerts')).json());
+      assert.deepEqual({ firing: data.alerts.filter(({ state = '' }) => state === 'firing') }, { firing: [] });
+    });
+    await deployment.shell(`carillon doctor --skip=survival,clocks,disks,tokens
+      carillon exec true
+      carillon notification test ops`);
+    assert.equal(RECOVERY_SECTIONS.flatMap(blocksOf).length, [...deployment.blocksRun].filter(isRecoveryBlock).length);
+  });
+});
+
+function isRecoveryBlock(block: string): boolean {
+  return RECOVERY_SECTIONS.some((heading) => block.startsWith(heading));
+}
+
+function printedCommand(output: string, label: string): string {
+  return new RegExp(`${label}.*?: (carillon .*)`).exec(output)?.[1] ?? assert.fail(`no "${label}" in:\n${output}`);
+}
+
+/** Repeats a check until it passes. At the deadline, it throws the last failure. */
+async function eventually(check: () => Promise<unknown>): Promise<void> {
+  for (const deadlineMs = performance.now() + WAIT_MS; ; await pause(2_000)) {
+    try {
+      await check();
+      return;
+    } catch (error) {
+      if (performance.now() > deadlineMs) throw error;
+    }
+  }
+}
