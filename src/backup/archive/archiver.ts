@@ -17,7 +17,7 @@ import { BaseChecks } from './base-checks.ts';
 import { EndCheck } from './end-check.ts';
 import { applyRetention, type RetentionOptions } from './retention.ts';
 import { SegmentScrub } from './segment-scrub.ts';
-import { openBranch, openShipper, type Shipper, type ShipperOptions } from './shipper.ts';
+import { openBranch, openShipper, resumeWithoutQuorum, type Shipper, type ShipperOptions } from './shipper.ts';
 import { listTimelines, pathOf, type Timeline } from './timeline.ts';
 
 export interface ArchiverOptions extends ShipperOptions, BaseOptions, RetentionOptions {
@@ -50,6 +50,8 @@ const REVIEW_MS = 60_000;
 /** The pause after a base backup doubles while failures or gaps keep requiring another. */
 const BASE_RETRY_MS = { first: 5_000, max: 300_000 } as const;
 const STOP_MS = 2_000;
+/** A stopping leader hands over first, and normally stops within this time. */
+const HANDOVER_MS = 30_000;
 /** Followers keep the log of this many ticks, so that a failover leaves no gap. */
 const RETAINED_TICKS = 30;
 /** A longer lag is a cluster problem. */
@@ -83,6 +85,8 @@ export class Archiver {
   readonly #running = new Map<Task, Promise<void>>();
   readonly #endCheck: EndCheck;
   #leadership: Leadership | undefined;
+  /** The shipper of the previous leadership, for as long as `stop` may use it. */
+  #former: { readonly shipper: Shipper; readonly untilMs: number } | undefined;
   #timer: Timer | undefined;
 
   constructor(options: ArchiverOptions) {
@@ -99,15 +103,29 @@ export class Archiver {
   /** Ships the last entries, unless the store is slow. */
   async stop(): Promise<void> {
     this.#timer?.cancel();
-    const leadership = this.#leadership;
-    if (leadership === undefined) return;
-    const shipRest = async (): Promise<void> => {
-      await this.#running.get('ship');
-      leadership.dueMs.ship = 0;
-      await this.#run(leadership, 'ship', () => this.#ship(leadership));
-    };
-    await Promise.race([shipRest(), pauseOn(this.#options.clock, STOP_MS)]);
-    leadership.ending.abort();
+    const { clock, log, store } = this.#options;
+    const ending = new AbortController();
+    const shipping = this.#shipRest(ending.signal).catch((error: unknown) =>
+      log.warn(`continuous backup to ${store.place}: this server did not ship its last entries: ${messageOf(error)}`),
+    );
+    await Promise.race([shipping, pauseOn(clock, STOP_MS)]);
+    ending.abort();
+    this.#leadership?.ending.abort();
+  }
+
+  /** If all servers stop at once, the last entries may be with the leader that has handed over, or with its successor. */
+  async #shipRest(signal: AbortSignal): Promise<void> {
+    const leadership = this.#followLeadership();
+    let shipper = (leadership ?? this.#former)?.shipper;
+    if (shipper !== undefined) await this.#running.get('ship');
+    else if (leadership !== undefined) {
+      leadership.ending.abort();
+      shipper = await resumeWithoutQuorum(this.#options);
+    }
+    while (shipper !== undefined && !signal.aborted) {
+      const { index } = shipper;
+      if ((await shipper.ship(signal)) || shipper.index === index) return;
+    }
   }
 
   get status(): ArchiveStatus {
@@ -152,9 +170,12 @@ export class Archiver {
 
   #followLeadership(): Leadership | undefined {
     const term = this.#options.leadingTerm();
+    if (this.#former !== undefined && this.#options.clock.monotonic() > this.#former.untilMs) this.#former = undefined;
     if (term === this.#leadership?.term) return this.#leadership;
     this.#leadership?.ending.abort();
     const startedMs = this.#options.clock.monotonic();
+    const shipper = this.#leadership?.shipper;
+    if (shipper !== undefined) this.#former = { shipper, untilMs: startedMs + HANDOVER_MS };
     const dueMs = { ship: 0, base: 0, review: startedMs + REVIEW_MS };
     const ending = new AbortController();
     this.#leadership =

@@ -33,13 +33,25 @@ const CHECKED_REPLAY_MS = 2_000;
 
 /** Continues where the archive ends. `startedMs` is when this server started. */
 export async function openShipper(options: ShipperOptions, startedMs: number): Promise<Shipper> {
+  return (await resumeAny(options)) ?? openBranch(options, startedMs - (startedMs % 1_000));
+}
+
+/**
+ * For a stopping leader, whose quorum may have stopped already. Without a quorum, it cannot tell a successor's segments from
+ * another history, so it never starts a branch.
+ */
+export function resumeWithoutQuorum(options: ShipperOptions): Promise<Shipper | undefined> {
+  return resumeAny({ ...options, catchUp: async () => {} });
+}
+
+async function resumeAny(options: ShipperOptions): Promise<Shipper | undefined> {
   const { store, cluster, uuid } = options;
   const timelines = (await listTimelines(store)).filter(({ name }) => name.uuid === uuid).reverse();
   for (const timeline of timelines.length > 0 ? timelines : [new Timeline(store, { cluster, uuid })]) {
     const shipper = await resume(options, timeline, timelines.length > 1);
     if (shipper !== undefined) return shipper;
   }
-  return openBranch(options, startedMs - (startedMs % 1_000));
+  return undefined;
 }
 
 /** Starts another timeline with the same UUID. */
