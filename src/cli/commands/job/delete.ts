@@ -49,8 +49,9 @@ export async function noteUndo({ ask, note, where }: Session, name: string): Pro
   // The deletion has succeeded, even if this request fails.
   const reply = await ask({ operation: 'cluster' }).catch(() => undefined);
   const { archive, feature_level: level = 0 } = reply === undefined ? {} : answerOf(reply);
+  // A running application creates its queue again within seconds, so the command needs --merge.
   if (archive !== undefined && level >= levelOf('job-restores'))
-    note(`to undo this: carillon restore ${shellQuote(archive)} --job ${shellQuote(name)}${where}`);
+    note(`to undo this: carillon restore ${shellQuote(archive)} --job ${shellQuote(name)} --merge${where}`);
 }
 
 async function previewDeletion({ ask, isJson, print }: Session, noun: string, name: string): Promise<void> {

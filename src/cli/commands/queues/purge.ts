@@ -54,19 +54,22 @@ export function addPurge(queue: Command): void {
   );
 }
 
-async function noteUndo({ ask, isJson, note, where }: Session, purge: Purge): Promise<void> {
-  if (isJson || purge.runs === 0 || purge.deletes_payloads) return;
+export async function noteUndo({ ask, isJson, note, where }: Session, purge: Purge): Promise<void> {
+  if (isJson || purge.runs === 0) return;
   const command = undoPurgeCommand(purge.name, purge.started_at);
   // A retry would omit the runs that are not yet recorded as cancelled.
   const when = purge.done ? '' : 'once it is done, and ';
-  note(`to undo this ${when}before retention drops the cancelled runs (by default after an hour): ${command}${where}`);
+  if (!purge.deletes_payloads)
+    note(
+      `to undo this ${when}before retention drops the cancelled runs (by default after an hour): ${command}${where}`,
+    );
   // The purge has succeeded, even if this request fails.
   const reply = await ask({ operation: 'cluster' }).catch(() => undefined);
   const { archive, feature_level: level = 0 } = reply === undefined ? {} : answerOf(reply);
   if (archive === undefined || level < levelOf('lost-runs')) return;
   const asOf = new Date(Date.parse(purge.started_at) - 1).toISOString();
   note(
-    `to undo it later: carillon restore ${shellQuote(archive)} --job ${shellQuote(purge.name)} --as-of ${asOf}${where}`,
+    `to undo ${purge.deletes_payloads ? 'this' : 'it later'}: carillon restore ${shellQuote(archive)} --job ${shellQuote(purge.name)} --as-of ${asOf}${where}`,
   );
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { levelOf } from '../../../../src/base/features.ts';
 import { noteUndo } from '../../../../src/cli/commands/job/delete.ts';
+import { noteUndo as notePurgeUndo } from '../../../../src/cli/commands/queues/purge.ts';
 import { test } from '../../../helpers/slow.ts';
 import { virtualCli } from '../../virtual-cli.ts';
 
@@ -26,8 +27,18 @@ test('a deletion offers an undo only with an archive, and at a feature level tha
   const [archive, level] = ['/backups', levelOf('job-restores')];
 
   assert.deepEqual(await notesWith({ archive, feature_level: level }), [
-    'to undo this: carillon restore /backups --job mail',
+    'to undo this: carillon restore /backups --job mail --merge',
   ]);
   assert.deepEqual(await notesWith({ archive, feature_level: level - 1 }), []);
   assert.deepEqual(await notesWith({ feature_level: level }), []);
+});
+
+test('a purge that deletes payloads offers only the undo from the archive', async () => {
+  const notes: string[] = [];
+  const ask = async () => ({ text: JSON.stringify({ archive: '/backups', feature_level: levelOf('lost-runs') }) });
+  const purge = { name: 'mail', runs: 3, done: true, deletes_payloads: true, started_at: '2027-01-02T03:00:00.5Z' };
+
+  await notePurgeUndo({ ask, note: (text: string) => notes.push(text), where: '' } as never, purge as never);
+
+  assert.deepEqual(notes, ['to undo this: carillon restore /backups --job mail --as-of 2027-01-02T03:00:00.499Z']);
 });

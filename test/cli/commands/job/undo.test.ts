@@ -102,7 +102,10 @@ test('with a continuous backup, deleting an idle job prints the command that und
   backend.membershipAnswer = { type: 'done', status: statusOf([]), leader: 'a' };
   backend.stored.set('a', jobView('a'));
 
-  assert.equal((await cli(['job', 'delete', 'a'])).error, 'to undo this: carillon restore /mnt/backups --job a\n');
+  assert.equal(
+    (await cli(['job', 'delete', 'a'])).error,
+    'to undo this: carillon restore /mnt/backups --job a --merge\n',
+  );
 });
 
 test('`job create NAME -- COMMAND` points to `job add`', async () => {
