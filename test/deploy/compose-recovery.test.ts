@@ -92,12 +92,12 @@ describe('a deployment with a running application', { skip: skipReason !== undef
   });
 
   test('after `down -v`, the empty cluster refuses work, and the restore returns every accepted order', async (t) => {
+    await deployment.shell(`carillon job add tick --schedule '*/5 * * * * *' --command true --timeout 1m`);
     await deployment.shell('docker compose down -v');
 
     await deployment.runBlock('Restore a lost cluster');
     await assert.rejects(deployment.shell('carillon queue create mail'), /to restore: carillon restore \/backups/);
-    await deployment.runBlock('Restore a lost cluster', 1);
-    await deployment.runBlock('Restore a lost cluster', 2);
+    for (const step of [1, 2, 3]) await deployment.runBlock('Restore a lost cluster', step);
 
     await untilAccepted(5);
     t.diagnostic(await assertBalanced(WORKER_SLOTS));
@@ -115,16 +115,16 @@ describe('a deployment with a running application', { skip: skipReason !== undef
       const { data } = Object(await (await fetch('http://127.0.0.1:9090/api/v1/alerts')).json());
       assert.deepEqual({ firing: data.alerts.filter(({ state = '' }) => state === 'firing') }, { firing: [] });
     });
-    await deployment.shell(`carillon doctor --skip=survival,clocks,disks,tokens
+    await deployment.shell(`carillon doctor --skip=survival,clocks,disks
       carillon exec true
       carillon notification test ops`);
-    assert.equal(RECOVERY_SECTIONS.flatMap(blocksOf).length, [...deployment.blocksRun].filter(isRecoveryBlock).length);
+  });
+
+  test('every block of commands has run', () => {
+    for (const heading of RECOVERY_SECTIONS)
+      for (const index of blocksOf(heading).keys()) assert.ok(deployment.blocksRun.has(`${heading} ${index}`), heading);
   });
 });
-
-function isRecoveryBlock(block: string): boolean {
-  return RECOVERY_SECTIONS.some((heading) => block.startsWith(heading));
-}
 
 function printedCommand(output: string, label: string): string {
   return new RegExp(`${label}.*?: (carillon .*)`).exec(output)?.[1] ?? assert.fail(`no "${label}" in:\n${output}`);

@@ -9,6 +9,7 @@ import { ALIAS, Deployment, SHOP } from './deployment.ts';
 const JOBS = Array.from({ length: 300 }, (_, index) => ({
   name: `report-${index + 1}`,
   schedule: `${index % 60} ${Math.floor(index / 60)}-59/5 * * * *`,
+  timeout: '1m',
   command: "if [ -e /tmp/outage ]; then echo 'db1: connection refused' >&2; exit 1; fi",
 }));
 

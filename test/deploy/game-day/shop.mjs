@@ -11,12 +11,12 @@ const record = (event, order) => appendFileSync(LEDGER, `${event} ${order}\n`);
 const ledger = () => readFileSync(LEDGER, 'utf8');
 
 const carillon = await connect(process.env.CARILLON_URL, { token: readFileSync('/shop/token', 'utf8').trim() });
-const mail = await carillon.queue('mail');
+const mail = await carillon.queue('mail', { timeout: '1m' });
 
 /** One order in a hundred fails, until an operator retries it. */
 async function send({ order }, { fail }) {
   await pause(100);
-  if (order % 100 === 0 && !ledger().includes(`failed ${order}\n`)) {
+  if (order % 100 === 10 && !ledger().includes(`failed ${order}\n`)) {
     record('failed', order);
     fail('the mailbox is full', { retry: false });
   }
