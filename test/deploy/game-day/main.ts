@@ -10,7 +10,7 @@ const JOBS = Array.from({ length: 300 }, (_, index) => ({
   name: `report-${index + 1}`,
   schedule: `${index % 60} ${Math.floor(index / 60)}-59/5 * * * *`,
   timeout: '1m',
-  command: "if [ -e /tmp/outage ]; then echo 'db1: connection refused' >&2; exit 1; fi",
+  command: "if [ -e ~job/outage ]; then echo 'db1: connection refused' >&2; exit 1; fi",
 }));
 
 const obstacle = await prepareDocker();
@@ -33,7 +33,7 @@ try {
   Slack         ~/shop/slack.jsonl
   application   ${SHOP} logs
   its ledger    ~/shop/ledger; it takes no orders while ~/shop/closed exists
-  an outage     carillon exec 'touch /tmp/outage' fails all reports
+  an outage     carillon exec 'touch ~job/outage' fails all reports
 Ctrl-C, or kill ${process.pid}, deletes everything.`);
   await interrupted;
 } finally {
