@@ -12,6 +12,8 @@ import { SecureCluster, untilScraped, WAIT_MS } from './secure-cluster.ts';
 
 /** Only the attempts that are running during a deletion or a shutdown may be repeated. */
 const WORKER_SLOTS = 4;
+/** These alerts count the events of the last minutes, so no repair ends them. */
+const PAST_EVENTS = new Set(['CarillonRunFailed', 'CarillonTimeMissed']);
 
 const isEnabled = process.env['CARILLON_TEST_DEPLOY'] === '1';
 const skipReason = isEnabled ? await prepareDocker() : 'starts containers: run it with `npm run test:deploy`';
@@ -113,7 +115,9 @@ describe('a deployment with a running application', { skip: skipReason !== undef
       assert.deepEqual((await read('/v1/cluster'))['problems'] ?? [], []);
       assert.deepEqual((await read('/v1/attention'))['items'], []);
       const { data } = Object(await (await fetch('http://127.0.0.1:9090/api/v1/alerts')).json());
-      assert.deepEqual({ firing: data.alerts.filter(({ state = '' }) => state === 'firing') }, { firing: [] });
+      const alerts: readonly { state: string; labels: { alertname: string } }[] = data.alerts;
+      const firing = alerts.filter(({ state, labels }) => state === 'firing' && !PAST_EVENTS.has(labels.alertname));
+      assert.deepEqual(firing, []);
     });
     await deployment.shell(`carillon doctor --skip=survival,clocks,disks
       carillon exec true
