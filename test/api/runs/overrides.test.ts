@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { hasForeignBody } from '../../../src/api/runs/overrides.ts';
 import { fullJob } from '../../../src/jobs/job.ts';
 import type { RunOverrides } from '../../../src/jobs/run.ts';
 import { optionsOfRun } from '../../../src/jobs/runs/payload-options.ts';
@@ -169,7 +170,7 @@ test('overrides are not read from the URL, which proxies log', async () => {
   );
 });
 
-for (const body of ['[1]', 'null', 'now=1', '{"command": ']) {
+for (const body of ['[1]', 'null', 'now=1', 'payload: 1', '{', '{"format": NaN}', '{"kind": "key",}']) {
   test(`the run request body ${body} is ignored with a warning`, async () => {
     const { call, backend } = setupJob();
 
@@ -181,12 +182,29 @@ for (const body of ['[1]', 'null', 'now=1', '{"command": ']) {
   });
 }
 
-test('expected failure: a syntax error in the payload starts the run at once, without its payload', async () => {
-  const { call, backend } = setupJob();
+for (const body of [
+  '{"delay": "3d", "payload": {"total": NaN}}',
+  '{"command": ',
+  '\uFEFF\n{"other": 1 "at": "18:00"}',
+  '{"delay" "3d"}',
+  "{'payload': None}",
+  '{delay:3d}',
+  '{\\"payload\\": 1}',
+]) {
+  test(`invalid JSON with a run field is rejected: ${JSON.stringify(body)}`, async () => {
+    const { call, backend } = setupJob();
 
-  await call('POST', '/v1/jobs/a/run', '{"delay": "3d", "payload": {"total": NaN}}');
+    const { status, json } = await call('POST', '/v1/jobs/a/run', body);
 
-  assert.deepEqual(backend.submissions[0]?.intent, { type: 'run-job', name: 'a' });
+    assert.deepEqual([status, backend.submissions.length], [400, 0]);
+    assert.match(String(at(json, 'detail')), /^the body is not JSON/);
+  });
+}
+
+test('a run field is recognised in an unreadable body that is not UTF-8', () => {
+  const bodies = [Buffer.from('{"payload": "é"}', 'latin1'), Buffer.from('\uFEFF{"payload": NaN}', 'utf16le')];
+
+  for (const body of bodies) assert.equal(hasForeignBody({ body }), false);
 });
 
 test('`exec` rejects a JSON body that is not an object', async () => {
