@@ -32,6 +32,7 @@ async function purgeQueue(context: ApiContext, request: ApiRequest): Promise<Api
   if (evictsPayloads) await requireFeatureLevel(context, 'delete_payloads', levelOf('freeing-space'));
   const intent = { type: 'purge-queue', name: request.name, only, ...(evictsPayloads && { evictsPayloads }) } as const;
   const body = `${only ?? ''}${evictsPayloads ? ' payloads' : ''}`;
+  await context.compression?.order.wait(request.name);
   const { job } = expectResult(await submit(context, request, intent, { body }), 'job');
   const warnings = job.purge?.wasDiskLow && !evictsPayloads ? [KEPT_PAYLOADS] : [];
   return withWarnings({ status: 202, headers: {}, body: writePurge(job) }, warnings);

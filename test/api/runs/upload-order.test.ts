@@ -37,7 +37,7 @@ for (const [gatherPayloads, expected] of [
     assert.equal(inputOf(hook.start(run)).replace(/x+/, 'x'), expected);
   });
 
-test('expected failure: a purge overtakes an unanswered request with a large payload', async () => {
+test('a purge does not overtake an unanswered request with a large payload', async () => {
   const hook = webhookFixture(FUNCTION);
   const { submit } = hook.backend;
   const intents: string[] = [];
@@ -48,5 +48,5 @@ test('expected failure: a purge overtakes an unanswered request with a large pay
 
   await duringCompression(hook, () => hook.call('POST', '/v1/queues/deploy/purge'));
 
-  assert.deepEqual(intents, ['purge-queue', 'run-job']);
+  assert.deepEqual(intents, ['run-job', 'purge-queue']);
 });
