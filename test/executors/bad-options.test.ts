@@ -62,7 +62,6 @@ const INVALID_OPTIONS: readonly (readonly [
   ['function', 'module', '', /needs it/, /non-empty string/],
   ['function', 'timeout', '-5s', /cannot be read/, /a duration such as 90s/],
   ['function', 'mem_limit', 'x', /cannot be read/, /a size, such as 512MB/],
-  ['function', 'input', 'x'.repeat(INPUT_BYTES_MAX), /too large/, /at most 65536 bytes/],
 ];
 for (const [executor, key, value, message, allowed] of INVALID_OPTIONS) {
   const valueLabel = JSON.stringify(value).slice(0, 40);
@@ -75,13 +74,26 @@ for (const [executor, key, value, message, allowed] of INVALID_OPTIONS) {
     const [error] = faults;
     assert.equal(faults.length, 1);
     assert.equal(error?.field, `executor_config.${key}`);
-    if (key !== 'input') assert.equal(error.value, value);
+    assert.equal(error.value, value);
     assert.match(error.message, message);
     assert.match(error.allowed, allowed);
     assert.ok(output.startsWith(`${executor}: ${error.field} ${JSON.stringify(error.value).slice(0, 90)}`), output);
     assert.ok(output.endsWith(`: ${error.message}; allowed: ${error.allowed}\n`), output);
   });
 }
+
+test("a function's input is limited to 64 KiB on save, and to 1 MiB at run time", async () => {
+  const configOf = (bytes: number) => ({ ...VALID_CONFIGS['function'], input: 'x'.repeat(bytes) });
+
+  const { faults } = checkOptions('function', configOf(INPUT_BYTES_MAX));
+  const output = await outputOfRun('function', configOf(1_048_576));
+
+  assert.deepEqual(
+    faults.map(({ field, message, allowed }) => [field, message, allowed]),
+    [['executor_config.input', 'is too large', 'at most 65536 bytes of JSON']],
+  );
+  assert.match(output, /^function: executor_config.input .*: is too large; allowed: at most 1048576 bytes/);
+});
 
 test('all invalid options of a job are reported together', async () => {
   const config = { command: 'true', timeout: 'x', env: '=', payload: '!' };

@@ -5,7 +5,11 @@ import { resolve } from 'node:path';
 import { CONNECT_ATTEMPT_MS, trustedFile } from '../../base/net/system-outgoing.ts';
 import { jobUsers } from '../../base/process/system-job-users.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
-import { type FunctionOptions, readFunctionOptions } from '../../jobs/options/function-options.ts';
+import {
+  attemptInputBytesMax,
+  type FunctionOptions,
+  readFunctionOptions,
+} from '../../jobs/options/function-options.ts';
 import type { Task } from '../executor.ts';
 import type { FunctionCall } from '../hosts/host-protocol.ts';
 import { environmentForChildren } from '../hosts/system-environment.ts';
@@ -79,7 +83,7 @@ export class FunctionExecutor extends RunHost<FunctionCall> {
 
 /** Returns an error message if the job's options are invalid. */
 export function functionCallOf(task: Task): FunctionCall | string {
-  const read = readFunctionOptions(task.config, task.hasStoredPayload);
+  const read = readFunctionOptions(task.config, attemptInputBytesMax(task));
   if (read.type === 'faults') return formatOptionErrors('function', read.faults, task.masked);
   return { ...callParts(task), ...read.options, input: task.input ?? read.options.input };
 }

@@ -14,7 +14,7 @@ import { Mask } from '../../base/text/mask.ts';
 import { BLACKOUT, REASON_CHARACTERS_MAX, type RefusalReason, WORKER_TIMEOUT_MS } from '../../jobs/execution.ts';
 import { traceparentOf } from '../../jobs/ids.ts';
 import { formatOptionErrors } from '../../jobs/options/format-errors.ts';
-import { readWorkerOptions } from '../../jobs/options/function-options.ts';
+import { attemptInputBytesMax, readWorkerOptions } from '../../jobs/options/function-options.ts';
 import { endingOf, failedEnding, type Stop, timeLimitStop } from '../endings.ts';
 import type { Ending, OutputPart, OutputRange, Task } from '../executor.ts';
 import { keepRawResult, NO_RESULT } from '../result-limits.ts';
@@ -151,7 +151,7 @@ export class RemoteRuns {
 
   /** Reads a task's options once, for all attempts that are like it. */
   prepare(task: Task): StartAttempt {
-    const read = readWorkerOptions(task.config, task.hasStoredPayload);
+    const read = readWorkerOptions(task.config, attemptInputBytesMax(task));
     if (read.type === 'faults') {
       const text = formatOptionErrors('worker', read.faults, task.masked);
       return (_variant, ended) => ended(failedEnding('bad configuration', text));

@@ -242,7 +242,7 @@ test('retrying a workflow run passes the original webhook payload and event to i
   assert.ok(event === 'push' && config['payload'] === Buffer.from(body).toString('base64'));
 });
 
-test('expected failure: an accepted payload of nearly 64 KiB cannot run once its job gains inputs', async () => {
+test('an accepted payload of nearly 64 KiB still runs once its job gains inputs', async () => {
   const hook = webhookFixture(FUNCTION);
   const inRow = await hook.deliver(`{"text":"${'x'.repeat(65_520)}"}`);
   const stored = await hook.deliver(`{"text":"${'x'.repeat(70_000)}"}`);
@@ -250,5 +250,5 @@ test('expected failure: an accepted payload of nearly 64 KiB cannot run once its
   hook.put({ ...FUNCTION, inputs: INPUTS });
 
   assert.equal(JSON.parse(inputOf(hook.start(stored.run))).env, 'staging');
-  assert.throws(() => inputOf(hook.start(inRow.run)), /input .* is too large/);
+  assert.deepEqual(JSON.parse(inputOf(hook.start(inRow.run))), { env: 'staging', note: '', text: 'x'.repeat(65_520) });
 });
