@@ -10,7 +10,7 @@ import { sampleNotification } from './sample-notification.ts';
 
 const CONTEXT = { cluster: 'main', nodeName: 's1', publicUrl: '', zones: createIntlZones() };
 
-test("expected failure: a refused HTTP connection is missing from a notification's title", async () => {
+test("a refused HTTP connection appears in a notification's title", async () => {
   const url = `http://127.0.0.1:${await freePort()}/`;
   const ending = await run(new HttpExecutor(), taskOf({ method: 'GET', url }, { executor: 'http' }));
   const notification = sampleNotification({
@@ -20,6 +20,6 @@ test("expected failure: a refused HTTP connection is missing from a notification
 
   const { title, output } = renderNotification(notification, CONTEXT);
 
-  assert.match(title, /: request failed$/);
+  assert.match(title, /: request failed: connect ECONNREFUSED 127\.0\.0\.1:\d+$/);
   assert.match(output, /ECONNREFUSED/);
 });

@@ -7,6 +7,7 @@ import type { AgentOptions, RequestOptions } from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import { messageOf } from '../errors.ts';
+import { percentDecoded } from './percent-decode.ts';
 import { http, https } from './system-http.ts';
 import { CONNECT_ATTEMPT_MS, trustedContext } from './system-outgoing.ts';
 import { bareHost } from './system-proxy-bypass.ts';
@@ -22,7 +23,8 @@ export interface OutboundOptions extends Omit<RequestOptions, 'agent' | 'headers
 }
 
 /** A failure of the proxy is emitted as an `error`, never as a `response`. */
-export function openRequest(url: URL, { pool, ...given }: OutboundOptions): ClientRequest {
+export function openRequest(target: URL, { pool, ...given }: OutboundOptions): ClientRequest {
+  const url = withEscapedCredentials(target);
   const isTls = url.protocol === 'https:';
   const { request: send } = isTls ? https() : http;
   const options = {
@@ -48,6 +50,15 @@ export function openRequest(url: URL, { pool, ...given }: OutboundOptions): Clie
   if (request.destroyed) connecting.abort();
   reportProxyFailures(request, proxy, !isTls);
   return request;
+}
+
+/** Node throws if the credentials contain a `%` that starts no valid escape. */
+function withEscapedCredentials(url: URL): URL {
+  if (!(url.username + url.password).includes('%')) return url;
+  const escaped = new URL(url);
+  escaped.username = encodeURIComponent(percentDecoded(url.username));
+  escaped.password = encodeURIComponent(percentDecoded(url.password));
+  return escaped;
 }
 
 /** Returns a suffix for messages about `url`, such as a timeout, that the proxy may have caused. */

@@ -25,6 +25,8 @@ const BODY_BYTES_MAX = 16 * 1024 * 1024;
 const REDIRECT_BYTES_MAX = 2 * 1024;
 /** A stale connection fails within a round trip. After this time, the server has probably worked on the request. */
 const STALE_MS_MAX = 5_000;
+/** For an attempt's reason. The output has the whole error. */
+const CAUSE_LENGTH_MAX = 180;
 /** Shared, because every request closes, and capturing a stack is slow. */
 const CLOSED = new Error('the connection was closed');
 
@@ -189,8 +191,7 @@ class Exchange {
     const next = nextHop(this.#hop, this.#options.url, this.#hops, status, headers.location);
     if (next.type === 'answer') return this.#read(response, status);
     if (next.type === 'fault') {
-      this.#writeError(next.text);
-      this.#end('failed', 'request failed');
+      this.#failRequest(next.text, next.cause);
       response.destroy();
       return;
     }
@@ -272,7 +273,7 @@ class Exchange {
     // The response is complete; the error concerns only the connection or trailing bytes.
     if (this.#response?.complete) return;
     if (this.#response === null && this.#mayBeStale(request)) return this.#resend();
-    this.#onUnreadable(error);
+    this.#failRequest(messageOf(error));
   }
 
   /** Whether the server may have closed an idle keep-alive connection before it read the request. */
@@ -292,10 +293,11 @@ class Exchange {
     this.#evaluate(status);
   }
 
-  #onUnreadable(error: Error): void {
-    if (this.#isOver) return;
-    this.#writeError(messageOf(error));
-    this.#end('failed', 'request failed');
+  #failRequest(text: string, cause = text): void {
+    this.#writeError(text);
+    // Masked first, because a truncated secret would not be recognised.
+    const [line = ''] = this.#mask.text(cause).split('\n');
+    this.#end('failed', `request failed: ${line.slice(0, CAUSE_LENGTH_MAX)}`);
   }
 
   #end(

@@ -8,7 +8,8 @@ export type Next =
   | { readonly type: 'ask'; readonly ask: Hop }
   /** This response is final. */
   | { readonly type: 'answer' }
-  | { readonly type: 'fault'; readonly text: string };
+  /** `cause` replaces a `text` that may contain secrets in the attempt's reason. */
+  | { readonly type: 'fault'; readonly text: string; readonly cause?: string };
 
 /** Maximum requests per attempt, including the first. */
 export const HOPS_MAX = 10;
@@ -24,6 +25,7 @@ export function nextHop(hop: Hop, first: URL, hops: number, status: number, loca
     return {
       type: 'fault',
       text: `was redirected to ${JSON.stringify(location.slice(0, 200))}, which is not an HTTP URL`,
+      cause: 'the redirect is not to an HTTP URL',
     };
   }
   // A relative location inherits the credentials by itself, but an absolute one does not.

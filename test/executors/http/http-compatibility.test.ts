@@ -91,7 +91,7 @@ for (const [description, text, output] of responses) {
 test('a truncated response fails the attempt', async () => {
   rawResponse = `${OK}Content-Length: 50\r\n\r\nhello`;
 
-  assert.equal((await call()).reason, 'request failed');
+  assert.equal((await call()).reason, 'request failed: aborted');
 });
 
 for (const [description, text] of [
@@ -218,10 +218,11 @@ test("TLS verifies the URL's host name against the system's CAs, and picks up an
   assert.deepEqual([textOf(after), textOf(withPinnedCertificate)], ['hello', 'hello']);
 });
 
-test("expected failure: an unescaped % in the URL's password fails every run", async () => {
+test("an unescaped % in the URL's password is sent as written", async () => {
   rawResponse = 'HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n';
 
-  const ending = await call({ url: base.replace('//', '//ann:100%sure@') });
+  const ending = await call({ url: base.replace('//', '//ann%40home:100%sure@') });
 
-  assert.match(textOf(ending), /URI malformed/);
+  assert.equal(ending.outcome, 'succeeded');
+  assert.ok(requests.at(-1)?.includes(`Authorization: Basic ${btoa('ann@home:100%sure')}\r\n`));
 });

@@ -123,11 +123,16 @@ const cases: readonly {
     outcome: 'succeeded',
     reason: 'followed 2 redirects to ORIGIN',
   },
-  { path: '/to/302/cut', config: {}, outcome: 'failed', reason: 'request failed' },
-  { path: '/loop', config: {}, outcome: 'failed', reason: 'request failed' },
+  { path: '/to/302/cut', config: {}, outcome: 'failed', reason: 'request failed: aborted' },
+  {
+    path: '/loop',
+    config: {},
+    outcome: 'failed',
+    reason: 'request failed: stopped after 10 requests: too many redirects',
+  },
   { path: '/to/302/hang', config: { timeout: '0.1' }, outcome: 'timed-out', reason: 'time limit of 100 ms' },
   { path: '/long/302', config: {}, outcome: 'succeeded', reason: REDIRECTED },
-  { path: '/cut', config: {}, outcome: 'failed', reason: 'request failed' },
+  { path: '/cut', config: {}, outcome: 'failed', reason: 'request failed: aborted' },
   { path: '/hang', config: { timeout: '0.1' }, outcome: 'timed-out', reason: 'time limit of 100 ms' },
   { path: '/big/40', config: { expectBody: '(x+x+)+y' }, outcome: 'failed', reason: 'expectBody takes too long' },
 ];
@@ -186,7 +191,7 @@ test('the reason of a redirected attempt reveals no credentials from the URL', a
 test('a redirect loop fails after ten requests, with an explanation', async () => {
   const result = await call('/loop/0', { debug: 'x' });
 
-  assert.equal(result.reason, 'request failed');
+  assert.equal(result.reason, 'request failed: stopped after 10 requests: too many redirects');
   assert.match(textOf(result), /stopped after 10 requests/);
   assert.equal(textOf(result).match(/^> GET/gm)?.length, 10);
 });
@@ -207,7 +212,7 @@ test('cancellation aborts a redirected request', async () => {
 test('an unreachable server fails the attempt with its address', async () => {
   const result = await call('', { url: 'http://127.0.0.1:1/path?secret=1' });
 
-  assert.equal(result.reason, 'request failed');
+  assert.equal(result.reason, 'request failed: connect ECONNREFUSED 127.0.0.1:1');
   assert.match(textOf(result), /^http: GET http:\/\/127\.0\.0\.1:1: .*ECONNREFUSED/);
 });
 
