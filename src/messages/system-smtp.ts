@@ -60,7 +60,10 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
     opportunisticTLS: !hasLogin,
     // Where plain text would be acceptable, so is any certificate, as between mail servers.
     tls: { secureContext: trustedContext(), rejectUnauthorized: needsTls || port === 465 },
-    autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS,
+    // nodemailer's own resolver prefers DNS to /etc/hosts, and caches addresses beyond their TTL.
+    getSocket(_options: object, done: (error: unknown, opened?: { readonly connection: Socket }) => void): void {
+      openSocket(host, port, signal).then((connection) => done(null, { connection }), done);
+    },
     connectionTimeout: GREETING_MS,
     greetingTimeout: GREETING_MS,
     ...(hasLogin ? { auth: { user: username, pass: password } } : {}),
@@ -89,6 +92,17 @@ export async function sendMail(server: MailServer, mail: Mail, signal: AbortSign
   });
 }
 
+async function openSocket(host: string, port: number, signal: AbortSignal): Promise<Socket> {
+  const socket = connect({ host, port, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS });
+  try {
+    await once(socket, 'connect', { signal });
+    return socket;
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  }
+}
+
 interface SmtpError {
   readonly permanent?: boolean;
   readonly command?: string;
@@ -114,9 +128,8 @@ async function usesImplicitTls(host: string, port: number, signal: AbortSignal):
   const address = `${host}:${port}`;
   const known = KNOWN_PORTS.get(port) ?? probed.get(address);
   if (known !== undefined) return known;
-  const socket = connect({ host, port, autoSelectFamilyAttemptTimeout: CONNECT_ATTEMPT_MS });
+  const socket = await openSocket(host, port, signal);
   try {
-    await once(socket, 'connect', { signal });
     const isTls = !(await sendsGreeting(socket)) && (await acceptsTls(socket, signal));
     probed.set(address, isTls);
     return isTls;

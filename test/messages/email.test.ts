@@ -1,5 +1,6 @@
 /** Email notifications. `mayHaveIt` marks a timed-out email that may still have arrived. */
 import assert from 'node:assert/strict';
+import dns from 'node:dns';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import os, { tmpdir } from 'node:os';
@@ -255,4 +256,25 @@ test('implicit TLS works on any port', async () => {
 
   assert.deepEqual(undelivered, []);
   assert.equal(server.mails[0]?.isEncrypted, true);
+});
+
+test("every email looks up its server with the system's resolver", async (context) => {
+  const server = await startMailServer();
+  after(() => server.close());
+  let address = '127.0.0.1';
+  context.mock.method(dns, 'lookup', (_name: string, _options: object, respond: () => void) =>
+    process.nextTick(respond, null, [{ address, family: 4 }]),
+  );
+  for (const method of ['resolve4', 'resolve6'] as const)
+    context.mock.method(dns.Resolver.prototype, method, (...args: readonly (() => void)[]) =>
+      process.nextTick(args.at(-1) ?? assert.fail(), null, []),
+    );
+  const { sender } = createSender({ mailHost: 'relay.test', mailPort: server.port });
+
+  const beforeMove = await sender.send(sampleNotification(), null);
+  address = '127.0.0.2';
+  const afterMove = await sender.send(sampleNotification(), null);
+
+  assert.deepEqual([beforeMove, server.mails.length], [[], 1]);
+  assert.match(JSON.stringify(afterMove), /ECONNREFUSED 127\.0\.0\.2/);
 });
