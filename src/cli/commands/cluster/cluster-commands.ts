@@ -1,6 +1,7 @@
 /** The `carillon cluster`, `node` and `limit` command groups. */
 import type { Command } from 'commander';
 import type { Member } from '../../../api/cluster/schemas.ts';
+import { LATEST_DEFAULTS, RELEASED_DEFAULTS } from '../../../jobs/fields/defaults-field.ts';
 import { relativeTime, table } from '../common/output.ts';
 import {
   answerOf,
@@ -253,6 +254,13 @@ function addSetCommand(cluster: Command): void {
 }
 
 function settingsText(reply: Reply<'settings' | 'settings-set'>): string {
-  const rows = Object.entries(answerOf(reply)).map(([name, value]) => [name.replaceAll('_', '-'), cellText(value)]);
+  const settings = answerOf(reply);
+  const { defaults, default_targets: targets, default_targets_explicit: isExplicit } = settings;
+  const isImplied = defaults === LATEST_DEFAULTS && targets === 'all' && isExplicit !== true;
+  const shown = {
+    ...settings,
+    ...(isImplied && { default_targets: `1 (all for jobs with the ${RELEASED_DEFAULTS} defaults)` }),
+  };
+  const rows = Object.entries(shown).map(([name, value]) => [name.replaceAll('_', '-'), cellText(value)]);
   return table(['SETTING', 'VALUE'], rows, '');
 }
