@@ -46,18 +46,61 @@ class GuessTest(unittest.TestCase):
             with self.assertNoLogs("carillon"):
                 self.assertEqual(run_handler(handler, 21, attempt=3).result, 3)
 
-    def test_a_decorator_that_hides_its_arguments_gets_the_context_with_a_warning(self):
-        with self.assertLogs("carillon", "WARNING") as logs:
+    def test_a_decorator_that_hides_its_arguments_gets_the_context_without_a_warning(self):
+        with self.assertNoLogs("carillon"):
             outcome = run_handler(functools.wraps(double)(lambda *both: len(both)), 21)
 
         self.assertEqual(outcome.result, 2)
-        self.assertIn("add the parameter context", logs.output[0])
 
-    def test_expected_failure_a_one_argument_handler_fails_behind_a_forwarding_decorator(self):
-        with self.assertLogs("carillon", "WARNING"):
-            outcome = run_handler(functools.wraps(double)(lambda *arguments: double(*arguments)), 21)
+    def test_a_class_that_forwards_attributes_is_called_by_its_own_signature(self):
+        class Forwarding:
+            def __getattr__(self, name):
+                return getattr(double, name)
 
-        self.assertIsInstance(outcome.exception, TypeError)
+            def __call__(self, *arguments):
+                return double(*arguments)
+
+        class WithContext(Forwarding):
+            def __call__(self, number, context):
+                return double(number) + context.attempt
+
+        for handler in (WithContext(), functools.partial(WithContext()), functools.wraps(double)(WithContext())):
+            with self.assertNoLogs("carillon"):
+                self.assertEqual(run_handler(handler, 21).result, 43)
+        self.assertEqual(run_handler(Forwarding(), 21).result, 42)
+
+    def test_a_forwarding_decorator_is_offered_an_unwanted_context_only_once(self):
+        counts = []
+
+        @functools.wraps(double)
+        def forward(*arguments):
+            counts.append(len(arguments))
+            return double(*arguments)
+
+        queue = FakeCluster().client().queue("double")
+        queue.work(forward)
+
+        self.assertEqual([queue.enqueue(number).result() for number in (1, 2)], [2, 4])
+        self.assertEqual(counts, [2, 1, 1])
+
+    def test_an_async_handler_may_omit_the_context_behind_a_forwarding_decorator(self):
+        @functools.wraps(double)
+        async def forward(*arguments):
+            return double(*arguments)
+
+        self.assertEqual(asyncio.run(run_handler_async(forward, 21)).result, 42)
+
+    def test_a_type_error_inside_a_decorated_handler_does_not_repeat_it(self):
+        calls = []
+
+        def recurse(number):
+            calls.append(number)
+            recurse(number, number)
+
+        with self.assertLogs("carillon", "ERROR"):
+            outcome = run_handler(functools.wraps(recurse)(lambda *both: recurse(both[0])), 21)
+
+        self.assertEqual((outcome.state, calls), ("failed", [21]))
 
     def test_a_handler_that_cannot_be_called_is_reported_at_once(self):
         mail = FakeCluster().client().queue("mail")
