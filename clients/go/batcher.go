@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"runtime"
 	"slices"
 	"time"
@@ -86,6 +87,9 @@ func (c *Client) enqueue(ctx context.Context, queue string, runs [][]byte, call 
 	return answer.Runs, nil
 }
 
+// removedRun matches the response to a repeated request whose run retention has removed. The first request was accepted.
+var removedRun = regexp.MustCompile(`^run (\S+) was made, and is no longer kept`)
+
 // enqueueAlone sends a run with the caller's idempotency key. The response to a list is stored with its refusals, so a
 // refused run could never succeed under the same key.
 func (c *Client) enqueueAlone(ctx context.Context, queue string, run []byte, id string) (string, error) {
@@ -94,6 +98,12 @@ func (c *Client) enqueueAlone(ctx context.Context, queue string, run []byte, id 
 		return "", err
 	}
 	reply, err := c.retry(ctx, request{method: http.MethodPost, path: path + "/run?wait=false", body: run, id: id})
+	var refusal *Error
+	if errors.As(err, &refusal) && refusal.Code == "not-found" {
+		if match := removedRun.FindStringSubmatch(refusal.Detail); match != nil {
+			return match[1], nil
+		}
+	}
 	if err != nil {
 		return "", err
 	}

@@ -112,6 +112,17 @@ func TestACallWithARequestIDIsSentAlone(t *testing.T) {
 	})
 }
 
+func TestARepeatedCallReturnsARunThatRetentionHasRemoved(t *testing.T) {
+	scenario(t, "a", func(t *testing.T, n *network) {
+		done := enqueue(t.Context(), n, 1, RequestID("mine"))
+
+		removed := object{"status": 404, "code": "not-found", "detail": "run r1 was made, and is no longer kept"}
+		n.expect("POST a/v1/jobs/q/run?wait=false").reply(404, removed)
+
+		equal(t, <-done, result[string]{"r1", nil})
+	})
+}
+
 func TestEnqueueRetriesWhileTheQueueIsFull(t *testing.T) {
 	scenario(t, "a", func(t *testing.T, n *network) {
 		done := enqueue(t.Context(), n, 1)

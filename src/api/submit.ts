@@ -5,8 +5,9 @@ import assert from 'node:assert/strict';
 import type { Writable } from '../base/defined-fields.ts';
 import { CodedError } from '../base/errors.ts';
 import { sha256Hex } from '../base/hash.ts';
+import { removedRunOf } from '../jobs/runs/removed-run.ts';
 import type { AuditNote } from '../scheduler/state/model/audit-rows.ts';
-import type { Intent, Result, Submission } from '../scheduler/state/model/intent.ts';
+import type { Intent, Refusal, Result, Submission } from '../scheduler/state/model/intent.ts';
 import type { Failed, Submitted } from './backend.ts';
 import { RefusalError } from './problem.ts';
 import type { ApiContext, ApiRequest } from './request.ts';
@@ -57,9 +58,16 @@ export async function submitPart(
 
 /** Narrows a result to the expected type. Throws if the state machine refused the intent. */
 export function expectResult<Type extends Result['type']>(result: Submitted, type: Type) {
-  if (result.type === 'refused') throw new RefusalError(result.code, result.message);
+  if (result.type === 'refused') throw errorOf(result);
   assert(result.type === type, `unexpected result type: ${result.type}`);
   return result as Extract<Submitted, { readonly type: Type }>;
+}
+
+function errorOf(refusal: Refusal): RefusalError {
+  const { code, message } = refusal;
+  if (removedRunOf(refusal) === undefined) return new RefusalError(code, message);
+  const detail = `${message}. This request was already accepted: do not send it again with a new request ID`;
+  return new RefusalError(code, detail, { reason: 'expired' });
 }
 
 export function isReusedId(error: unknown): boolean {

@@ -11,6 +11,7 @@ import type { StartedRun, WholeRun } from '../api/runs/schemas.ts';
 import type { WholeWorkflowRun } from '../api/workflows/schemas.ts';
 import { CodedError } from '../base/errors.ts';
 import { isFinished } from '../jobs/run.ts';
+import { catchRemovedRun } from '../jobs/runs/removed-run.ts';
 import { isWorkflowFinished } from '../jobs/workflows/workflow.ts';
 import { type BatchOptions, type BatchRun, type StartedBatch, startBatch } from './batches.ts';
 import {
@@ -196,8 +197,8 @@ export class Connection {
     body: BodyOf<'run'>,
     { requestId = randomUUID(), signal }: RequestOptions,
   ): Promise<string> {
-    const { run } = await this.call('run', { name: job, body, requestId, signal, query: { wait: false } });
-    return run.id;
+    const started = this.call('run', { name: job, body, requestId, signal, query: { wait: false } });
+    return started.then(({ run }) => run.id, catchRemovedRun);
   }
 
   /** Enqueues up to 10,000 runs as one batch. If any is refused, throws a `RefusedRunsError`; the others still run. */

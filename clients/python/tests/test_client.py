@@ -30,6 +30,14 @@ class EnqueueTest(ServerTest):
         self.call(self.mail.enqueue, "first")
         return self.server.take(), [self.add_call(payload, request_id=request_id) for payload, request_id in calls]
 
+    def test_a_repeated_call_returns_a_run_that_retention_has_removed(self):
+        future = self.call(self.mail.enqueue, 1, request_id="own")
+
+        self.server.take().refuse(404, "not-found", "run r1 was made, and is no longer kept")
+
+        run = future.result(PATIENCE)
+        self.assertEqual((run.id, run.repeated), ("r1", True))
+
     def test_concurrent_calls_share_a_request_in_order_except_with_a_request_id(self):
         first, futures = self.queue_up((1, None), ("cancelled", None), (2, None), (3, "own"), (4, None))
         futures.pop(1).cancel()

@@ -235,7 +235,7 @@ async function sendPart(
     const place = places[index] as number;
     order.record(valid.get(place) ?? {}, outcome);
     // The call that a client repeats has succeeded, even if its run is gone by now.
-    const id = outcome.type === 'refused' && kind.isUnbatched === true ? outcome.removedRun : undefined;
+    const id = outcome.type === 'refused' ? outcome.removedRun : undefined;
     answers[place] = id === undefined ? writeOutcome(outcome) : { id };
   }
   return result.batch;

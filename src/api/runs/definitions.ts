@@ -1,4 +1,4 @@
-import { anything, listOf, object, text } from '../../base/json/shape.ts';
+import { anything, listOf } from '../../base/json/shape.ts';
 import { pageOf } from '../common-schemas.ts';
 import { JOB_WITH_RUN } from '../job-schemas.ts';
 import {
@@ -30,6 +30,7 @@ import {
   ENQUEUED_RUNS,
   EXECUTION,
   FAILURES,
+  IGNORED_DELIVERY,
   LOG_EVENT,
   MANY_RUNS,
   REPEATED_RUNS,
@@ -213,8 +214,9 @@ export const RUN_OPERATIONS = {
     status: 202,
     otherAnswer: {
       status: 200,
-      meaning: 'the delivery is a ping, or its event is not in `webhook_events`',
-      shape: object({ job: text('the name of the job'), ignored: text('why the delivery starts no run') }),
+      meaning:
+        'the delivery is a ping, its event is not in `webhook_events`, or it is a duplicate whose run is no longer retained',
+      shape: IGNORED_DELIVERY,
     },
     changes: 'runs',
     isOpen: true,

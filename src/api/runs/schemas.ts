@@ -199,9 +199,16 @@ export const WEBHOOK_RESULT = object(
   'Hooked',
 );
 
+export const IGNORED_DELIVERY = object({
+  job: text('the name of the job'),
+  ignored: text('why the delivery starts no run'),
+  run: optional(object({ id: text('for a duplicate, the ID of the original run') })),
+  repeated: optional(bool('`true`: the delivery is a duplicate')),
+});
+
 const ENQUEUED_RUN = {
   id: optional(text('the run ID')),
-  state: optional(word(RUN_STATES, 'its current status')),
+  state: optional(word(RUN_STATES, 'its current status; absent if the run is no longer retained')),
   repeated: optional(bool('`true`: an existing run has the same key')),
   problem: optional(anything('why no run was created')),
 };

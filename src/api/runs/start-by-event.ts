@@ -7,6 +7,7 @@ import { isSameJson } from '../../base/json/same-json.ts';
 import type { Caller } from '../../jobs/caller.ts';
 import type { Job } from '../../jobs/job.ts';
 import { RUN_OVERRIDES_BYTES_MAX } from '../../jobs/run.ts';
+import { removedRunOf } from '../../jobs/runs/removed-run.ts';
 import { isNoRoom } from '../../scheduler/state/events/stored-payloads.ts';
 import type { EventHeaders, EventRun, Intent, ListedOutcome } from '../../scheduler/state/model/intent.ts';
 import type { Submitted } from '../backend.ts';
@@ -19,9 +20,18 @@ import { changeField } from './prepare-run.ts';
 import { storeOneInOrder } from './store-payload.ts';
 import { discardUpload } from './unused-uploads.ts';
 
-type Started = Extract<Submitted, { readonly type: 'run' }>;
+type Started =
+  | Extract<ListedOutcome, { readonly type: 'run' }>
+  /** The event is a duplicate, and retention has removed its run. */
+  | { readonly type: 'removed'; readonly job: string; readonly id: string };
 
-export function acceptedEvent({ run, isRepeated }: Extract<ListedOutcome, { readonly type: 'run' }>): ApiResponse {
+export function acceptedEvent(started: Started): ApiResponse {
+  if (started.type === 'removed') {
+    // A 202 promises the run's state, which is unknown.
+    const ignored = 'it is a duplicate, and the run of the first delivery is no longer retained';
+    return { status: 200, headers: {}, body: { job: started.job, ignored, run: { id: started.id }, repeated: true } };
+  }
+  const { run, isRepeated } = started;
   const repeated = isRepeated === true ? { repeated: true } : {};
   return { status: 202, headers: {}, body: { job: run.job, run: { id: run.id, state: run.state }, ...repeated } };
 }
@@ -79,7 +89,13 @@ async function startByEvent(
   const intent = { type: 'run-job', name, isEvent: true, ...given } as const;
   const own = { by, requestId: requestId === undefined ? undefined : ownRequestId(requestId) };
   const callerKey = isCallerKey === true ? own.requestId : undefined;
-  return expectResult(await submit(context, own, intent, { body, callerKey }), 'run');
+  const result = await submit(context, own, intent, { body, callerKey });
+  return asRemoved(name, result) ?? expectResult(result, 'run');
+}
+
+function asRemoved(job: string, result: Submitted): Started | undefined {
+  const id = result.type === 'refused' ? removedRunOf(result) : undefined;
+  return id === undefined ? undefined : { type: 'removed', job, id };
 }
 
 export interface JobEvent extends EventHeaders, Pick<EventRun, 'subjectHash' | 'isCallerKey'> {
@@ -89,10 +105,7 @@ export interface JobEvent extends EventHeaders, Pick<EventRun, 'subjectHash' | '
   readonly by: Caller;
 }
 
-export type EventOutcome =
-  | Extract<ListedOutcome, { readonly type: 'run' }>
-  /** `isRepeated` means that the event already started a run, which is no longer retained. */
-  | { readonly type: 'failed'; readonly error: unknown; readonly isRepeated?: true };
+export type EventOutcome = Started | { readonly type: 'failed'; readonly error: unknown };
 
 /** Maximum size of a batch of events. It leaves some headroom in a Raft log entry. */
 export const BATCH_BYTES_MAX = 300_000;
@@ -119,7 +132,7 @@ export async function startByEvents(
       if (event.subjectHash === undefined) return await startByEvent(context, { ...event, name: job.name }, overrides);
       // Only the events of a batch are deduplicated by subject.
       const [outcome] = await submitBatch(context, job.name, [{ ...eventRunOf(event), ...overrides }], event.by);
-      if (outcome?.type === 'failed' && outcome.isRepeated !== true) throw outcome.error;
+      if (outcome?.type === 'failed') throw outcome.error;
       return outcome as EventOutcome;
     } catch (error) {
       if (isNoRoom(job.name, messageOf(error))) uploads.delete(event);
@@ -199,9 +212,7 @@ async function submitBatch(
     );
     return runs.map((outcome) => {
       if (outcome.type === 'run') return outcome;
-      const error = new RefusalError(outcome.code, outcome.message);
-      // A missing job fails the whole batch, so `not-found` here means a duplicate event whose run has been pruned.
-      return { type: 'failed', error, ...(outcome.code === 'not-found' ? { isRepeated: true } : {}) };
+      return asRemoved(name, outcome) ?? { type: 'failed', error: new RefusalError(outcome.code, outcome.message) };
     });
   } catch (error) {
     return events.map(() => ({ type: 'failed', error }));

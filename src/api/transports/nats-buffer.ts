@@ -211,10 +211,11 @@ export class MessageBuffer {
   }
 
   #finish(name: string, job: Job | undefined, message: JobMessage, outcome: EventOutcome): void {
-    if (outcome.type === 'run' || outcome.isRepeated === true) message.onSettled?.('accepted');
-    if (outcome.type === 'run') return this.#reply(message, acceptedEvent(outcome));
+    if (outcome.type !== 'failed') {
+      message.onSettled?.('accepted');
+      return this.#reply(message, acceptedEvent(outcome));
+    }
     const answer = problemOf(outcome.error, this.#context.log, 'a NATS message failed', { job: name });
-    if (outcome.isRepeated === true) return this.#reply(message, answer);
     this.#drop(name, message, reasonOf(outcome.error, job, message), answer);
   }
 

@@ -86,7 +86,7 @@ export class TokenMessages {
       const found = await backend.jobs.toRun(job, false);
       if (found === undefined) throw unknownJob(job);
       const [outcome] = await startByEvents({ ...this.#context, backend }, found.job, [message]);
-      if (outcome?.type !== 'run') throw outcome?.error;
+      if (outcome === undefined || outcome.type === 'failed') throw outcome?.error;
       message.respond?.(acceptedEvent(outcome));
     } catch (error) {
       this.#drop(job, message, error);

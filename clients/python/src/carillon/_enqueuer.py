@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import math
+import re
 import threading
 import time
 from collections import deque
@@ -24,6 +25,8 @@ _ENVELOPE_BYTES = len(b'{"runs":[]}')
 # Servers close the connection on a larger body, which would look like an outage.
 _BODY_BYTES_MAX = 2 * 1024 * 1024
 _OVERLOADED_PAUSE_SECONDS = 0.5
+# The response to a repeated request whose run retention has removed. The first request was accepted.
+_REMOVED_RUN = re.compile(r"run (\S+) was made, and is no longer kept")
 
 
 @dataclass(eq=False)
@@ -195,7 +198,12 @@ class Enqueuer:
         else:
             # The response to a list is stored with its refusals, so the call could never succeed under the same ID.
             path = f"/v1/jobs/{self._name}/run?wait=false"
-            response = await request("POST", path, runs[0], request_id=request_id)
+            try:
+                response = await request("POST", path, runs[0], request_id=request_id)
+            except CarillonError as error:
+                if error.code != "not-found" or not (removed := _REMOVED_RUN.match(str(error))):
+                    raise
+                response = {"run": {"id": removed[1]}, "repeated": True}
         self._responded_at, self._last_error = time.monotonic(), None
         if request_id is not None:
             return [Accepted(response["run"]["id"], response.get("repeated", False))]

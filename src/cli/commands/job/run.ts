@@ -5,6 +5,7 @@ import { CodedError } from '../../../base/errors.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { type ClientCall, isRequestError, RUN_TIMEOUT } from '../../../client/client.ts';
 import { isFinished } from '../../../jobs/run.ts';
+import { catchRemovedRun } from '../../../jobs/runs/removed-run.ts';
 import { parseDuration } from '../../../jobs/schedule/time/duration.ts';
 import { exitCodeOfRun, INTERRUPTED } from '../../exit-codes.ts';
 import { formatTime } from '../common/output.ts';
@@ -112,7 +113,15 @@ export async function runJob(session: Session, name: string, flags: RunFlags): P
 }
 
 async function enqueueRun(session: Session, call: RunCall, flags: RunFlags): Promise<number> {
-  const started = await startOnce(session, call, flags);
+  // Both flags need the run's state, which is unknown once retention has removed it.
+  const needsState = session.isJson || flags.retryFailed === true;
+  const starting = startOnce(session, call, flags);
+  const started = await (needsState ? starting : starting.catch(catchRemovedRun));
+  if (typeof started === 'string') {
+    session.note(`run ${started} was already started with this request ID, and is no longer retained`);
+    session.print(`${started}\n`);
+    return 0;
+  }
   session.print(`${session.isJson ? started.text : runIn(started).id}\n`);
   noteWorkflow(session, runIn(started).workflow);
   return 0;

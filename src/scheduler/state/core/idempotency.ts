@@ -9,6 +9,7 @@ import type { Writable } from '../../../base/defined-fields.ts';
 import { sha256Hex } from '../../../base/hash.ts';
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { jobAtLevel } from '../../../jobs/job.ts';
+import { removedRunMessage } from '../../../jobs/runs/removed-run.ts';
 import { readSequencedKey } from '../../../jobs/runs/sequenced-key.ts';
 import { hasFeature } from '../model/feature-level.ts';
 import type {
@@ -163,7 +164,7 @@ function rebuildRun(state: State, kept: { readonly run: string; readonly isRepea
 }
 
 function noLongerKept(run: string): Refusal {
-  return { type: 'refused', code: 'not-found', message: `run ${run} was made, and is no longer kept` };
+  return { type: 'refused', code: 'not-found', message: removedRunMessage(run) };
 }
 
 /** A job that was not saved may be submitted again, like a refused request. */

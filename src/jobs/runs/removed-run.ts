@@ -1,0 +1,22 @@
+/**
+ * The `not-found` refusal of a repeated request whose run retention has removed. The first request was accepted, so
+ * callers must not report the work as refused.
+ */
+import { CodedError } from '../../base/errors.ts';
+
+/** Do not change this text: the response to a batch of events stores it, and the client libraries match it. */
+export function removedRunMessage(run: string): string {
+  return `run ${run} was made, and is no longer kept`;
+}
+
+/** Returns the run's ID, or undefined for any other refusal. Only the message has it on servers of every version. */
+export function removedRunOf({ code, message }: Pick<CodedError, 'code' | 'message'>): string | undefined {
+  return code === 'not-found' ? /^run (\S+) was made, and is no longer kept/.exec(message)?.[1] : undefined;
+}
+
+/** Like `removedRunOf`, for a caught error. Rethrows any other error. */
+export function catchRemovedRun(error: unknown): string {
+  const run = error instanceof CodedError ? removedRunOf(error) : undefined;
+  if (run === undefined) throw error;
+  return run;
+}

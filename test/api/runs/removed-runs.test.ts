@@ -1,0 +1,80 @@
+/** Requests that are repeated after retention has removed their runs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { acceptedEvent, startByEvents } from '../../../src/api/runs/start-by-event.ts';
+import { connect } from '../../../src/client/connect.ts';
+import { serve } from '../../cli/cli.ts';
+import { at } from '../http-transport.ts';
+import { BEARER, webhookFixture } from '../webhook-job.ts';
+
+const KEY = { 'idempotency-key': 'may' };
+
+function setupJob() {
+  const hook = webhookFixture({ keepRuns: 1, keepResults: 1 });
+  const finishAndRemove = async (...runs: readonly string[]) => {
+    for (const run of [...runs, (await hook.deliver('newer')).run]) {
+      hook.start(run);
+      hook.end(run, 'succeeded');
+    }
+    for (const run of runs) assert.equal(hook.machine.run(run), undefined);
+  };
+  return { ...hook, finishAndRemove };
+}
+
+test('a repeated batch returns the IDs of removed runs, and refuses only what it refused before', async () => {
+  const { call, finishAndRemove } = setupJob();
+  const send = async () => (await call('POST', '/v1/jobs/deploy/runs', [{}, { delay: 'soon' }], KEY)).json;
+  const first = await send();
+  const id = String(at(first, 'runs.0.id'));
+  await finishAndRemove(id);
+
+  const repeated = await send();
+
+  assert.deepEqual(repeated, { batch: at(first, 'batch'), runs: [{ id }, at(first, 'runs.1')], refused: 1 });
+});
+
+test('a duplicate webhook delivery succeeds after its run was removed, and is not listed as refused', async () => {
+  const { deliver, why, finishAndRemove } = setupJob();
+  const { run } = await deliver('a', { ...BEARER, ...KEY });
+  await finishAndRemove(run);
+
+  const duplicate = await deliver('a', { ...BEARER, ...KEY });
+
+  assert.deepEqual([duplicate.status, duplicate.run, duplicate.repeated], [200, run, true]);
+  assert.deepEqual((await why()).refused_deliveries ?? [], []);
+});
+
+for (const count of [1, 2])
+  test(`duplicate NATS messages succeed after their runs were removed, in a group of ${count}`, async () => {
+    const { context, machine, uid, finishAndRemove } = setupJob();
+    const events = ['a', 'b']
+      .slice(0, count)
+      .map((requestId) => ({ requestId, body: Buffer.from(requestId), by: { door: 'nats' } as const }));
+    const publish = async () =>
+      (await startByEvents(context, machine.job(uid).job, events)).map((outcome) =>
+        outcome.type === 'failed'
+          ? assert.fail(String(outcome.error))
+          : String(at(acceptedEvent(outcome), 'body.run.id')),
+      );
+    const runs = await publish();
+    await finishAndRemove(...runs);
+
+    assert.deepEqual(await publish(), runs);
+  });
+
+test('a repeated single request reports its run as expired, and the client and the CLI return its ID', async (context) => {
+  const hook = setupJob();
+  const { backend, url, cli } = await serve();
+  Object.assign(backend, { submit: hook.backend.submit, jobs: hook.backend.jobs });
+  const client = await connect(url);
+  context.after(() => client.close());
+  const id = await client.start('deploy', {}, { requestId: 'may' });
+  await hook.finishAndRemove(id);
+
+  const { status, json } = await hook.call('POST', '/v1/jobs/deploy/run', {}, KEY);
+  const enqueued = await cli(['queue', 'enqueue', 'deploy', '--request-id', 'may']);
+
+  assert.deepEqual([status, at(json, 'reason')], [404, 'expired']);
+  assert.deepEqual([enqueued.code, enqueued.out], [0, `${id}\n`]);
+  assert.equal(await client.start('deploy', {}, { requestId: 'may' }), id);
+});
