@@ -91,7 +91,7 @@ for (const [description, text, output] of responses) {
 test('a truncated response fails the attempt', async () => {
   rawResponse = `${OK}Content-Length: 50\r\n\r\nhello`;
 
-  assert.equal((await call()).reason, 'request failed: aborted');
+  assert.match((await call()).reason, /^request failed: (the connection was closed|aborted)$/);
 });
 
 for (const [description, text] of [

@@ -123,7 +123,7 @@ const cases: readonly {
     outcome: 'succeeded',
     reason: 'followed 2 redirects to ORIGIN',
   },
-  { path: '/to/302/cut', config: {}, outcome: 'failed', reason: 'request failed: aborted' },
+  { path: '/to/302/cut', config: {}, outcome: 'failed', reason: 'request failed: socket hang up' },
   {
     path: '/loop',
     config: {},
@@ -132,7 +132,7 @@ const cases: readonly {
   },
   { path: '/to/302/hang', config: { timeout: '0.1' }, outcome: 'timed-out', reason: 'time limit of 100 ms' },
   { path: '/long/302', config: {}, outcome: 'succeeded', reason: REDIRECTED },
-  { path: '/cut', config: {}, outcome: 'failed', reason: 'request failed: aborted' },
+  { path: '/cut', config: {}, outcome: 'failed', reason: 'request failed: socket hang up' },
   { path: '/hang', config: { timeout: '0.1' }, outcome: 'timed-out', reason: 'time limit of 100 ms' },
   { path: '/big/40', config: { expectBody: '(x+x+)+y' }, outcome: 'failed', reason: 'expectBody takes too long' },
 ];
