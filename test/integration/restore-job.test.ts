@@ -183,6 +183,36 @@ test('the command that a purge prints returns dropped runs, but none that was re
   assert.match(await call('GET', 'jobs/purged/contents'), /"active_runs":3,/);
 });
 
+test('a purge can be undone after the deletion that followed it, without the runs that are restored already', async () => {
+  const now = async (): Promise<string> => `entry:${JSON.parse(await call('GET', 'cluster')).commit_index}`;
+  const restore = ['restore', store, '--job', 'emptied'];
+  await call('PUT', 'queues/emptied', {});
+  await enqueueDelayed('emptied', 'early');
+  const early = await now();
+  await enqueueDelayed('emptied', 'purged', 'purged');
+  const beforePurge = await now();
+  await cli('queue', 'purge', 'emptied');
+  await enqueueDelayed('emptied', 'deleted');
+  await call('DELETE', 'jobs/emptied');
+  await cli(...restore, '--as-of', early);
+  await cli(...restore);
+
+  assert.match(await cli(...restore, '--as-of', beforePurge), /just before its purge.*restored with 2 runs/s);
+
+  assert.match(await cli(...restore, '--as-of', early), /restored already/);
+  assert.match(await call('GET', 'jobs/emptied/contents'), /"active_runs":4,.*"kept_failures":0/);
+});
+
+test('a deletion is found although later versions of the recreated job have displaced its record', async () => {
+  await call('PUT', 'queues/edited', {});
+  await enqueueDelayed('edited', 'lost');
+  await call('DELETE', 'jobs/edited');
+  for (let retries = 0; retries < 55; retries += 1)
+    await call('POST', 'jobs', { name: 'edited', schedule: '@manually', executor: 'worker', retries });
+
+  assert.match(await cli('restore', store, '--job', 'edited', '--merge'), /restored with 1 run/);
+});
+
 test('a running run returns as missed and a waiting one as waiting, but only if the names and the role are right', async () => {
   await call('POST', 'jobs', { name: 'busy', schedule: '@manually', command: 'sleep 3' });
   await call('POST', 'jobs/busy/runs', { runs: [{ concurrency_key: 'a' }, { concurrency_key: 'a' }] });

@@ -7,16 +7,18 @@
  *   deleted job   just before the deletion, or at `--as-of`
  *   live job      just before the first purge after `--as-of`; only the runs that this purge selected
  *
+ * A deleted job counts as live up to the latest state from which it has been restored.
+ *
  * The log after the snapshot then shows each candidate's fate. One that succeeded, or was retried, discarded or restored,
  * is `settled` and does not return. One that may have run is `uncertain`, and returns as missed, so it starts only on request.
  */
 import { partsOfRun } from '../../jobs/ids.ts';
 import type { Entry } from '../../raft/model/raft-protocol.ts';
-import { findStatus } from '../../scheduler/state/core/apply-context.ts';
+import { findStatus, jobNamed } from '../../scheduler/state/core/apply-context.ts';
 import type { State } from '../../scheduler/state/core/state.ts';
 import type { Command } from '../../scheduler/state/model/command.ts';
 import type { StateEvent } from '../../scheduler/state/model/event.ts';
-import { keys } from '../../scheduler/state/model/row-keys.ts';
+import { restoreSourceOf } from '../../scheduler/state/model/job-restore.ts';
 import { findAttempt, findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { QueuePurge } from '../../scheduler/state/model/status-row.ts';
 import type { DeletedJob } from './before-deletion.ts';
@@ -26,6 +28,8 @@ import type { Span } from './span.ts';
 export interface WantedJob extends DeletedJob {
   /** The latest deletion of this name that the cluster remembers. */
   readonly deletedMs?: number | undefined;
+  /** The live job's completed restores: the deleted job (see `restoreSourceOf`), and the log index of its state. */
+  readonly restoredStates?: readonly { readonly origin: string; readonly index: number }[];
 }
 
 export interface Loss {
@@ -84,6 +88,8 @@ class LossWatch {
   readonly #fates = new Map<string, Fate>();
   /** The job at `--as-of`; empty if there was none. */
   #uid: string | undefined;
+  /** Its purges up to this entry can be undone; 0 if the job itself must be restored. */
+  #liveUntilIndex = 0;
   #snapshotMs = 0;
 
   constructor(job: WantedJob, awaitsDeletion: boolean) {
@@ -92,7 +98,7 @@ class LossWatch {
   }
 
   async before(state: State, entry: Entry, command: Command | null, save: () => Promise<string>): Promise<void> {
-    const { name, liveUid, deletedMs = 0 } = this.job;
+    const { name, deletedMs = 0 } = this.job;
     const deletes = (event: StateEvent): boolean => event.type === 'job-deleted' && event.name === name;
     this.after = () => {};
     if (this.#awaitsDeletion) {
@@ -104,10 +110,10 @@ class LossWatch {
       };
       return;
     }
-    this.#uid ??= state.get(keys.name(name))?.uid ?? '';
+    this.#uid ??= this.#selectJob(state);
     const [uid, fates] = [this.#uid, this.#fates];
-    const isLive = uid === liveUid;
-    const isPurge = isLive && command?.type === 'purge-queue' && command.name === name;
+    const isLive = this.#liveUntilIndex > 0;
+    const isPurge = entry.index <= this.#liveUntilIndex && command?.type === 'purge-queue' && command.name === name;
     if (uid === '' || (isLive && !isPurge && this.loss === undefined)) return;
     if (this.loss === undefined) this.#snapshotMs = state.meta.loggedMs;
     const file = this.loss?.file ?? (await save());
@@ -122,6 +128,18 @@ class LossWatch {
       if (!events.some((event) => event.type === 'answered' && event.result.type === 'refused')) noteTakeovers();
       for (const event of events) this.#noteProgress(state, event);
     };
+  }
+
+  /** Returns the uid of the job at `--as-of`, and records until when it counts as live. */
+  #selectJob(state: State): string {
+    const { name, liveUid, restoredStates = [] } = this.job;
+    const row = jobNamed(state, name);
+    if (row === undefined) return '';
+    const later = restoredStates.filter(
+      ({ origin, index }) => origin === restoreSourceOf(row) && index > state.meta.appliedIndex,
+    );
+    this.#liveUntilIndex = row.uid === liveUid ? Infinity : Math.max(0, ...later.map(({ index }) => index));
+    return row.uid;
   }
 
   #watchTakeovers(state: State, { data }: Entry, command: Command | null): () => void {

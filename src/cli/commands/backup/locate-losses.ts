@@ -22,6 +22,8 @@ import {
 
 export interface LossRequest extends ArchiveFlags {
   readonly argument: string;
+  readonly merge?: boolean;
+  readonly replace?: boolean;
   readonly cluster: Pick<AnswerOf<'cluster'>, 'uuid' | 'commit_index'>;
 }
 
@@ -41,8 +43,11 @@ export async function locateLosses(
   if (spans.length === 0) throw new CodedError('invalid', `the archive in ${store.place} has no base backup`);
   const span = chooseSpan(spans, { ...choice, ...target });
   const isOwn = span.timeline.name.uuid === cluster.uuid;
-  const unknown = isOwn && asOf === undefined ? jobs.find(({ deletedMs }) => deletedMs === undefined) : undefined;
-  if (unknown?.liveUid !== undefined) throw notDeleted(session, unknown.name, otherTimelines(spans, span));
+  const seemsUndeleted = ({ liveUid, deletedMs }: WantedJob): boolean =>
+    isOwn && asOf === undefined && liveUid !== undefined && deletedMs === undefined;
+  // The cluster forgets old versions, so search the archive if the user says that the job was recreated.
+  const unknown = request.merge || request.replace ? undefined : jobs.find(seemsUndeleted);
+  if (unknown !== undefined) throw notDeleted(session, unknown.name, otherTimelines(spans, span));
   const losses = isOwn
     ? await (asOf === undefined ? findDeletions : findLossesSince)(session, request, findSpan, jobs)
     : await withReplays(session, async (options, save) => {
@@ -72,6 +77,7 @@ export async function locateLosses(
         throw new CodedError('not-found', `${error.message}${advice}${otherTimelines(spans, span)}`);
       },
     );
+    if (seemsUndeleted(job) && !loss.reachesDeletion) throw notDeleted(session, job.name, otherTimelines(spans, span));
     losses.set(job.name, loss);
   }
   return losses;

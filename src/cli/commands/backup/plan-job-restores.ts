@@ -97,7 +97,11 @@ async function readTarget(session: Session, name: string): Promise<Target> {
   const versions = await askIfSupported(session, { operation: 'versions', name, query: CONSISTENT });
   const deletions = (versions ?? []).filter((version) => version.deleted_at !== undefined);
   const deletedMs = deletions[0] && Date.parse(deletions[0].deleted_at ?? '');
-  return { name, live, liveUid: live?.uid, deletions, deletedMs, restores: restores?.items ?? [] };
+  const items = restores?.items ?? [];
+  const restoredStates = items.flatMap(({ source, done, backup_index: index }) =>
+    done && index !== undefined ? { origin: source.split('+')[0] ?? '', index } : [],
+  );
+  return { name, live, liveUid: live?.uid, deletions, deletedMs, restores: items, restoredStates };
 }
 
 async function loadSnapshot({ warn }: Session, file: string, rows: Storage): Promise<Snapshot> {
@@ -116,7 +120,8 @@ async function jobNames({ rows }: Snapshot): Promise<readonly string[]> {
   return names;
 }
 
-async function planJob(planning: Planning, { name, live, deletions, restores }: Target, loss: Loss): Promise<Plan> {
+async function planJob(planning: Planning, target: Target, loss: Loss): Promise<Plan> {
+  const { name, live, deletions, restores, restoredStates = [] } = target;
   const { session, flags, cluster, sorted } = planning;
   const { backup, rows, state } = await planning.load(loss.file);
   const row = jobNamed(state, name);
@@ -136,13 +141,17 @@ async function planJob(planning: Planning, { name, live, deletions, restores }: 
   // Older servers do not report the index.
   const doneIndex = Math.max(0, ...earlier.map(({ done, backup_index: index = Infinity }) => (done ? index : 0)));
   const isDone = doneIndex >= backup.head.index;
+  // A purged run has also returned if the job was restored from a state before the purge.
+  const before = restoredStates.filter((one) => one.origin === restoreSourceOf(row) && one.index <= backup.head.index);
+  const restoredIndex = Math.max(0, ...before.map(({ index }) => index));
   const restored =
-    doneIndex === 0 || isDone ? undefined : await loadRestored(planning, name, backup.head.uuid, doneIndex);
+    restoredIndex === 0 || isDone ? undefined : await loadRestored(planning, name, backup.head.uuid, restoredIndex);
   const canSkip = cluster.feature_level >= levelOf('lost-runs');
   if (!isDone) await sortJobRuns(state, row.uid, { rows, sorted }, { ...loss, restored, canSkip });
   const isMerged = earlier[0]?.merged ?? isRecreated;
   // A job that has read its stream from an earlier position has its own runs for these messages.
-  const rereads = purge === undefined && (isMerged || doneIndex > 0) && Boolean(live?.nats_stream);
+  const rereads =
+    (purge === undefined || live?.uid !== row.uid) && (isMerged || doneIndex > 0) && Boolean(live?.nats_stream);
   const { uid } = row;
   async function* runs(): AsyncGenerator<RestoredRun> {
     for await (const run of sortedRuns(sorted, uid))

@@ -119,7 +119,7 @@ async function restore(session: Session, plan: Plan, flags: JobRestoreFlags): Pr
   const senderTo = (uid: string): RunSender =>
     new RunSender(session, state, row, { ...fields, uid, reachesDeletion: reachesDeletion || keepWaiting });
   if (plan.isPurge) {
-    const sender = senderTo(row.uid);
+    const sender = senderTo((live ?? row).uid);
     await sender.send({});
     await sender.sendRuns(plan.runs());
     return sender.send({ isLast: true });
