@@ -31,11 +31,11 @@ class EnqueueTest(ServerTest):
         return self.server.take(), [self.add_call(payload, request_id=request_id) for payload, request_id in calls]
 
     def test_a_repeated_call_returns_a_run_that_retention_has_removed(self):
-        future = self.call(self.mail.enqueue, 1, request_id="own")
+        outcome = self.call(self.mail.enqueue, 1, request_id="own")
 
         self.server.take().refuse(404, "not-found", "run r1 was made, and is no longer kept")
 
-        run = future.result(PATIENCE)
+        run = outcome()
         self.assertEqual((run.id, run.repeated), ("r1", True))
 
     def test_concurrent_calls_share_a_request_in_order_except_with_a_request_id(self):
