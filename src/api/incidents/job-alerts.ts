@@ -33,7 +33,7 @@ export interface TroubledJob {
 }
 
 /** Shorter than the problem's usual hold time, so that a queue that retries everything is reported within a minute. */
-const ATTEMPTS_HOLD_MS = 20_000;
+const ATTEMPTS_HOLD_MS = 30_000;
 const DESCRIBED_MS = 15_000;
 /** A problem opens no incident of its own while the job has one of these. */
 const EXPLANATIONS: Readonly<Partial<Record<Alert['kind'], readonly Alert['kind'][]>>> = {

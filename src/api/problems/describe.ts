@@ -9,11 +9,12 @@ import { shortDuration } from '../../jobs/values/field-types.ts';
 import { logicalDateOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { findStatus, jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
+import { attemptsOfTarget } from '../../scheduler/state/history/large-run.ts';
 import { newestMiss, runView } from '../../scheduler/state/model/reader.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import { runCounts } from '../../scheduler/state/model/run-counts.ts';
 import { behindPrefix, idsIn } from '../../scheduler/state/model/run-index.ts';
-import { findRun } from '../../scheduler/state/model/run-lookup.ts';
+import { attemptOf, findRun } from '../../scheduler/state/model/run-lookup.ts';
 import type { RunRow } from '../../scheduler/state/model/run-row.ts';
 import { scheduleMisses } from '../../scheduler/state/model/schedule-lookup.ts';
 import { NEW_STATUS, type StatusRow } from '../../scheduler/state/model/status-row.ts';
@@ -60,7 +61,7 @@ async function describeKind(
       const retrying = status.backoffRuns === 0 ? '' : `, ${pluralize(status.backoffRuns, 'run')} retrying`;
       return {
         summary: `${pluralize(count, 'attempt')} failed${retrying}`,
-        ...(commonestRetry(reader, job.uid) ?? errorOf(reader, run)),
+        ...(commonestRetry(reader, job.uid) ?? errorOf(reader, run && beforeRetry(reader, run))),
       };
     }
     case 'unattended-backlog':
@@ -140,6 +141,16 @@ function blockedWork(reader: DiskReader, status: StatusRow, { job, run = '', sin
 function hasRunsBehind(reader: DiskReader, uid: string, key: string): boolean {
   const [next] = idsIn(reader, uid, { prefix: behindPrefix(hashKey(key)) });
   return next !== undefined;
+}
+
+/** A retry that is running has no error yet, so the attempt before it stands for the run. */
+function beforeRetry(reader: DiskReader, run: RunRow): RunRow {
+  for (let ordinal = 0; ordinal < run.targets; ordinal += 1) {
+    const attempts = attemptsOfTarget(reader, run, ordinal);
+    if (attempts > 1 && attemptOf(reader, run, ordinal, attempts)?.state === 'assigned')
+      return { ...run, judgedBy: [ordinal, attempts - 1] };
+  }
+  return run;
 }
 
 function errorOf(reader: DiskReader, run: RunRow | undefined): Pick<Description, 'cause' | 'group'> {
