@@ -52,6 +52,7 @@ export const FEATURES = {
   'omitted-results': [12, 'A step records that its result was too large for its children'],
   'ordered-delivery': [15, 'A retried notification keeps its position, and is abandoned for each receiver separately'],
   'overlapping-subjects': [12, "A job's NATS subjects may overlap"],
+  'owed-joins': [16, 'A workflow run that owes a join needs attention, and newer runs do not restart `after_timeout`'],
   'owed-work': [14, 'Retries and backfills skip work that another repair has done or claimed'],
   'packed-runs': [12, 'Short rows and log entries for runs that succeed'],
   'pause-holds': [14, 'A pause with `hold` holds new runs, whatever `on_pause` says'],

@@ -16,13 +16,19 @@ const OLDER_CYCLE_DISPLACED_NEWER: IntendedDifference = {
   reason: 'When the retry of an older cycle failed, the release discarded the run of the newest blocked cycle.',
 };
 
+const OWED_JOIN_WAS_UNNEEDED: IntendedDifference = {
+  line: /^[A-Z]+ \/v1\/workflows\S* \.body\S*\.counts\.(?:skipped: released (?:1, current 2|2, current 3)|unneeded: released (?:2, current 1|1, current 0))$/,
+  reason: 'The release counted a join as unneeded when an overlap had skipped its parent, although the join was owed.',
+};
+
 /** By release. */
 export const INTENDED_DIFFERENCES: Readonly<Record<string, readonly IntendedDifference[]>> = {
-  a4a1ec50: [],
-  b4f45f00: [OLDER_CYCLE_DISPLACED_NEWER],
-  '887c6b13': [OLDER_CYCLE_DISPLACED_NEWER],
-  b9ba543a: [WORKERS_COUNTED_AS_TARGETS, OLDER_CYCLE_DISPLACED_NEWER],
+  a4a1ec50: [OWED_JOIN_WAS_UNNEEDED],
+  b4f45f00: [OWED_JOIN_WAS_UNNEEDED, OLDER_CYCLE_DISPLACED_NEWER],
+  '887c6b13': [OWED_JOIN_WAS_UNNEEDED, OLDER_CYCLE_DISPLACED_NEWER],
+  b9ba543a: [OWED_JOIN_WAS_UNNEEDED, WORKERS_COUNTED_AS_TARGETS, OLDER_CYCLE_DISPLACED_NEWER],
   '5c8facfa': [
+    OWED_JOIN_WAS_UNNEEDED,
     WORKERS_COUNTED_AS_TARGETS,
     OLDER_CYCLE_DISPLACED_NEWER,
     {

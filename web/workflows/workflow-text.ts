@@ -61,7 +61,8 @@ export function explainStep(
 export function isUnsuccessful(step: WorkflowStep | undefined): boolean {
   if (step === undefined || step.state === 'delayed' || step.state === 'pending' || step.state === 'running')
     return false;
-  return ['failed', 'cancelled', 'skipped'].includes(stepKindOf({ state: step.state, reason: step.reason ?? '' }));
+  const kind = stepKindOf({ state: step.state, reason: step.reason ?? '', isOwed: step.owed === true });
+  return ['failed', 'cancelled', 'skipped'].includes(kind);
 }
 
 /** A step that its parents held back would only be held back again. */
@@ -69,7 +70,7 @@ export function canRetryFrom(step: WorkflowStep | undefined): boolean {
   return (
     step?.state === 'succeeded' ||
     step?.mark?.as === 'skipped' ||
-    (isUnsuccessful(step) && step?.state !== 'upstream-failed')
+    (isUnsuccessful(step) && step?.state !== 'upstream-failed' && (!step?.owed || step.reason === 'overlap'))
   );
 }
 

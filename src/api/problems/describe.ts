@@ -6,7 +6,7 @@ import { describeRanges, summarizeRanges } from '../../jobs/runs/describe-ranges
 import { describeLostAgent, describeMiss, describeWait } from '../../jobs/runs/describe-wait.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { shortDuration } from '../../jobs/values/field-types.ts';
-import { logicalDateOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
+import { describeOwedJoin, logicalDateOf, stepKindOf } from '../../jobs/workflows/workflow.ts';
 import { findStatus, jobRow } from '../../scheduler/state/core/apply-context.ts';
 import { errorGroupOf } from '../../scheduler/state/failures/error-groups.ts';
 import { attemptsOfTarget } from '../../scheduler/state/history/large-run.ts';
@@ -172,16 +172,28 @@ async function waitOf(explainer: RunExplainer, run: RunRow | undefined): Promise
 
 async function describeWorkflow(reader: DiskReader, id: string, { fits }: JobScope): Promise<Description> {
   const row = findWorkflow(reader, id);
-  const summary = `the workflow run${row === undefined ? '' : ` for ${logicalDateOf(row)}`} failed`;
+  const subject = `the workflow run${row === undefined ? '' : ` for ${logicalDateOf(row)}`}`;
+  const summary = `${subject} ${row?.counts.failed === 0 ? 'has not run a join' : 'failed'}`;
+  let owed: StepRow | undefined;
   let first: StepRow | undefined;
   let count = 0;
   for await (const step of stepRows(reader, id)) {
-    if (stepKindOf(step) !== 'failed' || step.state === 'upstream-failed') continue;
+    if (!step.isOwed && (stepKindOf(step) !== 'failed' || step.state === 'upstream-failed')) continue;
     const job = jobRow(reader, step.uid)?.job;
     if (fits !== undefined && (job === undefined || !fits(job))) continue;
+    if (step.isOwed) {
+      owed ??= step;
+      continue;
+    }
     count += 1;
     if (first === undefined || (step.endedMs ?? 0) < (first.endedMs ?? 0)) first = step;
   }
+  if (first === undefined && owed !== undefined)
+    return {
+      summary: `${subject} has not run the join ${owed.job}`,
+      cause: describeOwedJoin(owed.reason),
+      step: owed.job,
+    };
   if (first === undefined) return { summary, cause: '' };
   const run = first.run === undefined ? undefined : findRun(reader, first.run);
   const cause = errorOf(reader, run).cause || (first.reason ?? '');

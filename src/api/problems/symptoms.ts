@@ -50,7 +50,7 @@ export async function readSymptoms(reader: DiskReader, uid: string, status: Stat
     running: longestRun(reader, uid, status),
     deadline: missedDeadline(reader, uid, status),
     kept: keptFailures(reader, uid, status),
-    workflow: status.children.length === 0 ? undefined : failedWorkflow(reader, uid),
+    workflow: status.children.length === 0 ? undefined : (failedWorkflow(reader, uid) ?? owedJoin(reader, status)),
     backfill: status.children.length === 0 ? undefined : reader.get(keys.backfills(uid))?.incomplete,
     approvals:
       approvals === null
@@ -150,6 +150,17 @@ function failedWorkflow(reader: DiskReader, uid: string): Symptoms['workflow'] {
   const row = latest && findWorkflow(reader, latest.id);
   if (row === undefined || ownStateOf(row) !== 'failed' || isSettled(reader, row)) return undefined;
   return { count: 1, sinceMs: row.endedMs ?? row.createdMs, workflow: row.id };
+}
+
+function owedJoin(reader: DiskReader, { owedJoins }: StatusRow): Symptoms['workflow'] {
+  for (const { workflow, job, branch } of owedJoins?.toReversed() ?? []) {
+    const [row, step] = [findWorkflow(reader, workflow), reader.get(keys.step(workflow, job, branch))];
+    // The overlaps of a backfill are the problem `incomplete-backfill`.
+    if (row === undefined || step === undefined || row.isCancelled || row.overlaps !== undefined) continue;
+    if (step.completedIn !== undefined || jobRow(reader, step.uid) === undefined) continue;
+    if (workOfStep(reader, row, step).state !== 'done') return { count: 1, sinceMs: step.sinceMs, workflow };
+  }
+  return undefined;
 }
 
 /** Whether every failed step has been discarded, or repaired outside the workflow run. */

@@ -166,7 +166,12 @@ export class JobEntries {
       hasUnresolvedFailure: hasUnresolvedFailure(status),
       paused: status.paused,
       isMissed,
-      isWatched: isMissed || hasMissedSchedule || isRoot || status.approvals !== null || mayNeedAttention(status),
+      isWatched:
+        isMissed ||
+        hasMissedSchedule ||
+        isRoot ||
+        (status.approvals ?? status.owedJoins) !== null ||
+        mayNeedAttention(status),
       newest: fire === undefined ? null : newestOf(fire, row),
       ...(job.maxRuns === null ? {} : { runsLeft: runsLeft({ job, startedRuns: status.startedRuns }) }),
       ...(consumedSubjects(job).length === 0 ? {} : { nats: natsJobOf(row, status) }),

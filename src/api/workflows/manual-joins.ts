@@ -1,11 +1,15 @@
 /** Explains what a manual run in the middle of a graph does to the joins below it. */
+import { partsOfRun } from '../../jobs/ids.ts';
 import { triggersOf } from '../../jobs/triggers.ts';
 import { logicalDayOf } from '../../jobs/workflows/workflow.ts';
 import { keys } from '../../scheduler/state/model/row-keys.ts';
 import type { JobRow } from '../../scheduler/state/model/rows.ts';
+import { findRun } from '../../scheduler/state/model/run-lookup.ts';
+import type { Cycle } from '../../scheduler/state/model/status-row.ts';
 import { hasJoinCycles } from '../../scheduler/state/model/unit-index.ts';
 import type { WorkflowRow } from '../../scheduler/state/model/workflow-rows.ts';
 import { findWorkflow, viaOf } from '../../scheduler/state/model/workflow-views.ts';
+import { isUndone } from '../../scheduler/state/workflow-repairs/spare-steps.ts';
 import { isInCycle, isOvertaken, mayStandIn } from '../../scheduler/state/workflows/cycles.ts';
 import type { DiskReader } from '../state/disk-reader.ts';
 import type { JobScope } from '../state/job-filters.ts';
@@ -56,15 +60,35 @@ function describeJoin(
   const runs = step?.parents ?? waiting?.filter((run) => !reached.has(run.job)) ?? [];
   const [other] = viaOf(id, runs).via ?? [];
   const results = `the results of ${other ? `workflow run ${other}` : 'earlier runs'}, but not the same logical time and inputs`;
-  if (step?.parents !== undefined) return `this run has completed the join ${job.name}, with ${results}`;
-  if (step !== undefined && step.state !== 'waiting') return `this run does not start the join ${job.name}`;
+  const remedy = retryAdvice(reader, workflow, blocked);
+  if (step?.parents !== undefined && step.state !== 'skipped' && step.state !== 'missed')
+    return `this run has completed the join ${job.name}, with ${results}`;
+  if (step !== undefined && step.state !== 'waiting') return `this run does not start the join ${job.name}${remedy}`;
   const isComplete = triggersOf(job).parents.every((name) =>
     reached.has(name)
       ? isClosed || mayStandIn(reader, blocked, { job: name, workflow: id, atMs })
       : runs.some((run) => run.job === name),
   );
-  if (!hasJoinCycles(reader)) return `this run may feed the join ${job.name}, now or in a later workflow run`;
-  const limit = blocked === null ? '' : ', unless a newer workflow run reaches the join first';
-  if (isComplete) return `if this run succeeds, it completes the join ${job.name}, with ${results}${limit}`;
-  return `this run does not start the join ${job.name} yet, which waits for its other parents or for an unfinished workflow run`;
+  if (!hasJoinCycles(reader)) return `this run may feed the join ${job.name}, now or in a later workflow run${remedy}`;
+  const pairing =
+    'it can be paired with a manual run of another parent, even one that repairs a different workflow run';
+  const caution = remedy && ' (cancel this run first, or the join can run twice)';
+  if (isComplete) return `this run may complete the join ${job.name}, with ${results}; ${pairing}${remedy}${caution}`;
+  return `this run alone does not start the join ${job.name}, which needs its other parents; ${pairing}${remedy}`;
+}
+
+/** Suggests a retry of the workflow run in which the manually started job has left work undone, if there is one. */
+function retryAdvice(reader: DiskReader, { id, job }: WorkflowRow, blocked: Cycle | null): string {
+  const [uid] = partsOfRun(id);
+  const newest = reader.get(keys.status(uid))?.newestFailure ?? null;
+  const failure = newest === null ? undefined : reader.get(keys.failure(uid, newest));
+  const failedIn = failure && findRun(reader, `${uid}-${failure.run}`)?.workflow?.id;
+  const undone = [failedIn ?? [], blocked?.workflows ?? []].flat().find((other) => {
+    const [row, step] = [findWorkflow(reader, other), reader.get(keys.step(other, job))];
+    // A retry would repeat a join that a manual run has completed.
+    return row !== undefined && row.job !== job && !row.hasCompletions && step !== undefined && isUndone(step);
+  });
+  return undone === undefined
+    ? ''
+    : `; to repair the unsuccessful workflow run, use: carillon workflow retry ${undone}`;
 }

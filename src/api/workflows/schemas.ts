@@ -64,6 +64,7 @@ export const WORKFLOW_STEP = object(
     expires_at: orNull(time('when it stops waiting')),
     continued_in: orNull(text('the workflow run in which the job ran instead')),
     completed_in: optional(text('if it was blocked: the workflow run in which a manual run has completed the join')),
+    owed: optional(bool('true for a join that should have run, but is skipped or cannot get its parents')),
     awaits_approval: optional(bool('true while it is `waiting` for an approval')),
     mark: optional(as(STEP_MARK, "a person's decision, until the step is retried")),
     rejections: optional(

@@ -5,7 +5,7 @@ import type { RunState } from '../../jobs/run.ts';
 import { describeReason } from '../../jobs/runs/describe-outcome.ts';
 import { describeMiss } from '../../jobs/runs/describe-wait.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
-import { logicalDateOf, STEP_REASON_DESCRIPTIONS } from '../../jobs/workflows/workflow.ts';
+import { describeOwedJoin, logicalDateOf, STEP_REASON_DESCRIPTIONS } from '../../jobs/workflows/workflow.ts';
 import type { StepMark } from '../../scheduler/state/model/workflow-rows.ts';
 import { shorten } from '../json.ts';
 import { endingOf } from '../runs/run-explainer.ts';
@@ -59,6 +59,7 @@ export function writeStep(step: ExplainedStep): WorkflowStep {
     expires_at: writeInstantOrNull(isWaiting ? (step.untilMs ?? null) : null),
     continued_in: step.continuedIn ?? null,
     ...(step.completedIn && { completed_in: step.completedIn }),
+    ...(isOwed(step) && { owed: true }),
     ...(step.awaitsApproval && { awaits_approval: true }),
     ...(step.mark && { mark: writeMark(step.mark) }),
     ...(step.rejections && { rejections: step.rejections.map(writeMark) }),
@@ -74,6 +75,10 @@ export function writeStep(step: ExplainedStep): WorkflowStep {
   };
 }
 
+function isOwed(step: ExplainedStep): boolean {
+  return step.isOwed === true && step.completedIn === undefined;
+}
+
 function writeMark({ as, by, reason, atMs }: StepMark): NonNullable<WorkflowStep['mark']> {
   return { as, by: by === undefined ? null : formatCaller(by), reason, at: writeInstant(atMs) };
 }
@@ -83,6 +88,7 @@ function describeStep(step: ExplainedStep): string | null {
   const { state, reason = '', blockers, continuedIn, failedAttempt, waitContext } = step;
   if (failedAttempt !== undefined) return shorten(endingOf(failedAttempt), WHY_LENGTH_MAX);
   if (waitContext !== undefined && reason === 'no-target') return describeMiss(reason, waitContext);
+  if (isOwed(step)) return describeOwedJoin(step.reason);
   if (state === 'continued') return `it joined workflow run ${continuedIn}`;
   if (state === 'upstream-failed')
     return blockers.length === 0 ? describeReason(state) : `${blockers.join(' and ')} did not succeed`;

@@ -83,7 +83,7 @@ const KINDS = {
   'failed-workflow': {
     title: 'failed workflow runs',
     meaning:
-      'the latest workflow run has failed, unless the retained runs of its failed steps were discarded or repaired',
+      'the latest workflow run has failed, unless the retained runs of its failed steps were discarded or repaired; or a workflow run [owes a join](joins.md)',
     remedy: 'Fix the failed step, then retry the workflow run or mark the step as done.',
     command: 'workflow show WORKFLOW',
     section: 'on-call#repair-a-workflow-run',

@@ -85,6 +85,14 @@ export const STEP_REASON_DESCRIPTIONS = {
   removed: 'the job was deleted, or no longer depends on this workflow run',
 } as const;
 
+/** Explains why a join is owed, and what to do about it. A waiting step has no reason. */
+export function describeOwedJoin(reason: string | undefined): string {
+  if (reason === 'overlap') return 'another run of it was active; use workflow retry';
+  if (reason === 'upstream-skipped') return `${STEP_REASON_DESCRIPTIONS[reason]}; use workflow retry`;
+  const cause = reason === 'unmatched' ? STEP_REASON_DESCRIPTIONS[reason] : 'its parents have changed';
+  return `${cause}; use workflow retry --from with their common ancestor`;
+}
+
 /** Skips that leave work undone. Any other skip follows from how the jobs are configured. */
 const UNPLANNED_SKIPS: ReadonlySet<string> = new Set(['overlap', 'paused']);
 
@@ -102,7 +110,13 @@ export const NO_STEPS: StepCounts = {
   unneeded: 0,
 };
 
-export function stepKindOf({ state, reason = '' }: { readonly state: StepState; readonly reason?: string }): StepKind {
+interface CountedStep {
+  readonly state: StepState;
+  readonly reason?: string;
+  readonly isOwed?: boolean;
+}
+
+export function stepKindOf({ state, reason = '', isOwed = false }: CountedStep): StepKind {
   switch (state) {
     case 'waiting':
     case 'active':
@@ -115,7 +129,7 @@ export function stepKindOf({ state, reason = '' }: { readonly state: StepState; 
     case 'upstream-failed':
       return 'failed';
     case 'skipped':
-      return UNPLANNED_SKIPS.has(reason) ? 'skipped' : 'unneeded';
+      return isOwed || UNPLANNED_SKIPS.has(reason) ? 'skipped' : 'unneeded';
     case 'continued':
       return 'unneeded';
   }
@@ -129,7 +143,7 @@ export function stepOutcomeOf(state: RunState): StepOutcome {
 /**
  * The states of a workflow run; of several linked workflow runs, the earliest in this list applies. `waiting`: nothing
  * is running, and a step needs an approval or a parent from elsewhere.
- * `incomplete`: a pause or an overlap has skipped a job.
+ * `incomplete`: a pause or an overlap has skipped a job, or a join is owed.
  */
 export const WORKFLOW_STATES = ['running', 'waiting', 'failed', 'cancelled', 'incomplete', 'succeeded'] as const;
 export type WorkflowState = (typeof WORKFLOW_STATES)[number];

@@ -48,8 +48,36 @@ test('a manual run says which join it feeds, and the failure stays owed until it
   assert.deepEqual([await owed(), (await attention()).includes('a')], [['b'], true]);
   await post('queues/b/failures/discard?all=true');
   assert.deepEqual([await owed(), await attention()], [[], []]);
-  assert.match(await post('jobs/b/run'), /does not start the join d yet/);
+  assert.match(await post('jobs/b/run'), /alone does not start the join d(?!.*workflow retry)/);
   assert.deepEqual([runsOf('d').length, await post('jobs/a/run')], [1, '']);
+});
+
+test('a manual run that has not ended promises no join, and warns of simultaneous repairs', SLOW, async () => {
+  const { id, post } = await blockedDiamond();
+
+  const warning = await post('jobs/b/run?wait=false', { delay: '1h' });
+
+  assert.match(warning, new RegExp(`may complete the join d.*repairs a different workflow run.*workflow retry ${id}`));
+});
+
+test('a manual run does not claim to have completed a paused join', SLOW, async () => {
+  const { post } = await blockedDiamond();
+  await post('jobs/d/pause');
+
+  assert.match(await post('jobs/b/run'), /does not start the join d/);
+});
+
+test('a manual run that comes too late for its cycle points to the retry that runs the join', SLOW, async () => {
+  const jobs = await setup({ x: {}, y: {}, b: { after: 'x, y' }, c: { after: 'x' }, d: { after: 'b, c' } });
+  jobs.failing.add('b');
+  for (const name of ['x', 'y', 'x']) await jobs.post(`jobs/${name}/run`);
+  jobs.failing.clear();
+
+  const [, id] = /repairs a different workflow run.*workflow retry ([\w-]+)/.exec(await jobs.post('jobs/b/run')) ?? [];
+
+  assert.equal(jobs.runsOf('d').length, 0);
+  await jobs.post(`workflows/${id}/retry`);
+  assert.equal(jobs.runsOf('d').length, 1);
 });
 
 for (const path of [
@@ -62,7 +90,7 @@ for (const path of [
   test(`${path} warns only if it repeats a join that a manual run has completed`, SLOW, async () => {
     for (const isCompleted of [true, false]) {
       const { id, post, runsOf } = await blockedDiamond();
-      if (isCompleted) assert.match(await post('jobs/b/run?wait=false'), /complete. the join d/);
+      if (isCompleted) assert.match(await post('jobs/b/run?wait=false'), /(may complete|has completed) the join d/);
 
       const warning = await post(path.replace('ID', id).replace('RUN', runsOf('b')[0]?.id ?? ''));
 

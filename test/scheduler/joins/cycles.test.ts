@@ -183,10 +183,12 @@ test('a manual run that is retried during the next cycle completes that one', ()
   assert.equal(joinsAfter(DIAMOND, story, 0), "d@m b@m',c@n");
 });
 
-test('expected failure: simultaneous manual repairs of two cycles are joined with each other', () => {
+test('simultaneous manual repairs of two cycles are joined with each other, whereas retries are not', () => {
   const story = 'day, a@a1, c@a1, failed b@a1, manual b@m, day, a@a2, failed c@a2, manual c@n, c@n, b@m, b@a2';
+  const retries = 'day, a@a1, c@a1, failed b@a1, retry @a1, day, a@a2, failed c@a2, retry @a2, c@a2, b@a1, b@a2';
 
   assert.equal(joinsAfter(DIAMOND, story, 0), 'd@m b@m,c@n');
+  assert.equal(joinsAfter(DIAMOND, retries, 0), "d@a1 b@a1',c@a1; d@a2 b@a2,c@a2'");
 });
 
 test(`below level ${LEVEL}, a late join leaves a newer day's parent run for a manual run to complete`, () => {

@@ -52,7 +52,11 @@ const mirror = (fact: string): string =>
   fact.replace(/\b[bc]\b/g, (job) => (job === 'b' ? 'c' : 'b')).replace(/^(d@\S+ \S+) (c@\S+),(b@\S+)/, '$1 $3,$2');
 
 /** Keeps the order of two runs only where the model reads it. */
-function factsOf({ world: { runs, pools, flows, day, paused }, interventions, failedDays }: Position): string[] {
+function factsOf({
+  world: { runs, pools, flows, day, paused, isEdited },
+  interventions,
+  failedDays,
+}: Position): string[] {
   const all = Object.entries(runs);
   const facts = all.map(([id, { job, flow, state, rank = -1, since, isSettled, parents }]) => {
     const isOrdered = flow.startsWith('manual') && Object.values(pools).some((pool) => pool.runs.includes(id));
@@ -74,9 +78,9 @@ function factsOf({ world: { runs, pools, flows, day, paused }, interventions, fa
   for (const [at, flow] of flows.entries()) {
     facts.push(`${at} ${flow.id} ${flow.day} ${flow.follows} ${flow.upstream} ${flow.isRetried} ${flow.isCancelled}`);
     for (const [job, step] of Object.entries(flow.steps))
-      if (step.state !== 'undecided') facts.push(`${at} ${job} ${step.continuedIn ?? step.state}`);
+      facts.push(`${at} ${job} ${step.continuedIn ?? step.state} ${step.isOwed === true}`);
   }
-  return [...facts, `${day} ${paused} ${interventions} ${failedDays}`];
+  return [...facts, `${day} ${paused} ${isEdited} ${interventions} ${failedDays}`];
 }
 
 /** Yields the events of one ordering, each with the position after it. */

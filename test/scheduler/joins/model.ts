@@ -1,5 +1,5 @@
 /**
- * The rules of `docs/reference/joins.md`, for jobs with at most two parents that must succeed. It imports nothing from
+ * The rules of `docs/reference/joins.md`, for jobs whose parents must succeed. It imports nothing from
  * the product, and has no clock. Documented behaviour forces the exceptions marked below.
  */
 
@@ -8,6 +8,9 @@ export interface Graph {
   readonly parents: Readonly<Record<string, readonly string[]>>;
   readonly match: 'newest' | 'date';
   readonly needsApproval?: string;
+  readonly forbidsOverlap?: string;
+  /** Replaces `parents` at the event `edit`. It may add jobs, and parents of joins. */
+  readonly edited?: Graph['parents'];
 }
 
 export interface Run {
@@ -30,6 +33,7 @@ interface Step {
   continuedIn?: string;
   completedIn?: string;
   isSeen?: boolean;
+  isOwed?: boolean;
 }
 
 /** A workflow run. */
@@ -51,12 +55,21 @@ export interface Flow {
 /** The runs that wait for a partner, and the blocked cycle that they may complete. */
 interface Pool {
   runs: string[];
-  blocked?: { readonly cycle: string; readonly flows: readonly string[]; readonly overtakenBy?: string } | undefined;
+  blocked?: Blocked | undefined;
+}
+
+interface Blocked {
+  readonly cycle: string;
+  /** The parents that the cycle reaches. */
+  readonly jobs: readonly string[];
+  readonly flows: readonly string[];
+  readonly overtakenBy?: string;
 }
 
 export interface World {
   day: number;
   paused: string;
+  isEdited?: boolean;
   /** Oldest first. */
   readonly flows: Flow[];
   readonly runs: Record<string, Run>;
@@ -66,14 +79,17 @@ export interface World {
 const WAITING = ['undecided', 'pairing', 'approval'];
 const UNSUCCESSFUL = ['failed', 'cancelled', 'upstream-failed'];
 export const isOpen = ({ state }: Step): boolean => state === 'active' || WAITING.includes(state);
-export const isUndone = ({ state }: Step): boolean => state === 'paused' || UNSUCCESSFUL.includes(state);
+export const isUndone = ({ state, isOwed = false }: Step): boolean =>
+  state === 'skipped' ? isOwed : ['paused', 'overlap', ...UNSUCCESSFUL].includes(state);
+
+export const editedGraph = (graph: Graph): Graph => ({ ...graph, parents: graph.edited ?? graph.parents });
 
 export class Model {
-  readonly graph: Graph;
+  graph: Graph;
   readonly world: World;
 
   constructor(graph: Graph, world: World = { day: 0, paused: '', flows: [], runs: {}, pools: {} }) {
-    this.graph = graph;
+    this.graph = world.isEdited ? editedGraph(graph) : graph;
     this.world = world;
   }
 
@@ -92,6 +108,16 @@ export class Model {
     const steps = Object.fromEntries(this.withDescendants([root]).map((job) => [job, { state: 'undecided' }]));
     this.world.flows.push({ id, day, kind, steps, follows: [] });
     this.launch(this.flow(id), root, []);
+  }
+
+  /** A new job becomes a step only where one of its parents has yet to end. */
+  edit(): void {
+    this.world.isEdited = true;
+    this.graph = editedGraph(this.graph);
+    for (const { steps } of this.world.flows) {
+      const open = Object.entries(steps).flatMap(([job, step]) => (isOpen(step) ? job : []));
+      for (const job of this.withDescendants(open)) steps[job] ??= { state: 'undecided' };
+    }
   }
 
   launch(flow: Flow, job: string, parents: readonly string[]): void {
@@ -132,7 +158,8 @@ export class Model {
       if (!step || isOpen(step) || step.isSeen || step.state === 'continued') continue;
       step.isSeen = true;
       const [cycle, pool] = [this.#cycleOf(flow, join), this.#pool(flow, join)];
-      if (!cycle || !pool.blocked || !this.#isNewer(cycle.id, pool.blocked.cycle)) continue;
+      if (!cycle || !this.#isWhole(cycle, join) || !pool.blocked || !this.#isNewer(cycle.id, pool.blocked.cycle))
+        continue;
       const isUnderWay = this.#parents(join).some((name) => isOpen(this.#home(cycle, name).steps[name] as Step));
       const isReplacing = this.#offered(pool).some((run) => this.#run(run).job === job);
       if (step.state === 'succeeded' ? isReplacing : step.state === 'failed' || isUnderWay)
@@ -156,7 +183,7 @@ export class Model {
       const isJoining = step.state !== 'active' && step.state !== 'approval' && this.#parents(job).length > 1;
       this.#leave(flow, job);
       if (step.state === 'active') this.end(flow, job, 'cancelled');
-      step.state = 'cancelled';
+      Object.assign(step, { state: 'cancelled', isOwed: false });
       if (isJoining) this.#joinCycle(flow, job);
     }
   }
@@ -205,38 +232,70 @@ export class Model {
     if (own.length === here.length) step.state = 'pairing';
     else step.state = here.some(({ state }) => UNSUCCESSFUL.includes(state)) ? 'upstream-failed' : 'skipped';
     if (this.#parents(job).length === 1) return;
-    if (this.#cycleOf(flow, job)) return this.#joinCycle(flow, job);
-    const [pool, { state, run = '' }] = [this.#open(flow, job, true), here[0] as Step];
-    const others = this.#current(pool);
+    step.isOwed = this.#owes(flow, job);
+    const cycle = this.#cycleOf(flow, job);
+    if (cycle && (this.#isWhole(cycle, job) || step.state !== 'pairing')) this.#joinCycle(flow, job);
+    else this.#pair(flow, job, own, here);
+  }
+
+  /** Rule 5, for a join that waits for other workflow runs or is skipped. */
+  #owes({ steps }: Flow, job: string): boolean {
+    const { state } = steps[job] as Step;
+    const states = this.#parents(job).flatMap((name) => steps[name]?.state ?? []);
+    if (job === this.world.paused || state === 'upstream-failed') return false;
+    if (states.includes('overlap')) return states.length > 1 && !states.includes('paused');
+    if (states.some((one) => one !== 'succeeded')) return false;
+    const expected = this.withDescendants(Object.keys(steps));
+    return states.length > 1 && this.#parents(job).some((name) => expected.includes(name) && !(name in steps));
+  }
+
+  /** Exception: manual runs of all parents are paired like independent roots. */
+  #pair(flow: Flow, job: string, own: readonly string[], here: readonly Step[]): void {
+    const pool = this.#open(flow, job, true);
+    // Rule 4: the next cycle brings its own runs, even if it needs an independent parent too.
+    if (own.length > 0 && pool.blocked?.flows.some((id) => this.#root(id) === this.#root(flow.id))) this.#close(pool);
+    const others = this.#unmixed(flow, own, this.#current(pool));
+    if (others.length > 0 && !own.every((run) => this.#mayStandIn(run, pool))) return this.#supersede(flow, job);
     // Exception: outside a cycle, only a failure withdraws an earlier success.
-    if (state !== 'succeeded' && state !== 'failed') return this.#fill(pool, job, others);
-    const rootOf = ({ steps }: Flow) => Object.keys(steps)[0];
-    const hasOthers = others.some((other) => rootOf(this.flow(this.#run(other).flow)) !== rootOf(flow));
-    if (state === 'succeeded' && hasOthers && !this.#mayStandIn(run, pool)) step.state = 'skipped';
-    // Exception: manual runs of both parents are paired like independent roots.
-    else this.#fill(pool, job, [...others.filter((other) => this.#run(other).job !== this.#run(run).job), ...own]);
+    const replaced = here.flatMap(({ state, run = '' }) =>
+      ['succeeded', 'failed'].includes(state) ? this.#run(run).job : [],
+    );
+    this.#fill(pool, job, [...others.filter((other) => !replaced.includes(this.#run(other).job)), ...own]);
+  }
+
+  /** Rule 1: a workflow run's `own` runs never meet those of its root's other workflow runs. */
+  #unmixed({ id }: Flow, own: readonly string[], runs: readonly string[]): string[] {
+    const isRival = (other: string): boolean => other !== id && this.#root(other) === this.#root(id);
+    return runs.filter((run) => own.length === 0 || !isRival(this.#run(run).flow));
+  }
+
+  #supersede(flow: Flow, job: string): void {
+    flow.steps[job] = { ...flow.steps[job], state: 'skipped', isOwed: this.#owes(flow, job) };
   }
 
   #joinCycle(flow: Flow, job: string): void {
     const cycle = this.#cycleOf(flow, job);
     if (cycle === undefined) return;
-    const homes = this.#parents(job).map((name) => this.#home(cycle, name));
+    const jobs = this.#parents(job).filter((name) => name in cycle.steps);
+    const homes = jobs.map((name) => this.#home(cycle, name));
     if (homes.some(({ steps }) => steps[job]?.state === 'undecided')) return;
-    const steps = this.#parents(job).flatMap((name, at) =>
-      homes[at]?.isCancelled ? [] : (homes[at]?.steps[name] ?? []),
-    );
+    const steps = jobs.flatMap((name, at) => (homes[at]?.isCancelled ? [] : (homes[at]?.steps[name] ?? [])));
     const runs = steps.flatMap(({ state, run }) => (state === 'succeeded' ? [run as string] : []));
     if (runs.length === homes.length) return this.#startCycle(flow, job, runs);
     // Rules 2 and 3. A cycle in which no parent has a result displaces no other.
     const pool = this.#open(runs[0] ? this.flow(this.#run(runs[0]).flow) : flow, job);
+    const rivals = pool.runs.map(this.#run).filter((run) => jobs.includes(run.job));
+    const [isOtherComplete, hasOffers] = [rivals.length === jobs.length, this.#offered(pool).length > 0];
+    if (isOtherComplete && rivals.every((run) => this.#isNewer(run.flow, cycle.id))) return;
     const isEmpty =
       runs.length === 0 && !steps.some(({ state }) => state === 'failed') && pool.blocked?.cycle !== cycle.id;
-    if (isEmpty && (this.#offered(pool).length > 0 || !Object.values(flow.steps).some(isUndone))) return;
-    if (pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id) && this.#offered(pool).length > 0) return;
+    if (isEmpty && (hasOffers || isOtherComplete || !Object.values(flow.steps).some(isUndone))) return;
+    if (pool.blocked && this.#isNewer(pool.blocked.cycle, cycle.id) && hasOffers) return;
     this.#close(pool);
-    pool.blocked = { cycle: cycle.id, flows: homes.map(({ id }) => id) };
+    pool.blocked = { cycle: cycle.id, jobs, flows: homes.map(({ id }) => id) };
     if (isEmpty) return;
-    const manual = flow.isCancelled && runs.length > 0 ? [] : pool.runs.filter((run) => this.#mayStandIn(run, pool));
+    const others = this.#unmixed(flow, runs, pool.runs);
+    const manual = flow.isCancelled && runs.length > 0 ? [] : others.filter((run) => this.#mayStandIn(run, pool));
     // Exception: of two successes of a parent the newer counts, even if it is a manual run.
     const all = [...runs, ...manual].map((id) => ({ id, rank: 0, ...this.#run(id) }));
     this.#fill(
@@ -262,19 +321,19 @@ export class Model {
   }
 
   #fill(pool: Pool, job: string, runs: string[]): void {
-    const { flows = [] } = pool.blocked ?? {};
-    const waiting = (ids: string[]) => ids.map((id) => this.#run(id).flow).filter((id) => !flows.includes(id));
-    for (const id of waiting(pool.runs.filter((run) => !runs.includes(run))))
-      this.flow(id).steps[job] = { state: 'skipped' };
+    const { flows = [], jobs = [] } = pool.blocked ?? {};
+    const isWaiting = (id: string) => !flows.includes(id) && this.flow(id).steps[job]?.state === 'pairing';
+    const waiting = (ids: string[]) => ids.map((id) => this.#run(id).flow).filter(isWaiting);
+    for (const id of waiting(pool.runs)) if (!waiting(runs).includes(id)) this.#supersede(this.flow(id), job);
     pool.runs = runs;
-    if (runs.length < 2) return;
+    if (runs.length < this.#parents(job).length) return;
     const owner = this.flow(waiting(runs).at(-1) as string);
     Object.assign(pool, { runs: [], blocked: undefined });
     for (const step of flows.map((id) => this.flow(id).steps[job] as Step))
       if (isUndone(step) || step.state === 'skipped')
         Object.assign(step, {
           completedIn: owner.id,
-          parents: runs.filter((run) => flows.includes(this.#run(run).flow)),
+          parents: runs.filter((run) => flows.includes(this.#run(run).flow) || !jobs.includes(this.#run(run).job)),
         });
     this.#start(owner, job, runs, [...waiting(runs), ...flows]);
   }
@@ -282,29 +341,34 @@ export class Model {
   #start(flow: Flow, job: string, parents: readonly string[], partners: readonly string[]): void {
     for (const { steps } of partners.map((id) => this.flow(id)))
       if (steps[job]?.state === 'pairing') steps[job] = { state: 'continued', continuedIn: flow.id, parents };
+    const isBusy =
+      job === this.graph.forbidsOverlap && this.world.flows.some(({ steps }) => steps[job]?.state === 'active');
     if (job === this.world.paused) flow.steps[job] = { state: 'paused', parents };
+    else if (isBusy) flow.steps[job] = { state: 'overlap', parents, isOwed: parents.length > 1 };
     else if (job === this.graph.needsApproval) flow.steps[job] = { state: 'approval', parents };
     else this.launch(flow, job, parents);
   }
 
   #mayStandIn(run: string, { blocked }: Pool): boolean {
-    const { follows, upstream = [], steps: own } = this.flow(this.#run(run).flow);
+    const { follows, upstream = [], newest = '', steps: own } = this.flow(this.#run(run).flow);
+    const { job: parent } = this.#run(run);
+    if (!blocked?.jobs.includes(parent)) return true;
+    if (this.flow(blocked.cycle).steps[parent]?.state === 'overlap') return !this.#isNewer(blocked.cycle, newest);
     const bypasses = ({ steps }: Pick<Flow, 'steps'>, job: string): boolean =>
       steps[job]?.state === 'upstream-failed' &&
       this.#parents(job).every((name) => {
         const { state = 'succeeded', run: cause = '' } = steps[name] ?? {};
         return state === 'succeeded' || upstream.includes(cause) || bypasses({ steps }, name);
       });
-    return (
-      blocked?.flows.some((id) => follows.includes(id) || bypasses(this.flow(id), Object.keys(own)[0] ?? '')) ?? true
-    );
+    return blocked.flows.some((id) => follows.includes(id) || bypasses(this.flow(id), Object.keys(own)[0] ?? ''));
   }
 
   #cycleOf(flow: Flow, job: string): Flow | undefined {
     const names = this.#parents(job);
-    return [flow, ...this.world.flows].find(
-      (one) => names.every((name) => name in one.steps) && names.some((name) => this.#home(one, name) === flow),
+    const whole = [flow, ...this.world.flows].find(
+      (one) => this.#isWhole(one, job) && names.some((name) => this.#home(one, name) === flow),
     );
+    return whole ?? (names.filter((name) => name in flow.steps).length > 1 ? flow : undefined);
   }
 
   #home(flow: Flow, job: string): Flow {
@@ -347,5 +411,7 @@ export class Model {
   #ended = (job: string): number =>
     Object.values(this.world.runs).filter((run) => run.job === job && run.rank !== undefined).length;
   #parents = (job: string): readonly string[] => this.graph.parents[job] ?? [];
+  #isWhole = ({ steps }: Flow, job: string): boolean => this.#parents(job).every((name) => name in steps);
+  #root = (id: string): string | undefined => Object.keys(this.flow(id).steps)[0];
   #run = (id: string): Run => this.world.runs[id] as Run;
 }

@@ -5,12 +5,17 @@ import { casesBySize } from '../../helpers/size.ts';
 import { test } from '../../helpers/slow.ts';
 import { checkState } from '../invariants.ts';
 import { compare, randomOrdering } from './explore.ts';
-import type { Graph } from './model.ts';
-import { type Event, firstPosition, GRAPHS, positionAfter, textOf } from './orderings.ts';
+import { editedGraph, type Graph } from './model.ts';
+import { type Event, firstPosition, GRAPHS, positionAfter, rootsOf, textOf } from './orderings.ts';
 import { Replay, type Seen } from './replay.ts';
 
 /** What must hold whatever the model says. */
-function checkProperties({ parents }: Graph, { runs, steps }: Seen, events: readonly Event[]): void {
+function checkProperties(graph: Graph, { runs, steps, succeeded }: Seen, events: readonly Event[]): void {
+  const { parents } = editedGraph(graph);
+  // With one root, no newer run can take over the join of a scheduled workflow run.
+  if (rootsOf(graph).length === 1 && !events.some(({ type }) => type === 'pause'))
+    for (const flow of succeeded.filter((name) => /^a\d/.test(name)))
+      assert.ok(!steps.includes(`d@${flow} skipped `), `${flow} succeeds without its join after ${textOf(events)}`);
   if (events.some(({ type }) => ['retry', 'retry-run', 'mark', 'pause'].includes(type))) return;
   const joins = runs.filter((run) => run.startsWith('d@'));
   const used = joins.flatMap((run) => run.split(/[ ,]/).slice(1));

@@ -2,12 +2,14 @@
 import { type Flow, type Graph, isOpen, isUndone, Model, type World } from './model.ts';
 
 const ROOTS = { x: [], y: [], d: ['x', 'y'] };
+const DIAMOND = { a: [], b: ['a'], c: ['a'], d: ['b', 'c'] };
+const WIDER = { a: [], b: ['a'], c: ['a'], e: ['a'], d: ['b', 'c', 'e'] };
 const LONGER = { a: [], g: ['a'], b: ['g'], c: ['a'], d: ['b', 'c'] };
 const BEHIND = { x: [], y: [], j: ['x', 'y'], b: ['j'], c: ['j'], d: ['b', 'c'] };
 const SPLIT = { x: [], y: [], b: ['x', 'y'], c: ['x'], d: ['b', 'c'] };
 
 export const GRAPHS: Readonly<Record<string, Graph>> = {
-  'a diamond': { parents: { a: [], b: ['a'], c: ['a'], d: ['b', 'c'] }, match: 'newest' },
+  'a diamond': { parents: DIAMOND, match: 'newest' },
   'a longer diamond': { parents: LONGER, match: 'newest' },
   'a longer diamond with an approval': { parents: LONGER, match: 'newest', needsApproval: 'g' },
   'independent roots by newest run': { parents: ROOTS, match: 'newest' },
@@ -15,13 +17,25 @@ export const GRAPHS: Readonly<Record<string, Graph>> = {
   'a diamond behind roots by newest run': { parents: BEHIND, match: 'newest' },
   'a diamond behind roots by date': { parents: BEHIND, match: 'date' },
   'a diamond with a second root in one branch': { parents: SPLIT, match: 'newest' },
+  'a diamond that gains a third parent': { parents: DIAMOND, edited: WIDER, match: 'newest' },
+  'a diamond with an unrelated third parent': { parents: { x: [], ...DIAMOND, d: ['b', 'c', 'x'] }, match: 'newest' },
+  'a parent that forbids overlaps': { parents: DIAMOND, match: 'newest', forbidsOverlap: 'b' },
+  'a join that forbids overlaps': { parents: ROOTS, match: 'date', forbidsOverlap: 'd' },
 };
 
 const INTERVENTIONS = ['manual', 'backfill', 'retry', 'retry-run', 'mark', 'cancel', 'cancelled', 'pause'] as const;
 
 /** `day` fires the roots. A `backfill` is for the first day, and covers all roots if it has no job. */
 export interface Event {
-  readonly type: (typeof INTERVENTIONS)[number] | 'day' | 'succeeded' | 'failed' | 'approve' | 'reject' | 'resume';
+  readonly type:
+    | (typeof INTERVENTIONS)[number]
+    | 'day'
+    | 'edit'
+    | 'succeeded'
+    | 'failed'
+    | 'approve'
+    | 'reject'
+    | 'resume';
   readonly job: string;
   readonly flow: string;
 }
@@ -63,15 +77,17 @@ export function possibleEvents(graph: Graph, { world, interventions, failedDays 
       if (step.state === 'approval' && world.paused !== job) add('approve', job, id);
       if (step.state === 'approval' && mayFail) add('reject', job, id);
       if (step.state === 'failed' && isIdle([job])) add('mark', job, id);
-      if (step.state === 'failed' && ![graph.needsApproval, world.paused].includes(job)) add('retry-run', job, id);
+      if (step.state === 'failed' && ![graph.needsApproval, graph.forbidsOverlap, world.paused].includes(job))
+        add('retry-run', job, id);
     }
     if (undoneJobs(flow).length > 0 && isIdle(undoneJobs(flow))) add('retry', '', id);
     if (Object.values(steps).some(isOpen)) add('cancel', '', id);
   }
   if (world.day < 2) add('day');
+  if (graph.edited && !world.isEdited) add('edit');
   if (world.paused) add('resume', world.paused);
   const roots = rootsOf(graph);
-  for (const job of Object.keys(graph.parents)) {
+  for (const job of Object.keys(model.graph.parents)) {
     if (!['d', graph.needsApproval].includes(job)) add('manual', job, `manual${interventions}`);
     if (!roots.includes(job) && !world.paused) add('pause', job);
   }
@@ -110,6 +126,8 @@ function applyEvent(model: Model, { type, job, flow: id }: Event): void {
       world.day += 1;
       for (const root of rootsOf(graph)) model.begin(`${root}${world.day}`, root, 'scheduled', world.day);
       return;
+    case 'edit':
+      return model.edit();
     case 'backfill':
       for (const root of job ? [job] : rootsOf(graph)) model.begin(`${id}${root}`, root, 'backfill', 1);
       return;

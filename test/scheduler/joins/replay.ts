@@ -6,9 +6,10 @@ import { workOfRun } from '../../../src/scheduler/state/model/owed-work.ts';
 import { keys } from '../../../src/scheduler/state/model/row-keys.ts';
 import { entriesOf } from '../../../src/scheduler/state/model/sorted-index.ts';
 import type { Slot, StepRow } from '../../../src/scheduler/state/model/workflow-rows.ts';
+import { findWorkflow, ownStateOf } from '../../../src/scheduler/state/model/workflow-views.ts';
 import { Machine, NOON_MS } from '../machine.ts';
 import { DAY_MS, HOUR_MS } from '../workflow-graph.ts';
-import { type Graph, Model, type World } from './model.ts';
+import { editedGraph, type Graph, isOpen, isUndone, Model, type World } from './model.ts';
 import { type Event, endsAtOnce, rootsOf } from './orderings.ts';
 
 export interface Seen {
@@ -18,6 +19,9 @@ export interface Seen {
   readonly steps: readonly string[];
   /** Compared only while nothing runs. */
   readonly owed: readonly string[];
+  readonly owedJoins: readonly string[];
+  /** The workflow runs whose own steps make them `succeeded`. */
+  readonly succeeded: readonly string[];
 }
 
 export function seenInModel(graph: Graph, world: World): Seen {
@@ -28,7 +32,19 @@ export function seenInModel(graph: Graph, world: World): Seen {
     ),
   );
   const owed = runs.some(([, { state }]) => state === 'active') ? [] : new Model(graph, world).owed();
-  return { runs: runs.map(([id, { parents }]) => `${id} ${parents}`).sort(), steps: steps.sort(), owed: owed.sort() };
+  const owedJoins = world.flows.flatMap(({ id, steps: own }) =>
+    Object.entries(own).flatMap(([job, { isOwed }]) => (isOwed ? `${job}@${id}` : [])),
+  );
+  const succeeded = world.flows.filter(
+    ({ steps: own }) => !Object.values(own).some((step) => isOpen(step) || isUndone(step)),
+  );
+  return {
+    runs: runs.map(([id, { parents }]) => `${id} ${parents}`).sort(),
+    steps: steps.sort(),
+    owed: owed.sort(),
+    owedJoins: owedJoins.sort(),
+    succeeded: succeeded.map(({ id }) => id),
+  };
 }
 
 const UNDO = new Error('undo');
@@ -47,11 +63,17 @@ export class Replay {
     if (level !== undefined) machine.state.meta = { ...machine.state.meta, featureLevel: level };
     this.#graph = graph;
     this.#target = machine.node('n1', { slots: 100 });
-    for (const [name, after] of Object.entries(graph.parents))
-      machine.put({
+    this.#putJobs(Object.entries(graph.parents));
+  }
+
+  #putJobs(jobs: readonly (readonly [name: string, after: readonly string[]])[]): void {
+    const graph = this.#graph;
+    for (const [name, after] of jobs)
+      this.machine.put({
         name,
         ...(after.length === 0 ? { schedule: '0 0 13 * * *', timezone: 'UTC' } : { after }),
         ...(after.length > 1 && { afterMatch: graph.match }),
+        ...(name === graph.forbidsOverlap && { concurrency: 'forbid' }),
         ...(name === graph.needsApproval && { approveWithinMs: 5 * DAY_MS }),
       });
   }
@@ -96,7 +118,7 @@ export class Replay {
   /** What the joins' slots hold, which `seen` does not show. */
   waitingRuns(): string[] {
     const { machine } = this;
-    const joins = Object.keys(this.#graph.parents).filter((job) => this.#graph.parents[job]?.length === 2);
+    const joins = Object.keys(this.#graph.parents).filter((job) => (this.#graph.parents[job]?.length ?? 0) > 1);
     return joins.flatMap((job) => {
       const uid = machine.uid(job) as string;
       const others = [...entriesOf(machine.state, keys.joins(uid))].flatMap(
@@ -130,6 +152,11 @@ export class Replay {
         .sort(),
       steps: steps.sort(),
       owed: owed.map(([name]) => name).sort(),
+      owedJoins: [...this.#steps()].flatMap(([flow, { job, isOwed }]) => (isOwed ? `${job}@${flow}` : [])).sort(),
+      succeeded: [...this.#flows].flatMap(([id, name]) => {
+        const row = findWorkflow(machine.state, id);
+        return row && ownStateOf(row) === 'succeeded' ? name : [];
+      }),
     };
   }
 
@@ -152,6 +179,12 @@ export class Replay {
           record(root, `${root}${this.#day}`);
         }
         return;
+      case 'edit':
+        return this.#putJobs(
+          Object.entries(this.#graph.edited ?? {}).filter(
+            ([name, after]) => `${after}` !== `${this.#graph.parents[name]}`,
+          ),
+        );
       case 'backfill':
         for (const name of job ? [job] : rootsOf(this.#graph)) {
           machine.nowMs += 1;
@@ -187,7 +220,7 @@ export class Replay {
   }
 
   *#steps(): Iterable<readonly [flow: string, step: StepRow]> {
-    for (const job of Object.keys(this.#graph.parents))
+    for (const job of Object.keys(editedGraph(this.#graph).parents))
       for (const [id, name] of this.#flows) {
         const step = this.machine.state.get(keys.step(id, job));
         if (step !== undefined) yield [name, step];
@@ -200,5 +233,5 @@ const MARKS = { approve: 'approved', reject: 'rejected', mark: 'succeeded' } as 
 function stateInModel({ state, match, awaitsApproval, reason }: StepRow): string {
   if (match !== undefined) return 'pairing';
   if (awaitsApproval) return 'approval';
-  return reason === 'paused' ? reason : state;
+  return reason === 'paused' || reason === 'overlap' ? reason : state;
 }

@@ -113,6 +113,14 @@ export interface StatusRow extends ResultSummary {
   readonly restores: readonly JobRestore[] | null;
   /** The latest period in which its full backlog has refused runs. From feature level 16. */
   readonly refusals: { readonly sinceMs: number; readonly lastMs: number } | null;
+  /** The newest joins that its workflow runs owe, oldest first. From feature level 16. */
+  readonly owedJoins: readonly OwedJoin[] | null;
+}
+
+export interface OwedJoin {
+  readonly workflow: string;
+  readonly job: string;
+  readonly branch?: string;
 }
 
 /** The results of a job so far. */
@@ -269,6 +277,7 @@ export const NEW_STATUS: Required<StatusRow> = {
   missedDeadline: null,
   restores: null,
   refusals: null,
+  owedJoins: null,
 };
 
 /** A parent's latest run that ended with the required outcome. */

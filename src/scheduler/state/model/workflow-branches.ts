@@ -44,7 +44,7 @@ export function keyOfStep(workflow: string, link: StepLink): KeyOfKind<'step'> {
 }
 
 /** How the row counts for the state of its workflow run. */
-export function countedKindOf(step: Pick<StepRow, 'state' | 'reason' | 'branch' | 'endedMs'>): StepKind {
+export function countedKindOf(step: Pick<StepRow, 'state' | 'reason' | 'branch' | 'endedMs' | 'isOwed'>): StepKind {
   return isOutdated(step) && step.endedMs !== undefined ? 'unneeded' : stepKindOf(step);
 }
 

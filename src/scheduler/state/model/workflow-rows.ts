@@ -128,6 +128,8 @@ export interface StepRow {
   readonly blockedIn?: Slot;
   /** It was blocked here, and its cycle's runs have then started the job in this other workflow run. */
   readonly completedIn?: string;
+  /** It is a join that should have run here, but is skipped or cannot get its parents. From feature level 16. */
+  readonly isOwed?: true;
   readonly older: StepLink | null;
 }
 

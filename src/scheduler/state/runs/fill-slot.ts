@@ -11,6 +11,7 @@ import { hasEndedHere, type Outcome } from '../workflows/join.ts';
 import { blockedCycleIn, runsInSlot, storeSlot } from '../workflows/matching.ts';
 import { slotOfAncestor } from '../workflows/shared-ancestor.ts';
 import { type Step, stepRow } from '../workflows/steps.ts';
+import { endWithoutRun } from './owed-joins.ts';
 import { type Deciding, startStep } from './start-step.ts';
 
 export const SUPERSEDED: Outcome = { state: 'skipped', reason: 'superseded' };
@@ -48,7 +49,7 @@ export function fillSlot(
     if (cycle !== null && !cycle.workflows.includes(owner)) completeCycle(applying, child, cycle, { owner, arrived });
   }
   for (const other of waiting.filter((one) => one !== owner)) {
-    if (!isIn(other)) endWaitingStep(applying, other, stepIn(other), SUPERSEDED);
+    if (!isIn(other)) endWithoutRun(applying, other, child, stepIn(other), SUPERSEDED);
     else if (owner !== undefined) continueStep(applying, other, stepIn(other), { owner, arrived });
   }
   return owner !== undefined;

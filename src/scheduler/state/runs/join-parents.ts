@@ -5,6 +5,7 @@
 import { partsOfRun } from '../../../jobs/ids.ts';
 import { triggersOf } from '../../../jobs/triggers.ts';
 import type { ApplyContext } from '../core/apply-context.ts';
+import { hasFeature } from '../model/feature-level.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { isOutdated } from '../model/workflow-branches.ts';
 import type { Slot } from '../model/workflow-rows.ts';
@@ -17,6 +18,7 @@ import { sharedAncestorOf, slotOfAncestor } from '../workflows/shared-ancestor.t
 import { putStep, stepRow, workflowRow } from '../workflows/steps.ts';
 import { openSlot, recordIfBlocked } from './blocked-cycles.ts';
 import { fillSlot, SUPERSEDED } from './fill-slot.ts';
+import { isJoinOwed } from './owed-joins.ts';
 import { blockStep, type Deciding, startStep } from './start-step.ts';
 
 type Decided = Exclude<Join, { type: 'wait' }>;
@@ -76,19 +78,34 @@ function arrive(
   match: Slot,
   candidates: readonly ParentRunEnd[],
 ): boolean {
-  const {
-    id,
-    child: { job },
-    step,
-  } = deciding;
+  const { id, child, step } = deciding;
   const isWaiting = join.type === 'satisfied';
   // A waiting step keeps its own parent runs, even if the slot has newer ones.
   const others = candidates.filter((run) => !isWaiting || !join.parents.some((own) => own.job === run.job));
-  const hasStarted = fillSlot(applying, deciding, match, withParentRuns(job, others, join), isWaiting);
-  const untilMs = step.untilMs ?? applying.loggedMs + (job.afterTimeoutMs ?? MATCH_TIMEOUT_MS);
+  const arrived = withParentRuns(child.job, others, join);
+  const untilMs = deadlineOf(applying, deciding, match, arrived);
+  const hasStarted = fillSlot(applying, deciding, match, arrived, isWaiting);
   if (!isWaiting) blockStep(applying, deciding, join.outcome);
-  else if (!hasStarted) putStep(applying, id, { ...step, match, untilMs });
+  else if (!hasStarted)
+    putStep(applying, id, { ...step, match, untilMs, ...(isJoinOwed(applying, id, child, step) && { isOwed: true }) });
   return hasStarted;
+}
+
+/** A step inherits the deadlines of the steps that it replaces, or a frequent parent would postpone the miss forever. */
+function deadlineOf(
+  { state, loggedMs }: ApplyContext,
+  { child: { uid, job }, step }: Deciding,
+  slot: Slot,
+  arrived: readonly ParentRunEnd[],
+): number {
+  const ownMs = step.untilMs ?? loggedMs + (job.afterTimeoutMs ?? MATCH_TIMEOUT_MS);
+  if (job.afterTimeoutMs === null || !hasFeature(state, 'owed-joins')) return ownMs;
+  const inherited = runsInSlot(state, uid, slot).flatMap(({ workflow }) => {
+    if (workflow === undefined || arrived.some((run) => run.workflow === workflow)) return [];
+    const replaced = stepRow(state, workflow, job.name);
+    return replaced?.match === slot ? (replaced.untilMs ?? []) : [];
+  });
+  return Math.min(ownMs, ...inherited);
 }
 
 /** A cycle that starts the job supersedes the waiting runs. A retry does not, and a newer blocked cycle stays. */

@@ -12,9 +12,9 @@ import { branchOf } from '../model/workflow-branches.ts';
 import type { StepRow } from '../model/workflow-rows.ts';
 import { viaOf } from '../model/workflow-views.ts';
 import { requestApproval } from '../workflows/approvals.ts';
-import { endWaitingStep } from '../workflows/end-steps.ts';
 import type { Outcome } from '../workflows/join.ts';
 import { type Step, stepRow, workflowRow } from '../workflows/steps.ts';
+import { endWithoutRun } from './owed-joins.ts';
 import { claimTrigger, markRetried } from './record-repairs.ts';
 import { needsApproval, triggerChild } from './trigger-child.ts';
 
@@ -32,11 +32,12 @@ const UPSTREAM_FAILED = { outcome: 'skipped', reason: 'upstream-failed' } as con
 
 export function blockStep(applying: ApplyContext, { id, child, step }: Deciding, outcome: Outcome): void {
   if (outcome.state === 'upstream-failed') recordTrigger(applying, child, UPSTREAM_FAILED);
-  endWaitingStep(applying, id, step, outcome);
+  endWithoutRun(applying, id, child, step, outcome);
 }
 
 export function startStep(applying: ApplyContext, deciding: Deciding, parents: readonly ParentRunEnd[]): void {
-  const { id, child, step, isRestored } = deciding;
+  const { id, child, isRestored } = deciding;
+  const { isOwed: _isOwed, ...step } = deciding.step;
   recordOrigins(applying.state, id, parents);
   if (step.mark?.as !== 'approved' && needsApproval(applying, child, isRestored))
     return requestApproval(applying, id, child, { ...step, parents });
@@ -45,7 +46,7 @@ export function startStep(applying: ApplyContext, deciding: Deciding, parents: r
     isRestored,
     lineage: { type: 'step', workflow: id, ...branchOf(step) },
   });
-  if (typeof started !== 'string') return endWaitingStep(applying, id, { ...step, parents }, started);
+  if (typeof started !== 'string') return endWithoutRun(applying, id, child, { ...step, parents }, started);
   if (step.triggeredMs !== undefined) claimTrigger(applying.state, started, step.triggeredMs);
   if (step.run !== undefined) markRetried(applying, step.run, started);
   else if (step.branch !== undefined) markReplacedRun(applying, stepRow(applying.state, id, step.job, step.branch));

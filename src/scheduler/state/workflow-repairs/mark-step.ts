@@ -114,7 +114,7 @@ function overrule(applying: ApplyContext, workflow: WorkflowRow, main: StepRow, 
   resetSteps(applying, id, reset);
   storeWorkflow(applying, { ...workflowRow(applying.state, id), marks: (workflow.marks ?? 0) + 1 });
   for (const before of reset.steps.filter((step) => isSelected(step) && !reset.undone.has(step.branch))) {
-    const { reason: _reason, durationMs: _durationMs, isAlone: _isAlone, ...step } = before;
+    const { reason: _reason, durationMs: _durationMs, isAlone: _isAlone, isOwed: _isOwed, ...step } = before;
     endStep(applying, id, { ...step, state: mark.as === 'skipped' ? 'skipped' : 'succeeded', mark });
     discardFailure(applying, before);
   }

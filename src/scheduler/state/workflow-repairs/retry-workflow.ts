@@ -15,6 +15,7 @@ import type { StepRow, WorkflowRetry, WorkflowRow } from '../model/workflow-rows
 import { findWorkflow } from '../model/workflow-views.ts';
 import { withQueuedOverlaps } from '../queue/serial-queues.ts';
 import { jobToRun } from '../runs/apply-enqueue.ts';
+import { oweSkippedJoins } from '../runs/owed-joins.ts';
 import { markRetried } from '../runs/record-repairs.ts';
 import { type Retried, submitRetry } from '../runs/settle-failures.ts';
 import { planReset, RETRIED_STEPS_MAX, type Reset, resetSteps } from '../workflows/reset-steps.ts';
@@ -50,6 +51,12 @@ export function retryWorkflow(applying: ApplyContext, request: WorkflowRetry & R
   if (root === undefined) countAdmitted(applying, 1);
   if (queuesSteps) storeWorkflow(applying, { ...workflowRow(state, id), queuesSteps });
   resetSteps(applying, id, plan, root);
+  if (isAlone)
+    oweSkippedJoins(
+      applying,
+      id,
+      planned.steps.filter((step) => !isSelected(step)),
+    );
   for (const { job, branch } of isAlone ? steps : [])
     putStep(applying, id, { ...(stepRow(state, id, job, branch) as StepRow), isAlone: true });
   continueReview(applying, id);

@@ -19,6 +19,7 @@ import { notifySubscribers } from '../notifications/subscribers.ts';
 import { policyOf } from '../runs/admission.ts';
 import { cancelActiveRun } from '../runs/apply-ends.ts';
 import { cancelStep } from '../runs/blocked-cycles.ts';
+import { endWithoutRun } from '../runs/owed-joins.ts';
 import { advanceStep } from '../runs/start-children.ts';
 import { rejectTrigger } from '../runs/trigger-child.ts';
 import { isRestoredRequest } from '../workflows/approvals.ts';
@@ -152,7 +153,7 @@ function expireStep(applying: ApplyContext, id: string, child: JobRow, step: Ste
     return endWaitingStep(applying, id, step, { state: 'missed', reason });
   }
   if (afterMatch === 'newest' && afterTimeoutMs === null && step.match !== undefined)
-    return endWaitingStep(applying, id, step, { state: 'skipped', reason: 'unmatched' });
+    return endWithoutRun(applying, id, child, step, { state: 'skipped', reason: 'unmatched' });
   leaveSlot(applying, id, step);
   // A job that is disabled or paused would not have run anyway, so nobody is notified of a miss.
   const excluded = policyOf(applying, child, { cause: CAUSE.parent, scheduledAtMs: null });

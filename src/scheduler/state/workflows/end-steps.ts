@@ -58,7 +58,7 @@ export function missRoot(
 
 /** Gives a waiting step an outcome without a run. */
 export function endWaitingStep(applying: ApplyContext, workflow: string, step: Step, outcome: Outcome): void {
-  const { match: _match, untilMs: _untilMs, run: _run, awaitsApproval: _awaits, ...rest } = step;
+  const { match: _match, untilMs: _untilMs, run: _run, awaitsApproval: _awaits, isOwed: _isOwed, ...rest } = step;
   const { continuedIn: next } = outcome;
   const row = workflowRow(applying.state, workflow);
   const { continuedIn = [] } = row;

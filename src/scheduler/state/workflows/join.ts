@@ -15,7 +15,7 @@ import type { StepRow } from '../model/workflow-rows.ts';
 import { viaOf } from '../model/workflow-views.ts';
 import { isUnfinished, type Step, stepRow } from './steps.ts';
 
-export type Outcome = Pick<Step, 'state' | 'reason' | 'continuedIn' | 'triggeredMs'>;
+export type Outcome = Pick<Step, 'state' | 'reason' | 'continuedIn' | 'triggeredMs' | 'isOwed'>;
 
 export const NOT_NEEDED: Outcome = { state: 'skipped', reason: 'not-needed' };
 

@@ -22,9 +22,10 @@ import { keys } from '../model/row-keys.ts';
 import type { ParentRunEnd } from '../model/status-row.ts';
 import { countedKindOf, keyOfStep, linkTo, runsOfStep } from '../model/workflow-branches.ts';
 import type { StepLink, StepRow, WorkflowRow } from '../model/workflow-rows.ts';
-import { contextOf, findWorkflow } from '../model/workflow-views.ts';
+import { contextOf, findWorkflow, ownStateOf } from '../model/workflow-views.ts';
 import { trackSkip } from '../stores/backfill-skips.ts';
 import { onBackfillWorkflowChanged } from '../stores/backfill-store.ts';
+import { listOwedJoin, unlistEarlierSkips } from './owed-join-list.ts';
 import { countApproval } from './pending-approvals.ts';
 import { listEndedWorkflow, trimWorkflows } from './workflow-retention.ts';
 
@@ -107,6 +108,7 @@ export function putSteps(
       countApproval(applying, before?.awaitsApproval ? before.uid : step.uid, id, change);
       row = { ...row, approvals: (row.approvals ?? 0) + change };
     }
+    if (before?.isOwed !== step.isOwed) listOwedJoin(state, id, step);
     row = trackSkip(applying, row, before, step);
     row = withDeadline(step, {
       ...row,
@@ -172,6 +174,7 @@ function ended(
   { cursor: _cursor, deadlineMs: _deadlineMs, ...open }: WorkflowRow,
 ): WorkflowRow {
   const row = { ...open, endedMs: applying.loggedMs };
+  if (ownStateOf(row) === 'succeeded') unlistEarlierSkips(applying.state, row);
   return { ...row, listed: listEndedWorkflow(applying, row) };
 }
 
