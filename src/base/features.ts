@@ -31,6 +31,7 @@ export const FEATURES = {
     'Lost agents, refusing receivers, full or snoozing queues and archive faults are recorded as problems',
   ],
   'job-contents': [13, 'A deletion reports all runs and schedules that went with the job'],
+  'job-descriptions': [16, 'The job field `description`'],
   'job-restores': [15, "A deleted job's runs can be restored into a running cluster"],
   'job-defaults': [14, 'Jobs and clusters store their set of `defaults`, and `expectCode` accepts `2xx`'],
   'join-cycles': [15, 'A join takes no run from before its cycle, and all its roots identify its work'],

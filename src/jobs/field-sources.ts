@@ -64,6 +64,7 @@ const RESULTS: FieldScope = {
 export const FIELD_SOURCES: { readonly [Key in keyof Job]: FieldScope } = {
   name: ALL,
   displayName: ALL,
+  description: ALL,
   timezone: ALL,
   schedule: { appliesTo: ['schedule', 'backfill', 'boot'], isTrigger: true },
   owner: ALL,

@@ -4,6 +4,7 @@
  * append its key to `FIELD_ORDER`. Never change an existing default: rows, commands and frames omit default values.
  */
 import { DEFAULTS_FIELD } from './fields/defaults-field.ts';
+import { DESCRIPTION_FIELD } from './fields/description-field.ts';
 import { DKRON_FIELDS } from './fields/dkron-fields.ts';
 import { EVENT_FIELDS } from './fields/event-fields.ts';
 import { type Field, field } from './fields/field.ts';
@@ -22,6 +23,7 @@ const DEFINITIONS = {
   ...WORKFLOW_FIELDS,
   ...EVENT_FIELDS,
   defaults: DEFAULTS_FIELD,
+  description: DESCRIPTION_FIELD,
 } as const;
 
 type Fields = typeof DEFINITIONS;

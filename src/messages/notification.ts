@@ -38,6 +38,8 @@ export interface JobNotification {
   readonly job: {
     readonly name: string;
     readonly displayName: string;
+    /** Looked up when the notification is sent, and never stored with it. */
+    readonly description?: string;
     readonly owner: string;
     readonly ownerEmail: string;
     readonly labels: Readonly<Record<string, string>>;

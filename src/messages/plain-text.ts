@@ -15,6 +15,10 @@ export function lastLines(output: string, count: number): string {
   return plain.trimEnd().split('\n').slice(-count).join('\n');
 }
 
+export function plainLines(text: string): string {
+  return text.replace(ANSI_ESCAPE, '').replace(CONTROL, '').trim();
+}
+
 /** Escapes markup and defuses mentions such as `@all`. */
 export function asSlackText(text: string): string {
   return escapeMarkup(text).replace(/@(?=all|channel|here|everyone)/gi, '@\u200b');

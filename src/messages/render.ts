@@ -1,5 +1,6 @@
 /** Renders a notification as plain text, HTML or a JSON event. The fields here are unescaped plain text. */
 
+import { splitLinks } from '../base/text/split-links.ts';
 import type { Happening } from '../jobs/happening.ts';
 import type { Variables } from '../jobs/options/templates.ts';
 import { writeInstant, writeInstantIn } from '../jobs/schedule/time/instant.ts';
@@ -10,12 +11,14 @@ import { incidentFields, publicKey, renderReport } from './incidents/render-repo
 import type { IncidentReport } from './incidents/report.ts';
 import { footerOf, namesLine, plainReport, type ReportText } from './incidents/report-text.ts';
 import { type JobNotification, runDurationMs } from './notification.ts';
-import { DUPLICATE_NOTE, lastLines, oneLine } from './plain-text.ts';
+import { DUPLICATE_NOTE, lastLines, oneLine, plainLines } from './plain-text.ts';
 import { type RenderContext, variablesOf } from './template-variables.ts';
 
 export interface RenderedNotification {
   readonly message: JobNotification;
   readonly title: string;
+  /** The job's description, unless the notification reports a start or a success. */
+  readonly description?: string;
   /** Labelled values for human readers. */
   readonly facts: readonly (readonly [name: string, value: string])[];
   /** The last lines of the run's output. */
@@ -78,6 +81,8 @@ export function renderNotification(message: JobNotification, sender: RenderConte
     [repair]: needsRepair ? `carillon ${command} --url ${sender.publicUrl}` : '',
   }).filter(([, value]) => value !== '');
   const output = lastLines(run?.output ?? '', OUTPUT_LINES);
+  const isSuccess = happening === 'succeeded' || happening === 'recovered' || happening === 'resolved';
+  const description = isSuccess || happening === 'started' ? '' : plainLines(job.description ?? '');
   const variables = variablesOf(
     {
       id: message.id,
@@ -86,7 +91,7 @@ export function renderNotification(message: JobNotification, sender: RenderConte
       node: run?.node ?? '',
       startedMs: run?.startedMs ?? null,
       finishedMs: run?.finishedMs ?? null,
-      isSuccess: happening === 'succeeded' || happening === 'recovered' || happening === 'resolved',
+      isSuccess,
       happening,
       title,
       reason: message.reason,
@@ -94,15 +99,18 @@ export function renderNotification(message: JobNotification, sender: RenderConte
     },
     sender,
   );
-  return { message, title, facts, output, variables };
+  return { message, title, facts, output, variables, ...(description && { description }) };
 }
 
-export function renderPlainText({ title, facts, output, variables, report }: RenderedNotification): string {
+export function renderPlainText(rendered: RenderedNotification): string {
+  const { title, description, facts, output, variables, report } = rendered;
   if (report !== undefined) return plainReport(report);
   const width = Math.max(...facts.map(([name]) => name.length)) + 3;
   const lines = facts.map(([name, value]) => `${`${name}:`.padEnd(width)}${value}`);
   const shown = output === '' ? [] : ['', 'Last lines of output:', '', output];
-  return [`${title}.`, '', ...lines, '', variables.Link, ...shown, ''].join('\n');
+  return [`${title}.`, '', ...(description ? [description, ''] : []), ...lines, '', variables.Link, ...shown, ''].join(
+    '\n',
+  );
 }
 
 /** Renders the JSON event. Field names match the API's responses. */
@@ -124,6 +132,7 @@ export function renderEvent({ message, title, variables, report }: RenderedNotif
     job: {
       name: job.name,
       displayname: job.displayName,
+      ...(job.description && { description: job.description }),
       owner: job.owner,
       owner_email: job.ownerEmail,
       metadata: job.labels,
@@ -182,6 +191,7 @@ table { border-collapse: collapse; width: 100%; }
 th, td { padding: 6px 0; text-align: left; vertical-align: top; border-top: 1px solid #e2e6ec; overflow-wrap: anywhere; }
 th { padding-right: 16px; font-weight: normal; white-space: nowrap; color: #5b6576; }
 a { display: inline-block; margin: 20px 0; padding: 10px 18px; border-radius: 6px; color: #ffffff; background: #2457c5; text-decoration: none; }
+p a { display: inline; margin: 0; padding: 0; color: inherit; background: none; text-decoration: underline; }
 pre { margin: 8px 0 0; padding: 12px; border-radius: 6px; font: 13px/1.5 ui-monospace, Menlo, Consolas, monospace; white-space: pre-wrap; overflow-wrap: anywhere; background: #f2f4f7; }
 @media (prefers-color-scheme: dark) {
   body { color: #e6e9ef; background: #14181f; }
@@ -191,25 +201,39 @@ pre { margin: 8px 0 0; padding: 12px; border-radius: 6px; font: 13px/1.5 ui-mono
   pre { background: #1f2530; }
 }`;
 
-function factsHtml({ title, facts, output, variables }: RenderedNotification): readonly string[] {
+function factsHtml({ title, description = '', facts, output, variables }: RenderedNotification): readonly string[] {
   const rows = facts.map(([name, value]) => `<tr><th scope="row">${escaped(name)}</th><td>${escaped(value)}</td></tr>`);
   const shown = output === '' ? [] : ['<div>Last lines of output:</div>', `<pre>${escaped(output)}</pre>`];
-  return [`<h1>${escaped(title)}</h1>`, `<table>${rows.join('\n')}</table>`, ...linkHtml(variables.Link), ...shown];
+  return [
+    `<h1>${escaped(title)}</h1>`,
+    ...descriptionHtml(description),
+    `<table>${rows.join('\n')}</table>`,
+    ...linkHtml(variables.Link),
+    ...shown,
+  ];
 }
 
 function reportHtml(report: ReportText): readonly string[] {
   const element = (tag: string, text: string): readonly string[] =>
     text === '' ? [] : [`<${tag}>${escaped(text)}</${tag}>`];
   return [
-    ...report.changes.flatMap(({ title, detail, command, link, change }) => [
+    ...report.changes.flatMap(({ title, detail, description, command, link, change }) => [
       ...element('h1', title),
       ...element('p', detail),
+      ...descriptionHtml(description),
       ...element('pre', command),
       ...linkHtml(link),
       ...element('p', namesLine(change)),
     ]),
     ...element('p', footerOf(report)),
   ];
+}
+
+function descriptionHtml(description: string): readonly string[] {
+  const parts = splitLinks(description)
+    .map(escaped)
+    .map((part, index) => (index % 2 === 0 ? part.replaceAll('\n', '<br>') : `<a href="${part}">${part}</a>`));
+  return description === '' ? [] : [`<p>${parts.join('')}</p>`];
 }
 
 function linkHtml(link: string): readonly string[] {

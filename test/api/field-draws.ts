@@ -59,6 +59,7 @@ export function jobFields({ random, name, id, duration, time }: Pools): FieldGen
     after_timeout: duration,
     approve_within: duration,
     defaults: () => one(2026, 2027),
+    description: () => one('Sends the invoices.', 'See https://example.org/runbook'),
     nats_encoding: () => one('text', 'base64'),
   };
 }

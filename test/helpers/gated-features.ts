@@ -14,6 +14,7 @@ export const GATED_FIELDS: readonly (readonly [Feature, fields: object])[] = [
   ['incident-reports', { notify: { on: ['incident'] } }],
   ['incidents', { notify: { on: ['problem'] } }],
   ['job-defaults', { defaults: 2027, owner_email: 'ann@example.org' }],
+  ['job-descriptions', { description: 'Sends the invoices.' }],
   ['nats-streams', { nats_stream: 'ORDERS' }],
   ['overlapping-subjects', { nats_subjects: ['orders.*', 'orders.new'] }],
   ['stream-ranges', { nats_subjects: ['files.new'], nats_encoding: 'base64' }],

@@ -47,6 +47,7 @@ export function scopedBackend(
     tokens: { list: async () => [], recordsIndex: () => 0 },
     secrets: {
       list: async () => (await unscoped.secrets.list()).filter(({ name }) => coversSecret(limits, name)),
+      users: () => unscoped.secrets.users(own),
       // Do not reveal whether out-of-scope secrets exist.
       has: (name) => !coversSecret(limits, name) || unscoped.secrets.has(name),
     },

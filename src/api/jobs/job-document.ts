@@ -1,5 +1,6 @@
 /** Validates a client's job document and normalises it into the job to propose. Jobs are normalised only here. */
 import type { ValidationError } from '../../base/errors.ts';
+import { descriptionWarnings } from '../../jobs/fields/description-field.ts';
 import type { Field } from '../../jobs/fields/field.ts';
 import type { Job, Json } from '../../jobs/job.ts';
 import { checkJob, type JobCheckContext } from '../../jobs/job-check.ts';
@@ -32,7 +33,7 @@ export function readJobDocument(value: Json, context: DocumentContext, pathName?
     throw invalid('the body', [{ field: '', value: shortenValue(value), allowed, message: 'is not a job' }]);
   }
   const document = withFieldNames(value as Document);
-  const warnings = unknownFieldWarnings(document);
+  const warnings = [...unknownFieldWarnings(document), ...descriptionWarnings(document['description'])];
   const { name } = document;
   if (pathName !== undefined && typeof name === 'string' && document['name'] !== pathName) {
     warnings.push(

@@ -6,6 +6,7 @@ import { CodedError, type ValidationError } from '../../base/errors.ts';
 import { equivalentOf, withEquivalent } from '../../base/text/foreign-names.ts';
 import { nearestName, withNearestName } from '../../base/text/nearest-name.ts';
 import { DEFAULTS_SYNTAX } from '../../jobs/fields/defaults-field.ts';
+import { isForeignDescription } from '../../jobs/fields/description-field.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { READ_ONLY_FIELDS } from '../job-json.ts';
 import { shorten, shortenValue } from '../json.ts';
@@ -50,6 +51,7 @@ export function unknownFieldsError(document: Document, subject: string): CodedEr
   if (Array.isArray(document['jobs']))
     return new CodedError('invalid', `${subject}: expected a plain list of jobs, not an object with a jobs field`);
   if (names.includes('defaults')) return new CodedError('invalid', `${subject}: defaults must be ${DEFAULTS_SYNTAX}`);
+  if (names.includes('description')) return new CodedError('invalid', `${subject}: description must be a string`);
   const fields = names.length === 1 ? 'field' : 'fields';
   const missing = missingFields(document);
   const hasHints = names.every((name) => equivalentOf('job', name) ?? nearestName(name, missing));
@@ -58,7 +60,12 @@ export function unknownFieldsError(document: Document, subject: string): CodedEr
 }
 
 export function unknownFields(document: Document): string[] {
-  return Object.keys(document).filter((key) => !KNOWN.has(key) || (key === 'defaults' && hasForeignDefaults(document)));
+  return Object.keys(document).filter(
+    (key) =>
+      !KNOWN.has(key) ||
+      (key === 'defaults' && hasForeignDefaults(document)) ||
+      (key === 'description' && isForeignDescription(document[key])),
+  );
 }
 
 /** Up to 0.13.0, clients could send a `defaults` field of their own. What resembles a year is validated instead. */

@@ -6,7 +6,7 @@ import { REKEYED, SECRET } from './schemas.ts';
 
 export const SECRET_OPERATIONS = {
   secrets: {
-    does: 'lists the secrets, without their values',
+    does: 'lists the secrets and the jobs that use them, without their values',
     role: 'operator',
     http: ['GET /v1/secrets'],
     nats: 'secret.list',

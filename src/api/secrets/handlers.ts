@@ -26,6 +26,7 @@ import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
+import { describeUsers } from './describe-users.ts';
 import type { Secret } from './schemas.ts';
 
 export const SECRET_HANDLERS = {
@@ -40,7 +41,8 @@ const VALUE_BYTES_MAX = 16 * 1024;
 
 async function listSecrets({ backend, secrets }: ApiContext, _request: ApiRequest): Promise<ApiResponse> {
   const rows = await backend.secrets.list();
-  return { status: 200, headers: {}, body: rows.map((row) => writeSecret(row, secrets?.box)) };
+  const users = rows.length === 0 ? undefined : await backend.secrets.users();
+  return { status: 200, headers: {}, body: rows.map((row) => writeSecret(row, secrets?.box, users?.get(row.name))) };
 }
 
 async function setSecret(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -57,11 +59,15 @@ async function setSecret(context: ApiContext, request: ApiRequest): Promise<ApiR
 
 async function deleteSecret(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
   const found = await find(context, request.name);
+  const body = writeSecret(found, context.secrets?.box, (await context.backend.secrets.users()).get(found.name));
   expectResult(
     await submit(context, request, { type: 'set-record', kind: 'secret', name: request.name, value: null }),
     'record',
   );
-  return { status: 200, headers: {}, body: writeSecret(found, context.secrets?.box) };
+  const warnings = body.used_by
+    ? [`secret ${found.name} is still used by ${describeUsers(body.used_by)}, which will fail until you set it again`]
+    : [];
+  return { status: 200, headers: warningHeader(warnings), body };
 }
 
 /** Re-encrypts secrets and receivers one at a time, so that a retry continues where this request stopped. */
@@ -186,12 +192,14 @@ export function keyOf({ secrets }: ApiContext): { readonly box: SecretBox; reado
 function writeSecret(
   { name, createdMs, modifiedMs, by, value }: RecordRow<'secret'>,
   box: SecretBox | undefined,
+  users?: readonly string[],
 ): Secret {
   return {
     name,
     created_at: writeInstant(createdMs),
     modified_at: writeInstant(modifiedMs),
     ...(by === undefined ? {} : { by: formatCaller(by) }),
+    ...(users && { used_by: { count: users.length, jobs: users.toSorted().slice(0, SHOWN_MAX) } }),
     ...(box === undefined || box.isCurrent(value.sealed) ? {} : { is_old_key: true }),
   };
 }

@@ -1,5 +1,5 @@
 /** Response schemas of the secret operations. The web UI imports their types: no Node code here. */
-import { bool, integer, object, optional, text, time, type ValueOf } from '../../base/json/shape.ts';
+import { bool, integer, listOf, object, optional, text, time, type ValueOf } from '../../base/json/shape.ts';
 
 export const SECRET = object(
   {
@@ -7,6 +7,15 @@ export const SECRET = object(
     created_at: time('creation time'),
     modified_at: time('last update time'),
     by: optional(text('who last set it')),
+    used_by: optional(
+      object(
+        {
+          count: integer('the number of jobs that refer to it and that the caller may see'),
+          jobs: listOf(text('a job name; the first 10 are listed')),
+        },
+        'SecretUsers',
+      ),
+    ),
     is_old_key: optional(
       bool('whether it is encrypted with an earlier cluster key; `carillon secret rekey` re-encrypts it'),
     ),

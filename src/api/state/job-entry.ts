@@ -7,6 +7,8 @@ import type { Pause } from '../../jobs/pause.ts';
 import { visibleRanges } from '../../jobs/runs/stream-ledger.ts';
 import { dependsOnName } from '../../jobs/schedule/schedule.ts';
 import { type ScheduledJob, scheduleSettingsOf } from '../../jobs/schedule/schedule-settings.ts';
+import { secretsOfJob } from '../../jobs/secrets/referenced-secrets.ts';
+import { mentionsSecrets } from '../../jobs/secrets/references.ts';
 import { consumedSubjects, triggersOf } from '../../jobs/triggers.ts';
 import { acknowledgedKinds } from '../../scheduler/state/core/acknowledgements.ts';
 import { runsLeft } from '../../scheduler/state/limits/max-runs.ts';
@@ -52,6 +54,8 @@ export interface JobEntry
   readonly troubleMs?: number;
   /** The host that an `http` job calls. */
   readonly httpHost?: string;
+  /** The secrets that its definition refers to. */
+  readonly secrets?: readonly string[];
   /** Its `notify.to`. */
   readonly receivers?: readonly string[];
   /** The problems that its subscribers know of. */
@@ -178,6 +182,7 @@ export class JobEntries {
       ...(status.quarantine === null ? {} : { quarantinedMs: status.quarantine.sinceMs }),
       ...queueOf(job, status),
       ...httpHostOf(job),
+      ...secretsOf(job),
       ...(job.notify?.on?.some((event) => event === 'attention' || event === 'problem') && { wantsAttention: true }),
       ...(job.notify?.on?.includes('incident') && { wantsIncidents: true }),
       ...(troubleMs > 0 && { troubleMs }),
@@ -224,6 +229,13 @@ function mayNeedAttention(row: StatusRow): boolean {
 function httpHostOf({ executor, executorConfig }: Job): Pick<JobEntry, 'httpHost'> {
   const url = executor === 'http' ? executorConfig?.['url'] : undefined;
   return typeof url === 'string' && URL.canParse(url) ? { httpHost: new URL(url).host.slice(0, HOST_LENGTH_MAX) } : {};
+}
+
+function secretsOf(job: Job): Pick<JobEntry, 'secrets'> {
+  const { executorConfig, env, inputs, webhookSecret } = job;
+  return mentionsSecrets([executorConfig, env, inputs, webhookSecret])
+    ? { secrets: [...new Set(secretsOfJob(job))] }
+    : {};
 }
 
 function backlogIn(fits: BacklogScope['fits'], entry: JobEntry | undefined): number {

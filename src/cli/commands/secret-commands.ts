@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { Command } from 'commander';
+import { describeUsers } from '../../api/secrets/describe-users.ts';
 import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
 import { table } from './common/output.ts';
@@ -73,9 +74,10 @@ function listText(reply: Reply<'secrets'>): string {
     cellText(secret.name),
     cellText(secret.modified_at),
     cellText(secret.by),
+    cellText(secret.used_by && describeUsers(secret.used_by)),
     secret.is_old_key === true ? 'earlier' : 'present',
   ]);
-  return rows.length === 0 ? 'there are no secrets\n' : table(['NAME', 'SET', 'BY', 'KEY'], rows, '');
+  return rows.length === 0 ? 'there are no secrets\n' : table(['NAME', 'SET', 'BY', 'JOBS', 'KEY'], rows, '');
 }
 
 /** Strips the newline that `echo` or an editor adds to a single line. Multi-line values are kept intact. */

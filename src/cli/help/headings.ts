@@ -36,7 +36,17 @@ export const CONNECTION_HEADINGS: Headings = {
 };
 
 const JOB: Headings = {
-  Job: ['name', 'displayname', 'owner*', 'metadata', 'disabled', 'ephemeral', 'defaults', 'run-on-create'],
+  Job: [
+    'name',
+    'displayname',
+    'description',
+    'owner*',
+    'metadata',
+    'disabled',
+    'ephemeral',
+    'defaults',
+    'run-on-create',
+  ],
   'What runs': ['command', 'executor*', 'env', 'inputs', 'pipefail', 'background'],
   'HTTP request': ['http-url', 'method', 'header', 'body', 'expect-*'],
   Schedule: ['schedule', 'timezone', 'clock-change', 'jitter', 'starts-at', 'expires-at', 'max-runs'],

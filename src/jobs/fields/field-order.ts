@@ -79,4 +79,5 @@ export const FIELD_ORDER = [
   'approveWithinMs',
   'natsEncoding',
   'defaults',
+  'description',
 ] as const;

@@ -28,7 +28,12 @@ export function renderReport(message: JobNotification, report: IncidentReport, s
   const { change, detail, command, link } = first;
   const others = text.changes.length - 1 + report.omitted.open + report.omitted.resolved;
   const title = `${first.title}${others === 0 ? '' : ` (and ${others} more)`}`;
-  const job = { ...message.job, name: publicKey(sender.cluster, change.key), zone: change.zone };
+  const job = {
+    ...message.job,
+    ...(change.description && { description: change.description }),
+    name: publicKey(sender.cluster, change.key),
+    zone: change.zone,
+  };
   const reason = change.cause || change.summary;
   const source = {
     ...{ id: message.id, happening: 'incident', job, title, reason, node: '', run: change.run ?? '' },

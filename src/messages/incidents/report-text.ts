@@ -4,7 +4,7 @@ import { definitionOf, nextCommand } from '../../jobs/problems/problems.ts';
 import { writeInstantIn } from '../../jobs/schedule/time/instant.ts';
 import { UTC } from '../../jobs/schedule/time/zone.ts';
 import { roundDuration } from '../../jobs/values/field-types.ts';
-import { DUPLICATE_NOTE, oneLine, truncate } from '../plain-text.ts';
+import { DUPLICATE_NOTE, oneLine, plainLines, truncate } from '../plain-text.ts';
 import { linkTo, type RenderContext } from '../template-variables.ts';
 import { type IncidentChange, type IncidentReport, NAMES_MAX } from './report.ts';
 
@@ -15,6 +15,8 @@ export interface ChangeText {
   readonly link: string;
   /** Empty once the incident has ended. */
   readonly command: string;
+  /** The job's description, while an incident of one job is open. */
+  readonly description: string;
 }
 
 export interface ReportText extends Pick<IncidentReport, 'omitted' | 'open'> {
@@ -37,17 +39,18 @@ export function describeReport(report: IncidentReport, mayBeRepeated: boolean, s
         1_000 * Math.max(1, Math.round(((change.endedMs ?? atMs) - change.sinceMs) / 1_000)),
       );
       const detail = `Open for ${lasted}, from ${since}`;
-      return { change, link, detail, title: line(endTitle(change, sender.cluster)), command: '' };
+      return { change, link, detail, title: line(endTitle(change, sender.cluster)), command: '', description: '' };
     }
     const title = line(`${PREFIXES[change.change]}${openTitle(change, since, sender.cluster)}`);
-    return { change, link, title, detail: line(detailOf(change)), command: commandOf(change) };
+    const description = plainLines(change.description ?? '');
+    return { change, link, title, description, detail: line(detailOf(change)), command: commandOf(change) };
   });
   return { changes, omitted, open, mayBeRepeated, cluster: oneLine(sender.cluster) };
 }
 
 export function plainReport(text: ReportText): string {
-  const paragraphs = text.changes.map(({ title, detail, link, command, change }) =>
-    [title, detail, link, command, namesLine(change)].filter(Boolean).join('\n'),
+  const paragraphs = text.changes.map(({ title, detail, description, link, command, change }) =>
+    [title, detail, description, link, command, namesLine(change)].filter(Boolean).join('\n'),
   );
   return `${[...paragraphs, footerOf(text)].join('\n\n')}\n`;
 }

@@ -37,6 +37,8 @@ export interface IncidentChange extends Incident {
   readonly endedMs?: number;
   /** Why its end is no recovery, such as `the job is paused` or `2 of the jobs have another incident`. */
   readonly caveat?: string;
+  /** The description of its only job. Looked up when the report is sent, and never stored with it. */
+  readonly description?: string;
 }
 
 /** People get all changes in one report, and programs one report for each change. */

@@ -3,7 +3,7 @@
 import { HAPPENINGS, type Happening, PROBLEM_EVENTS } from '../../jobs/happening.ts';
 import { text } from '../../jobs/options/option.ts';
 import { REQUEST_OPTIONS, urlTemplate } from '../../jobs/options/templates.ts';
-import { slackReport } from '../incidents/slack-report.ts';
+import { slackDescription, slackReport } from '../incidents/slack-report.ts';
 import { asSlackText, escapeMarkup } from '../plain-text.ts';
 import { type RenderedNotification, renderEvent } from '../render.ts';
 import { signedPost } from '../webhook-signature.ts';
@@ -26,9 +26,11 @@ export const SLACK = receiverKind({
   },
 });
 
-function slackText({ title, facts, output, variables, report }: RenderedNotification, charactersMax: number): string {
+function slackText(rendered: RenderedNotification, charactersMax: number): string {
+  const { title, description, facts, output, variables, report } = rendered;
   if (report !== undefined) return slackReport(report, charactersMax);
   const lines = facts.map(([name, value]) => `${name}: ${asSlackText(value)}`);
+  if (description) lines.push(slackDescription(description));
   const head = [`*<${variables.Link}|${asSlackText(title)}>*`, ...lines].join('\n');
   if (output === '') return head;
   const [open, close] = ['\n```\n', '\n```'];

@@ -14,6 +14,7 @@ import { redirectSuffix } from '../../jobs/runs/redirected-output.ts';
 import { describeLostRetry } from '../../jobs/runs/retry.ts';
 import { withRunOptions } from '../../jobs/runs/run-options.ts';
 import { roundDuration, shortDuration } from '../../jobs/values/field-types.ts';
+import type { IncidentReport } from '../../messages/incidents/report.ts';
 import { type JobNotification, runDurationMs } from '../../messages/notification.ts';
 import type { DeliveryRequest } from '../../messages/notifier-actor.ts';
 import { clusterNotification, incidentNotification } from '../../messages/render.ts';
@@ -36,7 +37,7 @@ export function notificationFromRow(
   const only = receivers.includes('') ? null : receivers;
   if (about.type === 'cluster') return { type: 'send', message: clusterNotification(about, mayBeRepeated), only };
   if (about.type === 'incident')
-    return { type: 'send', message: incidentNotification(about.report, mayBeRepeated), only };
+    return { type: 'send', message: incidentNotification(withDescriptions(state, about.report), mayBeRepeated), only };
   const uid = about.type === 'news' ? about.uid : partsOfRun(about.run)[0];
   const { nextMs = null, paused = null, lastSuccessMs = null } = state.get(keys.status(uid)) ?? {};
   const job: JobNotification['job'] = { ...about.job, nextMs };
@@ -52,7 +53,7 @@ export function notificationFromRow(
     happening,
     atMs,
     mayBeRepeated,
-    job,
+    job: { ...job, ...descriptionOf(state, uid) },
     nominalMs,
     run: run && { ...run, state: stateOfRun(state, run.id) ?? run.state },
     reason: `${reasonOf(state, about, cache.roster)}${happening === 'failed' && isPaused ? describePause(paused) : ''}`,
@@ -69,6 +70,20 @@ export function notificationFromRow(
     ...(isForPrograms === true ? { isForPrograms } : {}),
   };
   return { type: 'send', message, only };
+}
+
+function withDescriptions(state: State, report: IncidentReport): IncidentReport {
+  const changes = report.changes.map((change) => {
+    const [name] = change.names;
+    const uid = change.jobs === 1 && name !== undefined ? state.get(keys.name(name))?.uid : undefined;
+    return uid === undefined ? change : { ...change, ...descriptionOf(state, uid) };
+  });
+  return { ...report, changes };
+}
+
+function descriptionOf(state: State, uid: string): { readonly description?: string } {
+  const description = jobRow(state, uid)?.job.description;
+  return description ? { description } : {};
 }
 
 /** A paused job sends nothing more until it is resumed, so the notification must say so. */

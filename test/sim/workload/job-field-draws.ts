@@ -45,6 +45,7 @@ const SUBJECT_LISTS = [['orders.created'], ['orders.*'], ['orders.*', 'orders.>'
 
 const FIELD_DRAWS: { readonly [Field in Exclude<keyof Job, BasicField>]: FieldDraw<Job[Field]> | NotDrawn } = {
   displayName: DISPLAY_ONLY,
+  description: DISPLAY_ONLY,
   owner: DISPLAY_ONLY,
   timeoutMs: PROCESS_ONLY,
   memoryBytes: PROCESS_ONLY,

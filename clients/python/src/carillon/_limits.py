@@ -121,7 +121,8 @@ LIMITS: dict[str, dict[str, dict[str, Any]]] = {
     "nats_stream": {},
     "approve_within": {"allowed":"a duration of at least 1s, such as 90s or 10m","pattern":"[+-]?0|[^a-z]*[0-9][^a-z]*[a-z][\\s\\S]*"},
     "nats_encoding": {"allowed":"text, base64","pattern":"text|base64"},
-    "defaults": {"allowed":"a whole number from 2026 to 2027","range":[2026,2027]}
+    "defaults": {"allowed":"a whole number from 2026 to 2027","range":[2026,2027]},
+    "description": {}
   },
   "schedule": {
     "key": {"allowed":"a string of at most 255 bytes","bytes":255,"missing":"is required"},

@@ -77,7 +77,7 @@ export const ADMINISTRATION_STEPS: Steps = {
       const { body } = await team.write<{ modified_index?: number }>('POST /v1/jobs', targets, job);
       const version = body.modified_index ?? 0;
       await team.write('POST /v1/apply', targets, [{ ...job, displayname: 'applied', modified_index: version }]);
-      await team.write('PUT /v1/jobs', targets, [{ ...job, displayname: 'listed' }]);
+      await team.write('PUT /v1/jobs', targets, [{ ...job, displayname: 'listed', description: 'saved in a list' }]);
       for (const action of ['take', 'take?maintenance=true', 'toggle', `versions/${version}/restore`])
         await team.write(`POST ${path}/${action}`, targets);
       await team.write(`DELETE ${path}/executions`, targets);

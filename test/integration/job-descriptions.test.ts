@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { startDevNode, until } from '../helpers/dev-node.ts';
+import { startWebReceiver } from '../helpers/web-receiver.ts';
+
+const JOB = { name: 'dump', schedule: '@manually', command: 'exit 3' };
+
+for (const level of [15, 16])
+  test(`at feature level ${level}, a client's own description of any type or length is accepted`, async (t) => {
+    const node = await startDevNode({ args: ['--hold-feature-level', String(level)] });
+    t.after(() => node.stop());
+
+    for (const description of [7, false, ['a'], { en: 'a' }, 'x'.repeat(200_000), `a\0b \${secret:none} ***`]) {
+      const { status, body, text } = await node.call('POST', '/v1/jobs', { body: { ...JOB, description } });
+
+      const isText = typeof description === 'string';
+      assert.equal(status, 201, text);
+      assert.equal(body['description'] ?? '', isText && level === 16 ? description.slice(0, 4_000) : '');
+      assert.equal(text.includes('unknown fields were ignored: description'), !isText);
+      assert.equal(text.includes('description is truncated'), isText && description.length > 4_000);
+      assert.equal(text.includes('description is not stored'), isText && level === 15);
+    }
+  });
+
+test('events and incidents have the description: whole for webhooks, and escaped and shortened for Slack', async (t) => {
+  const [node, hook] = await Promise.all([startDevNode(), startWebReceiver()]);
+  t.after(() => Promise.all([node.stop(), hook.close()]));
+  const description = `Ask <Ann>. See https://example.org/${'a'.repeat(700)}`;
+  for (const type of ['slack', 'webhook'])
+    await node.call('PUT', `/v1/receivers/${type}`, {
+      body: { type, url: `${hook.url}/${type}`, on: 'failed,incident' },
+    });
+  await node.call('POST', '/v1/jobs', { body: { ...JOB, description } });
+
+  await node.call('POST', '/v1/jobs/dump/run');
+  await until('an event and an incident for each receiver', async () => hook.requests[3], 40_000);
+
+  for (const { path, body } of hook.requests)
+    if (path === '/slack') assert.match(JSON.parse(body).text, /^Ask &lt;Ann&gt;\. See …$/m);
+    else assert.equal(JSON.parse(body).job.description, description);
+});
