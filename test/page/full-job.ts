@@ -1,6 +1,7 @@
 /** A job for form tests, with a non-default value in every field. */
 export const FULL_JOB = {
   displayname: 'Everything',
+  description: 'Does everything.\nSee https://example.org/runbook',
   schedule: '@every 90s',
   timezone: 'Europe/Berlin',
   owner: 'Dana',

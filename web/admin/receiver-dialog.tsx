@@ -1,72 +1,59 @@
-/** The form for a stored receiver. */
+/** The form that adds or edits a stored receiver. */
 import { type ReactNode, useState } from 'react';
 import type { ListedReceiver } from '../../src/api/notifications/schemas.ts';
-import { encodeSegment } from '../api/client.ts';
+import { showToast } from '../components/toast.ts';
 import { Field, FormDialog, nameFault, pairsIn } from './dialogs.tsx';
+import {
+  formOf,
+  isPassword,
+  OPTIONS,
+  type Option,
+  type ReceiverForm,
+  requestOf,
+  TYPE_NAMES,
+  type Type,
+} from './receiver-form.ts';
 
-type Type = ListedReceiver['type'] | 'heartbeat';
-type Option = readonly [field: string, label: string, hint: string];
-
-export const TYPE_NAMES: Readonly<Record<Type, string>> = {
-  slack: 'Slack',
-  webhook: 'Webhook',
-  email: 'Email',
-  heartbeat: 'Heartbeat',
-};
-
-/** The first option of each type is required. */
-const OPTIONS: Readonly<Record<Type, readonly [Option, ...Option[]]>> = {
-  slack: [['url', 'URL', 'An incoming webhook of Slack, Mattermost or Rocket.Chat.']],
-  webhook: [
-    ['url', 'URL', 'Each event is posted to it as JSON.'],
-    ['headers', 'Header', 'Optional, such as Authorization: Bearer KEY.'],
-    ['secret', 'Signing key', 'Optional, for Standard Webhooks.'],
-  ],
-  heartbeat: [
-    ['url', 'URL', 'Pinged every minute while the cluster works. Its monitor alerts you when the pings stop.'],
-  ],
-  email: [
-    ['to', 'Address', 'One email address.'],
-    ['mail_host', 'SMTP server', 'Empty: the servers’ mail settings.'],
-    ['mail_port', 'Port', 'Empty: 587.'],
-    ['mail_username', 'User', 'Empty: no login.'],
-    ['mail_password', 'Password', ''],
-    ['mail_from', 'Sender', 'Empty: the address above.'],
-  ],
-};
 const EVENTS: Option = ['on', 'Events', 'Such as incident or failed. Empty: problems and their end.'];
 const LABELS: Option = ['labels', 'Job labels', 'Such as env=prod. Empty: all jobs.'];
+const REQUIRED_EVENTS: Option = ['on', 'Events', 'Such as incident, failed or all-problems.'];
 
 interface ReceiverDialogProps {
   readonly known: readonly ListedReceiver[];
-  readonly onSaved: (name: string) => void;
+  /** Undefined for a new receiver. */
+  readonly edited: ListedReceiver | undefined;
+  /** The receiver's SMTP server is to serve all email addresses. */
+  readonly isEmailSetup: boolean;
+  readonly onTest: (name: string) => void;
   readonly onClose: () => void;
 }
 
-export function ReceiverDialog({ known, onSaved, onClose }: ReceiverDialogProps): ReactNode {
-  const [name, setName] = useState('');
-  const [type, setType] = useState<Type>('slack');
-  const [texts, setTexts] = useState<Readonly<Record<string, string>>>({});
+export function ReceiverDialog({ known, edited, isEmailSetup, onTest, onClose }: ReceiverDialogProps): ReactNode {
+  // The list is refreshed while the dialog is open.
+  const [stored] = useState(edited);
+  const [form, setForm] = useState<ReceiverForm>({
+    ...formOf(stored),
+    ...(isEmailSetup && { type: 'email', mailsOwners: true }),
+  });
+  const { name, type, texts, hasDestination, isOptIn } = form;
   const [required, ...optional] = OPTIONS[type];
-  const labels = pairsIn(texts['labels'] ?? '');
-  const values = Object.fromEntries(
-    [...OPTIONS[type], EVENTS].map(([field]) => [
-      field,
-      (isPassword(field) ? texts[field] : texts[field]?.trim()) || undefined,
-    ]),
-  );
   const isReplacing = known.some((receiver) => receiver.name === name);
-  const isValid = name !== '' && (nameFault(name) ?? labels.fault) === undefined && values[required[0]] !== undefined;
-  const body =
-    type === 'heartbeat'
-      ? { type: 'webhook', heartbeat: true, url: values['url'] }
-      : { type, ...values, labels: labels.pairs };
+  const checkbox = (field: 'hasDestination' | 'isOptIn' | 'mailsOwners', label: string): ReactNode => (
+    <label className="check">
+      <input
+        type="checkbox"
+        checked={form[field]}
+        onChange={({ target }) => setForm({ ...form, [field]: target.checked })}
+      />
+      {label}
+    </label>
+  );
   return (
     <FormDialog
-      title="New receiver"
-      yes={isReplacing ? 'Replace and test' : 'Save and test'}
-      request={isValid ? { method: 'PUT', path: `/v1/receivers/${encodeSegment(name)}`, body } : undefined}
-      onDone={() => onSaved(name)}
+      title={stored === undefined ? 'New receiver' : `Edit receiver ${name}`}
+      yes={hasDestination ? `${isReplacing ? 'Replace' : 'Save'} and test` : 'Save'}
+      request={requestOf(form, stored)}
+      onDone={() => (hasDestination ? onTest(name) : showToast(`Receiver ${name} was saved.`))}
       onClose={onClose}
     >
       {(faultOf) => {
@@ -75,37 +62,30 @@ export function ReceiverDialog({ known, onSaved, onClose }: ReceiverDialogProps)
             key={field}
             label={label}
             value={texts[field] ?? ''}
-            onChange={(value) => setTexts({ ...texts, [field]: value })}
-            hint={hint}
-            fault={(field === 'labels' ? labels.fault : undefined) ?? faultOf(field)}
+            onChange={(value) => setForm({ ...form, texts: { ...texts, [field]: value } })}
+            hint={field === 'mail_host' && form.mailsOwners ? 'Such as smtp.example.org.' : hint}
+            fault={(field === 'labels' ? pairsIn(texts[field] ?? '').fault : undefined) ?? faultOf(field)}
             isPassword={isPassword(field)}
           />
         );
         return (
           <>
-            <p>Saving sends a test notification.</p>
-            <div className="pair">
-              <Field
-                label="Name"
-                value={name}
-                onChange={setName}
-                hint={isReplacing ? 'This receiver exists, and will be replaced.' : 'Such as ops.'}
-                fault={nameFault(name)}
-              />
-              <div className="field">
-                <label htmlFor="receiver-type">Type</label>
-                <select id="receiver-type" value={type} onChange={({ target }) => setType(target.value as Type)}>
-                  {Object.entries(TYPE_NAMES).map(([value, text]) => (
-                    <option key={value} value={value}>
-                      {text}
-                    </option>
-                  ))}
-                </select>
-              </div>
-            </div>
-            {input(required)}
-            {optional.length > 0 && <div className="pair">{optional.map(input)}</div>}
-            {type !== 'heartbeat' && <div className="pair">{[EVENTS, LABELS].map(input)}</div>}
+            <p>{stored ? `Sends to ${stored.target}.` : 'Saving sends a test notification.'}</p>
+            {stored === undefined && <NameAndType form={form} isReplacing={isReplacing} onChange={setForm} />}
+            {stored && type !== 'heartbeat' && checkbox('hasDestination', 'Change the destination or credentials')}
+            {stored && hasDestination && (
+              <p>
+                Enter all settings again, because the stored ones are never shown.
+                {type === 'webhook' && ' A custom method or payload template is removed.'}
+              </p>
+            )}
+            {hasDestination && input(required)}
+            {hasDestination && optional.length > 0 && <div className="pair">{optional.map(input)}</div>}
+            {type === 'email' && checkbox('mailsOwners', 'Also email job owners and the people in each job’s Notify')}
+            {type !== 'heartbeat' && checkbox('isOptIn', 'Only for jobs that choose this receiver')}
+            {type !== 'heartbeat' && !isOptIn && (
+              <div className="pair">{[hasDestination ? EVENTS : REQUIRED_EVENTS, LABELS].map(input)}</div>
+            )}
           </>
         );
       }}
@@ -113,6 +93,37 @@ export function ReceiverDialog({ known, onSaved, onClose }: ReceiverDialogProps)
   );
 }
 
-function isPassword(field: string): boolean {
-  return field === 'secret' || field === 'mail_password';
+interface NameAndTypeProps {
+  readonly form: ReceiverForm;
+  readonly isReplacing: boolean;
+  readonly onChange: (form: ReceiverForm) => void;
+}
+
+function NameAndType({ form, isReplacing, onChange }: NameAndTypeProps): ReactNode {
+  const { name, type } = form;
+  return (
+    <div className="pair">
+      <Field
+        label="Name"
+        value={name}
+        onChange={(next) => onChange({ ...form, name: next })}
+        hint={isReplacing ? 'This receiver exists, and will be replaced.' : 'Such as ops.'}
+        fault={nameFault(name)}
+      />
+      <div className="field">
+        <label htmlFor="receiver-type">Type</label>
+        <select
+          id="receiver-type"
+          value={type}
+          onChange={({ target }) => onChange({ ...form, type: target.value as Type })}
+        >
+          {Object.entries(TYPE_NAMES).map(([value, text]) => (
+            <option key={value} value={value}>
+              {text}
+            </option>
+          ))}
+        </select>
+      </div>
+    </div>
+  );
 }

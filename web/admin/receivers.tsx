@@ -1,17 +1,29 @@
-/** Lists, adds, widens, tests and deletes stored receivers. No response contains a URL or password. */
+/** Lists, adds, edits, tests and deletes stored receivers. No response contains a URL or password. */
 import { type ReactNode, useState } from 'react';
+import { Link } from 'wouter';
 import type { ListedReceiver, Messages, Tested } from '../../src/api/notifications/schemas.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { useApi, useWrites } from '../api/queries.ts';
 import { PageHeader } from '../components/card.tsx';
+import { useUrlState } from '../components/url-state.ts';
 import { RemoveDialog } from './dialogs.tsx';
 import { ListCard, Pills, RowButton, When } from './list-card.tsx';
-import { ReceiverDialog, TYPE_NAMES } from './receiver-dialog.tsx';
+import { ReceiverDialog } from './receiver-dialog.tsx';
+import { TYPE_NAMES } from './receiver-form.ts';
+
+const EDITOR_PATH = /^\/(new|jobs\/[^/]+\/edit)(\?|$)/;
 
 export function ReceiversSection(): ReactNode {
   const { data, error } = useApi<Messages>('/v1/messages?limit=1');
   const receivers = data && (data.body.receivers ?? []);
-  const [isAdding, setIsAdding] = useState(false);
+  // The name of the receiver to edit, or '' for a new one.
+  const [editing, setEditing] = useState<string>();
+  const [param, setParam] = useUrlState();
+  const isEmailSetup = param('setup') === 'email' && receivers !== undefined;
+  const closeForm = (): void => {
+    setEditing(undefined);
+    setParam('setup', '');
+  };
   const [deleting, setDeleting] = useState<string>();
   const [tested, setTested] = useState('');
   const tests = useWrites<readonly Tested[]>();
@@ -22,7 +34,7 @@ export function ReceiversSection(): ReactNode {
   const failure = tests.error?.message ?? tests.data?.[0]?.body[0]?.error;
   const outcome = failure === undefined ? 'is being sent…' : failure === null ? 'was delivered.' : `failed: ${failure}`;
   const create = (
-    <button type="button" className="main" onClick={() => setIsAdding(true)}>
+    <button type="button" className="main" onClick={() => setEditing('')}>
       New receiver
     </button>
   );
@@ -40,6 +52,11 @@ export function ReceiversSection(): ReactNode {
             </span>
           )}
         </p>
+        {EDITOR_PATH.test(param('from')) && (
+          <p>
+            <Link href={param('from')}>Back to the job</Link>
+          </p>
+        )}
       </PageHeader>
       <ListCard
         noun="receiver"
@@ -56,7 +73,12 @@ export function ReceiversSection(): ReactNode {
           ],
           [
             'Jobs',
-            ({ labels }) => <Pills texts={Object.entries(labels).map((one) => one.join('='))} otherwise="all" />,
+            ({ labels, on, heartbeat }) =>
+              on.length === 0 && !heartbeat ? (
+                'jobs that list it in Notify'
+              ) : (
+                <Pills texts={Object.entries(labels).map((one) => one.join('='))} otherwise="all" />
+              ),
           ],
           ['Events', (receiver) => <Events receiver={receiver} />],
           ['Updated', ({ modified_at: at, by }) => <When at={at} by={by} />],
@@ -64,11 +86,20 @@ export function ReceiversSection(): ReactNode {
         actions={({ name }) => (
           <>
             <RowButton verb="Test" of={name} onClick={() => sendTest(name)} />{' '}
+            <RowButton verb="Edit" of={name} onClick={() => setEditing(name)} />{' '}
             <RowButton verb="Delete" of={name} onClick={() => setDeleting(name)} />
           </>
         )}
       />
-      {isAdding && <ReceiverDialog known={receivers ?? []} onSaved={sendTest} onClose={() => setIsAdding(false)} />}
+      {(editing !== undefined || isEmailSetup) && (
+        <ReceiverDialog
+          known={receivers ?? []}
+          edited={receivers?.find(({ name, type }) => (isEmailSetup ? type === 'email' : name === editing))}
+          isEmailSetup={isEmailSetup}
+          onTest={sendTest}
+          onClose={closeForm}
+        />
+      )}
       {deleting !== undefined && (
         <RemoveDialog
           verb="Delete"
@@ -89,7 +120,7 @@ function Events({ receiver }: { readonly receiver: ListedReceiver }): ReactNode 
   const path = `/v1/receivers/${encodeSegment(name)}`;
   return (
     <>
-      <Pills texts={on} otherwise={heartbeat ? 'a ping every minute' : 'none'} />
+      <Pills texts={on} otherwise={heartbeat ? 'a ping every minute' : 'set by each job'} />
       {incidentOn !== undefined && (
         <div className="unreported">
           <small className={update.error ? 'fault' : undefined}>

@@ -1,5 +1,7 @@
 /** Lists, sets and deletes secrets. No response contains a value. */
 import { type ReactNode, useState } from 'react';
+import { Link } from 'wouter';
+import { describeUsers } from '../../src/api/secrets/describe-users.ts';
 import type { Secret } from '../../src/api/secrets/schemas.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
@@ -13,6 +15,7 @@ export function SecretsSection(): ReactNode {
   // The name of the secret to update, or '' for a new one.
   const [setting, setSetting] = useState<string>();
   const [deleting, setDeleting] = useState<string>();
+  const affected = data?.body.find(({ name }) => name === deleting)?.used_by;
   const create = (
     <button type="button" className="main" onClick={() => setSetting('')}>
       New secret
@@ -33,6 +36,7 @@ export function SecretsSection(): ReactNode {
         keyOf={({ name }) => name}
         columns={[
           ['Name', (secret) => <Name secret={secret} />],
+          ['Used by', ({ used_by: users }) => (users ? <Users users={users} /> : <span className="soft">no job</span>)],
           ['Updated', ({ modified_at: at, by }) => <When at={at} by={by} />],
           ['Created', ({ created_at: at }) => <When at={at} />],
         ]}
@@ -53,7 +57,14 @@ export function SecretsSection(): ReactNode {
           request={{ method: 'DELETE', path: `/v1/secrets/${encodeSegment(deleting)}` }}
           onClose={() => setDeleting(undefined)}
         >
-          Later runs of the jobs that use it fail. This cannot be undone.
+          {affected ? (
+            <>
+              It is used by <b>{describeUsers(affected)}</b>, which will fail without it.
+            </>
+          ) : (
+            'No job definition refers to it.'
+          )}{' '}
+          This cannot be undone.
         </RemoveDialog>
       )}
     </>
@@ -66,6 +77,19 @@ function Name({ secret }: { readonly secret: Secret }): ReactNode {
       {secret.name}
       {secret.is_old_key === true && <small>encrypted with an earlier cluster key: run carillon secret rekey</small>}
     </>
+  );
+}
+
+function Users({ users: { count, jobs } }: { readonly users: NonNullable<Secret['used_by']> }): ReactNode {
+  return (
+    <span className="pills">
+      {jobs.map((job) => (
+        <Link key={job} href={`/jobs/${encodeSegment(job)}`}>
+          {job}
+        </Link>
+      ))}
+      {count > jobs.length && <span>and {count - jobs.length} more</span>}
+    </span>
   );
 }
 

@@ -70,8 +70,10 @@ export async function fetchResponse(path: string, request: Request): Promise<Res
     try {
       const response = await send(path, { ...request, headers: { ...headers, 'Idempotency-Key': key.key } });
       markAnswered(key);
+      // A saved job's name is not in the request's path.
+      const written = path === '/v1/jobs' ? (response.headers.get('Location') ?? path) : path;
       // The dialog of a bulk action shows the warnings of its preview.
-      if (!/^\/v1\/runs\/.*[?&]preview=true/.test(path)) recordWarning(path, warningOf(response));
+      if (!/^\/v1\/runs\/.*[?&]preview=true/.test(path)) recordWarning(written, warningOf(response));
       return response;
     } catch (error) {
       const isDefinitive = !isOutcomeUnknown(error);

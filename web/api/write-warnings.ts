@@ -17,10 +17,16 @@ const listeners = new Set<() => void>();
 /** Replaces the warning about the previous write to this route, so that a correction clears it. */
 export function recordWarning(path: string, warning: string | null): void {
   const [route = ''] = path.split('?');
-  const others = warnings.filter((earlier) => earlier.route !== route);
   const name = /^\/v1\/(?:jobs|queues|limits|secrets|tokens|calendars)\/([^/]+)/.exec(route)?.[1];
   const subject = name === undefined ? '' : `${decodeURIComponent(name)}: `;
-  publish(warning === null ? others : [{ route, subject, text: warning }, ...others].slice(0, WARNINGS_MAX));
+  const others = warnings.filter((earlier) => earlier.route !== route);
+  // Two writes to one job, such as saving and running it, may give the same warning.
+  const shown = others.filter((earlier) => earlier.subject === subject).flatMap((earlier) => earlier.text.split('; '));
+  const text = warning
+    ?.split('; ')
+    .filter((part) => !shown.includes(part))
+    .join('; ');
+  publish(text ? [{ route, subject, text }, ...others].slice(0, WARNINGS_MAX) : others);
 }
 
 export function dismissWarnings(): void {

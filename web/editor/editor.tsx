@@ -11,9 +11,11 @@ import { useOriginError } from '../api/origin-check.ts';
 import { Allowed, usePermissions } from '../api/permissions.ts';
 import { client } from '../api/queries.ts';
 import { hasDefaultTargets, useSettings } from '../api/settings.ts';
+import { recordWarning } from '../api/write-warnings.ts';
 import { ErrorMessage, PageHeader } from '../components/card.tsx';
 import { showToast } from '../components/toast.ts';
 import { type Document, isEmpty, valueAt } from '../format/job-document.ts';
+import { Changes } from './changes.tsx';
 import { Conflict } from './conflict.tsx';
 import { type BaseVersion, impliedValue, optionPath } from './definition.ts';
 import { FormContext, type FormState } from './fields.tsx';
@@ -55,6 +57,10 @@ export function Editor({ page, first, name }: EditorProps): ReactNode {
   useEffect(() => {
     if (saveError !== null) focusField(':has(.fault)');
   }, [saveError]);
+  // The editor shows the job's warnings itself, so the banner about its last save would repeat them.
+  useEffect(() => {
+    if (name !== undefined) recordWarning(`/v1/jobs/${encodeSegment(name)}`, null);
+  }, [name]);
 
   const save = (request: Saving): void => {
     if (reportInvalidDate()) return;
@@ -101,6 +107,7 @@ export function Editor({ page, first, name }: EditorProps): ReactNode {
               <p className="fault">A job with this name already exists. Choose another name.</p>
             )}
             {faults.length === 0 && <ErrorMessage error={error} />}
+            {!isNew && !isReadOnly && <Changes before={base.document} after={document} />}
             <div className="act">
               <Allowed to="put">
                 <button
@@ -117,7 +124,11 @@ export function Editor({ page, first, name }: EditorProps): ReactNode {
                   </button>
                 )}
               </Allowed>
-              <Link className="btn" href={name === undefined ? '/jobs' : `/jobs/${encodeSegment(name)}`}>
+              <Link
+                className="btn"
+                onClick={job.drop}
+                href={name === undefined ? '/jobs' : `/jobs/${encodeSegment(name)}`}
+              >
                 {isReadOnly ? 'Back' : 'Cancel'}
               </Link>
             </div>

@@ -14,6 +14,7 @@ const LABELS: Readonly<Record<string, string>> = {
   'clock_change.missing': 'If daylight saving time skips the time',
   'clock_change.repeated': 'If daylight saving time repeats the time',
   concurrency: 'If the previous run is still active',
+  displayname: 'Name',
   env: 'Environment variables',
   'executor_config.cwd': 'Working directory',
   'executor_config.env': 'Executor variables',

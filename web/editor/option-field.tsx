@@ -10,6 +10,7 @@ import { NameList } from './controls/name-list.tsx';
 import { explainPairs, HEADER_PAIRS, type Pair, STRING_PAIRS } from './controls/pair-formats.ts';
 import { PairRows } from './controls/pair-rows.tsx';
 import { ParentPicker } from './controls/parent-picker.tsx';
+import { PickerLink } from './controls/picker-link.tsx';
 import {
   CalendarPicker,
   LimitPicker,
@@ -98,7 +99,13 @@ function Control({ option, ...control }: ControlProps & { readonly option: Optio
   const defaultValue = implied ?? option.defaultValue;
   const props = { ...control, label, takesSecrets, placeholder: LINE.write(implied ?? option.placeholder) };
   const Picker = PICKERS[path];
-  if (Picker !== undefined) return <Picker {...props} />;
+  if (Picker !== undefined)
+    return (
+      <>
+        <Picker {...props} />
+        <PickerLink path={path} />
+      </>
+    );
   if (path === 'defaults')
     return <Select {...props} values={YEARS} value={implied} onChange={(year) => control.onChange(Number(year))} />;
   if (type === 'boolean') return <Switch {...props} defaultValue={defaultValue} />;

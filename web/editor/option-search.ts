@@ -4,6 +4,7 @@ import type { Option } from './options.ts';
 /** In the order in which an empty search offers them. */
 const KEYWORDS: Readonly<Record<string, string>> = {
   env: 'secrets password token',
+  description: 'notes comments runbook documentation instructions',
   tags: 'nodes servers hosts machines where',
   targets: 'nodes every all',
   concurrency: 'overlapping parallel singleton',
@@ -15,7 +16,14 @@ const KEYWORDS: Readonly<Record<string, string>> = {
   after: 'dependency dependencies chain dag',
   blackout: 'maintenance window freeze',
   catch_up: 'misfire missed',
-  expires_at: 'end until',
+  starts_at: 'start date begin date first day not before',
+  expires_at: 'end date until stop date last day expiry expiration',
+  'notify.to': 'alerts email slack notifications',
+  timeout: 'time limit maximum duration kill',
+  retries: 'try again attempts',
+  disabled: 'turn off switch off inactive',
+  jitter: 'random delay spread',
+  metadata: 'category group team',
   'clock_change.missing': 'dst',
   'clock_change.repeated': 'dst',
 };

@@ -42,7 +42,7 @@ export const PARENT_FIELDS: readonly string[] = ['after', 'after_any', 'parent_j
 
 /** Fields that no question matches go under `other`. */
 const QUESTIONS: readonly (readonly [Question, RegExp])[] = [
-  ['name', /^(owner|metadata)$/],
+  ['name', /^(description|owner|metadata)$/],
   ['what', /^(env|pipefail|background|processes|memory|inputs|tags|targets)$/],
   ['when', /^(after|approve_|calendars|on_closed|blackout|clock_change|jitter|starts_at|expires_at|max_runs)/],
   ['when', /^(catch_up|disabled|concurrency|start_within|webhook_|nats_|gather)/],
@@ -113,6 +113,7 @@ function fieldOptions(field: JobField): readonly Option[] {
     values: schema.items?.enum ?? enumValuesOf(type),
     isCommon: COMMON_FIELDS.includes(path),
     takesSecrets: path === 'env' || path === 'webhook_secret',
+    lines: path === 'description' ? 3 : undefined,
   });
   if (kind.parts === undefined) {
     const defaultValue = standard === null ? undefined : kind.write(standard);

@@ -1,12 +1,12 @@
 /** Says what the draft would do, when, on which nodes, and who would hear of a problem. */
 import { type ReactNode, useContext } from 'react';
-import { Link } from 'wouter';
 import type { Check, Effects } from '../../src/api/job-schemas.ts';
-import { Allowed } from '../api/permissions.ts';
+import { usePermissions } from '../api/permissions.ts';
 import { LINE } from '../format/field-formats.ts';
 import { type Document, valueAt } from '../format/job-document.ts';
 import { skippedTimes, triggersText } from '../format/text.ts';
 import { formatTime, fromNow, precisionOf, useNow } from '../format/time.ts';
+import { ReceiversLink } from './controls/picker-link.tsx';
 import { executorOf } from './definition.ts';
 import { FormContext } from './fields.tsx';
 import type { JobCheck } from './job-check.ts';
@@ -91,6 +91,8 @@ function Recipients({
   readonly after: number;
 }): ReactNode {
   const unreachable = recipients.filter(({ undeliverable }) => undeliverable !== undefined);
+  const lacksMail = unreachable.some(({ name }) => name?.includes('@'));
+  const isAdmin = usePermissions().may('token-list');
   const isSilent = unreachable.length === recipients.length;
   return (
     <>
@@ -104,12 +106,13 @@ function Recipients({
         ))}
       </ul>
       {!isSilent && after > 1 && <p className="soft">People hear of failures after {after} in a row.</p>}
-      {(isSilent || unreachable.length > 0) && (
-        <Allowed to="token-list">
-          <p>
-            <Link href="/admin/notifications">Set up email, Slack or a webhook</Link>
-          </p>
-        </Allowed>
+      {lacksMail && (
+        <p>{isAdmin ? <ReceiversLink setup="email">Set up email</ReceiversLink> : 'Ask an admin to set up email.'}</p>
+      )}
+      {isAdmin && !lacksMail && (isSilent || unreachable.length > 0) && (
+        <p>
+          <ReceiversLink>Set up email, Slack or a webhook</ReceiversLink>
+        </p>
       )}
     </>
   );

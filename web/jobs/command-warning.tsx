@@ -17,7 +17,8 @@ export function CommandWarning({ job }: { readonly job: Job }): ReactNode {
     queryFn: async () => (await import('../../src/jobs/shell/advice.ts')).adviseOnCommand(definition)?.warning ?? '',
   });
   const banner = useWriteWarnings();
-  if (!warning || banner.some(({ text }) => text.includes(warning))) return null;
+  if (!warning || banner.some(({ subject, text }) => subject === `${job.name}: ` && text.includes(warning)))
+    return null;
   const [problems, ...lines] = warning.trimEnd().split('\n');
   return (
     <div className="warning command-warning">

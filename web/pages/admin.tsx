@@ -35,6 +35,7 @@ export function AdminPage({ section = 'tokens' }: { readonly section: string | u
             {text}
           </Link>
         ))}
+        <Link href="/calendars">Calendars</Link>
       </nav>
       {Section === undefined ? <EmptyState title="Page not found">Choose a page above.</EmptyState> : <Section />}
     </>

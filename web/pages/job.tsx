@@ -24,6 +24,7 @@ import { CommandWarning } from '../jobs/command-warning.tsx';
 import { DefaultWarnings } from '../jobs/default-warnings.tsx';
 import { DeliveriesCard } from '../jobs/deliveries-card.tsx';
 import { JobActions } from '../jobs/job-actions.tsx';
+import { JobDescription } from '../jobs/job-description.tsx';
 import { EXEC_JOB } from '../jobs/job-list.ts';
 import { NoSuchJob } from '../jobs/no-jobs.tsx';
 import { quarantineText, ReleaseButton } from '../jobs/quarantine.tsx';
@@ -76,6 +77,7 @@ export function JobPage({ name }: { readonly name: string }) {
     <>
       <PageHeader title={job.displayname === '' ? name : job.displayname} tab={name} actions={<JobActions job={job} />}>
         {job.displayname !== '' && <p className="mono soft">{name}</p>}
+        <JobDescription text={job.description} />
         {job.quarantine !== undefined && (
           <p role="alert">
             <b>Quarantined.</b> {quarantineText(job.quarantine, zone)} <ReleaseButton job={name} />

@@ -212,7 +212,7 @@ test('YAML edits the form, and invalid YAML blocks saving and survives a reload'
   const yaml = await openText(tab, 'YAML');
 
   await yaml.fill('name: filed\nschedule: @daily');
-  await tab.getByRole('link', { name: 'Cancel' }).click();
+  await tab.getByRole('link', { name: 'Jobs', exact: true }).click();
   await tab.goto(`${node.url}/ui/new`);
   await tab.getByText(/line 2: .*write schedule: '@daily'/).waitFor();
   assert(await tab.getByRole('button', { name: 'Save', exact: true }).isDisabled());

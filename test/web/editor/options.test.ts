@@ -26,6 +26,10 @@ test('options are found by the usual words', () => {
     overlap: 'concurrency',
     holiday: 'calendars',
     deadline: 'must_succeed_by',
+    'start date': 'starts_at',
+    'end date': 'expires_at',
+    notes: 'description',
+    'time limit': 'timeout',
     backoff: 'retry.delay',
     directory: 'executor_config.cwd',
   };

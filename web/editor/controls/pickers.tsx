@@ -8,10 +8,12 @@ import type { JsonMap } from '../../../src/jobs/values/field-types.ts';
 import { useApi } from '../../api/queries.ts';
 import { useSettings } from '../../api/settings.ts';
 import { LINE, NUMBER } from '../../format/field-formats.ts';
+import { isDocument } from '../../format/job-document.ts';
 import { executorOf } from '../definition.ts';
 import { type ControlProps, FormContext } from '../fields.tsx';
 import { Combobox, suggest } from './combobox.tsx';
 import { NameList } from './name-list.tsx';
+import { NewLimit } from './new-limit.tsx';
 import { NUMBER_PAIRS, STRING_PAIRS } from './pair-formats.ts';
 import { PairRows } from './pair-rows.tsx';
 
@@ -54,7 +56,14 @@ export function TagPicker(control: PickerProps): ReactNode {
 
 export function LimitPicker(control: PickerProps): ReactNode {
   const limits = useApi<readonly Limit[]>('/v1/limits', false).data?.body ?? [];
-  return <PairRows {...control} format={NUMBER_PAIRS} known={limits.map(({ name }) => [name, '1'])} />;
+  const names = limits.map(({ name }) => name);
+  const add = (name: string): void => control.onChange({ [name]: 1, ...(isDocument(control.value) && control.value) });
+  return (
+    <>
+      <PairRows {...control} format={NUMBER_PAIRS} known={names.map((name) => [name, '1'])} />
+      <NewLimit known={names} onCreated={add} />
+    </>
+  );
 }
 
 export function TargetsPicker({ attributes, value, onChange }: PickerProps): ReactNode {
