@@ -1,8 +1,8 @@
 /** Lists, sets and deletes secrets. No response contains a value. */
 import { type ReactNode, useState } from 'react';
 import { Link } from 'wouter';
-import { describeUsers } from '../../src/api/secrets/describe-users.ts';
 import type { Secret } from '../../src/api/secrets/schemas.ts';
+import { describeUsers } from '../../src/jobs/secrets/describe-users.ts';
 import { encodeSegment } from '../api/client.ts';
 import { useApi } from '../api/queries.ts';
 import { PageHeader } from '../components/card.tsx';

@@ -9,6 +9,7 @@ import type { Job } from '../../jobs/job.ts';
 import { RECORD_NAME_SYNTAX } from '../../jobs/names.ts';
 import type { ExecutorConfig } from '../../jobs/options/option-reader.ts';
 import { writeInstant } from '../../jobs/schedule/time/instant.ts';
+import { describeUsers } from '../../jobs/secrets/describe-users.ts';
 import { embeddedReferences } from '../../jobs/secrets/embedded-references.ts';
 import { plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import {
@@ -26,7 +27,6 @@ import { afterWrite, readAfterWrite } from '../partial-write.ts';
 import { invalid } from '../problem.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
 import { expectResult, submit } from '../submit.ts';
-import { describeUsers } from './describe-users.ts';
 import type { Secret } from './schemas.ts';
 
 export const SECRET_HANDLERS = {

@@ -1,9 +1,9 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { Command } from 'commander';
-import { describeUsers } from '../../api/secrets/describe-users.ts';
 import { CodedError } from '../../base/errors.ts';
 import { pluralize } from '../../base/text/pluralize.ts';
+import { describeUsers } from '../../jobs/secrets/describe-users.ts';
 import { table } from './common/output.ts';
 import {
   answerOf,

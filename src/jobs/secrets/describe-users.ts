@@ -1,6 +1,4 @@
 /** Lists the jobs that use a secret, for a warning or a table. */
-import type { Secret } from './schemas.ts';
-
-export function describeUsers({ count, jobs }: NonNullable<Secret['used_by']>): string {
+export function describeUsers({ count, jobs }: { readonly count: number; readonly jobs: readonly string[] }): string {
   return `${jobs.join(', ')}${count > jobs.length ? ` and ${count - jobs.length} more` : ''}`;
 }
