@@ -73,7 +73,7 @@ export function requestOf(form: ReceiverForm, stored: ListedReceiver | undefined
   const before = formOf(stored);
   const keepsLabels = isOptIn || texts['labels'] === before.texts['labels'];
   const { pairs: labels, fault } = keepsLabels
-    ? { pairs: stored?.labels, fault: undefined }
+    ? { pairs: before.texts['labels'] ? stored?.labels : undefined, fault: undefined }
     : pairsIn(texts['labels'] ?? '');
   const on = eventsOf(form);
   if (name === '' || (nameFault(name) ?? fault) !== undefined) return undefined;

@@ -85,6 +85,7 @@ test('with a scoped token, Cancel discards an edit, changes are listed, and a wa
 });
 
 test('a viewer reads a description as text with links, and is offered nothing to create', async () => {
+  await call('PUT', 'limits/other?units=1');
   await putJob('described', { description: DESCRIPTION, command: 'test a != b', limits: { other: 1 } });
 
   const tab = await open('jobs/described', await createToken('reader', { role: 'viewer' }));
@@ -141,6 +142,7 @@ test('editing a receiver keeps its URL, and changing its URL keeps its selection
   await inspect(tab, 'edit-receiver');
   await press(tab, 'checkbox', /Only for jobs/);
   await press(tab, 'button', 'Save');
+  await tab.getByText('Receiver chat was saved.').waitFor();
   await tab.getByText('jobs that list it in Notify').waitFor();
   await press(tab, 'button', 'Test chat');
   await tab.getByText('The test notification to chat was delivered.').waitFor();
