@@ -14,7 +14,7 @@ import type { OperationCaller } from './typed-call.ts';
 export interface ScheduleOptions<Payload = unknown>
   extends Pick<RunOptions, 'priority' | 'concurrency_key' | 'headers' | 'attempt_timeout' | 'retries'>,
     Partial<Pick<JobDocument, 'calendars' | 'on_closed' | 'clock_change' | 'catch_up'>> {
-  /** A cron expression, such as `0 8 * * *`, or `@every 1h`, or `@at` and a time. */
+  /** Words such as `daily at 8am`, a cron expression such as `0 8 * * *`, or `@every 1h`, or `@at` and a time. */
   readonly schedule: string;
   /** Such as `Asia/Tokyo`. Default: the time zone of the queue. */
   readonly timezone?: string | undefined;

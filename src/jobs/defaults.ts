@@ -8,6 +8,7 @@ import { endsWithEarlyReader, suitsPipefail } from './options/pipefail-default.t
 import { lineForShell } from './options/shell-syntax.ts';
 import { countBits } from './schedule/cron/bits.ts';
 import { parseSchedule } from './schedule/schedule.ts';
+import { toZonelessExpression } from './schedule/schedule-words.ts';
 import { isJsonMap, type Json, type JsonMap } from './values/field-types.ts';
 
 export { LATEST_DEFAULTS, RELEASED_DEFAULTS };
@@ -164,7 +165,7 @@ function rowsOf(document: JsonMap): readonly DefaultsRow[] {
 /** As in cron, a schedule for every hour keeps its pace: running once would leave a gap of an hour. */
 function hasFixedHours({ schedule: text, name, parent_job: parent }: JsonMap): boolean {
   if (typeof text !== 'string' || !isBlank(parent)) return false;
-  const parsed = parseSchedule(text, typeof name === 'string' ? name : '');
+  const parsed = parseSchedule(toZonelessExpression(text), typeof name === 'string' ? name : '');
   if (parsed.type !== 'schedule' || parsed.schedule.type !== 'cron') return false;
   return parsed.schedule.lines.some(({ hours }) => countBits(hours) < 24);
 }

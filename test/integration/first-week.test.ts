@@ -98,6 +98,9 @@ test('each task of a first week succeeds with the guess, or with the command tha
   const { detail } = JSON.parse(await request('carillon.jobs.nightly.run', '{}'));
   const [, subject, body] = /nats req (\S+) '(.+)'/.exec(detail) ?? [];
   assert.match(await request(subject, body?.replace('NAME', NAME)), /"state":"succeeded"/);
+  const guessed = JSON.parse(await request(subject?.replace(/run$/, 'create'), '{}'));
+  const inWords = JSON.stringify({ name: 'in-words', schedule: 'yearly at 9am', command: 'true' });
+  assert.equal(JSON.parse(await request(/send it to (\S+)/.exec(guessed.detail)?.[1], inWords)).schedule, '0 9 1 1 *');
 
   const [, create = ''] = /carillon (token create [^"]+)/.exec((await node.call('GET', '/metrics')).text) ?? [];
   const headers = { Authorization: `Bearer ${(await works(create)).trim()}` };

@@ -98,6 +98,7 @@ test("a run links to its parent runs, and the job list shows each job's trigger"
   await tab.getByRole('link', { name: 'Jobs', exact: true }).click();
 
   await tab.locator('.when').filter({ hasText: 'after extract failed or load failed' }).waitFor();
+  await tab.locator('.when').filter({ hasText: 'only on demand' }).first().waitFor();
 });
 
 test('the form adds parents with required outcomes to a scheduled job', async () => {

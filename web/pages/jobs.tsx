@@ -4,6 +4,7 @@ import { Link } from 'wouter';
 import type { Job, ScoreLine } from '../../src/api/job-schemas.ts';
 import { describeTriggers, nextRunTime } from '../../src/jobs/dependencies.ts';
 import { PARENT_STATUS_SUFFIXES } from '../../src/jobs/runs/describe-outcome.ts';
+import { scheduleInWords } from '../../src/jobs/schedule/schedule-words.ts';
 import { isPaused, isTime } from '../api/api-types.ts';
 import { encodeSegment, query } from '../api/client.ts';
 import { Allowed } from '../api/permissions.ts';
@@ -221,7 +222,9 @@ function Row(props: {
         <Link href={`/jobs/${encodeSegment(job.name)}`}>{job.name}</Link>
         {job.displayname !== '' && <small>{job.displayname}</small>}
       </td>
-      <td className="when mono">{describeTriggers(job)}</td>
+      <td className="when" title={job.schedule}>
+        {describeTriggers({ ...job, schedule: scheduleInWords(job) || job.schedule })}
+      </td>
       <td className="outcomes">{line !== undefined && <Strip line={line} zone={zone} />}</td>
       <td className="last soft">
         {last === undefined ? (

@@ -72,7 +72,7 @@ export function ScheduleDialog({ name, stored, onClose }: ScheduleDialogProps): 
           placeholder="0 8 * * *"
           onChange={({ target }) => setSchedule(target.value)}
         />
-        <small>A cron expression, or an interval such as @every 1h.</small>
+        <small>Words such as “weekdays at 9:00”, or a cron expression.</small>
       </label>
       <label>
         Time zone

@@ -9,6 +9,7 @@ import type { Cron } from '../../jobs/schedule/cron/cron.ts';
 import { checkCronLine } from '../../jobs/schedule/cron/cron-parser-check.ts';
 import type { Schedule } from '../../jobs/schedule/schedule.ts';
 import { dstAtWarnings, type TimingContext, withStoredSchedule } from '../../jobs/schedule/schedule-check.ts';
+import { toExpression } from '../../jobs/schedule/schedule-words.ts';
 import { hasEventTriggers, triggersOf } from '../../jobs/triggers.ts';
 import { text } from '../../jobs/values/field-types.ts';
 import { shorten, shortenValue } from '../json.ts';
@@ -72,7 +73,9 @@ function readFields(
   context: TimingContext & Pick<DocumentContext, 'stored'>,
   errors: ValidationError[],
 ) {
-  const { job: declared, warnings } = resolveLocalTimes(readEach(document, errors), document, context, context.stored);
+  const given = readEach(document, errors);
+  const translated = { ...given, schedule: toExpression(given.schedule, context.zones) };
+  const { job: declared, warnings } = resolveLocalTimes(translated, document, context, context.stored);
   const command = document['command'] ?? null;
   const line = command === null ? '' : (text.read(command, 'command', errors) ?? '');
   const contradictions: ValidationError[] = [];

@@ -12,6 +12,7 @@ import { exitCodeOptionIn } from '../../jobs/options/exit-code-lists.ts';
 import { isHoldingAt, releasesHeldRuns } from '../../jobs/pause.ts';
 import { limitWarnings, type SharedLimit } from '../../jobs/placement/concurrency-limit.ts';
 import { isAnchored } from '../../jobs/schedule/schedule.ts';
+import { wordsNotes } from '../../jobs/schedule/schedule-words.ts';
 import { maskedSecrets, plainSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { withShortReferences } from '../../jobs/secrets/references.ts';
 import type { CommandAdvice } from '../../jobs/shell/advice.ts';
@@ -110,6 +111,9 @@ export async function prepareJob(
   const anchorMs = keepsNext ? anchorOfNext(job.schedule, document['next'], checking.nowMs) : undefined;
   const notKept = anchorMs === undefined ? [] : await anchorWarnings(context);
   const advice = await checkCommand(context, request, job);
+  const reading = wordsNotes(fields['schedule'], job.schedule);
+  // A file that is applied again need not explain its words again.
+  const isNewReading = reading.length > 0 && (await backend.workflows.job(job.name))?.schedule !== job.schedule;
   return {
     ...(notKept.length === 0 && definedFields({ anchorMs })),
     job: shortJob(job),
@@ -121,6 +125,7 @@ export async function prepareJob(
     runsWhilePaused: fields['on_pause'] === 'run',
     runOnCreate: isRunAsked && whyNot === undefined,
     warnings: [
+      ...(isNewReading ? reading : []),
       ...unknownFieldWarnings({ defaults: fields['defaults'] }),
       ...(warnings.length === 0 ? [] : await withoutInherited(context, job, warnings)),
       ...(job.limits === null ? [] : limitWarnings(assumed?.limits ?? backend.cluster.storedLimits(), job.limits)),

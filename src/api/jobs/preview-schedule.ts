@@ -6,16 +6,25 @@ import { describeSchedule } from '../../jobs/schedule/describe-schedule.ts';
 import { previousInstant } from '../../jobs/schedule/next.ts';
 import { type PreviewedTime, previewTimes } from '../../jobs/schedule/preview.ts';
 import { dependsOnName, parseSchedule } from '../../jobs/schedule/schedule.ts';
-import { checkTiming, timingWarnings, withStoredSchedule, zoneOf } from '../../jobs/schedule/schedule-check.ts';
+import {
+  checkTiming,
+  type TimingContext,
+  timingWarnings,
+  withStoredSchedule,
+  zoneOf,
+} from '../../jobs/schedule/schedule-check.ts';
+import { toExpression } from '../../jobs/schedule/schedule-words.ts';
 import { parseInstant, writeInstant } from '../../jobs/schedule/time/instant.ts';
 import { describeParents, triggersOf } from '../../jobs/triggers.ts';
+import type { JsonMap } from '../../jobs/values/field-types.ts';
 import { calendarsOf } from '../../scheduler/state/cluster/records.ts';
 import { runsLeft } from '../../scheduler/state/limits/max-runs.ts';
 import { shorten } from '../json.ts';
 import { invalid, unknownJob } from '../problem.ts';
 import { readPreviewQuery } from '../query.ts';
 import { type ApiContext, type ApiRequest, type ApiResponse, warningHeader } from '../request.ts';
-import { crossCheckCron } from './job-document.ts';
+import { withJobDefaults } from './choose-defaults.ts';
+import { crossCheckCron, readCheckedJob } from './job-document.ts';
 
 /** Previews a stored job's schedule, or the expression in the query, which is validated as for a put. */
 export async function previewSchedule(context: ApiContext, request: ApiRequest): Promise<ApiResponse> {
@@ -37,7 +46,7 @@ export async function previewSchedule(context: ApiContext, request: ApiRequest):
 
   // A stored job keeps its time zone unless the query overrides it.
   const timingContext = { zones, defaultZone: view?.zone ?? backend.cluster.facts().defaultZone, nowMs };
-  const wanted = { ...(view?.job ?? fullJob({ name: '', schedule: text.trim() })), timezone };
+  const wanted = { ...(view?.job ?? (await newJob(context, request, text, timingContext))), timezone };
   const job = withStoredSchedule(wanted, timingContext);
   const timing = checkTiming(job, timingContext);
   const faults = [...timing.faults, ...crossCheckCron(timing.schedule)];
@@ -64,6 +73,13 @@ export async function previewSchedule(context: ApiContext, request: ApiRequest):
     ...ending,
   ]);
   return { status: 200, headers, body };
+}
+
+/** The job that the schedule would become, with the DST rule of the cluster's defaults. */
+async function newJob(context: ApiContext, request: ApiRequest, text: string, timing: TimingContext): Promise<Job> {
+  const fields = { name: '', schedule: toExpression(text.trim(), context.zones) };
+  const { document } = await withJobDefaults(context, request, fields);
+  return { ...fullJob(fields), clockChange: readCheckedJob(document as JsonMap, timing).clockChange };
 }
 
 const EXAMPLE = 'H and ~ resolve to different values for each job name, so these times are only an example';

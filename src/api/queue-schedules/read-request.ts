@@ -11,6 +11,7 @@ import { NO_WORKER_WARNING } from '../../jobs/job-check.ts';
 import { JOB_FIELDS } from '../../jobs/job-fields.ts';
 import { RUN_OVERRIDES_BYTES_MAX, type RunOverrides } from '../../jobs/run.ts';
 import { INHERITED_FIELDS } from '../../jobs/schedule/inheritance.ts';
+import { toExpression, wordsNotes } from '../../jobs/schedule/schedule-words.ts';
 import { withLiteralInputs } from '../../jobs/secrets/payload-references.ts';
 import { maskedSecrets } from '../../jobs/secrets/plain-secrets.ts';
 import { isJsonMap, type Json, type JsonMap } from '../../jobs/values/field-types.ts';
@@ -58,7 +59,9 @@ export function readSchedules(
     if (known !== undefined) return known;
     const read = readTiming(context, queue, fields);
     timings.set(id, read.timing);
-    warnings.push(...read.warnings.map((warning) => `schedule ${quotedName(key)}: ${warning}`));
+    // In a list, the notes would crowd out the warnings.
+    const notes = items.length === 1 ? read.notes : [];
+    warnings.push(...[...notes, ...read.warnings].map((warning) => `schedule ${quotedName(key)}: ${warning}`));
     return read.timing;
   };
   const schedules = items.map((item: Json, at): QueueSchedule => {
@@ -139,13 +142,13 @@ function readTiming(
   { backend, zones, clock }: ApiContext,
   queue: JobView,
   { inherit = null, ...given }: JsonMap,
-): { readonly timing: Timing; readonly warnings: readonly string[] } {
+): { readonly timing: Timing; readonly warnings: readonly string[]; readonly notes: readonly string[] } {
   if (inherit !== null && typeof inherit !== 'boolean')
     throw invalidField('inherit', inherit, 'true or false', 'is not a boolean');
   const needsDstRule = inherit === true && queue.job.defaults === LATEST_DEFAULTS && queue.job.clockChange === null;
   const fields = needsDstRule ? withDstRule(given) : given;
   const schedule = fields['schedule'] ?? '';
-  if (typeof schedule === 'string' && /^\s*$|@(?:manually|reboot)/i.test(schedule))
+  if (typeof schedule === 'string' && /^\s*$|@(?:manually|reboot)/i.test(toExpression(schedule, zones)))
     throw invalidField(
       'schedule',
       schedule,
@@ -174,6 +177,7 @@ function readTiming(
       ...warnings.filter((warning) => !warning.startsWith(NO_WORKER_WARNING)),
       ...backend.schedules.calendarWarnings(job, checking.nowMs),
     ],
+    notes: wordsNotes(schedule, job.schedule),
   };
 }
 

@@ -25,7 +25,7 @@ function asInJob<Name extends keyof JobDocument>(name: Name): Shape<JobDocument[
 }
 
 export const TIMING = {
-  schedule: text('a cron expression, `@every` or `@at`'),
+  schedule: text('a cron expression, `@every` or `@at`; words such as `daily at 8am` are stored as one of these'),
   timezone: optional(text('default: the time zone of the queue')),
   calendars: asInJob('calendars'),
   on_closed: asInJob('on_closed'),

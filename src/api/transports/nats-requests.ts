@@ -70,13 +70,18 @@ export class NatsRequests {
 
   /** Answers on the subjects that new users guess, where NATS would only report "no responders". */
   adviseOnGuesses(connection: NatsConnection, cluster: string, queue: string): void {
-    const advice = `to run a job: nats req carillon.${cluster}.api.job.run '{"name": "NAME"}'`;
-    const answer = problem('not-found', `this subject is not part of the API; ${advice}`);
-    for (const word of ['job', 'jobs'].filter((guess) => guess !== cluster))
-      connection.subscribe(`carillon.${word}.>`, {
+    const api = `carillon.${cluster}.api`;
+    const toRun = `to run a job: nats req ${api}.job.run '{"name": "NAME"}'`;
+    const toSave = `to create or replace a job, send it to ${api}.job.put`;
+    const advise = (subject: string, advice: string): void => {
+      const answer = problem('not-found', `this subject is not part of the API; ${advice}`);
+      connection.subscribe(subject, {
         queue,
         callback: (error, message) => void (error === null && this.#refuse(message, answer)),
       });
+    };
+    for (const word of ['job', 'jobs']) if (word !== cluster) advise(`carillon.${word}.>`, `${toRun}; ${toSave}`);
+    for (const verb of ['create', 'add', 'update']) advise(`${api}.job.${verb}`, toSave);
   }
 
   /** Ends event streams, then waits up to `graceMs` for in-flight requests. */

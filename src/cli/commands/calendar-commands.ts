@@ -4,6 +4,7 @@ import { pluralize } from '../../base/text/pluralize.ts';
 import { calendarEnd } from '../../jobs/schedule/calendar-end.ts';
 import { readClosures } from '../formats/calendar-file.ts';
 import { OBSERVANCE_CHOICES, type Observances } from '../formats/icalendar.ts';
+import { addSuggestions } from './common/command-group.ts';
 import { table } from './common/output.ts';
 import { putCalendar, withEnd } from './common/put-calendar.ts';
 import {
@@ -76,8 +77,12 @@ export function calendarCommands(): Command {
     (_flags, name) => ({ operation: 'calendar-delete', name }),
     (_reply, _session, name) => `${name} is deleted\n`,
   );
+  addSuggestions(calendar, { add: CREATE, create: CREATE, set: CREATE });
   return calendar;
 }
+
+const CREATE =
+  'echo 12-25 | carillon calendar put NAME creates or replaces a calendar, with one date per line, and carillon job update JOB --calendars NAME skips those dates';
 
 function listText(reply: Reply<'calendars'>): string {
   const rows = itemsOf(reply).map((calendar) => [

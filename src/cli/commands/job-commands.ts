@@ -55,8 +55,9 @@ const OUTPUT = 'carillon job logs NAME shows the output of its latest run';
 const ROLLBACK =
   "carillon job versions NAME lists a job's versions, and carillon job restore-version NAME VERSION restores one";
 const CHANGE = 'carillon job update NAME --schedule @daily changes one field';
+const NEXT = "carillon schedule preview NAME lists a job's next times";
 const RENAME =
-  'carillon job copy NAME NEW && carillon job delete NAME renames a job, but deletes its history, waiting runs and queue schedules. Copy a paused job with --disabled. For a JetStream job, stop its publishers, let it finish, and copy it with --starts-at set to the current time';
+  'carillon job copy NAME NEW && carillon job delete NAME renames a job, but deletes its history, waiting runs and queue schedules. Copy a paused job with --disabled. For a JetStream job, stop its publishers, let it finish, and copy it with --starts-at set to the current time. To keep everything, change only the name that the web UI displays: carillon job update NAME --displayname TEXT';
 
 /** Suggestions for commonly guessed subcommands. They are not run, because a wrong guess could do harm. */
 const SUGGESTIONS: Readonly<Record<string, string>> = {
@@ -80,6 +81,8 @@ const SUGGESTIONS: Readonly<Record<string, string>> = {
   rollback: ROLLBACK,
   restore: ROLLBACK,
   new: 'carillon job add NAME creates a job',
+  next: NEXT,
+  preview: NEXT,
   rename: RENAME,
   mv: RENAME,
   show: 'carillon job get NAME shows a job',

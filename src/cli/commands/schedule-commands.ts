@@ -2,8 +2,9 @@ import { type Command, Option } from 'commander';
 import type { Preview } from '../../api/job-schemas.ts';
 import { CodedError } from '../../base/errors.ts';
 import { isJobName } from '../../jobs/ids.ts';
+import { readPhrase } from '../../jobs/schedule/words/phrase.ts';
 import { table } from './common/output.ts';
-import { answerOf, type ClientFlags, clientGroup, definedFields, requestAction } from './common/session.ts';
+import { answerOf, type ClientFlags, clientGroup, definedFields, sessionAction } from './common/session.ts';
 
 interface PreviewFlags extends ClientFlags {
   readonly timezone?: string;
@@ -17,7 +18,7 @@ export function scheduleCommands(): Command {
   const preview = schedule
     .command('preview')
     .description('describe a schedule in words and list its next times')
-    .argument('<text|job>', "a schedule such as '30 2 * * 1-5', or a job name")
+    .argument('<text|job>', "a schedule such as '30 2 * * 1-5' or 'weekdays at 9am', or a job name")
     .option('--timezone <zone>', "time zone (default: the job's, or else the cluster's)")
     .addOption(new Option('--tz <zone>', 'alias for --timezone').hideHelp().conflicts('timezone'))
     .option('--from <time>', 'list times after this one, in RFC 3339 (default: now)')
@@ -26,19 +27,27 @@ export function scheduleCommands(): Command {
       'after',
       "\nExamples:\n  carillon schedule preview backup --count 3\n  carillon schedule preview '30 2 * * *' --timezone Europe/Berlin --from 2027-03-26T12:00:00Z",
     );
-  requestAction(
+  sessionAction<PreviewFlags>(
     preview.allowExcessArguments(),
-    ({ tz, timezone = tz, from, count }: PreviewFlags, text, ...more) => {
+    async ({ ask, isJson, note, print }, { tz, timezone = tz, from, count }, text, ...more) => {
       if (more.length > 0) {
         const example = "carillon schedule preview '0 3 * * *'";
         throw new CodedError('invalid', `expected one schedule; quote it if it contains spaces: ${example}`);
       }
-      const query = { timezone, from, count };
-      // A valid job name is never a valid schedule.
-      if (isJobName(text)) return { operation: 'preview', name: text, query: definedFields(query) };
-      return { operation: 'preview', query: definedFields({ ...query, schedule: text }) };
+      const query = definedFields({ timezone, from, count });
+      const ofText = () => ask({ operation: 'preview', query: { ...query, schedule: text } });
+      // A word such as "daily" is a schedule only if no job has that name.
+      const reply = isJobName(text)
+        ? await ask({ operation: 'preview', name: text, query }).catch((error: unknown) => {
+            const isUnknown = error instanceof CodedError && error.code === 'not-found';
+            if (!isUnknown || readPhrase(text)?.type !== 'expression') throw error;
+            note(`there is no job '${text}', so this is the schedule '${text}'`);
+            return ofText();
+          })
+        : await ofText();
+      print(isJson ? `${reply.text}\n` : previewText(answerOf(reply)));
+      return 0;
     },
-    (reply) => previewText(answerOf(reply)),
   );
   return schedule;
 }

@@ -3,6 +3,10 @@ type Guess = readonly [error: RegExp, advice: string];
 
 const NODE_NAME = /option '--(?:name|nats)\b/;
 const HTTP_OPTION = /option '--(?:http-url|method|header|body|expect-)/;
+const CALENDAR: Guess = [
+  /unknown option '--(?:(?:skip|exclude)-(?:calendar|holiday|date)|holiday)/,
+  'to skip the dates of a calendar, use --calendars NAME',
+];
 
 const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
   'carillon server': [
@@ -13,11 +17,14 @@ const GUESSES: Readonly<Record<string, readonly Guess[]>> = {
     ],
   ],
   'carillon apply': [[/option '--dry-run'/, 'to see what would change: carillon plan -f FILE']],
+  'carillon job update': [CALENDAR],
   'carillon job add': [
+    CALENDAR,
     [/missing required argument/, 'the name comes first: carillon job add NAME --command COMMAND'],
     [/too many arguments/, "quote a value with spaces, as in --schedule '0 3 * * *'"],
   ],
   'carillon job put': [
+    CALENDAR,
     [/option '--[\w-]+-exit-codes/, 'use --executor-config success_exit_codes=CODES or no_retry_exit_codes=CODES'],
     [HTTP_OPTION, "to create an HTTP job: carillon job add NAME --http-url URL --method POST --header 'Name: value'"],
   ],

@@ -101,7 +101,7 @@ export const DKRON_FIELDS = {
     standard: '',
     standardText: 'required',
     meaning:
-      'cron expression or descriptor, such as `0 3 * * *`, `@every 5m` or `@hourly`; optional for a job with a parent',
+      'cron expression or words, such as `0 3 * * *`, `@every 5m` or `daily at 3am`; optional for a job with a parent',
   }),
   owner: field({ json: 'owner', kind: text, standard: '', meaning: 'person or team responsible for the job' }),
   ownerEmail: field({

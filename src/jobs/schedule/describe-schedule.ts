@@ -53,7 +53,9 @@ function describeTimes(line: Cron): { readonly text: string; readonly isAllDay: 
   if (step !== undefined) {
     const isAllDay = last + step === first + 24 * HOUR_SECONDS;
     if (!isAllDay) return { text: `${every(step)} from ${clock(first)} to ${clock(last)}`, isAllDay };
-    return { text: `${every(step)}${first === 0 ? '' : `, the first time at ${clock(first)}`}`, isAllDay };
+    // As a phrase, "every 10 seconds" alone counts from the first save.
+    const aligned = step > 1 && step < 60 ? ', starting on the minute' : '';
+    return { text: `${every(step)}${first === 0 ? aligned : `, the first time at ${clock(first)}`}`, isAllDay };
   }
   if (inHour.length === 1 && times.length <= LISTED_MAX)
     return { text: `at ${list(times.map(clock))}`, isAllDay: false };
@@ -140,6 +142,9 @@ const WEEKDAYS = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Satur
 const MONTHS = ' January February March April May June July August September October November December'.split(' ');
 
 function every(seconds: number): string {
+  const days = seconds / (24 * HOUR_SECONDS);
+  if (Number.isInteger(days) && days > 1)
+    return days > 7 && days % 7 === 0 ? `every ${days / 7} weeks` : `every ${days} days`;
   const parts = [
     [Math.floor(seconds / HOUR_SECONDS), 'hour'],
     [Math.floor(seconds / 60) % 60, 'minute'],

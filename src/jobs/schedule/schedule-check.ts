@@ -12,6 +12,7 @@ import { nextInstant } from './next.ts';
 import { parseSchedule, readDkronAfter, type Schedule, usesExtendedSyntax } from './schedule.ts';
 import type { ScheduledJob } from './schedule-settings.ts';
 import { scheduleWarnings } from './schedule-warnings.ts';
+import { wordsError } from './schedule-words.ts';
 import { toGoDuration } from './time/duration.ts';
 import { dstTimeWarning, parseInstant, readInstantIn, writeInstant, writeInstantIn } from './time/instant.ts';
 import { offsetAt, UTC, type Zones, type ZoneTable } from './time/zone.ts';
@@ -100,7 +101,7 @@ export function checkTiming(job: TimedJob, { zones, defaultZone }: TimingContext
   const { isScheduled } = triggersOf(job);
   if (job.schedule !== '' || isScheduled) {
     const parsed = parseSchedule(job.schedule, job.name);
-    if (parsed.type === 'fault') errors.push(parsed.fault);
+    if (parsed.type === 'fault') errors.push(wordsError(job.schedule, zones) ?? parsed.fault);
     else {
       const name = zoneOf(parsed.schedule, job.timezone, defaultZone);
       const table = zones.table(name);

@@ -202,7 +202,8 @@ function suggestDescriptor(whole: string, text: string): ParsedSchedule | undefi
   }
   if (!/^[a-z]+(\s+\S+){0,3}$/i.test(text)) return undefined;
   const descriptor = `@${text.toLowerCase()}`;
-  return invalid(whole, DESCRIPTORS.has(descriptor) ? descriptor : SCHEDULE_SYNTAX, 'a descriptor must start with @');
+  if (DESCRIPTORS.has(descriptor)) return invalid(whole, descriptor, 'a descriptor must start with @');
+  return invalid(whole, `${SCHEDULE_SYNTAX}; or words such as 'weekdays at 9:00'`, 'is not a schedule');
 }
 
 function parseEvery(whole: string, text: string): ParsedSchedule {

@@ -19,6 +19,8 @@ const accepted = (queue: string): readonly Call[] => [
   schedule('@every 14d from 2090-01-04T09:00', { inherit: true, catch_up: 'ALL' }),
   ...[
     ' @Daily',
+    'daily',
+    'Weekdays at 9am New York time',
     '@every 2 weeks',
     '@at 2090-01-31 09:30',
     'CRON_TZ=Europe/Berlin 59 23 31 DEC 7',
@@ -47,7 +49,7 @@ const REFUSED: readonly Call[] = [
     { headers: { a: 'x'.repeat(4_096) } },
     { payload: 'x'.repeat(1_048_577) },
   ].map(enqueue),
-  ...['', '60 * * * *', '* * * *', '0 0 0 * *', '*/0 * * * *', '0 8 * * monday', 'daily', '@every 5', '@manually'].map(
+  ...['', '60 * * * *', '* * * *', '0 0 0 * *', '*/0 * * * *', '0 8 * * monday', 'often', '@every 5', '@manually'].map(
     (text) => schedule(text),
   ),
   ...[{ key: '' }, { priority: 10 }, { catch_up: 'some' }, { payload: 'x'.repeat(65_537) }].map((options) =>

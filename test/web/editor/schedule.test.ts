@@ -24,8 +24,10 @@ test('a schedule can be typed in English', () => {
     'every 45 min': '@every 45m',
     hourly: '0 * * * *',
     'monthly on the last day at 6pm': '0 18 L * *',
-    'first Monday of the month at 10': '0 10 * * 1#1',
+    'first Monday of the month at 10am': '0 10 * * 1#1',
     '2030-01-31 9:30': '@at 2030-01-31T09:30',
+    'every 5 minutes on weekdays': '*/5 * * * 1-5',
+    'daily except sunday': '0 0 * * 1,2,3,4,5,6',
     'on demand': '@manually',
   };
 
@@ -39,8 +41,8 @@ test('a phrase that is only partly understood is kept as typed', () => {
     'weekdays at 9 UTC',
     'every other monday',
     'at 9',
-    'every 5 minutes on weekdays',
-    'daily except sunday',
+    'first Monday of the month at 10',
+    'daily except Easter',
     '0 9 * * mon',
     '',
   ];

@@ -1,6 +1,7 @@
 /** The common schedules that the editor has controls for, and their expressions. */
 import { HOUR_MS, MINUTE_MS } from '../../../src/base/time-units.ts';
 import { parseDuration } from '../../../src/jobs/schedule/time/duration.ts';
+import { writeWeekdays } from '../../../src/jobs/schedule/words/days.ts';
 
 /** Times are `HH:MM`, or '' while they are being typed. */
 export type Pattern =
@@ -41,7 +42,7 @@ export function writePattern(pattern: Pattern): string | undefined {
     case 'interval':
       return pattern.isCounted ? `@every ${pattern.every}` : writeInterval(pattern.every);
     case 'days':
-      return pattern.days.length === 0 ? undefined : writeTimes(pattern.times, `* * ${writeDays(pattern.days)}`);
+      return pattern.days.length === 0 ? undefined : writeTimes(pattern.times, `* * ${writeWeekdays(pattern.days)}`);
     case 'monthly':
       return writeTimes(pattern.times, pattern.day);
     case 'once':
@@ -107,11 +108,6 @@ function writeTimes(times: readonly string[], day: string): string | undefined {
     hoursByMinute.set(minute, [...(hoursByMinute.get(minute) ?? []), hour]);
   }
   return [...hoursByMinute].map(([minute, hours]) => `${minute} ${hours.join()} ${day}`).join('\n');
-}
-
-function writeDays(days: readonly number[]): string {
-  if (days.length === EVERY_DAY.length) return '*';
-  return days.join() === '1,2,3,4,5' ? '1-5' : days.map((day) => day % 7).join();
 }
 
 function readDays(field: string): readonly number[] | undefined {

@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import type { Job } from '../../../api/job-schemas.ts';
 import { parseExactly } from '../../../base/json/json-parts.ts';
 import { isNoBacklog } from '../../../client/pagination.ts';
-import { describeTriggers, nextRunTime } from '../../../jobs/dependencies.ts';
+import { describeTriggers, documentTriggers, nextRunTime } from '../../../jobs/dependencies.ts';
 import { metadataQuery } from '../common/name-values.ts';
 import { duration, relativeTime, table } from '../common/output.ts';
 import { fetchList, fetchPages } from '../common/pages.ts';
@@ -72,6 +72,7 @@ export function addListCommand(job: Command): void {
     const items = itemsOf(reply);
     const nowMs = Date.now();
     const active = await activeRuns(ask, nowMs);
+    const { scheduleInWords } = await import('../../../jobs/schedule/schedule-words.ts');
     const rows = items.map((item) => [
       cellText(item.name),
       cellText(describeTriggers(item)),
@@ -81,8 +82,10 @@ export function addListCommand(job: Command): void {
       relativeTime(later(item.last_success, item.last_error), nowMs),
       cellText(item.success_count),
       cellText(item.error_count),
+      // The words follow as a note, so that the columns stay where scripts expect them.
+      documentTriggers(item).isScheduled ? scheduleInWords(item) : '',
     ]);
-    print(table(['NAME', 'SCHEDULE', 'STATUS', 'NEXT', 'LAST', 'OK', 'FAILED'], rows, 'no jobs'));
+    print(table(['NAME', 'SCHEDULE', 'STATUS', 'NEXT', 'LAST', 'OK', 'FAILED', ''], rows, 'no jobs'));
     const total = Number(reply.header('X-Total-Count') ?? items.length);
     if (total > items.length)
       noteMore(session, `${items.length} of ${total} jobs; --start and --limit show others`, flags.limit);

@@ -11,6 +11,7 @@ import { sortParentsFirst } from '../../../jobs/dependencies.ts';
 import { kindOf } from '../../../jobs/executor-kinds/executor-kinds.ts';
 import { DOCUMENT_FIELDS } from '../../../jobs/job-fields.ts';
 import { parseSchedule } from '../../../jobs/schedule/schedule.ts';
+import { readPhrase } from '../../../jobs/schedule/words/phrase.ts';
 import { isJsonMap, type JsonMap } from '../../../jobs/values/field-types.ts';
 import { parseJobTexts } from '../../formats/parse-jobs.ts';
 import { type ClientFlags, createReporter, type Document, readText } from '../common/session.ts';
@@ -71,8 +72,9 @@ function mergeFlags(before: Document, given: Document): Document {
 function requireCompleteJob(fields: Document): Document {
   if (fields['command'] !== undefined || fields['executor'] !== undefined) return fields;
   const name = fields['name'] ?? 'NAME';
-  const parsed = parseSchedule(String(fields['schedule'] ?? '@manually'));
-  if (parsed.type === 'fault') {
+  const schedule = String(fields['schedule'] ?? '@manually');
+  const parsed = parseSchedule(schedule);
+  if (parsed.type === 'fault' && readPhrase(schedule) === undefined) {
     const { value, message, allowed } = parsed.fault;
     throw new CodedError('invalid', `job ${name}: schedule ${JSON.stringify(value)}: ${message}; allowed: ${allowed}`);
   }

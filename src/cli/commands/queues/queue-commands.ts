@@ -28,7 +28,7 @@ const LOADERS: CommandLoaders = {
 };
 
 const SUGGESTIONS: Readonly<Record<string, string>> = {
-  add: 'carillon queue enqueue NAME --payload TEXT enqueues a run',
+  add: 'carillon queue enqueue NAME --payload TEXT enqueues a run, and carillon queue create NAME creates a queue',
   'run-now': 'carillon run now --job NAME --retrying runs its retrying runs now',
   silence: 'carillon queue acknowledge NAME silences its current problems',
   get: 'carillon queue show NAME shows a queue',

@@ -28,7 +28,7 @@ type Saved = SavedSchedules['schedules'];
 
 /** Replaces the descriptions that apply only to jobs. */
 const DESCRIPTIONS: Readonly<Record<string, string>> = {
-  schedule: "a cron expression such as '0 8 * * *', '@every 1h', or @at and a time",
+  schedule: "'daily at 8am', a cron expression such as '0 8 * * *', '@every 1h', or @at and a time",
   timezone: 'time zone, such as Asia/Tokyo (default: that of the queue)',
   jitter: 'maximum delay after the scheduled time, up to 24h; each key gets a fixed delay',
   'starts-at':

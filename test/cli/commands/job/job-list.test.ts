@@ -34,7 +34,7 @@ test("`job list` prints a table, or with --json the server's JSON unchanged", as
   assert.match(header ?? '', /^NAME {7}SCHEDULE {3}STATUS +NEXT +LAST +OK {2}FAILED$/);
   assert.match(
     first ?? '',
-    /^a {10}@every 2m {2}failed .*\(2026-11-25T12:02:00Z\) .*\(2026-11-25T12:00:00Z\) {2}0 {3}2$/,
+    /^a {10}@every 2m {2}failed .*\(2026-11-25T12:02:00Z\) .*\(2026-11-25T12:00:00Z\) {2}0 {3}2 +every 2 minutes$/,
   );
   assert.match(second ?? '', /^long-name {2}@every 2m {2}disabled +- /);
   assert.match(third ?? '', /^misses {5}@every 2m {2}missed: no-target /);

@@ -1,0 +1,204 @@
+/**
+ * Translates a schedule in English, such as "weekdays at 9:00", into an expression. A phrase is understood as a whole
+ * or not at all, and its meaning never depends on the current time.
+ */
+import { toGoDuration } from '../time/duration.ts';
+import { type Clauses, readClauses } from './clauses.ts';
+import { EVERY_DAY, writeDays } from './days.ts';
+import {
+  followsClock,
+  intervalSeconds,
+  readTimes,
+  WORKING_HOURS,
+  withAmount,
+  writeListedTimes,
+  writeTimes,
+} from './times.ts';
+import { itemsOf, MONTH, readMonths, readOrdinal, TIME, TO, UnclearPhrase } from './vocabulary.ts';
+
+export type Phrase =
+  /** `zone` is a zone or city in lower case. Neither it nor the expression has been validated. */
+  | { readonly type: 'expression'; readonly expression: string; readonly zone?: string }
+  | { readonly type: 'unclear'; readonly message: string; readonly allowed: string };
+
+/** Every phrase matches this pattern, in lower case. The test doubles of the client libraries check no more. */
+export const PHRASE_PATTERN = `[^*@=?#~]*(${[
+  'every|each|ly|once|twice|demand|manual|minute|hour|past|day|week|quarter|year|noon|night|first|last|tomorrow',
+  'jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec',
+  'mon|tue|wed|thu|fri|sat|sun|[0-9] ?(st|nd|rd|th|[ap][.]?m)|at [0-9:]|[0-9]:[0-9]|[0-9]{4}',
+].join('|')})[^*@=?#~]*`;
+
+const PHRASE = new RegExp(`^${PHRASE_PATTERN}$`, 'i');
+/** A cron expression without a star, or a timestamp. */
+const EXPRESSION = /^(?:(?:[\dh][\dh(),/-]*\s+){2}[\dlwh,/-]+\s|[\d-]+t\S+$)/i;
+const LENGTH_MAX = 300;
+const PARTS_MAX = 5;
+
+/** Returns undefined if the text does not look like a phrase. Semicolons and line breaks separate several phrases. */
+export function readPhrase(text: string): Phrase | undefined {
+  if (text.length > LENGTH_MAX || !PHRASE.test(text) || EXPRESSION.test(text.trim())) return undefined;
+  const phrase = translated.get(text) ?? translateOrAsk(text);
+  if (translated.size >= TRANSLATED_MAX) translated.clear();
+  translated.set(text, phrase);
+  return phrase;
+}
+
+/** A cache, since a translation may enumerate the seconds of a day. It is cleared when full. */
+const translated = new Map<string, Phrase>();
+const TRANSLATED_MAX = 1_024;
+
+function translateOrAsk(text: string): Phrase {
+  try {
+    return translate(normalize(text));
+  } catch (error) {
+    if (!(error instanceof UnclearPhrase)) throw error;
+    return { type: 'unclear', message: error.message, allowed: error.allowed };
+  }
+}
+
+function translate(phrase: string): Phrase {
+  const fixed = readFixedForm(phrase);
+  if (fixed !== undefined) return { type: 'expression', expression: fixed };
+  for (const [pattern, question, example] of QUESTIONS)
+    if (pattern.test(phrase)) throw new UnclearPhrase(question, example);
+  const parts = phrase.split(/ ?; ?/).map(readClauses);
+  if (parts.length > PARTS_MAX) throw new UnclearPhrase(`has more than ${PARTS_MAX} phrases`);
+  const zone = parts.at(-1)?.zone;
+  if (parts.some((part) => (part.zone ?? zone) !== zone))
+    throw new UnclearPhrase('all phrases share one time zone, which comes last');
+  const lines = parts.map((part) => writeOnce(part) ?? writeInterval(part, parts.length === 1) ?? writeCron(part));
+  return { type: 'expression', expression: lines.join('\n'), ...(zone !== undefined && { zone }) };
+}
+
+const NUMBERS = 'one two three four five six seven eight nine ten eleven twelve'.split(' ');
+
+const SYNONYMS: readonly (readonly [RegExp, string])[] = [
+  [/\s*\n\s*/g, '; '],
+  [/[\s()]+/g, ' '],
+  [/ ?, ?(?!\d{3}\b)/g, ', '],
+  [/–/g, '-'],
+  [/ & /g, ' and '],
+  [/(\d) ?([ap])\.?m\b\.?/g, '$1$2m'],
+  [/^runs? |[. ]+$| o'clock/g, ''],
+  [/\beach\b/g, 'every'],
+  [/\bfifteen\b/g, '15'],
+  [/\bthirty\b/g, '30'],
+  [/\b(?:12 noon|midday)\b/g, 'noon'],
+  [/\b(?:every half(?: an)?[ -]hour|half[ -]hourly)\b/g, 'every 30 minutes'],
+  [/\bevery quarter(?: of an)?[ -]hour\b/g, 'every 15 minutes'],
+  [/\b(?:daily|everyday)\b/g, 'every day'],
+  [/\bannually\b/g, 'every year'],
+  [/\b(minute|hour|night|week|month|quarter|year)ly\b/g, 'every $1'],
+  [/\bonce (?:an?|per) (second|minute|hour)\b/g, 'every $1'],
+  [/\bevery (morning|afternoon|evening|night)\b/g, 'every day $1'],
+  [new RegExp(`\\bevery (${MONTH} \\d)`, 'g'), 'every year on $1'],
+  [/\bon the hour\b/g, 'at :00'],
+  [/\bstarting on the minute\b/g, 'the first time at 00:00'],
+];
+
+function normalize(text: string): string {
+  const withDigits = text
+    .trim()
+    .toLowerCase()
+    .replace(/[a-z]+/g, (word) => String(NUMBERS.indexOf(word) + 1 || word));
+  return SYNONYMS.reduce((phrase, [pattern, replacement]) => phrase.replace(pattern, replacement), withDigits);
+}
+
+const QUESTIONS: readonly (readonly [pattern: RegExp, question: string, example: string])[] = [
+  [
+    /\b(?:today|tonight|tomorrow|next|now)\b|^in (?:an?|\d{1,3}) ?[a-z]/,
+    'would mean another time whenever it is saved: on which date?',
+    'once on 2030-01-31 at 3pm',
+  ],
+  [/\bevery (?:other|\d+) (?:month|year)/, 'in which months?', 'on the 1st in January and July at 9am'],
+  [
+    /\bevery other\b|\bfortnight|\bbi-?(?:every|week|month)/,
+    'at what interval, and when is the first run?',
+    'every 2 weeks from 2030-01-08T09:00',
+  ],
+  [/\b(?:business|office|working|work) hours\b/, 'which hours and days are those?', WORKING_HOURS],
+  [
+    /\b(?:business |working |work ?|holi)days?\b/,
+    'do you mean weekdays, from Monday to Friday? To skip holidays, add a calendar',
+    'weekdays at 9am',
+  ],
+  [/\bevery second (?:of|day|week)/, 'is that a day of the month?', 'monthly on the 2nd at 9am'],
+  [
+    new RegExp(`\\b(?:except|but not|excluding) [^;]*(?:between|during|(?:in|of|from) ${MONTH}|${TIME}${TO}${TIME})`),
+    'are whole days excluded? Then put the exception last',
+    'hourly from 9am to 5pm except Sunday',
+  ],
+];
+
+const INSTANT = String.raw`\d{4}-\d\d-\d\d[t ]\d\d:\d\d[\d:.z+-]*`;
+const COUNTED = new RegExp(
+  `^every (.+?),? (?:counted from when the job was first stored|(?:counted from|from|starting) (${INSTANT}))$`,
+);
+const ONCE = new RegExp(`^once,? at (${INSTANT})$`);
+
+function readFixedForm(phrase: string): string | undefined {
+  if (/^(?:(?:only )?on demand|manual(?:ly)?)$/.test(phrase)) return '@manually';
+  const at = ONCE.exec(phrase)?.[1];
+  if (at !== undefined) return `@at ${at.toUpperCase()}`;
+  const [, interval, first] = COUNTED.exec(phrase) ?? [];
+  // "Every day" follows the local clock, whereas 24 hours do not.
+  if (interval === undefined || interval === 'day' || interval === 'week') return undefined;
+  const every = toGoDuration(withAmount(interval));
+  return every && `@every ${every}${first === undefined ? '' : ` from ${first.toUpperCase()}`}`;
+}
+
+function hasOnly(clauses: Clauses, ...names: readonly (keyof Clauses)[]): boolean {
+  return Object.keys(clauses).every((name) => name === 'zone' || names.includes(name as keyof Clauses));
+}
+
+function writeOnce(clauses: Clauses): string | undefined {
+  const { date, once, year, dateMonth = '', monthDays = '' } = clauses;
+  if ((date ?? once) === undefined && (year === undefined || dateMonth === '')) return undefined;
+  const dateClauses = date === undefined ? (['year', 'dateMonth', 'monthDays'] as const) : (['date'] as const);
+  const isOneDate = dateClauses.every((name) => name in clauses && itemsOf(clauses[name] ?? '').length === 1);
+  const times =
+    isOneDate && hasOnly(clauses, 'once', 'times', 'dayPart', ...dateClauses) ? readTimes(clauses, false) : [];
+  const [time] = times;
+  if (time === undefined || times.length > 1)
+    throw new UnclearPhrase('on which single date, and at what time?', 'once on 2030-01-31 at 3pm');
+  const pad = (part: unknown): string => String(part).padStart(2, '0');
+  const clock = [Math.floor(time / 3_600), Math.floor(time / 60) % 60, ...(time % 60 === 0 ? [] : [time % 60])];
+  const day = date ?? [year, readMonths(dateMonth)[0], readOrdinal(monthDays)].map(pad).join('-');
+  return `@at ${day}T${clock.map(pad).join(':')}`;
+}
+
+/** An `@every` cannot be combined with other lines. */
+function writeInterval(clauses: Clauses, isAlone: boolean): string | undefined {
+  const { interval } = clauses;
+  if (!isAlone || interval === undefined || !hasOnly(clauses, 'interval')) return undefined;
+  return followsClock(intervalSeconds(interval))
+    ? undefined
+    : `@every ${toGoDuration(withAmount(interval)) ?? interval}`;
+}
+
+function writeCron(clauses: Clauses): string {
+  const { count, period, year } = clauses;
+  const days = writeDays(clauses);
+  const times = readTimes(clauses, days === EVERY_DAY);
+  if (count !== undefined && readCount(count) !== new Set(times).size * daysPerPeriod(clauses))
+    throw period === 'day'
+      ? new UnclearPhrase(`${count} a day, at which times?`, 'every day at 9am and 5pm')
+      : new UnclearPhrase(`${count} a ${period}, on which days?`, 'Mondays and Thursdays at 9am');
+  const fields = clauses.times === undefined ? writeTimes(times) : writeListedTimes(times);
+  return fields
+    .map((time) => (year === undefined ? `${time.replace(/^0 /, '')} ${days}` : `${time} ${days} ${year}`))
+    .join('\n');
+}
+
+function readCount(count: string): number {
+  return ['once', 'twice'].indexOf(count) + 1 || Number.parseInt(count, 10);
+}
+
+/** NaN if the days include a range. */
+function daysPerPeriod(clauses: Clauses): number {
+  if (clauses.period === 'day') return 1;
+  const [days = 1, months = 1, weekdays = 1] = writeDays(clauses)
+    .split(' ')
+    .map((field) => (field.includes('-') ? Number.NaN : field.split(',').length));
+  return days * weekdays * (clauses.period === 'year' ? months : 1);
+}
