@@ -1,6 +1,7 @@
 /** The Dkron behaviours that imported jobs do not reproduce. Many jobs share them, so each gets one note. */
+
+import type { Note } from '../../jobs/import/import.ts';
 import { parseGoBool } from '../../jobs/options/option-reader.ts';
-import type { Note } from './import.ts';
 import { type Fields, fieldsIn } from './manifests.ts';
 
 interface Difference {

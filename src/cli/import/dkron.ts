@@ -2,6 +2,8 @@
 import { unknownFields, withFieldNames } from '../../api/jobs/unknown-fields.ts';
 import { CodedError } from '../../base/errors.ts';
 import { EXECUTORS } from '../../jobs/executor-kinds/executor-kinds.ts';
+import { documentOf, type Imported, type ImportedJob, type Note } from '../../jobs/import/import.ts';
+import { namesFor } from './valid-names.ts';
 import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
 import { nextInstant } from '../../jobs/schedule/next.ts';
 import { dependsOnName, parseSchedule, readDkronAfter } from '../../jobs/schedule/schedule.ts';
@@ -9,8 +11,6 @@ import { formatDuration } from '../../jobs/schedule/time/duration.ts';
 import { parseInstant } from '../../jobs/schedule/time/instant.ts';
 import type { Zones } from '../../jobs/schedule/time/zone.ts';
 import { differenceNotes } from './dkron-differences.ts';
-import { documentOf, type Imported, type ImportedJob, type Note } from './import.ts';
-import { namesFor } from './job-names.ts';
 
 export interface DkronOptions {
   readonly zones: Zones;

@@ -1,8 +1,9 @@
 /** Converts the pod of a Kubernetes CronJob to a task: the executor and options that say what a job runs. */
+
+import { withoutEmpty } from '../../jobs/import/import.ts';
 import { shellQuote } from '../../jobs/options/split-words.ts';
 import { formatSize } from '../../jobs/values/size.ts';
 import { VARIABLE_NAME } from '../../jobs/values/variables.ts';
-import { withoutEmpty } from './import.ts';
 import { type ResolvedContainer, resolveContainer } from './kubernetes-variables.ts';
 import { type Fields, fieldsIn, listIn, wordsIn } from './manifests.ts';
 

@@ -1,6 +1,6 @@
 /** Converts the scheduling and retry settings of Kubernetes CronJobs. `kubernetes-task.ts` converts the pod. */
-import { documentOf, type Imported, type ImportedJob, type JobFields, type Note } from './import.ts';
-import { NameAllocator } from './job-names.ts';
+import { documentOf, type Imported, type ImportedJob, type JobFields, type Note } from '../../jobs/import/import.ts';
+import { NameAllocator } from '../../jobs/import/job-names.ts';
 import { type TaskExecutor, taskBy } from './kubernetes-task.ts';
 import { type Fields, fieldsIn, type Manifest, numberIn } from './manifests.ts';
 

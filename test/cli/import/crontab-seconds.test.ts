@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { importCrontab } from '../../../src/cli/import/crontab.ts';
+import { importCrontab } from '../../../src/jobs/import/crontab.ts';
 
 const read = (line: string) => importCrontab(line, { zone: 'Europe/Berlin', hasUsers: false, home: '/' });
 

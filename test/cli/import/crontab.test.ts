@@ -1,10 +1,10 @@
 /** In the importer's notes, `place` is a line number, and `isLeftOut` marks an entry that was not imported. */
 import assert from 'node:assert/strict';
 import { checkJobs } from '../../../src/cli/commands/import/run-import.ts';
-import { type CrontabOptions, importCrontab } from '../../../src/cli/import/crontab.ts';
-import { splitCommand } from '../../../src/cli/import/crontab-command.ts';
-import { hasUserColumn } from '../../../src/cli/import/crontab-lines.ts';
-import { nameOfCommand } from '../../../src/cli/import/job-names.ts';
+import { type CrontabOptions, importCrontab } from '../../../src/jobs/import/crontab.ts';
+import { splitCommand } from '../../../src/jobs/import/crontab-command.ts';
+import { hasUserColumn } from '../../../src/jobs/import/crontab-lines.ts';
+import { nameOfCommand } from '../../../src/jobs/import/job-names.ts';
 import { createIntlZones } from '../../../src/jobs/schedule/time/intl-zones.ts';
 import { test } from '../../helpers/slow.ts';
 import { carillon } from '../cli.ts';

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { importCrontab } from '../../../src/cli/import/crontab.ts';
-import { matchPrevious, type PreviousJob } from '../../../src/cli/import/previous-jobs.ts';
+import { importCrontab } from '../../../src/jobs/import/crontab.ts';
+import { matchPrevious, type PreviousJob } from '../../../src/jobs/import/previous-jobs.ts';
 
 const read = (text: string, source = 'web1') => importCrontab(text, { zone: 'UTC', hasUsers: false, source });
 

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { pluralize } from '../../../base/text/pluralize.ts';
+import { namesFor } from '../../import/valid-names.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
-import { namesFor } from '../../import/job-names.ts';
 import { TASK_EXECUTORS } from '../../import/kubernetes-task.ts';
 import { clientGroup, collect, fail, itemsOf, sessionAction } from '../common/session.ts';
 import type { Source } from './run-import.ts';

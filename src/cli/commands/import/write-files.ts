@@ -3,9 +3,9 @@ import { basename, join } from 'node:path';
 import { Document } from 'yaml';
 import { CodedError, messageOf } from '../../../base/errors.ts';
 import { pluralize } from '../../../base/text/pluralize.ts';
+import type { Imported, ImportedJob, Note } from '../../../jobs/import/import.ts';
+import { LABEL, type PreviousJob } from '../../../jobs/import/previous-jobs.ts';
 import { CLIENT_FAILED } from '../../exit-codes.ts';
-import type { Imported, ImportedJob, Note } from '../../import/import.ts';
-import { LABEL, type PreviousJob } from '../../import/previous-jobs.ts';
 import { createReporter } from '../common/session.ts';
 import { printOut } from '../common/terminal.ts';
 

@@ -1,7 +1,5 @@
 /** Generates job names. A name derives from the command, so importing the same line again gives the same name. */
 
-import { isJobName } from '../../jobs/ids.ts';
-
 const NAME_CHARACTERS_MAX = 40;
 const WORDS_MAX = 4;
 
@@ -79,19 +77,6 @@ export class NameAllocator {
     return own;
   }
 }
-
-/** Maps another scheduler's job names to valid ones: `Backup DB` becomes `backup-db`. */
-export function namesFor(others: readonly string[]): ReadonlyMap<string, string> {
-  const names = new NameAllocator(others.filter(isJobName));
-  const nameOf = (own: string) => {
-    const name = slug(own, OTHER_CHARACTERS_MAX);
-    return isJobName(own) || name === '' ? own : names.take(name);
-  };
-  return new Map(others.map((own) => [own, nameOf(own)]));
-}
-
-/** Length limit for a name from another scheduler. A job name has at most 255 bytes, and a character can take three. */
-const OTHER_CHARACTERS_MAX = 80;
 
 /** Excludes options, numbers, lock and log files, and shell expansions. */
 function isMeaningful(word: string): boolean {

@@ -3,8 +3,8 @@
  * returns the jobs, plus notes on what could not be converted exactly. This folder does no I/O: the `carillon import`
  * command reads the sources and writes the files. `docs/reference/imports.md` lists each source's behaviours.
  */
-import { RELEASED_DEFAULTS } from '../../jobs/defaults.ts';
-import { DOCUMENT_FIELDS } from '../../jobs/job-fields.ts';
+import { RELEASED_DEFAULTS } from '../defaults.ts';
+import { DOCUMENT_FIELDS } from '../job-fields.ts';
 
 /** A difference between the source and the imported job, or a manual step for the user. */
 export interface Note {

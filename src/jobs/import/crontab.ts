@@ -94,9 +94,7 @@ function readEntry(entry: CrontabEntry, options: CrontabOptions, names: NameAllo
     timezone: schedule.startsWith('@every') || isTimeless ? undefined : zone,
     command,
     concurrency: flags.includes('s') ? 'forbid' : undefined,
-    executor_config: nonEmpty(
-      withoutEmpty({ su: user, cwd: directory, payload: input && Buffer.from(input).toString('base64') }),
-    ),
+    executor_config: nonEmpty(withoutEmpty({ su: user, cwd: directory, payload: input && base64Of(input) })),
     env: environmentOf(entry.variables, home),
     notify: receiversOf(value('MAILTO')),
     metadata: nonEmpty(withoutEmpty({ [LABEL]: options.source })),
@@ -146,6 +144,11 @@ const EVERY_NODE = '@reboot runs on every node whose machine boots: select the n
 const BACKSLASHES = 'the command keeps \\\\, as cron does on Red Hat: if it comes from Debian, write one backslash';
 const INPUT =
   'the command ends at its first % and reads the rest as input, as in cron; for a percent sign, the crontab needs \\%';
+
+/** Avoids `Buffer`, because the web UI imports crontabs too. */
+function base64Of(text: string): string {
+  return btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(''));
+}
 
 function nonEmpty(fields: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> | undefined {
   return Object.keys(fields).length === 0 ? undefined : fields;

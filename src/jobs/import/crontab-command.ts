@@ -1,6 +1,6 @@
 /** Converts the command and variables of a crontab entry to job fields. */
-import { findEmailAddresses } from '../../jobs/fields/notify.ts';
-import { VARIABLE_NAME } from '../../jobs/values/variables.ts';
+import { findEmailAddresses } from '../fields/notify.ts';
+import { VARIABLE_NAME } from '../values/variables.ts';
 import type { Variable } from './crontab-lines.ts';
 
 export interface CommandParts {

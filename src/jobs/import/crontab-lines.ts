@@ -1,5 +1,5 @@
 /** Splits a crontab into entries and variables, and detects whether it has a user column. */
-import { isWellKnownUser } from '../../jobs/schedule/cron/crontab-mistakes.ts';
+import { isWellKnownUser } from '../schedule/cron/crontab-mistakes.ts';
 import { WRAPPERS } from './job-names.ts';
 
 export interface CrontabEntry {
